@@ -32,8 +32,8 @@ type Cluster struct {
 	closeErr error
 }
 
-// StartCluster starts a cluster and returns when all nodes serve clients. The context limits only the start. If a setting
-// is invalid, StartCluster returns an error and writes nothing.
+// StartCluster starts a cluster and returns when all nodes serve clients. The context limits only
+// the start. If a setting is invalid, StartCluster returns an error and writes nothing.
 func StartCluster(ctx context.Context, config ClusterConfig) (*Cluster, error) {
 	c := &Cluster{log: &sharedLog{out: config.Log, level: config.LogLevel}}
 	err := c.prepare(config)
@@ -149,8 +149,8 @@ func (c *Cluster) Node(id int32) *Node {
 	return c.nodes[id-1]
 }
 
-// Close stops all nodes, and returns when their goroutines have ended and their files and ports are closed. Its error
-// includes [Node.Err] of each node. It may be called twice.
+// Close stops all nodes, and returns when their goroutines have ended and their files and ports are
+// closed. Its error includes [Node.Err] of each node. It may be called twice.
 func (c *Cluster) Close() error {
 	c.closed.Do(func() {
 		c.closing.Store(true)

@@ -10,10 +10,11 @@ import (
 	"strings"
 )
 
-// ClusterConfig has the settings of a cluster. The zero ClusterConfig is three nodes without TLS and logins. Their data is
-// deleted when the cluster is closed.
+// ClusterConfig has the settings of a cluster. The zero ClusterConfig is three nodes without TLS
+// and logins. Their data is deleted when the cluster is closed.
 type ClusterConfig struct {
-	// Nodes is the number of nodes. The default is 3. More than half of them must be up to elect leaders and create topics.
+	// Nodes is the number of nodes. The default is 3. More than half of them must be up to elect
+	// leaders and create topics.
 	Nodes int
 
 	// Dir is the parent of the nodes' data directories. A later cluster with the same number of
@@ -32,14 +33,16 @@ type ClusterConfig struct {
 	// chooses the ids, roles, listeners and directories itself, and refuses settings for them.
 	Properties map[string]string
 
-	// NodeProperties are settings of single nodes by id, such as broker.rack. They override Properties.
+	// NodeProperties are settings of single nodes by id, such as broker.rack. They override
+	// Properties.
 	NodeProperties map[int32]map[string]string
 
 	// Log receives the logs of all nodes, one line at a time, each prefixed with the node id. If
 	// Log is nil, nothing is logged.
 	Log io.Writer
 
-	// LogLevel is the lowest level that is logged: TRACE, DEBUG, INFO, WARN or ERROR. The default is INFO.
+	// LogLevel is the lowest level that is logged: TRACE, DEBUG, INFO, WARN or ERROR. The default
+	// is INFO.
 	LogLevel string
 
 	// SchemaRegistry turns on the schema registry of each node: see [Cluster.RegistryURLs]. The
@@ -72,7 +75,8 @@ func (c ClusterConfig) check() error {
 				return fmt.Errorf("with ClusterConfig.SchemaRegistry a cluster chooses %s itself; remove the property", key)
 			}
 			switch key {
-			case "node.id", "broker.id", "process.roles", "zookeeper.connect", "controller.quorum.voters", "controller.quorum.bootstrap.servers",
+			case "node.id", "broker.id", "process.roles", "zookeeper.connect",
+				"controller.quorum.voters", "controller.quorum.bootstrap.servers",
 				"listeners", "advertised.listeners", "listener.security.protocol.map", "controller.listener.names",
 				"inter.broker.listener.name", "security.inter.broker.protocol", "log.dir", "log.dirs", "metadata.log.dir":
 				return fmt.Errorf("a cluster chooses %s itself; remove the property, or start each node with gregor.Start", key)
@@ -102,7 +106,8 @@ func (c ClusterConfig) checkDir() error {
 		}
 	}
 	if had != 0 && had != c.Nodes {
-		return fmt.Errorf("%s has the data of %d nodes, not of %d; change ClusterConfig.Nodes, or use another directory", c.Dir, had, c.Nodes)
+		return fmt.Errorf("%s has the data of %d nodes, not of %d; change ClusterConfig.Nodes, or use another directory",
+			c.Dir, had, c.Nodes)
 	}
 	return nil
 }
@@ -114,12 +119,13 @@ func (c ClusterConfig) properties(n *Node, certs *certificates) map[string]strin
 		voters = append(voters, fmt.Sprintf("%d@%s", v.id, v.controllerAddr))
 	}
 	p := map[string]string{
-		"node.id":                          fmt.Sprint(n.id),
-		"process.roles":                    "broker,controller",
-		"controller.quorum.voters":         strings.Join(voters, ","),
-		"controller.listener.names":        controllerListener,
-		"inter.broker.listener.name":       brokerListener,
-		"listeners":                        clientListener + "://" + n.addr + "," + brokerListener + "://" + n.brokerAddr + "," + controllerListener + "://" + n.controllerAddr,
+		"node.id":                    fmt.Sprint(n.id),
+		"process.roles":              "broker,controller",
+		"controller.quorum.voters":   strings.Join(voters, ","),
+		"controller.listener.names":  controllerListener,
+		"inter.broker.listener.name": brokerListener,
+		"listeners": clientListener + "://" + n.addr + "," + brokerListener +
+			"://" + n.brokerAddr + "," + controllerListener + "://" + n.controllerAddr,
 		"log.dirs":                         n.dir,
 		"group.initial.rebalance.delay.ms": "0",
 	}
@@ -141,7 +147,8 @@ func (c ClusterConfig) properties(n *Node, certs *certificates) map[string]strin
 	if clients != "PLAINTEXT" || c.Properties["authorizer.class.name"] != "" {
 		nodes = secureNodes(p, certs)
 	}
-	p["listener.security.protocol.map"] = clientListener + ":" + clients + "," + brokerListener + ":" + nodes + "," + controllerListener + ":" + nodes
+	p["listener.security.protocol.map"] = clientListener + ":" + clients + "," +
+		brokerListener + ":" + nodes + "," + controllerListener + ":" + nodes
 	return p
 }
 

@@ -86,8 +86,8 @@ func (i *Injection) Remove() { i.network.Remove(i.rule) }
 // broker.session.timeout.ms.
 func (n *Node) Isolate() { n.machine.SetReach(fault.ClientsOnly) }
 
-// Disconnect is like [Node.Isolate], and also cuts the node off from clients. They can connect, but their requests and
-// its responses wait until [Node.Reconnect].
+// Disconnect is like [Node.Isolate], and also cuts the node off from clients. They can connect, but
+// their requests and its responses wait until [Node.Reconnect].
 func (n *Node) Disconnect() { n.machine.SetReach(fault.Nobody) }
 
 // Reconnect ends [Node.Isolate] and [Node.Disconnect].

@@ -184,7 +184,9 @@ func TestKillsUnderLoadLoseNothing(t *testing.T) {
 
 func TestIsolatedLeaderLosesUnreplicatedRecords(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, gregor.ClusterConfig{Properties: map[string]string{"broker.session.timeout.ms": "3000", "broker.heartbeat.interval.ms": "200"}})
+	c := startCluster(t, gregor.ClusterConfig{
+		Properties: map[string]string{"broker.session.timeout.ms": "3000", "broker.heartbeat.interval.ms": "200"},
+	})
 	produce(t, connect(t, c))
 	careless := connect(t, c, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck()))
 	produce(t, careless)

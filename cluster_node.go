@@ -101,7 +101,8 @@ func (n *Node) begin(ctx context.Context) (r *run, own bool, err error) {
 	return r, true, nil
 }
 
-// live does what the main function of a broker does: it starts the node, waits for a reason to stop, and stops it.
+// live does what the main function of a broker does: it starts the node, waits for a reason to
+// stop, and stops it.
 func (n *Node) live(starting context.Context, r *run) {
 	defer func() {
 		r.process.Wait()
@@ -158,8 +159,8 @@ func (n *Node) open(ctx context.Context, r *run) (*node.Node, error) {
 	return started, err
 }
 
-// Stop stops the node as SIGTERM does: it hands over its leaderships, answers pending requests, and syncs its files.
-// Stop returns [Node.Err] when the node is down.
+// Stop stops the node as SIGTERM does: it hands over its leaderships, answers pending requests, and
+// syncs its files. Stop returns [Node.Err] when the node is down.
 func (n *Node) Stop() error {
 	r := n.current()
 	if r == nil {
@@ -170,8 +171,9 @@ func (n *Node) Stop() error {
 	return named(n.explain(r.failure))
 }
 
-// Kill ends the node as kill -9 does. Its connections break, its ports refuse new ones, and it writes no further byte. So
-// there is no controlled shutdown, and the next start recovers the logs. Kill returns when the node is down.
+// Kill ends the node as kill -9 does. Its connections break, its ports refuse new ones, and it
+// writes no further byte. So there is no controlled shutdown, and the next start recovers the logs.
+// Kill returns when the node is down.
 func (n *Node) Kill() {
 	if r := n.current(); r != nil {
 		r.process.Kill()

@@ -74,11 +74,15 @@ func TestClusterEnforcesLoginsAndACLs(t *testing.T) {
 	t.Parallel()
 	const user, password = "a b", `"; \n ${env:HOME} // x`
 	for _, withTLS := range []bool{false, true} {
-		c := startCluster(t, gregor.ClusterConfig{TLS: withTLS, Users: map[string]string{user: password, "bob": "b"}, Properties: map[string]string{
-			"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:" + user,
-		}})
+		c := startCluster(t, gregor.ClusterConfig{
+			TLS: withTLS, Users: map[string]string{user: password, "bob": "b"}, Properties: map[string]string{
+				"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:" + user,
+			},
+		})
 		right := scram.Auth{User: user, Pass: password}
-		for _, m := range []sasl.Mechanism{right.AsSha256Mechanism(), right.AsSha512Mechanism(), plain.Auth{User: user, Pass: password}.AsMechanism()} {
+		for _, m := range []sasl.Mechanism{
+			right.AsSha256Mechanism(), right.AsSha512Mechanism(), plain.Auth{User: user, Pass: password}.AsMechanism(),
+		} {
 			produce(t, connect(t, c, kgo.SASL(m)))
 		}
 		bob := func(password string) *kgo.Client {
@@ -90,7 +94,8 @@ func TestClusterEnforcesLoginsAndACLs(t *testing.T) {
 			t.Error("a client got in without a login")
 		}
 		_, err := (&tls.Dialer{}).DialContext(kit.Context(t), "tcp", c.Node(1).Addr())
-		if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted != withTLS || errors.Is(err, context.DeadlineExceeded) {
+		if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted != withTLS ||
+			errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("TLS %v: a handshake without the cluster's certificate: %v", withTLS, err)
 		}
 	}
@@ -179,7 +184,8 @@ func TestCloseLeavesNothing(t *testing.T) {
 		}
 		var stacks bytes.Buffer
 		_ = pprof.Lookup("goroutine").WriteTo(&stacks, 1)
-		return fmt.Errorf("left: %v, %d descriptors, %d goroutines\n%s", left, descriptors()-files, runtime.NumGoroutine()-goroutines, &stacks)
+		return fmt.Errorf("left: %v, %d descriptors, %d goroutines\n%s",
+			left, descriptors()-files, runtime.NumGoroutine()-goroutines, &stacks)
 	})
 }
 

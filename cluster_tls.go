@@ -9,7 +9,8 @@ import (
 	"gregor/internal/auth/tls/issue"
 )
 
-// TLSConfig returns a new configuration for a client that trusts this cluster; nil without [ClusterConfig.TLS].
+// TLSConfig returns a new configuration for a client that trusts this cluster; nil without
+// [ClusterConfig.TLS].
 func (c *Cluster) TLSConfig() *tls.Config {
 	if c.certs == nil {
 		return nil

@@ -121,7 +121,9 @@ func (v view) settled() error {
 	}
 	for t := range image.Topics() {
 		for index, p := range t.Partitions {
-			if i := slices.IndexFunc(p.Replicas, func(id int32) bool { return v[id] != nil && (!p.InISR(id) || v[p.Leader] == nil) }); i >= 0 {
+			if i := slices.IndexFunc(p.Replicas, func(id int32) bool {
+				return v[id] != nil && (!p.InISR(id) || v[p.Leader] == nil)
+			}); i >= 0 {
 				return fmt.Errorf("the replica of %s-%d on node %d is not in sync", t.Name, index, p.Replicas[i])
 			}
 		}

@@ -1,5 +1,5 @@
-// Package gregor runs a Kafka broker inside a Go program: for tests that need a real broker, and for programs that
-// need a log.
+// Package gregor runs a Kafka broker inside a Go program: for tests that need a real broker, and
+// for programs that need a log.
 //
 //	b, err := gregor.Start(ctx, gregor.Config{Dir: "data"})
 //	if err != nil {
@@ -8,11 +8,11 @@
 //	defer b.Close()
 //	// any Kafka client: b.Addr()
 //
-// The broker is its own controller and stores everything in one directory, in Apache Kafka's format. It has no global
-// state: a program can run several brokers, each with its own directory.
+// The broker is its own controller and stores everything in one directory, in Apache Kafka's
+// format. It has no global state: a program can run several brokers, each with its own directory.
 //
-// [StartCluster] runs several nodes for a test, with TLS and users if you ask for them. The test can drop and delay
-// requests ([Cluster.Inject]), and kill a [Node], cut it off or fill its disk.
+// [StartCluster] runs several nodes for a test, with TLS and users if you ask for them. The test
+// can drop and delay requests ([Cluster.Inject]), and kill a [Node], cut it off or fill its disk.
 package gregor
 
 import (
@@ -29,14 +29,15 @@ import (
 	"gregor/internal/node"
 )
 
-// Config has the settings of a broker. The zero Config is a broker at a free port of the loopback interface. Its data
-// is deleted when it is closed.
+// Config has the settings of a broker. The zero Config is a broker at a free port of the loopback
+// interface. Its data is deleted when it is closed.
 type Config struct {
-	// Dir is the data directory, which is created if it does not exist. If Dir is empty, the data is in a temporary
-	// directory that Close removes.
+	// Dir is the data directory, which is created if it does not exist. If Dir is empty, the data
+	// is in a temporary directory that Close removes.
 	Dir string
 
-	// Addr is the address to listen at (host:port). Port 0 means any free port. The default is 127.0.0.1:0.
+	// Addr is the address to listen at (host:port). Port 0 means any free port. The default is
+	// 127.0.0.1:0.
 	Addr string
 
 	// Properties are settings as in Kafka's server.properties. They override the other fields.
@@ -46,10 +47,12 @@ type Config struct {
 	// logged.
 	Log io.Writer
 
-	// LogLevel is the lowest level that is logged: TRACE, DEBUG, INFO, WARN or ERROR. The default is INFO.
+	// LogLevel is the lowest level that is logged: TRACE, DEBUG, INFO, WARN or ERROR. The default
+	// is INFO.
 	LogLevel string
 
-	// SchemaRegistry turns on the schema registry, at a free port of the loopback interface: see [Broker.RegistryURL].
+	// SchemaRegistry turns on the schema registry, at a free port of the loopback interface: see
+	// [Broker.RegistryURL].
 	SchemaRegistry bool
 }
 
@@ -61,8 +64,8 @@ type Broker struct {
 	temp string
 }
 
-// Start starts a broker and returns when it can serve clients. The context limits only the start. If a setting is
-// invalid, Start returns an error with the valid values and writes nothing.
+// Start starts a broker and returns when it can serve clients. The context limits only the start.
+// If a setting is invalid, Start returns an error with the valid values and writes nothing.
 func Start(ctx context.Context, c Config) (b *Broker, err error) {
 	b = &Broker{}
 	defer func() {
@@ -127,8 +130,8 @@ func (b *Broker) ClusterID() string { return b.node.ClusterID() }
 // NodeID returns the id of the broker.
 func (b *Broker) NodeID() int32 { return b.node.NodeID() }
 
-// Failed returns a channel that is closed when the broker cannot continue, for example because its disk failed. Err
-// then returns the reason. The caller must still call Close.
+// Failed returns a channel that is closed when the broker cannot continue, for example because its
+// disk failed. Err then returns the reason. The caller must still call Close.
 func (b *Broker) Failed() <-chan struct{} { return b.node.Failed() }
 
 // Err returns why the broker failed, or nil.
@@ -137,8 +140,8 @@ func (b *Broker) Err() error { return b.node.Err() }
 // closeTimeout is how long Close waits for pending replies.
 const closeTimeout = 5 * time.Second
 
-// Close stops the broker. It answers the requests that it has received, and syncs and closes the files. It may be
-// called twice.
+// Close stops the broker. It answers the requests that it has received, and syncs and closes the
+// files. It may be called twice.
 func (b *Broker) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()

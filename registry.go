@@ -4,7 +4,8 @@ import "strings"
 
 const registryKey = "schema.registry.listener"
 
-// RegistryURL returns the address of the schema registry, such as http://127.0.0.1:41234, or "" if it is off.
+// RegistryURL returns the address of the schema registry, such as http://127.0.0.1:41234, or "" if
+// it is off.
 func (b *Broker) RegistryURL() string { return b.node.RegistryURL() }
 
 // RegistryURL returns the address of the node's schema registry, or "" without
@@ -47,7 +48,8 @@ func (c ClusterConfig) addRegistry(p map[string]string, url string) {
 		return
 	}
 	for key := range p {
-		if key == "authorizer.class.name" || strings.HasSuffix(key, "ssl.client.auth") || strings.HasPrefix(key, "schema.registry.authentication") {
+		if key == "authorizer.class.name" || strings.HasSuffix(key, "ssl.client.auth") ||
+			strings.HasPrefix(key, "schema.registry.authentication") {
 			return
 		}
 	}

@@ -1,5 +1,5 @@
-// Package bench measures a whole broker over its socket: go test ./bench -bench . The parts have benchmarks of their own
-// beside them (go test -bench . ./internal/storage/log, ...).
+// Package bench measures a whole broker over its socket: go test ./bench -bench . The parts have
+// benchmarks of their own beside them (go test -bench . ./internal/storage/log, ...).
 package bench
 
 import (
@@ -24,7 +24,8 @@ func start(b *testing.B) string {
 	return broker.Addr()
 }
 
-// BenchmarkProduce has one client write records of some size with acks=all, batched as a client does by itself.
+// BenchmarkProduce has one client write records of some size with acks=all, batched as a client
+// does by itself.
 func BenchmarkProduce(b *testing.B) {
 	for _, size := range []int{100, 1000, 10_000} {
 		b.Run(fmt.Sprintf("bytes=%d", size), func(b *testing.B) {
@@ -48,7 +49,8 @@ func BenchmarkProduce(b *testing.B) {
 	}
 }
 
-// BenchmarkRoundTrip waits for the acknowledgement of each record before the next: the time of one produce request.
+// BenchmarkRoundTrip waits for the acknowledgement of each record before the next: the time of one
+// produce request.
 func BenchmarkRoundTrip(b *testing.B) {
 	addr := start(b)
 	kit.CreateTopic(b, addr, "written", 1)

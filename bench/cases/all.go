@@ -9,5 +9,6 @@ import (
 
 // All is every case, in the order of the report.
 func All() []harness.Case {
-	return slices.Concat(Produce(), Fetch(), Paired(), Cluster(), Scale(), Groups(), EpochGroups(), BusyCoordinator(), Start(), Tools(), Clients(), production.Cases())
+	return slices.Concat(Produce(), Fetch(), Paired(), Cluster(), Scale(), Groups(),
+		EpochGroups(), BusyCoordinator(), Start(), Tools(), Clients(), production.Cases())
 }

@@ -40,9 +40,10 @@ func BusyCoordinator() (all []harness.Case) {
 	config := harness.Config{Extra: []string{"offsets.topic.num.partitions=1", "group.streams.num.standby.replicas=1"}}
 	for _, groups := range []int{teams, 10 * teams} {
 		all = append(all, harness.Case{
-			Name:  fmt.Sprint("patterns-", groups),
-			Title: fmt.Sprintf("%d groups with regular expressions, 3,000 topics, and a streams group of 10,000 tasks and 200 members", groups),
-			Only:  []string{"gregor", harness.ApacheName}, Fresh: true, NoTopic: true, Config: config,
+			Name: fmt.Sprint("patterns-", groups),
+			Title: fmt.Sprintf("%d groups with regular expressions, 3,000 topics, and a streams group of 10,000 tasks and 200 members",
+				groups),
+			Only: []string{"gregor", harness.ApacheName}, Fresh: true, NoTopic: true, Config: config,
 			Measure: func(ctx context.Context, t *harness.Target) (harness.Figures, error) {
 				return measureBusyCoordinator(ctx, t, groups)
 			},
@@ -113,7 +114,9 @@ func (b *busyCoordinator) prepare(ctx context.Context, conn *load.Conn, groups i
 	b.topics = teams * topicsOfATeam
 	b.patterns = load.Patterns{Conn: conn}
 	b.patterns.Add(groups)
-	b.streams = load.Streams{Conn: conn, Name: "application", Source: ofStreams.Names()[0], Changelog: ofStreams.Names()[1], Subtopologies: streamsSide}
+	b.streams = load.Streams{
+		Conn: conn, Name: "application", Source: ofStreams.Names()[0], Changelog: ofStreams.Names()[1], Subtopologies: streamsSide,
+	}
 	b.streams.Add(streamsMembers)
 	return b.settle(ctx)
 }

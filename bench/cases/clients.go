@@ -22,12 +22,18 @@ func Clients() []harness.Case {
 	show := []string{harness.CPUperGB, harness.ClientGB, harness.RSS}
 	perf := []string{harness.CPUperGB, harness.P50, harness.P99, harness.RSS}
 	return []harness.Case{
-		{Name: "franz-produce", Title: "franz-go producing records of 1 KB, acks=all, idempotent", Workload: write, Measure: franzProduce, Main: harness.MBps, Show: show},
-		{Name: "franz-fetch", Title: "franz-go reading 3 x 150 MB in records of 1 KB", Workload: write, Measure: franzFetch, Main: harness.MBps, Show: show},
-		{Name: "perf-produce", Title: "Kafka's kafka-producer-perf-test, 300,000 records of 1 KB, acks=all", Workload: write, Measure: perfProduce(kafkaPerf), Main: harness.MBps, Show: perf},
-		{Name: "perf-fetch", Title: "Kafka's kafka-consumer-perf-test, 450,000 records of 1 KB", Workload: write, Measure: perfFetch(kafkaPerf), Main: harness.MBps, Show: show},
-		{Name: "ours-produce", Title: "our kafka-producer-perf-test, 300,000 records of 1 KB, acks=all", Workload: write, Measure: perfProduce(ourPerf), Main: harness.MBps, Show: perf},
-		{Name: "ours-fetch", Title: "our kafka-consumer-perf-test, 450,000 records of 1 KB", Workload: write, Measure: perfFetch(ourPerf), Main: harness.MBps, Show: show},
+		{Name: "franz-produce", Title: "franz-go producing records of 1 KB, acks=all, idempotent",
+			Workload: write, Measure: franzProduce, Main: harness.MBps, Show: show},
+		{Name: "franz-fetch", Title: "franz-go reading 3 x 150 MB in records of 1 KB",
+			Workload: write, Measure: franzFetch, Main: harness.MBps, Show: show},
+		{Name: "perf-produce", Title: "Kafka's kafka-producer-perf-test, 300,000 records of 1 KB, acks=all",
+			Workload: write, Measure: perfProduce(kafkaPerf), Main: harness.MBps, Show: perf},
+		{Name: "perf-fetch", Title: "Kafka's kafka-consumer-perf-test, 450,000 records of 1 KB",
+			Workload: write, Measure: perfFetch(kafkaPerf), Main: harness.MBps, Show: show},
+		{Name: "ours-produce", Title: "our kafka-producer-perf-test, 300,000 records of 1 KB, acks=all",
+			Workload: write, Measure: perfProduce(ourPerf), Main: harness.MBps, Show: perf},
+		{Name: "ours-fetch", Title: "our kafka-consumer-perf-test, 450,000 records of 1 KB",
+			Workload: write, Measure: perfFetch(ourPerf), Main: harness.MBps, Show: show},
 	}
 }
 
@@ -52,7 +58,8 @@ func franzProduce(ctx context.Context, t *harness.Target) (harness.Figures, erro
 	if err := speaksAll(t); err != nil {
 		return nil, err
 	}
-	c, err := kgo.NewClient(kgo.SeedBrokers(t.Addrs()...), kgo.DefaultProduceTopic(t.Topic), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	c, err := kgo.NewClient(kgo.SeedBrokers(t.Addrs()...),
+		kgo.DefaultProduceTopic(t.Topic), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +98,8 @@ func clientFigures(records int64, u harness.Usage, took time.Duration) harness.F
 // fill writes the records for the consumer cases.
 func fill(ctx context.Context, t *harness.Target) error {
 	p := producer(t, t.Topic)
-	return load.Fill(ctx, t.Topic, p.Addrs, load.Batch(readPerBatch, clientRecord, time.Now().UnixMilli()), readRecords/readPerBatch/len(p.Addrs))
+	return load.Fill(ctx, t.Topic, p.Addrs, load.Batch(readPerBatch, clientRecord, time.Now().UnixMilli()),
+		readRecords/readPerBatch/len(p.Addrs))
 }
 
 func franzFetch(ctx context.Context, t *harness.Target) (harness.Figures, error) {
@@ -135,8 +143,10 @@ func ourPerf(ctx context.Context, t *harness.Target, name string, args ...string
 
 func perfProduce(tool perfTool) func(context.Context, *harness.Target) (harness.Figures, error) {
 	return func(ctx context.Context, t *harness.Target) (harness.Figures, error) {
-		out, u, err := runPerf(ctx, t, tool, "producer-perf-test", "--topic", t.Topic, "--num-records", strconv.Itoa(perfRecords), "--record-size", strconv.Itoa(clientRecord),
-			"--throughput", "-1", "--producer-props", "bootstrap.servers="+t.Addrs()[0], "acks=all", "batch.size="+strconv.Itoa(producerBytes))
+		out, u, err := runPerf(ctx, t, tool, "producer-perf-test", "--topic", t.Topic,
+			"--num-records", strconv.Itoa(perfRecords), "--record-size", strconv.Itoa(clientRecord),
+			"--throughput", "-1", "--producer-props", "bootstrap.servers="+t.Addrs()[0],
+			"acks=all", "batch.size="+strconv.Itoa(producerBytes))
 		if err != nil {
 			return nil, err
 		}
@@ -156,7 +166,8 @@ func perfFetch(tool perfTool) func(context.Context, *harness.Target) (harness.Fi
 		if err := fill(ctx, t); err != nil {
 			return nil, err
 		}
-		out, u, err := runPerf(ctx, t, tool, "consumer-perf-test", "--bootstrap-server", t.Addrs()[0], "--topic", t.Topic, "--messages", strconv.Itoa(readRecords), "--timeout", "20000")
+		out, u, err := runPerf(ctx, t, tool, "consumer-perf-test", "--bootstrap-server", t.Addrs()[0],
+			"--topic", t.Topic, "--messages", strconv.Itoa(readRecords), "--timeout", "20000")
 		if err != nil {
 			return nil, err
 		}

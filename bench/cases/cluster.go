@@ -15,13 +15,19 @@ const brokers = 3
 func Cluster() []harness.Case {
 	cluster := harness.Config{Nodes: brokers}
 	return []harness.Case{
-		{Name: "cluster-large", Title: "three brokers, RF 3, acks=all: 128 x 1 KB, 3 partitions", Config: cluster, Touch: 3000, // three times what one broker writes
+		// three times what one broker writes
+		{Name: "cluster-large", Title: "three brokers, RF 3, acks=all: 128 x 1 KB, 3 partitions", Config: cluster, Touch: 3000,
 			Workload: harness.Workload{Partitions: 3, Replicas: brokers, Conns: 2, InFlight: 5, Records: 128, RecordBytes: 1000, Acks: -1},
-			Measure:  replicated, Main: harness.MBps, Show: []string{harness.CPUperGB, harness.MachineGB, harness.P50, harness.P99, harness.RSS, harness.RSSMost}},
-		{Name: "cluster-small", Title: "three brokers, RF 3, acks=all: one record of 100 bytes, 18 connections, 8 in flight, 3 partitions", Config: cluster,
+			Measure:  replicated, Main: harness.MBps, Show: []string{
+				harness.CPUperGB, harness.MachineGB, harness.P50, harness.P99, harness.RSS, harness.RSSMost,
+			}},
+		{Name: "cluster-small",
+			Title: "three brokers, RF 3, acks=all: one record of 100 bytes, 18 connections, 8 in flight, 3 partitions", Config: cluster,
 			Workload: harness.Workload{Partitions: 3, Replicas: brokers, Conns: 6, InFlight: 8, Records: 1, RecordBytes: 100, Acks: -1},
-			Measure:  replicated, Main: harness.Requests, Show: []string{harness.CPUperM, harness.P50, harness.P99, harness.RSS, harness.RSSMost}},
-		{Name: "cluster-idle", Title: "memory of three brokers that have nothing to do, after three seconds", Config: cluster, NoTopic: true, Any: true, Fresh: true,
+			Measure:  replicated, Main: harness.Requests,
+			Show: []string{harness.CPUperM, harness.P50, harness.P99, harness.RSS, harness.RSSMost}},
+		{Name: "cluster-idle", Title: "memory of three brokers that have nothing to do, after three seconds",
+			Config: cluster, NoTopic: true, Any: true, Fresh: true,
 			Measure: idleMemory, Main: harness.RSSMost, Show: []string{harness.RSS, harness.RSSAnon, harness.RSSFile}},
 	}
 }

@@ -15,12 +15,15 @@ import (
 func EpochGroups() []harness.Case {
 	brokers := []string{"gregor", "gregor-login", harness.ApacheName}
 	return []harness.Case{
-		{Name: "consumers", Title: "a consumer group of 1,000 members, 1,000 partitions: until all partitions are spread evenly", Only: brokers,
-			Workload: harness.Workload{Partitions: 1000}, Measure: consumers, Main: Together, Show: []string{OneLess, GroupCPU, harness.RSS}},
+		{Name: "consumers",
+			Title: "a consumer group of 1,000 members, 1,000 partitions: until all partitions are spread evenly", Only: brokers,
+			Workload: harness.Workload{Partitions: 1000}, Measure: consumers,
+			Main: Together, Show: []string{OneLess, GroupCPU, harness.RSS}},
 		{Name: "many-groups", Title: "10,000 consumer groups with one member and 3 partitions each", Only: brokers, Fresh: true,
 			Workload: harness.Workload{Partitions: 3}, Measure: manyGroups, Main: harness.RSS, Show: []string{GroupCPU}},
 		{Name: "share", Title: "a share group: 6 consumers, 3 partitions, records of 100 bytes, 500 in each fetch", Only: brokers,
-			Workload: harness.Workload{Partitions: 3, Readers: 2, Records: 100, RecordBytes: 100}, Measure: shareGroup, Main: harness.Records, Show: []string{harness.CPUperM, harness.RSS}},
+			Workload: harness.Workload{Partitions: 3, Readers: 2, Records: 100, RecordBytes: 100},
+			Measure:  shareGroup, Main: harness.Records, Show: []string{harness.CPUperM, harness.RSS}},
 	}
 }
 
@@ -41,7 +44,8 @@ func consumers(ctx context.Context, t *harness.Target) (harness.Figures, error) 
 	time.Sleep(7*time.Second + time.Duration(t.Round%3)*5*time.Second/3)
 	less, err := g.Leave(ctx)
 	u := stop()
-	return harness.Figures{Together: harness.Ms(together), OneLess: harness.Ms(less), GroupCPU: harness.Ms(u.Server)}.Add(u.Figures(0, 0)), err
+	return harness.Figures{Together: harness.Ms(together), OneLess: harness.Ms(less),
+		GroupCPU: harness.Ms(u.Server)}.Add(u.Figures(0, 0)), err
 }
 
 func manyGroups(ctx context.Context, t *harness.Target) (harness.Figures, error) {
@@ -72,7 +76,8 @@ func shareGroup(ctx context.Context, t *harness.Target) (harness.Figures, error)
 	w := t.Case.Workload
 	q := load.Queue{Addr: t.Addrs()[0], Topic: t.Topic, Partitions: w.Partitions, Consumers: w.Readers, Records: int64(batches * w.Records)}
 	q.ClientAddr, q.Dial = t.Client()
-	if err := load.Fill(ctx, t.Topic, slices.Repeat([]string{q.Addr}, w.Partitions), load.Batch(w.Records, w.RecordBytes, time.Now().UnixMilli()), batches); err != nil {
+	if err := load.Fill(ctx, t.Topic, slices.Repeat([]string{q.Addr}, w.Partitions),
+		load.Batch(w.Records, w.RecordBytes, time.Now().UnixMilli()), batches); err != nil {
 		return nil, err
 	}
 	var u harness.Usage
@@ -89,5 +94,6 @@ func shareGroup(ctx context.Context, t *harness.Target) (harness.Figures, error)
 		u = stop()
 	}
 	records := float64(q.Records) * float64(w.Partitions)
-	return harness.Figures{harness.Records: records / u.Elapsed.Seconds(), harness.CPUperM: u.Server.Seconds() / records * 1e6}.Add(u.Figures(0, 0)), nil
+	return harness.Figures{harness.Records: records / u.Elapsed.Seconds(),
+		harness.CPUperM: u.Server.Seconds() / records * 1e6}.Add(u.Figures(0, 0)), nil
 }

@@ -28,22 +28,42 @@ func Fetch() []harness.Case {
 	for _, tail := range []struct{ readers, perSecond int }{{1, 5000}, {10, 1000}, {100, 100}, {2000, 10}} {
 		cases = append(cases, harness.Case{Name: fmt.Sprintf("tail-%d", tail.readers),
 			Title: fmt.Sprintf("at the tail: %d records a second of 1 KB each, read by %d", tail.perSecond, tail.readers),
-			Workload: harness.Workload{Partitions: 1, Conns: 4, InFlight: 1, Records: 1, RecordBytes: 1000, Acks: -1, PerSecond: tail.perSecond,
-				Readers: tail.readers, MaxWait: 500 * time.Millisecond},
+			Workload: harness.Workload{
+				Partitions: 1, Conns: 4, InFlight: 1, Records: 1, RecordBytes: 1000, Acks: -1, PerSecond: tail.perSecond,
+				Readers: tail.readers, MaxWait: 500 * time.Millisecond,
+			},
 			Measure: follow, Main: harness.Deliver50,
 			Show: []string{harness.Deliver99, harness.Deliver999, CPUperDelivery, harness.ClientM, harness.P50, harness.P99}})
 	}
 	return append(cases,
 		harness.Case{Name: "mixed", Title: "production and consumption at once: 128 x 1 KB, 3 partitions, a reader each",
-			Workload: harness.Workload{Partitions: 3, Conns: 2, InFlight: 5, Records: 128, RecordBytes: 1000, Acks: -1, Readers: 1, MaxWait: 500 * time.Millisecond, Keep: 1 << 30},
-			Measure:  follow, Touch: 3000, Main: harness.MBps, Show: []string{harness.ReadMBps, harness.CPUperGB, harness.ClientGB, harness.MachineGB, harness.P50, harness.P99, harness.RSS}},
-		harness.Case{Name: "ack", Title: "acknowledgement at a fixed rate: 2,000 records a second of 1 KB, one each request, 8 connections, a client that does not sleep",
-			Workload: harness.Workload{Partitions: 3, Conns: 8, InFlight: 1, Records: 1, RecordBytes: 1000, Acks: -1, PerSecond: 2000, Spin: true},
-			Measure:  produce, Main: harness.P50, Show: []string{harness.P99, harness.P999, harness.CPUperM, harness.ClientM}},
-		harness.Case{Name: "latency", Title: "end to end at a fixed rate: 2,000 records a second of 1 KB, one each request, 8 connections, a reader for each of 3 partitions",
-			Workload: harness.Workload{Partitions: 3, Conns: 8, InFlight: 1, Records: 1, RecordBytes: 1000, Acks: -1, PerSecond: 2000, Readers: 1, MaxWait: 500 * time.Millisecond},
-			Measure:  follow, Main: harness.Deliver50,
-			Show: []string{harness.Deliver99, harness.Deliver999, harness.P50, harness.P99, harness.P999, harness.CPUperM, harness.ClientM}},
+			Workload: harness.Workload{
+				Partitions: 3, Conns: 2, InFlight: 5, Records: 128, RecordBytes: 1000,
+				Acks: -1, Readers: 1, MaxWait: 500 * time.Millisecond, Keep: 1 << 30,
+			},
+			Measure: follow, Touch: 3000, Main: harness.MBps, Show: []string{
+				harness.ReadMBps, harness.CPUperGB, harness.ClientGB, harness.MachineGB, harness.P50, harness.P99, harness.RSS,
+			}},
+		harness.Case{
+			Name:  "ack",
+			Title: "acknowledgement at a fixed rate: 2,000 records a second of 1 KB, one each request, 8 connections, a client that does not sleep",
+			Workload: harness.Workload{
+				Partitions: 3, Conns: 8, InFlight: 1, Records: 1, RecordBytes: 1000, Acks: -1, PerSecond: 2000, Spin: true,
+			},
+			Measure: produce, Main: harness.P50, Show: []string{harness.P99, harness.P999, harness.CPUperM, harness.ClientM},
+		},
+		harness.Case{
+			Name:  "latency",
+			Title: "end to end at a fixed rate: 2,000 records a second of 1 KB, one each request, 8 connections, a reader for each of 3 partitions",
+			Workload: harness.Workload{
+				Partitions: 3, Conns: 8, InFlight: 1, Records: 1, RecordBytes: 1000,
+				Acks: -1, PerSecond: 2000, Readers: 1, MaxWait: 500 * time.Millisecond,
+			},
+			Measure: follow, Main: harness.Deliver50,
+			Show: []string{
+				harness.Deliver99, harness.Deliver999, harness.P50, harness.P99, harness.P999, harness.CPUperM, harness.ClientM,
+			},
+		},
 	)
 }
 

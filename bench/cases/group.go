@@ -29,7 +29,8 @@ const (
 // Groups are the cases of consumer groups.
 func Groups() []harness.Case {
 	return []harness.Case{{Name: "group", Title: "a group of 100 members, 300 partitions, classic protocol; heartbeats every 50 ms",
-		Workload: harness.Workload{Partitions: groupedParts}, Measure: group, Main: Together, Show: []string{OneMore, OneLess, GroupCPU, harness.RSS}}}
+		Workload: harness.Workload{Partitions: groupedParts}, Measure: group,
+		Main: Together, Show: []string{OneMore, OneLess, GroupCPU, harness.RSS}}}
 }
 
 func group(ctx context.Context, t *harness.Target) (f harness.Figures, err error) {

@@ -16,7 +16,8 @@ func lastLine(out string) string {
 
 // producerFigures reads the last line of kafka-producer-perf-test:
 //
-//	300000 records sent, 105000.1 records/sec (100.14 MB/sec), 25.1 ms avg latency, 301.0 ms max latency, 20 ms 50th, 66 ms 95th, 80 ms 99th, 90 ms 99.9th.
+//	300000 records sent, 105000.1 records/sec (100.14 MB/sec), 25.1 ms avg latency, 301.0 ms max latency,
+//	20 ms 50th, 66 ms 95th, 80 ms 99th, 90 ms 99.9th.
 func producerFigures(out string) (harness.Figures, error) {
 	line := lastLine(out)
 	var records, perSecond float64
@@ -42,8 +43,8 @@ func producerFigures(out string) (harness.Figures, error) {
 	return f, nil
 }
 
-// consumerFigures reads the table that kafka-consumer-perf-test prints: a line of names and one of values. The speed is
-// that of fetching, without the time to join a group.
+// consumerFigures reads the table that kafka-consumer-perf-test prints: a line of names and one of
+// values. The speed is that of fetching, without the time to join a group.
 func consumerFigures(out string) (harness.Figures, error) {
 	var names []string
 	for line := range strings.Lines(out) {

@@ -37,16 +37,25 @@ func Produce() []harness.Case {
 			Measure: produce, Main: harness.P99, Show: []string{harness.P50, harness.P999, harness.CPUperGB}},
 		{Name: "small", Title: "small requests: one record of 100 bytes, 16 connections, 8 in flight",
 			Workload: harness.Workload{Partitions: 3, Conns: 16, InFlight: 8, Records: 1, RecordBytes: 100, Acks: -1},
-			Measure:  produce, Main: harness.Requests, Show: []string{harness.CPUperM, harness.ClientM, harness.P50, harness.P99, harness.RSS}},
-		{Name: "flush", Title: "flush before acknowledge: 32 connections, one record each", Workload: flush, Config: harness.Config{Flush: true},
+			Measure:  produce, Main: harness.Requests, Show: []string{
+				harness.CPUperM, harness.ClientM, harness.P50, harness.P99, harness.RSS,
+			}},
+		{Name: "flush", Title: "flush before acknowledge: 32 connections, one record each",
+			Workload: flush, Config: harness.Config{Flush: true},
 			Measure: produce, Main: harness.Requests, Show: []string{harness.CPUperM, harness.ClientM, harness.P50, harness.P99}},
 		{Name: "noflush", Title: "the same, flushed by the system when it likes", Workload: one,
 			Measure: produce, Main: harness.Requests, Show: []string{harness.CPUperM, harness.ClientM, harness.P50, harness.P99}},
 	}
 	for _, codec := range []record.Codec{record.LZ4, record.Zstd} {
-		cases = append(cases, harness.Case{Name: codec.String(), Title: fmt.Sprintf("compressed batches: 128 x 1 KB of text, %v, acks=all, 3 partitions", codec),
-			Workload: harness.Workload{Partitions: 3, Conns: 2, InFlight: 5, Records: 128, RecordBytes: 1000, Codec: codec.String(), Acks: -1},
-			Measure:  produce, Main: harness.Requests, Show: []string{harness.MBps, harness.CPUperM, harness.ClientM, harness.P50, harness.P99, harness.RSS}})
+		cases = append(cases, harness.Case{
+			Name: codec.String(), Title: fmt.Sprintf("compressed batches: 128 x 1 KB of text, %v, acks=all, 3 partitions", codec),
+			Workload: harness.Workload{
+				Partitions: 3, Conns: 2, InFlight: 5, Records: 128, RecordBytes: 1000, Codec: codec.String(), Acks: -1,
+			},
+			Measure: produce, Main: harness.Requests, Show: []string{
+				harness.MBps, harness.CPUperM, harness.ClientM, harness.P50, harness.P99, harness.RSS,
+			},
+		})
 	}
 	return cases
 }

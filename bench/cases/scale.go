@@ -26,15 +26,22 @@ var many = load.Topics{Name: "many", Count: 10, Partitions: 1000, Replicas: 1, C
 func Scale() []harness.Case {
 	turns := harness.Workload{Partitions: many.Partitions, Conns: 1, InFlight: 4, Records: 1, RecordBytes: 100, Acks: -1}
 	return []harness.Case{
-		{Name: "partitions", Title: "10,000 partitions: made, then written in turn, one record of 100 bytes each, 10 connections, 4 in flight", Fresh: true, NoTopic: true,
-			Workload: turns, Measure: partitions, Main: Create, Show: []string{harness.Requests, harness.P99, harness.CPUperM, RSSBefore, harness.RSS, harness.RSSAnon, harness.RSSFile}},
+		{Name: "partitions",
+			Title: "10,000 partitions: made, then written in turn, one record of 100 bytes each, 10 connections, 4 in flight",
+			Fresh: true, NoTopic: true,
+			Workload: turns, Measure: partitions, Main: Create, Show: []string{
+				harness.Requests, harness.P99, harness.CPUperM, RSSBefore, harness.RSS, harness.RSSAnon, harness.RSSFile,
+			}},
 		{Name: "partitions-restart", Title: "10,000 partitions that have been written to: start after kill -9", Fresh: true, NoTopic: true,
-			Workload: turns, Measure: partitionsRestart, Main: Serves, Show: []string{Answers, harness.RSS, harness.RSSAnon, harness.RSSFile}},
+			Workload: turns, Measure: partitionsRestart, Main: Serves,
+			Show: []string{Answers, harness.RSS, harness.RSSAnon, harness.RSSFile}},
 		{Name: "idle", Title: "5,000 idle connections", Fresh: true, NoTopic: true,
 			Workload: harness.Workload{Conns: 5000}, Measure: idleConns, Main: harness.PerConn, Show: []string{RSSBefore, harness.RSS}},
 		{Name: "active", Title: "1,000 active connections: one record of 100 bytes, one in flight",
 			Workload: harness.Workload{Partitions: 3, Conns: 1000, InFlight: 1, Records: 1, RecordBytes: 100, Acks: -1},
-			Measure:  produce, Main: harness.Requests, Show: []string{harness.CPUperM, harness.ClientM, harness.P50, harness.P99, harness.RSS}},
+			Measure:  produce, Main: harness.Requests, Show: []string{
+				harness.CPUperM, harness.ClientM, harness.P50, harness.P99, harness.RSS,
+			}},
 	}
 }
 

@@ -9,8 +9,10 @@ import (
 
 // Start returns the cases that measure startup.
 func Start() []harness.Case {
-	return []harness.Case{{Name: "start", Title: "start to ready, empty, after a clean end", Fresh: true, NoTopic: true, Any: true, Measure: start,
-		Main: harness.Millis, Show: []string{harness.RSS, harness.RSSAnon, harness.RSSFile}}}
+	return []harness.Case{
+		{Name: "start", Title: "start to ready, empty, after a clean end", Fresh: true, NoTopic: true, Any: true, Measure: start,
+			Main: harness.Millis, Show: []string{harness.RSS, harness.RSSAnon, harness.RSSFile}},
+	}
 }
 
 // start is the time from the start of the process to its first answer.

@@ -18,8 +18,10 @@ const ScriptMs = "by its script ms"
 
 // Tools returns the cases that measure command-line tools.
 func Tools() []harness.Case {
-	return []harness.Case{{Name: "list", Title: "kafka-topics --list of 100 topics, each project's own on its own server", NoTopic: true, Measure: list,
-		Main: harness.Millis, Show: []string{ScriptMs}}}
+	return []harness.Case{
+		{Name: "list", Title: "kafka-topics --list of 100 topics, each project's own on its own server", NoTopic: true, Measure: list,
+			Main: harness.Millis, Show: []string{ScriptMs}},
+	}
 }
 
 // listed is the number of runs of each tool. The median time is reported.
@@ -34,7 +36,9 @@ func list(ctx context.Context, t *harness.Target) (harness.Figures, error) {
 		return nil, err
 	}
 	f := harness.Figures{}
-	for name, make := range map[string]func(context.Context, string, ...string) (*exec.Cmd, error){harness.Millis: tools.Tool, ScriptMs: tools.Script} {
+	for name, make := range map[string]func(context.Context, string, ...string) (*exec.Cmd, error){
+		harness.Millis: tools.Tool, ScriptMs: tools.Script,
+	} {
 		var times []time.Duration
 		for i := range listed + 1 { // the first warms up, and builds the program if a script finds it stale
 			cmd, err := make(ctx, "topics", "--list", "--bootstrap-server", t.Addrs()[0])

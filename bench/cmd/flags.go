@@ -39,10 +39,13 @@ func parse(args []string) (*command, error) {
 	f.IntVar(&c.options.Port, "port", 31000, "the first port that servers get")
 	seconds(f, &c.options.Time, "seconds", 3, "length of what is measured in a run")
 	seconds(f, &c.options.Warmup, "warmup", 0.5, "seconds before it, in every run")
-	seconds(f, &c.options.Settle, "settle", 30, "seconds of a run that does not count on Apache Kafka, whose code is compiled meanwhile; most cases prod-* repeat it until the compilers are calm")
+	seconds(f, &c.options.Settle, "settle", 30,
+		"seconds of a run that does not count on Apache Kafka, whose code is compiled meanwhile; most cases prod-* repeat it until the compilers are calm")
 	f.BoolVar(&c.options.Small, "small", false, "run the cases prod-* at a small size, which only shows that they work")
-	f.StringVar(&c.options.Profiles, "profiles", "", "a directory for CPU profiles of gregor's first node: CASE/*.pprof, one for each measurement; it changes the figures")
-	guards := f.Bool("guarded", false, "also measure gregor and Apache Kafka with clients that use TLS, and with clients that log in and need permissions (NAME-tls, NAME-login)")
+	f.StringVar(&c.options.Profiles, "profiles", "",
+		"a directory for CPU profiles of gregor's first node: CASE/*.pprof, one for each measurement; it changes the figures")
+	guards := f.Bool("guarded", false,
+		"also measure gregor and Apache Kafka with clients that use TLS, and with clients that log in and need permissions (NAME-tls, NAME-login)")
 	quiet := f.Bool("quiet", false, "only the tables, not each run")
 	f.BoolVar(&c.list, "list", false, "list cases and servers")
 	f.StringVar(&c.json, "json", "", "file to write every run to, after each case")
@@ -58,14 +61,18 @@ func parse(args []string) (*command, error) {
 		return nil
 	})
 	var gregors []harness.Gregor
-	f.Func("gregor", "[NAME=]BINARY: gregor's program, or several under names of their own to be compared (default gregor=$GREGOR_BINARY or build/gregor)", func(s string) error {
-		name, binary, ok := strings.Cut(s, "=")
-		if !ok {
-			name, binary = "gregor", s
-		}
-		gregors = append(gregors, harness.Gregor{As: name, Binary: binary})
-		return nil
-	})
+	f.Func("gregor",
+		"[NAME=]BINARY: gregor's program, or several under names of their own to be compared (default gregor=$GREGOR_BINARY or build/gregor)",
+		func(
+			s string,
+		) error {
+			name, binary, ok := strings.Cut(s, "=")
+			if !ok {
+				name, binary = "gregor", s
+			}
+			gregors = append(gregors, harness.Gregor{As: name, Binary: binary})
+			return nil
+		})
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}

@@ -1,4 +1,5 @@
-// Command bench measures gregor beside its peers and beside the physical limit: see package harness.
+// Command bench measures gregor beside its peers and beside the physical limit: see package
+// harness.
 //
 //	make build build/bench
 //	build/bench -cases 'large|small' -servers 'gregor|limit' -seconds 3 -rounds 3

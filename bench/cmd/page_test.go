@@ -12,7 +12,8 @@ import (
 	"gregor/bench/harness"
 )
 
-// TestPage: the table in docs/performance.md is what docs/performance/figures.json says. make bench-page writes it.
+// TestPage: the table in docs/performance.md is what docs/performance/figures.json says. make
+// bench-page writes it.
 func TestPage(t *testing.T) {
 	const document, figures = "../../docs/performance.md", "../../docs/performance/figures.json"
 	r, err := harness.ReadReport(figures)
@@ -56,7 +57,8 @@ func TestLines(t *testing.T) {
 // TestDocumentWithoutMeasuring writes a page from the file of -json alone.
 func TestDocumentWithoutMeasuring(t *testing.T) {
 	document := t.TempDir() + "/page.md"
-	if err := os.WriteFile(document, []byte("<!-- bench production -->\n<!-- /bench -->\n<!-- bench ratios -->\n<!-- /bench -->\n"), 0o644); err != nil {
+	if err := os.WriteFile(document,
+		[]byte("<!-- bench production -->\n<!-- /bench -->\n<!-- bench ratios -->\n<!-- /bench -->\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if err := run(t.Context(), []string{"-cases", "", "-json", "../../docs/performance/figures.json", "-document", document}); err != nil {

@@ -47,9 +47,13 @@ func (b *broker) start() (err error) {
 	req := kmsg.NewPtrBrokerRegistrationRequest()
 	req.BrokerID, req.ClusterID, req.IncarnationID = b.id, b.c.id, ident.NewUUID()
 	req.Rack, req.LogDirs = &b.rack, [][16]byte{b.dir}
-	req.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "PLAINTEXT", Host: "127.0.0.1", Port: uint16(b.listener.Addr().(*net.TCPAddr).Port)}}
+	req.Listeners = []kmsg.BrokerRegistrationRequestListener{
+		{Name: "PLAINTEXT", Host: "127.0.0.1", Port: uint16(b.listener.Addr().(*net.TCPAddr).Port)},
+	}
 	for name, r := range controller.SupportedFeatures() {
-		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max})
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{
+			Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max,
+		})
 	}
 	resp, err := ask(b.c.t.Context(), b.link, req, func(r *kmsg.BrokerRegistrationResponse) int16 { return r.ErrorCode })
 	if err != nil {
@@ -104,9 +108,13 @@ func (b *broker) expandISRs(image *metadata.Image, led []partitionOf) error {
 	for _, p := range led {
 		want := kmsg.AlterPartitionRequestTopicPartition{Partition: p.index, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch}
 		for _, id := range p.Replicas {
-			want.NewEpochISR = append(want.NewEpochISR, kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{BrokerID: id, BrokerEpoch: image.Broker(id).Epoch})
+			want.NewEpochISR = append(want.NewEpochISR, kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{
+				BrokerID: id, BrokerEpoch: image.Broker(id).Epoch,
+			})
 		}
-		req.Topics = append(req.Topics, kmsg.AlterPartitionRequestTopic{TopicID: p.topic.ID, Partitions: []kmsg.AlterPartitionRequestTopicPartition{want}})
+		req.Topics = append(req.Topics, kmsg.AlterPartitionRequestTopic{
+			TopicID: p.topic.ID, Partitions: []kmsg.AlterPartitionRequestTopicPartition{want},
+		})
 	}
 	_, err := ask(b.c.t.Context(), b.link, req, func(r *kmsg.AlterPartitionResponse) int16 { return r.ErrorCode })
 	return err

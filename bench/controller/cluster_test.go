@@ -85,11 +85,17 @@ func (c *cluster) startControllers() {
 }
 
 func (c *cluster) startObserver() {
-	values, _, err := config.ParseBroker(map[string]string{"node.id": "1", "metadata.log.max.record.bytes.between.snapshots": "1000000000000"})
+	values, _, err := config.ParseBroker(map[string]string{
+		"node.id": "1", "metadata.log.max.record.bytes.between.snapshots": "1000000000000",
+	})
 	c.must(err)
-	log, err := raft.OpenObserver(raft.ObserverOptions{Options: raft.Options{Dir: c.t.TempDir(), NodeID: observerID, ClusterID: c.id}, Bootstrap: c.addrs})
+	log, err := raft.OpenObserver(raft.ObserverOptions{
+		Options: raft.Options{Dir: c.t.TempDir(), NodeID: observerID, ClusterID: c.id}, Bootstrap: c.addrs,
+	})
 	c.must(err)
-	c.observer, err = controller.Open(c.t.Context(), controller.Options{NodeID: observerID, ClusterID: c.id, Journal: log, Config: config.NewLive(values)})
+	c.observer, err = controller.Open(c.t.Context(), controller.Options{
+		NodeID: observerID, ClusterID: c.id, Journal: log, Config: config.NewLive(values),
+	})
 	c.must(err)
 	c.t.Cleanup(func() { c.must(c.observer.Close()) })
 	c.must(c.observer.AddPublisher(c.t.Context(), c))
@@ -144,7 +150,8 @@ func (c *cluster) newLink() *link {
 	return l
 }
 
-// ask tries the controllers in turn, until one answers with a code that is not retriable. That code is the error.
+// ask tries the controllers in turn, until one answers with a code that is not retriable. That code
+// is the error.
 func ask[R kmsg.Response](ctx context.Context, l *link, req kmsg.Request, code func(R) int16) (answer R, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -35,7 +35,8 @@ func TestMeasure(t *testing.T) {
 	if os.Getenv("GREGOR_COMPARE") != "" {
 		s = shape{brokers: *brokers, racks: *racks, topics: *topics, partitions: *partitions, snapshotBytes: 20 << 20, timed: true}
 	}
-	t.Logf("%d brokers in %d racks, %d topics of %d partitions; CPU and peak are the highest of one controller", s.brokers, s.racks, s.topics, s.partitions)
+	t.Logf("%d brokers in %d racks, %d topics of %d partitions; CPU and peak are the highest of one controller",
+		s.brokers, s.racks, s.topics, s.partitions)
 	c := startCluster(t, s)
 	c.registerAll()
 	c.createAll()
@@ -43,7 +44,8 @@ func TestMeasure(t *testing.T) {
 	c.roundOfHeartbeats()
 	c.applyOneChange()
 
-	// A thousand copies of a million records would only measure the loopback device, so the other steps do without these fetches.
+	// A thousand copies of a million records would only measure the loopback device, so the other
+	// steps do without these fetches.
 	stopFetching := c.startFetching()
 	c.idle()
 	c.createOne()
@@ -75,7 +77,8 @@ func (c *cluster) measure(name string, step func()) time.Duration {
 		cpu = max(cpu, kit.CPU(node.Pid())-before[node.Pid()])
 		peak = max(peak, kit.PeakBytes(node.Pid()))
 	}
-	c.t.Logf("%-42s %7.3f s, CPU %5.2f s, peak %4d MB, longest heartbeat %4d ms", name, took.Seconds(), cpu.Seconds(), peak/1e6, c.longestHeartbeat.take().Milliseconds())
+	c.t.Logf("%-42s %7.3f s, CPU %5.2f s, peak %4d MB, longest heartbeat %4d ms",
+		name, took.Seconds(), cpu.Seconds(), peak/1e6, c.longestHeartbeat.take().Milliseconds())
 	if c.timed && peak > goalPeakBytes {
 		c.t.Errorf("the goal is %.0f MB", goalPeakBytes/1e6)
 	}

@@ -27,7 +27,9 @@ const (
 
 func (c *cluster) registerAll() {
 	for i := range c.brokers {
-		c.all = append(c.all, &broker{c: c, id: firstBrokerID + int32(i), rack: fmt.Sprint("rack-", i%c.racks), dir: ident.NewUUID(), link: c.newLink()})
+		c.all = append(c.all, &broker{
+			c: c, id: firstBrokerID + int32(i), rack: fmt.Sprint("rack-", i%c.racks), dir: ident.NewUUID(), link: c.newLink(),
+		})
 	}
 	c.measure("all brokers register", func() { c.must(inParallel(c.all, (*broker).start)) })
 }
@@ -58,7 +60,9 @@ func (briefCreation) MaxVersion() int16 { return 4 }
 func (c *cluster) create(partitions int, names ...string) {
 	req := briefCreation{kmsg.NewPtrCreateTopicsRequest()}
 	for _, name := range names {
-		req.Topics = append(req.Topics, kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: int32(partitions), ReplicationFactor: replicas})
+		req.Topics = append(req.Topics, kmsg.CreateTopicsRequestTopic{
+			Topic: name, NumPartitions: int32(partitions), ReplicationFactor: replicas,
+		})
 	}
 	_, err := ask(c.t.Context(), c.admin, req, func(r *kmsg.CreateTopicsResponse) int16 { return r.Topics[0].ErrorCode })
 	if !errors.Is(err, kerr.TopicAlreadyExists) { // an earlier try has succeeded
@@ -80,7 +84,8 @@ func (c *cluster) commit() {
 	c.await("topic "+name, func(image *metadata.Image) bool { return image.Topic(name) != nil })
 }
 
-// writeSnapshot fills the log with changes of the quotas for some long names, until each controller has written a snapshot with all topics.
+// writeSnapshot fills the log with changes of the quotas for some long names, until each controller
+// has written a snapshot with all topics.
 func (c *cluster) writeSnapshot() {
 	const nameBytes = 20_000
 	clients := make([]string, min(c.snapshotBytes/nameBytes, 20))
@@ -95,7 +100,8 @@ func (c *cluster) writeSnapshot() {
 		}
 		for _, node := range c.nodes {
 			kit.Until(c.t, "a snapshot is written", func() bool {
-				// A controller that was busy with an older snapshot begins the next one with a change.
+				// A controller that was busy with an older snapshot begins the next one with a
+				// change.
 				c.setQuotas(c.observer.Image().Offset(), "x")
 				took, ok := snapshotAfter(node.Log(), from)
 				slowest = max(slowest, took)
@@ -135,7 +141,8 @@ func (c *cluster) roundOfHeartbeats() {
 	c.measure("a heartbeat of each broker", func() { c.must(inParallel(c.all, (*broker).beat)) })
 }
 
-// applyOneChange measures what each broker does for a record: it decodes it, and makes the next image.
+// applyOneChange measures what each broker does for a record: it decodes it, and makes the next
+// image.
 func (c *cluster) applyOneChange() {
 	const rounds = 200
 	image := c.observer.Image()
@@ -227,13 +234,15 @@ func (c *cluster) returnBroker(b *broker) {
 
 func (c *cluster) electPreferred() {
 	c.measureFetched("all preferred leaders are elected", func() {
-		_, err := ask(c.t.Context(), c.admin, kmsg.NewPtrElectLeadersRequest(), func(r *kmsg.ElectLeadersResponse) int16 { return r.ErrorCode })
+		_, err := ask(c.t.Context(), c.admin, kmsg.NewPtrElectLeadersRequest(),
+			func(r *kmsg.ElectLeadersResponse) int16 { return r.ErrorCode })
 		c.must(err)
 		c.await("only preferred leaders", func(image *metadata.Image) bool { return image.NumNotPreferred() == 0 })
 	})
 }
 
-// shutDownBroker does not wait for the next regular heartbeats, with which the others confirm the new leaders.
+// shutDownBroker does not wait for the next regular heartbeats, with which the others confirm the
+// new leaders.
 func (c *cluster) shutDownBroker(b *broker) {
 	others := slices.DeleteFunc(slices.Clone(c.all), func(other *broker) bool { return other == b })
 	b.silence()
@@ -275,7 +284,8 @@ func (c *cluster) coldStart() {
 	c.checkPartitions()
 }
 
-// loseRack lets the sessions of a rack expire, as a power failure does. The time counts from the first broker that is fenced.
+// loseRack lets the sessions of a rack expire, as a power failure does. The time counts from the
+// first broker that is fenced.
 func (c *cluster) loseRack(rack string) {
 	lost := slices.DeleteFunc(slices.Clone(c.all), func(b *broker) bool { return b.rack != rack })
 	for _, b := range lost {
@@ -293,8 +303,8 @@ func (c *cluster) loseRack(rack string) {
 	c.checkPartitions()
 }
 
-// checkPartitions checks that only stopped brokers were fenced, that each partition is in three racks, that its ISR has exactly the
-// replicas that run, and that one of them leads.
+// checkPartitions checks that only stopped brokers were fenced, that each partition is in three
+// racks, that its ISR has exactly the replicas that run, and that one of them leads.
 func (c *cluster) checkPartitions() {
 	c.t.Helper()
 	if got := c.fencings.Load(); got != c.stopped {

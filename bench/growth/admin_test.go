@@ -11,22 +11,34 @@ import (
 func adminRequests() map[string]request {
 	first := []int32{0}
 	return map[string]request{
-		"ApiVersions":                              always(&kmsg.ApiVersionsRequest{ClientSoftwareName: "test", ClientSoftwareVersion: "1", NodeID: -1}),
-		"Metadata":                                 always(&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new(small)}}}),
-		"Metadata of all topics":                   always(&kmsg.MetadataRequest{}),
-		"DescribeTopicPartitions":                  always(&kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 1}),
-		"DescribeCluster":                          always(&kmsg.DescribeClusterRequest{EndpointType: 1, IncludeClusterAuthorizedOperations: true}),
-		"DescribeCluster with problems":            describeProblems,
-		"DescribeLogDirs":                          always(&kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{{Topic: long, Partitions: first}}}),
-		"ListConfigResources of groups":            always(&kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(kmsg.ConfigResourceTypeGroupConfig)}}),
-		"ListPartitionReassignments":               always(&kmsg.ListPartitionReassignmentsRequest{TimeoutMillis: timeoutMs}),
-		"ElectLeaders":                             always(&kmsg.ElectLeadersRequest{TimeoutMillis: timeoutMs, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: wide, Partitions: first}}}),
-		"AlterPartitionReassignments":              reassign,
-		"AlterConfigs of a topic":                  alterConfig(kmsg.ConfigResourceTypeTopic, small, "retention.ms"),
-		"AlterConfigs of a group":                  alterConfig(kmsg.ConfigResourceTypeGroupConfig, "group", "consumer.session.timeout.ms"),
-		"AlterConfigs of client metrics":           alterConfig(kmsg.ConfigResourceTypeClientMetrics, "all", "interval.ms"),
-		"CreateAcls, DeleteAcls":                   changeACL,
-		"AlterClientQuotas":                        func(b *broker) func() { return b.repeat(setQuotas(1e9, "bob"), setQuotas(2e9, "bob")) },
+		"ApiVersions": always(&kmsg.ApiVersionsRequest{
+			ClientSoftwareName: "test", ClientSoftwareVersion: "1", NodeID: -1,
+		}),
+		"Metadata":                always(&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new(small)}}}),
+		"Metadata of all topics":  always(&kmsg.MetadataRequest{}),
+		"DescribeTopicPartitions": always(&kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 1}),
+		"DescribeCluster": always(&kmsg.DescribeClusterRequest{
+			EndpointType: 1, IncludeClusterAuthorizedOperations: true,
+		}),
+		"DescribeCluster with problems": describeProblems,
+		"DescribeLogDirs": always(&kmsg.DescribeLogDirsRequest{
+			Topics: []kmsg.DescribeLogDirsRequestTopic{{Topic: long, Partitions: first}},
+		}),
+		"ListConfigResources of groups": always(&kmsg.ListConfigResourcesRequest{
+			ResourceTypes: []int8{int8(kmsg.ConfigResourceTypeGroupConfig)},
+		}),
+		"ListPartitionReassignments": always(&kmsg.ListPartitionReassignmentsRequest{TimeoutMillis: timeoutMs}),
+		"ElectLeaders": always(&kmsg.ElectLeadersRequest{
+			TimeoutMillis: timeoutMs, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: wide, Partitions: first}},
+		}),
+		"AlterPartitionReassignments":    reassign,
+		"AlterConfigs of a topic":        alterConfig(kmsg.ConfigResourceTypeTopic, small, "retention.ms"),
+		"AlterConfigs of a group":        alterConfig(kmsg.ConfigResourceTypeGroupConfig, "group", "consumer.session.timeout.ms"),
+		"AlterConfigs of client metrics": alterConfig(kmsg.ConfigResourceTypeClientMetrics, "all", "interval.ms"),
+		"CreateAcls, DeleteAcls":         changeACL,
+		"AlterClientQuotas": func(b *broker) func() {
+			return b.repeat(setQuotas(1e9, "bob"), setQuotas(2e9, "bob"))
+		},
 		"DescribeClientQuotas of a user":           describeQuota(true),
 		"DescribeClientQuotas of a user's clients": describeQuota(false),
 		"AlterUserScramCredentials":                always(setPasswords("bob")),
@@ -44,13 +56,19 @@ func adminRequests() map[string]request {
 			Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: wide}},
 		}),
 		"DescribeQuorum": always(&kmsg.DescribeQuorumRequest{
-			Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}},
+			Topics: []kmsg.DescribeQuorumRequestTopic{
+				{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}},
+			},
 		}),
 		"AlterReplicaLogDirs": always(&kmsg.AlterReplicaLogDirsRequest{
-			Dirs: []kmsg.AlterReplicaLogDirsRequestDir{{Dir: logDir, Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: wide, Partitions: first}}}},
+			Dirs: []kmsg.AlterReplicaLogDirsRequestDir{
+				{Dir: logDir, Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: wide, Partitions: first}}},
+			},
 		}),
 		"UpdateFeatures": always(&kmsg.UpdateFeaturesRequest{
-			TimeoutMillis: timeoutMs, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "group.version", MaxVersionLevel: 1, UpgradeType: 1}},
+			TimeoutMillis: timeoutMs, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{
+				{Feature: "group.version", MaxVersionLevel: 1, UpgradeType: 1},
+			},
 		}),
 	}
 }
@@ -105,7 +123,8 @@ func reassign(b *broker) func() {
 // alterConfig sets a key with one API, and removes it with the other.
 func alterConfig(kind kmsg.ConfigResourceType, name, key string) request {
 	set := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{
-		{ResourceType: kind, ResourceName: name, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: new("60000")}}},
+		{ResourceType: kind, ResourceName: name,
+			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: new("60000")}}},
 	}}
 	remove := &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{ResourceType: kind, ResourceName: name}}}
 	return func(b *broker) func() { return b.repeat(set, remove) }

@@ -149,7 +149,8 @@ func (b *broker) askOn(c *kit.Conn, req kmsg.Request) (resp kmsg.Response) {
 	kit.Eventually(b.t, func() error {
 		resp = kit.Do[kmsg.Response](c, req)
 		switch err := kerr.ErrorForCode(firstErrorCode(reflect.ValueOf(resp).Elem())); err {
-		case kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable, kerr.NotCoordinator, kerr.ConcurrentTransactions, kerr.NotLeaderForPartition:
+		case kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable,
+			kerr.NotCoordinator, kerr.ConcurrentTransactions, kerr.NotLeaderForPartition:
 			return fmt.Errorf("%s: %w", kmsg.NameForKey(req.Key()), err)
 		case nil, kerr.ElectionNotNeeded: // the only broker leads everything
 		default:

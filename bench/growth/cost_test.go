@@ -33,7 +33,8 @@ func (b *broker) measure(calls int, call func()) cost {
 	}
 }
 
-// leastCost takes the best of three rounds of about 4 ms. Garbage collection and other work only add to a round.
+// leastCost takes the best of three rounds of about 4 ms. Garbage collection and other work only
+// add to a round.
 func (b *broker) leastCost(call func()) cost {
 	began := time.Now()
 	call()
@@ -46,7 +47,8 @@ func (b *broker) leastCost(call func()) cost {
 	return least
 }
 
-// change has the costs of a request at N and at 10N. Its margins leave room for trees that have become a level deeper.
+// change has the costs of a request at N and at 10N. Its margins leave room for trees that have
+// become a level deeper.
 type change struct{ few, many cost }
 
 func (c change) answersMore() bool { return c.many.answerBytes > 1.5*c.few.answerBytes }

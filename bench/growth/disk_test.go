@@ -6,7 +6,8 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// unsynced is a disk that ignores syncs. In a vfstest.Mem they copy the whole file or directory, which would look like growth.
+// unsynced is a disk that ignores syncs. In a vfstest.Mem they copy the whole file or directory,
+// which would look like growth.
 type unsynced struct{ vfs.FS }
 
 func (unsynced) SyncDir(string) error { return nil }
@@ -19,7 +20,8 @@ type unsyncedFile struct{ vfs.File }
 
 func (unsyncedFile) Sync() error { return nil }
 
-// WriteAt makes a hole of the zeros that a log writes ahead of its records, because a vfstest.Mem copies a file to overwrite a part of it.
+// WriteAt makes a hole of the zeros that a log writes ahead of its records, because a vfstest.Mem
+// copies a file to overwrite a part of it.
 func (f unsyncedFile) WriteAt(p []byte, off int64) (int, error) {
 	size, err := f.Size()
 	if err == nil && off >= size && bytes.Count(p, []byte{0}) == len(p) {

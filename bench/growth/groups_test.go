@@ -41,19 +41,24 @@ func commitAndFetch(b *broker) func() {
 func commitAndDelete(b *broker) func() {
 	group := b.newName()
 	topics := []kmsg.OffsetDeleteRequestTopic{{Topic: wide, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{}}}}
-	return b.repeat(b.commit(group), &kmsg.OffsetDeleteRequest{Group: group, Topics: topics}, &kmsg.DeleteGroupsRequest{Groups: []string{group}})
+	return b.repeat(b.commit(group), &kmsg.OffsetDeleteRequest{Group: group, Topics: topics},
+		&kmsg.DeleteGroupsRequest{Groups: []string{group}})
 }
 
 func classicMember(b *broker) func() {
 	group := b.newName()
 	join := &kmsg.JoinGroupRequest{
 		Group: group, InstanceID: &group, SessionTimeoutMillis: timeoutMs, RebalanceTimeoutMillis: timeoutMs, ProtocolType: "consumer",
-		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: (&kmsg.ConsumerMemberMetadata{Topics: []string{wide}}).AppendTo(nil)}},
+		Protocols: []kmsg.JoinGroupRequestProtocol{
+			{Name: "range", Metadata: (&kmsg.ConsumerMemberMetadata{Topics: []string{wide}}).AppendTo(nil)},
+		},
 	}
 	return func() {
 		joined := b.ask(join).(*kmsg.JoinGroupResponse)
 		member := joined.MemberID
-		b.ask(&kmsg.SyncGroupRequest{Group: group, Generation: joined.Generation, MemberID: member, ProtocolType: joined.ProtocolType, Protocol: joined.Protocol})
+		b.ask(&kmsg.SyncGroupRequest{
+			Group: group, Generation: joined.Generation, MemberID: member, ProtocolType: joined.ProtocolType, Protocol: joined.Protocol,
+		})
 		b.ask(&kmsg.HeartbeatRequest{Group: group, Generation: joined.Generation, MemberID: member})
 		b.ask(&kmsg.DescribeGroupsRequest{Groups: []string{group}})
 		b.ask(&kmsg.LeaveGroupRequest{Group: group, Members: []kmsg.LeaveGroupRequestMember{{MemberID: member}}})
@@ -141,7 +146,8 @@ func shareState(b *broker) func() {
 	)
 }
 
-// openShareSession opens a session of a new group with all partitions of the wide topic, and returns its next fetch.
+// openShareSession opens a session of a new group with all partitions of the wide topic, and
+// returns its next fetch.
 func (b *broker) openShareSession() *kmsg.ShareFetchRequest {
 	group := b.newName()
 	state := kmsg.InitializeShareGroupStateRequestTopic{TopicID: b.id(wide)}
@@ -153,7 +159,9 @@ func (b *broker) openShareSession() *kmsg.ShareFetchRequest {
 	state.Partitions[0].StartOffset = b.offsetAt(wide, requests.Latest)
 	b.ask(&kmsg.InitializeShareGroupStateRequest{GroupID: group, Topics: []kmsg.InitializeShareGroupStateRequestTopic{state}})
 
-	req := &kmsg.ShareFetchRequest{GroupID: &group, MemberID: &group, MaxBytes: 1 << 20, MaxRecords: 500, Topics: []kmsg.ShareFetchRequestTopic{all}}
+	req := &kmsg.ShareFetchRequest{
+		GroupID: &group, MemberID: &group, MaxBytes: 1 << 20, MaxRecords: 500, Topics: []kmsg.ShareFetchRequestTopic{all},
+	}
 	b.ask(req)
 	req.Topics = nil
 	req.MaxWaitMillis = timeoutMs
@@ -168,9 +176,11 @@ func sharedRecord(b *broker) func() {
 	return func() {
 		b.ask(produce)
 		got := b.ask(fetch).(*kmsg.ShareFetchResponse).Topics[0].Partitions[0].AcquiredRecords[0]
-		p := kmsg.ShareAcknowledgeRequestTopicPartition{AcknowledgementBatches: []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{
-			{FirstOffset: got.FirstOffset, LastOffset: got.LastOffset, AcknowledgeTypes: []int8{accept}},
-		}}
+		p := kmsg.ShareAcknowledgeRequestTopicPartition{
+			AcknowledgementBatches: []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{
+				{FirstOffset: got.FirstOffset, LastOffset: got.LastOffset, AcknowledgeTypes: []int8{accept}},
+			},
+		}
 		b.ask(&kmsg.ShareAcknowledgeRequest{
 			GroupID: fetch.GroupID, MemberID: fetch.MemberID, ShareSessionEpoch: fetch.ShareSessionEpoch + 1,
 			Topics: []kmsg.ShareAcknowledgeRequestTopic{{TopicID: b.id(wide), Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{p}}},

@@ -21,7 +21,8 @@ var (
 	chosen = flag.String("requests", ".", "a regular expression for the requests to measure")
 )
 
-// request prepares a small request, or a cycle of them. It returns a function that sends it, as often as it is called.
+// request prepares a small request, or a cycle of them. It returns a function that sends it, as
+// often as it is called.
 type request func(b *broker) (send func())
 
 // always is a request that is the same each time.
@@ -93,7 +94,8 @@ func TestNoRequestAllocatesMoreBecauseTheBrokerHoldsMore(t *testing.T) {
 		if mayGrow[name] != "" {
 			continue
 		}
-		// Work in the background is counted too. At N that only widens the margin. At 10N it passes, but a walk is in every call.
+		// Work in the background is counted too. At N that only widens the margin. At 10N it
+		// passes, but a walk is in every call.
 		kit.Eventually(t, func() error {
 			c := change{few[name], b.measure(calls, send)}
 			if c.allocatesMore() && !c.answersMore() {
@@ -137,7 +139,8 @@ func printGrowth(b *broker, add thing) {
 	}
 }
 
-// compare measures at 10N. What seems to grow is measured again, because a garbage collection may have run meanwhile.
+// compare measures at 10N. What seems to grow is measured again, because a garbage collection may
+// have run meanwhile.
 func compare(few cost, measure func() cost) change {
 	c := change{few, measure()}
 	if c.costsMore() && !c.answersMore() {

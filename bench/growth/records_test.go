@@ -28,7 +28,9 @@ func recordRequests() map[string]request {
 		"a transaction with records and offsets": transaction,
 		"WriteTxnMarkers":                        writeMarker,
 		"ListTransactions":                       always(&kmsg.ListTransactionsRequest{DurationFilterMillis: -1}),
-		"ListTransactions, ongoing":              always(&kmsg.ListTransactionsRequest{StateFilters: []string{"Ongoing"}, DurationFilterMillis: -1}),
+		"ListTransactions, ongoing": always(&kmsg.ListTransactionsRequest{
+			StateFilters: []string{"Ongoing"}, DurationFilterMillis: -1,
+		}),
 		"DescribeProducers": always(&kmsg.DescribeProducersRequest{
 			Topics: []kmsg.DescribeProducersRequestTopic{{Topic: wide, Partitions: []int32{0}}},
 		}),
@@ -126,7 +128,9 @@ func searchRecent(topic string) request {
 }
 
 func (b *broker) initProducer(transactionalID *string) *record.Producer {
-	req := &kmsg.InitProducerIDRequest{TransactionalID: transactionalID, TransactionTimeoutMillis: timeoutMs, ProducerID: -1, ProducerEpoch: -1}
+	req := &kmsg.InitProducerIDRequest{
+		TransactionalID: transactionalID, TransactionTimeoutMillis: timeoutMs, ProducerID: -1, ProducerEpoch: -1,
+	}
 	resp := b.ask(req).(*kmsg.InitProducerIDResponse)
 	return &record.Producer{ID: resp.ProducerID, Epoch: resp.ProducerEpoch}
 }
@@ -153,7 +157,9 @@ func transaction(b *broker) func() {
 		b.ask(&kmsg.AddOffsetsToTxnRequest{TransactionalID: id, ProducerID: p.ID, ProducerEpoch: p.Epoch, Group: id})
 		b.ask(&kmsg.TxnOffsetCommitRequest{
 			TransactionalID: id, ProducerID: p.ID, ProducerEpoch: p.Epoch, Group: id, Generation: -1,
-			Topics: []kmsg.TxnOffsetCommitRequestTopic{{TopicID: b.id(wide), Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 1}}}},
+			Topics: []kmsg.TxnOffsetCommitRequestTopic{
+				{TopicID: b.id(wide), Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 1}}},
+			},
 		})
 		end := &kmsg.EndTxnRequest{TransactionalID: id, ProducerID: p.ID, ProducerEpoch: p.Epoch, Commit: true}
 		p.Epoch = b.ask(end).(*kmsg.EndTxnResponse).ProducerEpoch

@@ -51,7 +51,8 @@ type Case struct {
 	Only    []string // the servers to measure; empty means all
 	Touch   int      // MB of memory that are touched before a run; 0: as the options say
 
-	// Series takes the place of Measure. It is called once for each server, makes its data, and calls Target.Rounds.
+	// Series takes the place of Measure. It is called once for each server, makes its data, and
+	// calls Target.Rounds.
 	Series func(ctx context.Context, t *Target) error
 	// Production marks a case that needs a complete broker, so the limit server skips it. The time
 	// of Java's JIT compilers is excluded, because a broker in production has finished compiling.
@@ -73,7 +74,8 @@ type Chooser interface {
 	Has(c *Case) bool
 }
 
-// Target is what a case measures: a running server, a topic of its own, and the time that it may take.
+// Target is what a case measures: a running server, a topic of its own, and the time that it may
+// take.
 type Target struct {
 	Case   *Case
 	Server string // the server's name

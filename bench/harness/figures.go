@@ -12,7 +12,8 @@ import (
 // Figures holds the measurements of one run, by name.
 type Figures map[string]float64
 
-// Names of figures. CPU is processor time in seconds, memory is in MB (1,000,000 bytes), latency in milliseconds.
+// Names of figures. CPU is processor time in seconds, memory is in MB (1,000,000 bytes), latency in
+// milliseconds.
 const (
 	Requests   = "requests/s"
 	Records    = "records/s"
@@ -87,7 +88,10 @@ func (f Figures) Add(more Figures) Figures {
 
 // Figures returns the processor time per request and per byte, and the memory.
 func (u Usage) Figures(requests, bytes int64) Figures {
-	f := Figures{RSS: float64(u.RSSAnon+u.RSSFile) / 1e6, RSSAnon: float64(u.RSSAnon) / 1e6, RSSFile: float64(u.RSSFile) / 1e6, RSSMost: float64(u.RSSMost) / 1e6}
+	f := Figures{
+		RSS: float64(u.RSSAnon+u.RSSFile) / 1e6, RSSAnon: float64(u.RSSAnon) / 1e6,
+		RSSFile: float64(u.RSSFile) / 1e6, RSSMost: float64(u.RSSMost) / 1e6,
+	}
 	if bytes > 0 {
 		gb := float64(bytes) / 1e9
 		f[CPUperGB], f[ClientGB], f[MachineGB] = u.Server.Seconds()/gb, u.Client.Seconds()/gb, u.Machine.Seconds()/gb

@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// Goal is a bound for a figure divided by another one: a lower bound if more is better. The divisor is from another server
-// (Beside), from another case (ByCase), or has another name (ByFigure). Without any of these, Ratio bounds the figure itself.
+// Goal is a bound for a figure divided by another one: a lower bound if more is better. The divisor
+// is from another server (Beside), from another case (ByCase), or has another name (ByFigure).
+// Without any of these, Ratio bounds the figure itself.
 type Goal struct {
 	Text, Case, Figure string
 	Server, Beside     string
@@ -86,7 +87,8 @@ func Goals(goals []Goal, cases []Outcome) string {
 			least, most := medianRange(g.rounds(cases))
 			measured += fmt.Sprintf(" (%.2f to %.2f)", least, most)
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s %g | %s | %s |\n", g.Text, g.divisor(), bound, g.Ratio, measured, map[bool]string{true: "yes", false: "**no**"}[met])
+		fmt.Fprintf(&b, "| %s | %s | %s %g | %s | %s |\n",
+			g.Text, g.divisor(), bound, g.Ratio, measured, map[bool]string{true: "yes", false: "**no**"}[met])
 	}
 	return b.String()
 }

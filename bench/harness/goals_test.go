@@ -7,7 +7,9 @@ import (
 
 func TestGoals(t *testing.T) {
 	one := Figures{MBps: 1, P99: 1}
-	cases := []Outcome{{Name: "c", Columns: []Column{{"a", []Figures{one, {MBps: 3, P99: 3}, {MBps: 4, P99: 4}}}, {"b", []Figures{one, one, one}}}}}
+	cases := []Outcome{
+		{Name: "c", Columns: []Column{{"a", []Figures{one, {MBps: 3, P99: 3}, {MBps: 4, P99: 4}}}, {"b", []Figures{one, one, one}}}},
+	}
 	got := Goals([]Goal{
 		{Text: "median", Case: "c", Figure: MBps, Server: "a", Beside: "b", Ratio: 2},
 		{Text: "worst", Case: "c", Figure: MBps, Server: "a", Beside: "b", Ratio: 2, EveryRound: true},
@@ -15,12 +17,14 @@ func TestGoals(t *testing.T) {
 		{Text: "paired", Case: "c", Figure: MBps, Server: "a", Beside: "b", Ratio: 2, Paired: true},
 		{Text: "not measured", Case: "c", Figure: MBps, Server: "a", Beside: "x", Ratio: 2},
 	}, cases)
-	if want := "|\n| median | b | at least 2 | 3 | yes |\n| worst | b | at least 2 | 1 | **no** |\n| time | b | at most 2 | 3 | **no** |\n| paired | b | at least 2 | 3 (1.00 to 4.00) | yes |\n"; !strings.HasSuffix(got, want) {
+	want := "|\n| median | b | at least 2 | 3 | yes |\n| worst | b | at least 2 | 1 | **no** |\n| time | b | at most 2 | 3 | **no** |\n| paired | b | at least 2 | 3 (1.00 to 4.00) | yes |\n"
+	if !strings.HasSuffix(got, want) {
 		t.Errorf("got\n%s", got)
 	}
 }
 
-// A goal bounds a figure itself, or its ratio to another figure or case. A figure that is missing meets no goal.
+// A goal bounds a figure itself, or its ratio to another figure or case. A figure that is missing
+// meets no goal.
 func TestGoalsOnOneServer(t *testing.T) {
 	cases := []Outcome{
 		{Name: "large", Columns: []Column{{"a", []Figures{{P50: 2, P99: 8}, {P50: 2, P99: 8}, {P50: 2, P99: 3000}}}}},

@@ -45,7 +45,8 @@ func startGuarded(ctx context.Context, s Server, c Config, protocol string, dial
 	return &guarded{i, clients, dial}, nil
 }
 
-// TLS is a server whose clients use TLS, with the protocols and cipher suites that it has by default.
+// TLS is a server whose clients use TLS, with the protocols and cipher suites that it has by
+// default.
 type TLS struct{ Server }
 
 func (s TLS) Name() string     { return s.Server.Name() + "-tls" }
@@ -62,7 +63,8 @@ func (s TLS) Start(ctx context.Context, c Config) (Instance, error) {
 
 // writeCertificate writes a key and its certificate as a key store.
 func writeCertificate(dir string) (file string, err error) {
-	pair, err := issue.Host(nil, pkix.Name{CommonName: "localhost"}, []string{"localhost"}, time.Now().Add(-time.Hour), time.Now().Add(24*time.Hour))
+	pair, err := issue.Host(nil, pkix.Name{CommonName: "localhost"},
+		[]string{"localhost"}, time.Now().Add(-time.Hour), time.Now().Add(24*time.Hour))
 	if err != nil {
 		return "", err
 	}
@@ -77,7 +79,8 @@ func writeCertificate(dir string) (file string, err error) {
 // LoginUser is the user name of the clients of a Login.
 const LoginUser = "bench"
 
-// Login is a server whose clients log in with SCRAM, may do what ACLs allow, and have quotas that they do not reach.
+// Login is a server whose clients log in with SCRAM, may do what ACLs allow, and have quotas that
+// they do not reach.
 type Login struct{ Server }
 
 func (s Login) Name() string { return s.Server.Name() + "-login" }
@@ -108,14 +111,17 @@ func allow(ctx context.Context, addrs []string, user sasl.Credentials) error {
 		return err
 	}
 	defer a.close()
-	users, err := a.adm.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{{User: user.User, Mechanism: kadm.ScramSha512, Iterations: sasl.MinIterations, Password: user.Password}})
+	users, err := a.adm.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{
+		{User: user.User, Mechanism: kadm.ScramSha512, Iterations: sasl.MinIterations, Password: user.Password},
+	})
 	if err == nil {
 		err = users.Error()
 	}
 	if err != nil {
 		return fmt.Errorf("create user %s: %w", user.User, err)
 	}
-	acls := kadm.NewACLs().Allow("User:"+user.User).AllowHosts().Topics("bench").Groups("bench").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpWrite, kadm.OpRead)
+	acls := kadm.NewACLs().Allow("User:"+user.User).AllowHosts().Topics("bench").Groups("bench").
+		ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpWrite, kadm.OpRead)
 	made, err := a.adm.CreateACLs(ctx, acls)
 	for _, one := range made {
 		err = errors.Join(err, one.Err)

@@ -24,7 +24,8 @@ type broker struct {
 	bin   string // the directory of the broker's scripts, if it has any
 }
 
-// Tool is a command that runs one of the tools that come with the broker: "topics", "producer-perf-test".
+// Tool is a command that runs one of the tools that come with the broker: "topics",
+// "producer-perf-test".
 func (b *broker) Tool(ctx context.Context, name string, args ...string) (*exec.Cmd, error) {
 	return b.tools(ctx, name, args...)
 }

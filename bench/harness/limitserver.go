@@ -15,7 +15,8 @@ import (
 // Limit is the Server for package limit, the physical limit. It runs in a second process of this
 // program.
 type Limit struct {
-	// Disk writes full segments to the disk. Without it they are deleted before the system writes them.
+	// Disk writes full segments to the disk. Without it they are deleted before the system writes
+	// them.
 	Disk bool
 }
 
@@ -88,7 +89,10 @@ func ServeLimit(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	s, err := limit.Start(ctx, limit.Options{Addr: args[0], Dir: args[1], Partitions: partitions, Flush: flush, SegmentBytes: segment, RetainBytes: retain, SyncFull: args[6] == "true"})
+	s, err := limit.Start(ctx, limit.Options{
+		Addr: args[0], Dir: args[1], Partitions: partitions, Flush: flush,
+		SegmentBytes: segment, RetainBytes: retain, SyncFull: args[6] == "true",
+	})
 	if err != nil {
 		return err
 	}

@@ -64,7 +64,8 @@ func (m *meter) stop() Usage {
 
 const tick = time.Second / 100 // the unit of times in /proc, on every Linux that Go supports
 
-// compilerCPU is the processor time of a Java process's compiler threads. Linux keeps 15 bytes of a thread's name.
+// compilerCPU is the processor time of a Java process's compiler threads. Linux keeps 15 bytes of a
+// thread's name.
 func compilerCPU(pid int) (sum time.Duration) {
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))
 	for _, thread := range threads {
@@ -108,7 +109,8 @@ func machineCPU() (sum time.Duration) {
 	return sum
 }
 
-// Resident is the memory that a process holds, in bytes: its own, and mapped files (shared memory counts as these).
+// Resident is the memory that a process holds, in bytes: its own, and mapped files (shared memory
+// counts as these).
 func Resident(pid int) (anon, file int64) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// The speed of a shared machine changes by 15 % within seconds. Two short runs, one right after the other, see almost the same
-// machine.
+// The speed of a shared machine changes by 15 % within seconds. Two short runs, one right after the
+// other, see almost the same machine.
 
-// pairsPerStart is the number of pairs after which both servers are replaced, so that the luck of one process does not decide: the
-// medians of two equal servers have differed by 4 %.
+// pairsPerStart is the number of pairs after which both servers are replaced, so that the luck of
+// one process does not decide: the medians of two equal servers have differed by 4 %.
 const pairsPerStart = 10
 
 // paired returns the options for a case that is Paired.

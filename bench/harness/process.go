@@ -79,7 +79,8 @@ func (p *Process) Stop() {
 	}
 }
 
-// Shutdown asks the process to end, and waits for it. Unlike Stop, it reports an end that was not clean.
+// Shutdown asks the process to end, and waits for it. Unlike Stop, it reports an end that was not
+// clean.
 func (p *Process) Shutdown(ctx context.Context) error {
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		return err

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// profiler saves a CPU profile of each measurement on one gregor. `go tool pprof -proto FILES` merges them.
+// profiler saves a CPU profile of each measurement on one gregor. `go tool pprof -proto FILES`
+// merges them.
 type profiler struct {
 	addr, dir, server string
 	err               error
@@ -42,7 +43,8 @@ func (p *profiler) failed(err error) {
 	}
 }
 
-// save closes the sending half of the connection. That cancels the request, and gregor answers with the profile so far.
+// save closes the sending half of the connection. That cancels the request, and gregor answers with
+// the profile so far.
 func (p *profiler) save(conn *net.TCPConn) error {
 	if err := errors.Join(conn.CloseWrite(), conn.SetDeadline(time.Now().Add(time.Minute))); err != nil {
 		return err

@@ -16,11 +16,13 @@ func outcome() Outcome {
 		}
 		return c
 	}
-	return Outcome{Name: "small", Title: "small requests", Command: "build/bench", Main: Requests, Show: []string{CPUperM, P99}, Columns: []Column{
-		column("apache", [3]float64{100, 90, 120}, [3]float64{40, 44, 36}),
-		column("gregor", [3]float64{300, 250, 310}, [3]float64{10, 9, 11}),
-		column("limit", [3]float64{600, 500, 650}, [3]float64{5, 6, 5}),
-	}}
+	return Outcome{
+		Name: "small", Title: "small requests", Command: "build/bench", Main: Requests, Show: []string{CPUperM, P99}, Columns: []Column{
+			column("apache", [3]float64{100, 90, 120}, [3]float64{40, 44, 36}),
+			column("gregor", [3]float64{300, 250, 310}, [3]float64{10, 9, 11}),
+			column("limit", [3]float64{600, 500, 650}, [3]float64{5, 6, 5}),
+		},
+	}
 }
 
 func TestTable(t *testing.T) {
@@ -62,14 +64,17 @@ func TestRatios(t *testing.T) {
 }
 
 func TestShort(t *testing.T) {
-	for v, want := range map[float64]string{0.0919: "0.092", 1.09: "1.1", 9.96: "10", 23.7: "24", 999: "999", 224576.2: "224,576", 1234567: "1,234,567"} {
+	for v, want := range map[float64]string{
+		0.0919: "0.092", 1.09: "1.1", 9.96: "10", 23.7: "24", 999: "999", 224576.2: "224,576", 1234567: "1,234,567",
+	} {
 		if got := short(v); got != want {
 			t.Errorf("%v: %s, not %s", v, got, want)
 		}
 	}
 }
 
-// What is a quarter worse against the limit in the same round is found, whichever way the figure goes.
+// What is a quarter worse against the limit in the same round is found, whichever way the figure
+// goes.
 func TestExpectation(t *testing.T) {
 	for _, c := range []struct {
 		figure string
@@ -146,7 +151,8 @@ func TestDocument(t *testing.T) {
 	}
 }
 
-// A line keeps the server's figure where the peer has none, and is left out where the server has none.
+// A line keeps the server's figure where the peer has none, and is left out where the server has
+// none.
 func TestSideBySide(t *testing.T) {
 	cases := []Outcome{{Name: "c", Columns: []Column{{"a", []Figures{{P50: 2, P99: 3}}}, {"b", []Figures{{P50: 8, P999: 9}}}}}}
 	got := SideBySide([]Line{{"both", "c", P50, "ms"}, {"ours", "c", P99, "ms"}, {"theirs", "c", P999, "ms"}}, cases, "a", Peer{"b", "B"})

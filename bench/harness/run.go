@@ -242,7 +242,8 @@ func (o *Options) begin(ctx context.Context, s *started, c *Case) (err error) {
 	return nil
 }
 
-// end closes a server and removes its data, or puts the data away until everything has been measured.
+// end closes a server and removes its data, or puts the data away until everything has been
+// measured.
 func (o *Options) end(s *started, keep bool) (err error) {
 	dir := filepath.Join(o.Dir, s.Name())
 	if s.Instance != nil {
@@ -317,7 +318,10 @@ func (t *Target) topics() []Topic {
 		return nil
 	}
 	w := t.Case.Workload
-	one := Topic{Name: t.Topic, Partitions: max(w.Partitions, 1), Replicas: w.Replicas, Flush: w.Flush, Keep: w.Keep, SegmentBytes: w.SegmentBytes, Compact: w.Compact}
+	one := Topic{
+		Name: t.Topic, Partitions: max(w.Partitions, 1), Replicas: w.Replicas,
+		Flush: w.Flush, Keep: w.Keep, SegmentBytes: w.SegmentBytes, Compact: w.Compact,
+	}
 	if w.Topics <= 1 {
 		return []Topic{one}
 	}

@@ -16,7 +16,8 @@ func (t *Target) series(ctx context.Context) error {
 	return nil
 }
 
-// Rounds calls measure for each round that counts. A series may call it several times, for figures of different names.
+// Rounds calls measure for each round that counts. A series may call it several times, for figures
+// of different names.
 func (t *Target) Rounds(measure func() (Figures, error)) error {
 	for i := range t.Options.Rounds {
 		t.Round = i + 1
@@ -32,7 +33,8 @@ func (t *Target) Rounds(measure func() (Figures, error)) error {
 }
 
 const (
-	// calmCompilers is the share of a processor below which Java's compilers no longer slow the server down much.
+	// calmCompilers is the share of a processor below which Java's compilers no longer slow the
+	// server down much.
 	calmCompilers = 0.25
 	// longestSettling limits the warm-up, as a multiple of Options.Settle.
 	longestSettling = 10
@@ -67,7 +69,8 @@ func repeatFor(d time.Duration, work func() error) error {
 	}
 }
 
-// Sync writes everything to the disk, so that what a series has prepared is not written while it measures.
+// Sync writes everything to the disk, so that what a series has prepared is not written while it
+// measures.
 func (t *Target) Sync(ctx context.Context) error {
 	if t.Options.Small {
 		return nil

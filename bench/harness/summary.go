@@ -17,8 +17,9 @@ type Line struct {
 // Peer is a column of the table that compares a server with its peers.
 type Peer struct{ Server, Title string }
 
-// Ratios writes the table. It has the figure of a server, and how many times better it is than that of each peer: above 1 the
-// server is better, whether the figure is a rate or a time. Lines whose case was not measured are left out.
+// Ratios writes the table. It has the figure of a server, and how many times better it is than that
+// of each peer: above 1 the server is better, whether the figure is a rate or a time. Lines whose
+// case was not measured are left out.
 func Ratios(lines []Line, cases []Outcome, server string, peers []Peer) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "| | %s |", server)
@@ -45,8 +46,8 @@ func Ratios(lines []Line, cases []Outcome, server string, peers []Peer) string {
 	return b.String()
 }
 
-// SideBySide writes a table with the figures of a server and of one peer, and how many times better the server's is. Lines that
-// were not measured on the server are left out.
+// SideBySide writes a table with the figures of a server and of one peer, and how many times better
+// the server's is. Lines that were not measured on the server are left out.
 func SideBySide(lines []Line, cases []Outcome, server string, peer Peer) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "| | %s | %s | ratio |\n|---|---:|---:|---:|\n", server, peer.Title)

@@ -46,7 +46,9 @@ func produce(t *testing.T, c *load.Conn, partition int32, batch []byte) kmsg.Pro
 	req := kmsg.NewPtrProduceRequest()
 	req.SetVersion(8)
 	req.Acks = -1
-	req.Topics = []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: batch}}}}
+	req.Topics = []kmsg.ProduceRequestTopic{
+		{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: batch}}},
+	}
 	resp, err := c.Do(req)
 	if err != nil {
 		t.Fatal(err)
@@ -69,7 +71,8 @@ func fetch(t *testing.T, c *load.Conn, partition int32, offset int64, wait time.
 	return resp.(*kmsg.FetchResponse).Topics[0].Partitions[0]
 }
 
-// What is written is read, over a file's end and with offsets put in; a batch of another size begins another file.
+// What is written is read, over a file's end and with offsets put in; a batch of another size
+// begins another file.
 func TestWhatIsWrittenIsRead(t *testing.T) {
 	for _, flush := range []bool{false, true} {
 		small, large := load.Batch(3, 100, 1), load.Batch(5, 1000, 1)
@@ -86,7 +89,8 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 		for offset := int64(0); offset < next; {
 			got := fetch(t, c, 1, offset, 0)
 			if got.ErrorCode != 0 || got.HighWatermark != next || len(got.RecordBatches) == 0 {
-				t.Fatalf("offset %d: error %d, high watermark %d, %d bytes", offset, got.ErrorCode, got.HighWatermark, len(got.RecordBatches))
+				t.Fatalf("offset %d: error %d, high watermark %d, %d bytes",
+					offset, got.ErrorCode, got.HighWatermark, len(got.RecordBatches))
 			}
 			for rest := got.RecordBatches; len(rest) > 0; {
 				b, after, err := record.Next(rest)
@@ -125,7 +129,10 @@ func TestWhatIsRefused(t *testing.T) {
 // A reader at the tail gets what comes.
 func TestTail(t *testing.T) {
 	s := start(t, Options{Partitions: 1})
-	p := &load.Produce{Addrs: []string{s.Addr()}, Topic: "t", Acks: -1, Batch: load.Batch(10, 1000, 1), PerBatch: 10, Conns: 2, PerSecond: 500, Time: 300 * time.Millisecond}
+	p := &load.Produce{
+		Addrs: []string{s.Addr()}, Topic: "t", Acks: -1, Batch: load.Batch(10, 1000, 1),
+		PerBatch: 10, Conns: 2, PerSecond: 500, Time: 300 * time.Millisecond,
+	}
 	both, err := load.Run(t.Context(), p, &load.Fetch{Addrs: p.Addrs, Topic: "t", Readers: 2, MaxBytes: 1 << 20, MaxWait: time.Second})
 	if errors.Is(err, load.ErrOtherSystem) {
 		t.Skip(err)

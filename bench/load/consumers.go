@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Consumers is a consumer group of KIP-848. Like Kafka's own consumer, a member sends a heartbeat when the broker's interval has passed,
-// and at once when it has got another assignment.
+// Consumers is a consumer group of KIP-848. Like Kafka's own consumer, a member sends a heartbeat
+// when the broker's interval has passed, and at once when it has got another assignment.
 type Consumers struct {
 	Addr, Name, Topic string
 	Partitions        int
@@ -32,13 +32,19 @@ type Consumers struct {
 // JoinRequest returns the first heartbeat of a member.
 func JoinRequest(group, member, topic string) *kmsg.ConsumerGroupHeartbeatRequest {
 	return &kmsg.ConsumerGroupHeartbeatRequest{
-		Version: 1, Group: group, MemberID: member, RebalanceTimeoutMillis: 300_000, SubscribedTopicNames: []string{topic}, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
+		Version: 1, Group: group, MemberID: member, RebalanceTimeoutMillis: 300_000,
+		SubscribedTopicNames: []string{topic}, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
 	}
 }
 
-// heartbeatAfter returns a member's next heartbeat. It confirms the assignment of the response, if that has one.
-func heartbeatAfter(req *kmsg.ConsumerGroupHeartbeatRequest, resp *kmsg.ConsumerGroupHeartbeatResponse) *kmsg.ConsumerGroupHeartbeatRequest {
-	next := &kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: req.Group, MemberID: req.MemberID, MemberEpoch: resp.MemberEpoch, RebalanceTimeoutMillis: -1}
+// heartbeatAfter returns a member's next heartbeat. It confirms the assignment of the response, if
+// that has one.
+func heartbeatAfter(
+	req *kmsg.ConsumerGroupHeartbeatRequest, resp *kmsg.ConsumerGroupHeartbeatResponse,
+) *kmsg.ConsumerGroupHeartbeatRequest {
+	next := &kmsg.ConsumerGroupHeartbeatRequest{
+		Version: 1, Group: req.Group, MemberID: req.MemberID, MemberEpoch: resp.MemberEpoch, RebalanceTimeoutMillis: -1,
+	}
 	if resp.Assignment != nil {
 		next.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 		for _, t := range resp.Assignment.Topics {
@@ -62,7 +68,8 @@ func (c *Conn) Heartbeat(req *kmsg.ConsumerGroupHeartbeatRequest) (*kmsg.Consume
 	}
 }
 
-// Join connects n members, and lets them join together. It returns the time until all have equal parts.
+// Join connects n members, and lets them join together. It returns the time until all have equal
+// parts.
 func (g *Consumers) Join(ctx context.Context, n int) (time.Duration, error) {
 	g.owned = map[string]int{}
 	start := make(chan struct{})

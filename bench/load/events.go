@@ -19,8 +19,9 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Events are the records of one batch: JSON of about 200 bytes each, in the frames that the Java client writes. They are not
-// compressed by package record, so that a change of the broker does not change its load.
+// Events are the records of one batch: JSON of about 200 bytes each, in the frames that the Java
+// client writes. They are not compressed by package record, so that a change of the broker does not
+// change its load.
 type Events struct {
 	Count   int
 	Bytes   int // the size before compression
@@ -101,7 +102,8 @@ func xerialSnappy(plain []byte) []byte {
 	return out
 }
 
-// zstdStream writes a frame with a window of 2 MiB. The flush keeps the content's size out of its header.
+// zstdStream writes a frame with a window of 2 MiB. The flush keeps the content's size out of its
+// header.
 func zstdStream(out io.Writer, plain []byte) error {
 	w, err := zstd.NewWriter(out, zstd.WithWindowSize(2<<20), zstd.WithEncoderCRC(false), zstd.WithEncoderConcurrency(1))
 	if err != nil {

@@ -36,7 +36,8 @@ func (f *Fetch) from(partition int32) int64 {
 	return f.From
 }
 
-// Run reads until every reader has reached its end, or the time is over. Latency is that of fetches.
+// Run reads until every reader has reached its end, or the time is over. Latency is that of
+// fetches.
 func (f *Fetch) Run(ctx context.Context) (Result, error) {
 	both, err := Run(ctx, nil, f)
 	return both.Fetched, err

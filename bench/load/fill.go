@@ -37,7 +37,9 @@ func fill(ctx context.Context, addr, topic string, partition int32, batch []byte
 	req := kmsg.NewPtrProduceRequest()
 	req.SetVersion(8)
 	req.Acks, req.TimeoutMillis = -1, 30_000
-	req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: batch}}}}
+	req.Topics = []kmsg.ProduceRequestTopic{
+		{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: batch}}},
+	}
 	for range times {
 		resp, err := do[*kmsg.ProduceResponse](c, req)
 		if err != nil {

@@ -42,8 +42,8 @@ func (g *Group) Start(ctx context.Context) {
 	g.have, g.changed = make(map[*member]assigned), make(chan struct{})
 }
 
-// Join adds members, all at once, and returns the time until every member of the group, old or new, has its part of the
-// partitions in one generation.
+// Join adds members, all at once, and returns the time until every member of the group, old or new,
+// has its part of the partitions in one generation.
 func (g *Group) Join(members int) (time.Duration, error) {
 	joining := make([]*member, members)
 	for i := range joining {
@@ -66,7 +66,8 @@ func (g *Group) Join(members int) (time.Duration, error) {
 	return g.settled(began, len(g.members))
 }
 
-// Leave has the member that came last leave, and returns the time until the others have all partitions.
+// Leave has the member that came last leave, and returns the time until the others have all
+// partitions.
 func (g *Group) Leave() (time.Duration, error) {
 	m := g.members[len(g.members)-1]
 	g.members = g.members[:len(g.members)-1]
@@ -170,7 +171,8 @@ func (m *member) run() error {
 		case errors.Is(err, kerr.UnknownMemberID):
 			m.id = ""
 			join, wait = true, 0
-		case errors.Is(err, kerr.CoordinatorLoadInProgress), errors.Is(err, kerr.CoordinatorNotAvailable), errors.Is(err, kerr.NotCoordinator):
+		case errors.Is(err, kerr.CoordinatorLoadInProgress),
+			errors.Is(err, kerr.CoordinatorNotAvailable), errors.Is(err, kerr.NotCoordinator):
 			join, wait = true, 20*time.Millisecond
 		case err != nil:
 			return err

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Idle opens connections that have asked what a client asks first (ApiVersions, Metadata) and then stay silent. The caller
-// closes them.
+// Idle opens connections that have asked what a client asks first (ApiVersions, Metadata) and then
+// stay silent. The caller closes them.
 func Idle(ctx context.Context, addr string, count int) (conns Conns, err error) {
 	versions, metadata := kmsg.NewPtrApiVersionsRequest(), kmsg.NewPtrMetadataRequest()
 	versions.SetVersion(2)

@@ -17,7 +17,8 @@ func TestFramesAreRequests(t *testing.T) {
 	produce := kmsg.NewPtrProduceRequest()
 	produce.Version = 8
 	read(t, frame, produce)
-	if got := produce.Topics[0].Partitions[0]; got.Partition != 2 || string(got.Records) != string(p.Batch) || produce.Acks != -1 || produce.Topics[0].Topic != "t" {
+	if got := produce.Topics[0].Partitions[0]; got.Partition != 2 ||
+		string(got.Records) != string(p.Batch) || produce.Acks != -1 || produce.Topics[0].Topic != "t" {
 		t.Errorf("not what was meant: %+v", produce)
 	}
 	f := Fetch{Topic: "t", MaxBytes: 99, MaxWait: time.Second}
@@ -25,7 +26,8 @@ func TestFramesAreRequests(t *testing.T) {
 	fetch := kmsg.NewPtrFetchRequest()
 	fetch.Version = 11
 	read(t, frame, fetch)
-	if got := fetch.Topics[0].Partitions[0]; got.Partition != 3 || got.PartitionMaxBytes != 99 || fetch.MaxWaitMillis != 1000 || fetch.SessionEpoch != -1 || got.CurrentLeaderEpoch != -1 {
+	if got := fetch.Topics[0].Partitions[0]; got.Partition != 3 || got.PartitionMaxBytes != 99 ||
+		fetch.MaxWaitMillis != 1000 || fetch.SessionEpoch != -1 || got.CurrentLeaderEpoch != -1 {
 		t.Errorf("not what was meant: %+v", fetch)
 	}
 }
@@ -77,7 +79,10 @@ func TestLoadOnABroker(t *testing.T) {
 			}
 		})
 	}
-	p := Produce{Addrs: []string{addr}, Topic: "absent", Acks: -1, Batch: Batch(1, 1, 1), PerBatch: 1, Conns: 1, InFlight: 1, Count: 1, Time: kit.Patience}
+	p := Produce{
+		Addrs: []string{addr}, Topic: "absent", Acks: -1, Batch: Batch(1, 1, 1),
+		PerBatch: 1, Conns: 1, InFlight: 1, Count: 1, Time: kit.Patience,
+	}
 	if _, err := p.Run(t.Context()); err == nil {
 		t.Error("records for a topic that is not there were counted")
 	}

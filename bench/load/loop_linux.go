@@ -76,7 +76,9 @@ func (l *loop) add(ctx context.Context, dial Dialer, addr string, r role) (*stre
 	if err := unix.SetNonblock(fd, true); err != nil {
 		return nil, err
 	}
-	event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLOUT | unix.EPOLLRDHUP | unix.EPOLLET&0xffffffff, Fd: int32(len(l.streams) - 1)}
+	event := unix.EpollEvent{
+		Events: unix.EPOLLIN | unix.EPOLLOUT | unix.EPOLLRDHUP | unix.EPOLLET&0xffffffff, Fd: int32(len(l.streams) - 1),
+	}
 	return s, unix.EpollCtl(l.ep, unix.EPOLL_CTL_ADD, fd, &event)
 }
 
@@ -179,7 +181,8 @@ func (l *loop) over(now int64) (bool, error) {
 
 func wait(ep int, events []unix.EpollEvent, ns int64) (int, error) {
 	ts := unix.NsecToTimespec(ns)
-	n, _, errno := unix.Syscall6(unix.SYS_EPOLL_PWAIT2, uintptr(ep), uintptr(unsafe.Pointer(&events[0])), uintptr(len(events)), uintptr(unsafe.Pointer(&ts)), 0, 0)
+	n, _, errno := unix.Syscall6(unix.SYS_EPOLL_PWAIT2, uintptr(ep),
+		uintptr(unsafe.Pointer(&events[0])), uintptr(len(events)), uintptr(unsafe.Pointer(&ts)), 0, 0)
 	if errno != 0 {
 		return 0, errno
 	}
@@ -238,7 +241,8 @@ func recv(fd int, b []byte, flags int) (int, unix.Errno) {
 }
 
 func send(fd int, b []byte) (int, unix.Errno) {
-	n, _, errno := unix.RawSyscall6(unix.SYS_SENDTO, uintptr(fd), uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL, 0, 0)
+	n, _, errno := unix.RawSyscall6(unix.SYS_SENDTO, uintptr(fd), uintptr(unsafe.Pointer(&b[0])),
+		uintptr(len(b)), unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL, 0, 0)
 	return int(n), errno
 }
 

@@ -35,13 +35,16 @@ func limited(t *testing.T, partitions int) []string {
 	return addrs
 }
 
-// Every reader gets every byte that a counted load wrote, whether the kernel throws them away or not; large frames go out of
-// a file, small ones do not.
+// Every reader gets every byte that a counted load wrote, whether the kernel throws them away or
+// not; large frames go out of a file, small ones do not.
 func TestEveryByteIsCounted(t *testing.T) {
 	for _, size := range []int{100, 20_000} {
 		for _, discard := range []bool{false, true} {
 			addrs := limited(t, 3)
-			p := Produce{Addrs: addrs, Topic: "t", Acks: -1, Batch: Batch(2, size, 1), PerBatch: 2, Conns: 2, InFlight: 4, Count: 150, Time: time.Minute}
+			p := Produce{
+				Addrs: addrs, Topic: "t", Acks: -1, Batch: Batch(2, size, 1),
+				PerBatch: 2, Conns: 2, InFlight: 4, Count: 150, Time: time.Minute,
+			}
 			made, err := p.Run(t.Context())
 			if err != nil {
 				t.Fatal(err)
@@ -78,8 +81,10 @@ func TestBatchesOfTwoSizes(t *testing.T) {
 func TestDelivery(t *testing.T) {
 	addrs := limited(t, 2)
 	var began, ended time.Time
-	p := Produce{Addrs: addrs, Topic: "t", Acks: -1, Batch: Batch(1, 100, 1), PerBatch: 1, Conns: 3, PerSecond: 1000, Warmup: 50 * time.Millisecond,
-		Time: 200 * time.Millisecond, Began: func() { began = time.Now() }, Ended: func() { ended = time.Now() }}
+	p := Produce{
+		Addrs: addrs, Topic: "t", Acks: -1, Batch: Batch(1, 100, 1), PerBatch: 1, Conns: 3, PerSecond: 1000, Warmup: 50 * time.Millisecond,
+		Time: 200 * time.Millisecond, Began: func() { began = time.Now() }, Ended: func() { ended = time.Now() },
+	}
 	both, err := Run(t.Context(), &p, &Fetch{Addrs: addrs, Topic: "t", Readers: 2, MaxBytes: 1 << 20, MaxWait: time.Second})
 	if err != nil {
 		t.Fatal(err)

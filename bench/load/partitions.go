@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Partition is a partition with the address of its leader. In a list, the partitions of a topic are next to each other.
+// Partition is a partition with the address of its leader. In a list, the partitions of a topic are
+// next to each other.
 type Partition struct {
 	Topic  string
 	Index  int32
@@ -36,8 +37,9 @@ func byLeader(all []Partition) map[string][]Partition {
 	return led
 }
 
-// Serving returns the topics' partitions when all are in sync and their preferred leaders serve. It waits for one topic after the
-// other, so that its questions do not slow down a server that is opening thousands of partitions.
+// Serving returns the topics' partitions when all are in sync and their preferred leaders serve. It
+// waits for one topic after the other, so that its questions do not slow down a server that is
+// opening thousands of partitions.
 func (t Topics) Serving(ctx context.Context, addr string) (all []Partition, err error) {
 	for _, name := range t.Names() {
 		leaders, err := awaitPreferred(ctx, addr, name, t.Partitions, t.Replicas)
@@ -63,7 +65,8 @@ func AwaitLeaders(ctx context.Context, addr string, all []Partition, replicas in
 
 var errNotPreferred = errors.New("the leader is not the preferred one")
 
-// awaitPreferred returns the leaders of a topic when they are the preferred ones. It asks for elections until then.
+// awaitPreferred returns the leaders of a topic when they are the preferred ones. It asks for
+// elections until then.
 func awaitPreferred(ctx context.Context, addr, topic string, partitions, replicas int) ([]string, error) {
 	var leaders map[string][]string
 	err := Await(ctx, func() (err error) {

@@ -6,8 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Patterns are consumer groups that subscribe with regular expressions, one member each. Group i reads the topics of team i. Their
-// heartbeats are sent in rounds over one connection, so that a case decides how many it measures.
+// Patterns are consumer groups that subscribe with regular expressions, one member each. Group i
+// reads the topics of team i. Their heartbeats are sent in rounds over one connection, so that a
+// case decides how many it measures.
 type Patterns struct {
 	Conn   *Conn
 	next   []*kmsg.ConsumerGroupHeartbeatRequest

@@ -9,7 +9,8 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Produce is a load of Produce requests, each with one batch for one partition; the partitions take turns.
+// Produce is a load of Produce requests, each with one batch for one partition; the partitions take
+// turns.
 type Produce struct {
 	Addrs    []string // the leader's address for each partition
 	Dial     Dialer   // nil: DialTCP
@@ -106,8 +107,9 @@ func produced(body []byte) (partition int32, offset int64, err error) {
 	return partition, offset, errorOf("produce", binary.BigEndian.Uint16(body[at+4:]))
 }
 
-// block is what a connection sends: the frames of its partitions, one after the other, again and again. Replies come in the
-// order of the requests, so that all frames can have the same correlation id, and a block never changes.
+// block is what a connection sends: the frames of its partitions, one after the other, again and
+// again. Replies come in the order of the requests, so that all frames can have the same
+// correlation id, and a block never changes.
 type block struct {
 	frame  int // the size of each frame
 	period int // the number of bytes after which the frames repeat

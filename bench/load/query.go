@@ -42,8 +42,9 @@ func (c *Conn) Ask(q Query) error {
 	return q.checkReply(body)
 }
 
-// Repeat sends a query again and again for some time, until at least one has succeeded, and counts those that have. A reply with the
-// same bytes as the last one is not decoded, which could cost the client more than the server has spent on it.
+// Repeat sends a query again and again for some time, until at least one has succeeded, and counts
+// those that have. A reply with the same bytes as the last one is not decoded, which could cost the
+// client more than the server has spent on it.
 func (c *Conn) Repeat(q Query, d time.Duration) (count int, err error) {
 	var checked []byte
 	for end := time.Now().Add(d); count == 0 || time.Now().Before(end); {

@@ -39,7 +39,9 @@ func (q Queue) Prepare(ctx context.Context, group string) (id [16]byte, err erro
 		t.Partitions = append(t.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: p})
 	}
 	for ; ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
-		resp, err := do[*kmsg.AlterShareGroupOffsetsResponse](c, &kmsg.AlterShareGroupOffsetsRequest{GroupID: group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{t}})
+		resp, err := do[*kmsg.AlterShareGroupOffsetsResponse](c, &kmsg.AlterShareGroupOffsetsRequest{
+			GroupID: group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{t},
+		})
 		if err == nil {
 			if err = kerr.ErrorForCode(resp.ErrorCode); err == nil {
 				return resp.Topics[0].TopicID, nil
@@ -52,7 +54,8 @@ func (q Queue) Prepare(ctx context.Context, group string) (id [16]byte, err erro
 	return id, ctx.Err()
 }
 
-// Empty returns when the group has accepted all records. It calls connected when all consumers have logged in.
+// Empty returns when the group has accepted all records. It calls connected when all consumers have
+// logged in.
 func (q Queue) Empty(ctx context.Context, group string, topicID [16]byte, connected func()) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
@@ -71,8 +74,11 @@ func (q Queue) Empty(ctx context.Context, group string, topicID [16]byte, connec
 	for i, c := range conns {
 		p := i % q.Partitions
 		req := &kmsg.ShareFetchRequest{
-			Version: 2, GroupID: &group, MemberID: new(fmt.Sprint("member-", i)), MaxWaitMillis: 5, MinBytes: 1, MaxBytes: 50 << 20, MaxRecords: 500, BatchSize: 500,
-			Topics: []kmsg.ShareFetchRequestTopic{{TopicID: topicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: int32(p)}}}},
+			Version: 2, GroupID: &group, MemberID: new(fmt.Sprint("member-", i)),
+			MaxWaitMillis: 5, MinBytes: 1, MaxBytes: 50 << 20, MaxRecords: 500, BatchSize: 500,
+			Topics: []kmsg.ShareFetchRequestTopic{
+				{TopicID: topicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: int32(p)}}},
+			},
 		}
 		wg.Go(func() { errs[i] = q.consume(ctx, c, req, &delivered[p]) })
 	}
@@ -96,7 +102,9 @@ func (q Queue) consume(ctx context.Context, c *Conn, req *kmsg.ShareFetchRequest
 		}
 		*acks = nil
 		for _, a := range p.AcquiredRecords {
-			*acks = append(*acks, kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{FirstOffset: a.FirstOffset, LastOffset: a.LastOffset, AcknowledgeTypes: []int8{1}})
+			*acks = append(*acks, kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{
+				FirstOffset: a.FirstOffset, LastOffset: a.LastOffset, AcknowledgeTypes: []int8{1},
+			})
 			if a.DeliveryCount == 1 {
 				delivered.Add(a.LastOffset - a.FirstOffset + 1)
 			}

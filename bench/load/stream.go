@@ -8,7 +8,8 @@ import (
 // role is what a connection does.
 type role interface {
 	start(l *loop, now int64) error
-	// reply takes a reply of size bytes, of which head is the beginning, without its length and correlation id.
+	// reply takes a reply of size bytes, of which head is the beginning, without its length and
+	// correlation id.
 	reply(l *loop, head []byte, size int, now int64) error
 }
 

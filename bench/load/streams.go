@@ -7,7 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Streams is a streams group whose subtopologies all have state and read one topic. Like [Patterns] it sends heartbeats in rounds.
+// Streams is a streams group whose subtopologies all have state and read one topic. Like [Patterns]
+// it sends heartbeats in rounds.
 type Streams struct {
 	Conn                    *Conn
 	Name, Source, Changelog string
@@ -48,7 +49,9 @@ func (g *Streams) Replace() error {
 	oldest := g.members[0]
 	g.members = g.members[1:]
 	g.Add(1)
-	oldest.next = &kmsg.StreamsGroupHeartbeatRequest{Group: g.Name, MemberID: oldest.next.MemberID, MemberEpoch: -1, RebalanceTimeoutMillis: -1}
+	oldest.next = &kmsg.StreamsGroupHeartbeatRequest{
+		Group: g.Name, MemberID: oldest.next.MemberID, MemberEpoch: -1, RebalanceTimeoutMillis: -1,
+	}
 	return g.heartbeat(oldest)
 }
 

@@ -29,8 +29,8 @@ func DialTLS(config *tls.Config) Dialer {
 	}
 }
 
-// carried is about the most that one system call moves. With a call for each TLS record the client would need more processor time
-// than the broker that it measures.
+// carried is about the most that one system call moves. With a call for each TLS record the client
+// would need more processor time than the broker that it measures.
 const carried = 250 << 10
 
 // tlsSocket is the connection below TLS.
@@ -50,7 +50,8 @@ func (t *tlsSocket) moveTo(fd int) {
 	t.in, t.out = bufio.NewReaderSize(arrived(fd), carried), &t.unsent
 }
 
-// arrived reads from a descriptor without waiting. Package tls can read on after EAGAIN, which is a temporary error.
+// arrived reads from a descriptor without waiting. Package tls can read on after EAGAIN, which is a
+// temporary error.
 type arrived int
 
 func (fd arrived) Read(b []byte) (int, error) {

@@ -51,7 +51,10 @@ func terminate(t *testing.T, to string) (addr string) {
 func TestLoadOverTLS(t *testing.T) {
 	addr := terminate(t, limited(t, 1)[0])
 	dial := DialTLS(&tls.Config{InsecureSkipVerify: true})
-	p := Produce{Addrs: []string{addr}, Dial: dial, Topic: "t", Acks: -1, Batch: Batch(2, 200_000, 1), PerBatch: 2, Conns: 2, InFlight: 4, Count: 50, Time: time.Minute}
+	p := Produce{
+		Addrs: []string{addr}, Dial: dial, Topic: "t", Acks: -1, Batch: Batch(2, 200_000, 1),
+		PerBatch: 2, Conns: 2, InFlight: 4, Count: 50, Time: time.Minute,
+	}
 	made, err := p.Run(t.Context())
 	if err != nil || made.Requests != 100 {
 		t.Fatalf("made %+v: %v", made, err)

@@ -32,7 +32,8 @@ func (t Topics) Leaders(ctx context.Context, addr string) (map[string][]string, 
 	return Leaders(ctx, addr, t.Names(), t.Partitions, t.Replicas)
 }
 
-// maxRecords is how many records of metadata Kafka's controller writes for one request, one for each topic and partition.
+// maxRecords is how many records of metadata Kafka's controller writes for one request, one for
+// each topic and partition.
 const maxRecords = 10_000
 
 // Create creates the topics, with as many per request as a controller allows. The partitions'

@@ -10,11 +10,13 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Traffic is many idempotent producers at a fixed rate, and groups that read everything. A producer keeps to one topic, and sends
-// each batch of 2 KB to a random partition of it. Half of the producers use lz4, and half zstd.
+// Traffic is many idempotent producers at a fixed rate, and groups that read everything. A producer
+// keeps to one topic, and sends each batch of 2 KB to a random partition of it. Half of the
+// producers use lz4, and half zstd.
 //
-// A client library walks all its partitions for each fetch, on the processors that the servers need. These clients only touch the
-// partitions that have records, and neither compress nor decompress while they run.
+// A client library walks all its partitions for each fetch, on the processors that the servers
+// need. These clients only touch the partitions that have records, and neither compress nor
+// decompress while they run.
 type Traffic struct {
 	Partitions []Partition
 	Producers  int
@@ -90,8 +92,8 @@ func (t *Traffic) During(perSecond int, work func() error) (Latencies, error) {
 	return t.ledger.take(), context.Cause(t.ctx)
 }
 
-// pace releases batches to the producers in turn, whatever the servers do. Latency counts from the release: waiting for a full
-// connection counts, and the lateness of Go's timers does not.
+// pace releases batches to the producers in turn, whatever the servers do. Latency counts from the
+// release: waiting for a full connection counts, and the lateness of Go's timers does not.
 func (t *Traffic) pace(ctx context.Context, every time.Duration) {
 	began := time.Now()
 	for i := 0; ctx.Err() == nil; i++ {

@@ -19,8 +19,9 @@ const (
 	partitionFetchBytes = 1 << 20
 )
 
-// sessionConsumer is a consumer of a Traffic. It has a fetch session with each leader, and commits the offsets that have moved. Its
-// partitions are fixed, so it does not join its group and sends no heartbeats.
+// sessionConsumer is a consumer of a Traffic. It has a fetch session with each leader, and commits
+// the offsets that have moved. Its partitions are fixed, so it does not join its group and sends no
+// heartbeats.
 type sessionConsumer struct {
 	ledger     *ledger
 	group      int
@@ -116,7 +117,8 @@ func (c *sessionConsumer) consume(p Partition, batches []byte) error {
 	}
 }
 
-// startCommits waits until the coordinator takes commits, and begins with the periodic ones after a pause.
+// startCommits waits until the coordinator takes commits, and begins with the periodic ones after a
+// pause.
 func (t *Traffic) startCommits(c *sessionConsumer, pause time.Duration) error {
 	addr, err := Coordinator(t.ctx, c.partitions[0].Leader, c.groupName())
 	if err != nil {
@@ -158,7 +160,9 @@ func (c *sessionConsumer) commit(partitions []Partition) Query {
 		for _, p := range run {
 			at := c.positions[p]
 			at.committed = at.next.Load()
-			topic.Partitions = append(topic.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: p.Index, Offset: at.committed, LeaderEpoch: -1})
+			topic.Partitions = append(topic.Partitions, kmsg.OffsetCommitRequestTopicPartition{
+				Partition: p.Index, Offset: at.committed, LeaderEpoch: -1,
+			})
 		}
 		req.Topics = append(req.Topics, topic)
 	}

@@ -25,7 +25,8 @@ type delivery struct {
 	group int
 }
 
-// ledger follows each batch of a Traffic until it is acknowledged, and has come to each group exactly once.
+// ledger follows each batch of a Traffic until it is acknowledged, and has come to each group
+// exactly once.
 type ledger struct {
 	groups int
 

@@ -54,7 +54,8 @@ func TestQueriesOnABroker(t *testing.T) {
 			t.Fatal(err)
 		}
 		end += int64(events.Count)
-		if err := errors.Join(conn.Ask(Write(events.Batch(time.Now()), all[0])), conn.Ask(Read(all[0], end-1, 1, ReadCommitted, nil))); err != nil {
+		if err := errors.Join(conn.Ask(Write(events.Batch(time.Now()), all[0])),
+			conn.Ask(Read(all[0], end-1, 1, ReadCommitted, nil))); err != nil {
 			t.Fatalf("%v: %v", codec, err)
 		}
 	}

@@ -1,6 +1,6 @@
-// Package peers is other messaging systems as servers of the harness, for the workloads that they have too: NATS JetStream
-// and RabbitMQ, with quorum queues and with streams. None of their client libraries is used: see package drive. What a client
-// library costs comes on top for every system.
+// Package peers is other messaging systems as servers of the harness, for the workloads that they
+// have too: NATS JetStream and RabbitMQ, with quorum queues and with streams. None of their client
+// libraries is used: see package drive. What a client library costs comes on top for every system.
 //
 // A partition is a JetStream stream, a quorum queue, or a RabbitMQ stream:
 //
@@ -16,6 +16,7 @@
 //	a reader         pull consumer, 8,192         prefetch 2,000, confirmed   credit for 32 chunks
 //	                 records at a time            by the thousand
 //
-// A Kafka broker checks a batch and stores it as it came. NATS and RabbitMQ route each message by itself, and can deliver or
-// remove it by itself. The ratios do not show this. Quorum queues flush, so compare them with gregor's case flush.
+// A Kafka broker checks a batch and stores it as it came. NATS and RabbitMQ route each message by
+// itself, and can deliver or remove it by itself. The ratios do not show this. Quorum queues flush,
+// so compare them with gregor's case flush.
 package peers

@@ -47,7 +47,8 @@ func loadOf(t *harness.Target) (l drive.Load, record []byte) {
 	w := t.Case.Workload
 	record = make([]byte, w.RecordBytes)
 	rand.Read(record)
-	return drive.Load{Conns: w.Conns, InFlight: w.InFlight, PerSecond: w.PerSecond, PerRequest: w.Records, Warmup: t.Warmup, Time: t.Time}, record
+	return drive.Load{Conns: w.Conns, InFlight: w.InFlight, PerSecond: w.PerSecond,
+		PerRequest: w.Records, Warmup: t.Warmup, Time: t.Time}, record
 }
 
 func produce(ctx context.Context, t *harness.Target, s system) (harness.Figures, error) {
@@ -66,7 +67,8 @@ func produce(ctx context.Context, t *harness.Target, s system) (harness.Figures,
 // limit.
 const filled = 150_000_000
 
-// read fills the partitions, and measures how fast they are read from their start: again and again, where it is possible.
+// read fills the partitions, and measures how fast they are read from their start: again and again,
+// where it is possible.
 func read(ctx context.Context, t *harness.Target, s system) (harness.Figures, error) {
 	w := t.Case.Workload
 	l, record := loadOf(t)

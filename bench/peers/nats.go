@@ -14,7 +14,8 @@ import (
 	"gregor/bench/peers/nats"
 )
 
-// natsKind is NATS JetStream. Fast is the same server with another way to publish, for batches alone.
+// natsKind is NATS JetStream. Fast is the same server with another way to publish, for batches
+// alone.
 type natsKind struct {
 	binary string
 	fast   bool
@@ -65,7 +66,9 @@ func (n *natsInstance) Restart(ctx context.Context) error {
 	}
 	n.servers = nil
 	for i := range nodes {
-		o := nats.Options{Binary: n.binary, Dir: filepath.Join(n.config.Dir, fmt.Sprint("node-", i)), Port: n.config.Port + i, Always: n.config.Flush}
+		o := nats.Options{
+			Binary: n.binary, Dir: filepath.Join(n.config.Dir, fmt.Sprint("node-", i)), Port: n.config.Port + i, Always: n.config.Flush,
+		}
 		if nodes > 1 {
 			o.Name = fmt.Sprint("node-", i)
 			o.Routes = slices.Concat(routes[i:i+1], routes[:i], routes[i+1:])
@@ -99,7 +102,9 @@ func (n *natsInstance) Pids() (all []int) {
 }
 
 func (n *natsInstance) streams(t harness.Topic) nats.Streams {
-	return nats.Streams{Addr: n.servers[0].Addr, Topic: t.Name, Partitions: t.Partitions, Replicas: t.Replicas, MaxBytes: retainBytes, Batches: n.fast}
+	return nats.Streams{
+		Addr: n.servers[0].Addr, Topic: t.Name, Partitions: t.Partitions, Replicas: t.Replicas, MaxBytes: retainBytes, Batches: n.fast,
+	}
 }
 
 func (n *natsInstance) of(t *harness.Target) nats.Streams {

@@ -9,7 +9,8 @@ import (
 	"gregor/bench/harness"
 )
 
-// The cases that each system has, by name: a case that is named here and is not there any more is not measured, silently.
+// The cases that each system has, by name: a case that is named here and is not there any more is
+// not measured, silently.
 func TestCases(t *testing.T) {
 	all := cases.All()
 	for name := range work {

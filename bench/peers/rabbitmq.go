@@ -91,7 +91,9 @@ func (r *rabbitInstance) queues(t harness.Topic) rabbitmq.Queues {
 }
 
 func (r *rabbitInstance) streams(t harness.Topic) rabbitmq.Streams {
-	return rabbitmq.Streams{Addr: r.Server.Streams, Topic: t.Name, Partitions: t.Partitions, MaxBytes: retainBytes, SegmentBytes: segmentBytes}
+	return rabbitmq.Streams{
+		Addr: r.Server.Streams, Topic: t.Name, Partitions: t.Partitions, MaxBytes: retainBytes, SegmentBytes: segmentBytes,
+	}
 }
 
 func topicOf(t *harness.Target) harness.Topic {

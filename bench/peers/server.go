@@ -21,7 +21,8 @@ func (p Programs) Servers() (all []harness.Server) {
 		all = append(all, natsKind{binary: p.NATS}, natsKind{binary: p.NATS, fast: true})
 	}
 	if p.RabbitMQ != "" {
-		all = append(all, rabbitKind{binary: p.RabbitMQ, what: quorum}, rabbitKind{binary: p.RabbitMQ, what: stream}, rabbitKind{binary: p.RabbitMQ, what: batched})
+		all = append(all, rabbitKind{binary: p.RabbitMQ, what: quorum},
+			rabbitKind{binary: p.RabbitMQ, what: stream}, rabbitKind{binary: p.RabbitMQ, what: batched})
 	}
 	return all
 }

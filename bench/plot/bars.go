@@ -9,7 +9,8 @@ import (
 	"gregor/bench/harness"
 )
 
-// bars are a picture of one figure of many cases, as ratios to Apache Kafka's. To the right is always better.
+// bars are a picture of one figure of many cases, as ratios to Apache Kafka's. To the right is
+// always better.
 type bars struct {
 	title  string
 	better string                       // a word for what is to the right: "faster", "less"
@@ -29,7 +30,9 @@ func charts() map[string]bars {
 	}
 	return map[string]bars{
 		"ratios.svg": {"What a case is about, as times Apache Kafka's", "better", func(o harness.Outcome) string { return o.Main }},
-		"cpu.svg":    {"Server processor time for the same work: times less than Apache Kafka", "less", shown(harness.CPUperGB, harness.CPUperM)},
+		"cpu.svg": {
+			"Server processor time for the same work: times less than Apache Kafka", "less", shown(harness.CPUperGB, harness.CPUperM),
+		},
 		"memory.svg": {"Resident memory: times less than Apache Kafka", "less", shown(harness.RSS)},
 	}
 }

@@ -26,19 +26,22 @@ func report() harness.Report {
 		return f
 	}
 	return harness.Report{Cases: []harness.Outcome{
-		{Name: "large", Title: "large <batches>", Main: harness.MBps, Show: []string{harness.CPUperGB, harness.RSS}, Columns: []harness.Column{
-			column("apache", harness.Figures{harness.MBps: 100, harness.CPUperGB: 4, harness.RSS: 900}),
-			column("gregor", harness.Figures{harness.MBps: 350, harness.CPUperGB: 1, harness.RSS: 45}, harness.Figures{harness.MBps: 450, harness.CPUperGB: 1, harness.RSS: 45}),
-			column("nats", harness.Figures{harness.MBps: 50}),
-			column("another", harness.Figures{harness.MBps: 0}),
-		}},
+		{Name: "large", Title: "large <batches>", Main: harness.MBps,
+			Show: []string{harness.CPUperGB, harness.RSS}, Columns: []harness.Column{
+				column("apache", harness.Figures{harness.MBps: 100, harness.CPUperGB: 4, harness.RSS: 900}),
+				column("gregor", harness.Figures{harness.MBps: 350, harness.CPUperGB: 1, harness.RSS: 45},
+					harness.Figures{harness.MBps: 450, harness.CPUperGB: 1, harness.RSS: 45}),
+				column("nats", harness.Figures{harness.MBps: 50}),
+				column("another", harness.Figures{harness.MBps: 0}),
+			}},
 		{Name: "start", Title: "start to ready", Main: harness.Millis, Columns: []harness.Column{
 			column("apache", harness.Figures{harness.Millis: 2000}), column("gregor", harness.Figures{harness.Millis: 50}),
 		}},
 		{Name: "latency", Title: "at a rate", Main: harness.P99, Show: []string{harness.CPUperM}, Columns: []harness.Column{
 			column("apache", latencies(3)), column("gregor", latencies(1)),
 		}},
-		{Name: "alone", Title: "ours alone", Main: harness.Millis, Columns: []harness.Column{column("gregor", harness.Figures{harness.Millis: 50})}},
+		{Name: "alone", Title: "ours alone", Main: harness.Millis,
+			Columns: []harness.Column{column("gregor", harness.Figures{harness.Millis: 50})}},
 	}}
 }
 
@@ -75,7 +78,8 @@ func TestPicturesAreXML(t *testing.T) {
 	}
 }
 
-// A bar's length is the logarithm of its ratio, to the right of 1 where it is better, whatever way the figure goes.
+// A bar's length is the logarithm of its ratio, to the right of 1 where it is better, whatever way
+// the figure goes.
 func TestBarsAreRatios(t *testing.T) {
 	picture := Files(report())["ratios.svg"]
 	one := places(t, picture, `<line class="one" x1="([0-9.]+)"`, 1)[0][0]
@@ -149,7 +153,9 @@ func TestAxis(t *testing.T) {
 
 // Every server of the harness and of package peers has a colour of its own on both pages.
 func TestColours(t *testing.T) {
-	for _, server := range []string{"gregor", "apache", "limit", "nats", "nats-fast", "rabbitmq-quorum", "rabbitmq-stream", "rabbitmq-stream-batched", "other"} {
+	for _, server := range []string{
+		"gregor", "apache", "limit", "nats", "nats-fast", "rabbitmq-quorum", "rabbitmq-stream", "rabbitmq-stream-batched", "other",
+	} {
 		if class(server) != server || strings.Count(style, "."+server+" {") != 2 {
 			t.Errorf("%s has not two colours", server)
 		}

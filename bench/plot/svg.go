@@ -12,7 +12,8 @@ type canvas struct {
 	b             strings.Builder
 }
 
-// style gives every class its colour on a light page and on a dark one. Servers that are not named have the class other.
+// style gives every class its colour on a light page and on a dark one. Servers that are not named
+// have the class other.
 const style = `
 text { font: 12px system-ui, -apple-system, "Segoe UI", Helvetica, Arial, sans-serif; fill: #1f2328 }
 .title { font-size: 15px; font-weight: 600 } .case { font-weight: 600 } .dim { fill: #59636e }
@@ -61,7 +62,8 @@ func (c *canvas) polyline(class string, points [][2]float64) {
 }
 
 func (c *canvas) String() string {
-	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %.0f %.0f" width="%.0f" height="%.0f">`+"\n<style>%s</style>\n"+
+	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %.0f %.0f" width="%.0f" height="%.0f">`+
+		"\n<style>%s</style>\n"+
 		`<rect class="page" x="0" y="0" width="%.0f" height="%.0f"/>`+"\n%s</svg>\n",
 		c.width, c.height, c.width, c.height, style, c.width, c.height, c.b.String())
 }

@@ -1,4 +1,5 @@
-// Package registry measures the schema registry in a cluster of three processes. A goal that is missed fails the run.
+// Package registry measures the schema registry in a cluster of three processes. A goal that is
+// missed fails the run.
 //
 //	make bench-registry
 //

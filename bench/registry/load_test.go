@@ -65,8 +65,10 @@ func schemaText(n int) string {
 
 // fill writes the topic as Confluent's registry does: each record is a batch.
 func fill(t *testing.T, addr string) {
-	kit.MustTool(t, "topics", "--bootstrap-server", addr, "--create", "--topic", "_schemas", "--replication-factor", "3", "--config", "cleanup.policy=compact")
-	producer := kit.Client(t, addr, kgo.DefaultProduceTopic("_schemas"), kgo.ProducerBatchMaxBytes(1200), kgo.ProducerBatchCompression(kgo.NoCompression()),
+	kit.MustTool(t, "topics", "--bootstrap-server", addr,
+		"--create", "--topic", "_schemas", "--replication-factor", "3", "--config", "cleanup.policy=compact")
+	producer := kit.Client(t, addr, kgo.DefaultProduceTopic("_schemas"),
+		kgo.ProducerBatchMaxBytes(1200), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(100))
 	var records []*kgo.Record
 	for i := range *schemas {
@@ -96,7 +98,8 @@ func measureLoad(t *testing.T, node *kit.Server) string {
 	})
 	took := time.Since(began)
 	peak := peakBytes(t, node.Pid())
-	t.Logf("%d schemas: %.2f s from the start of the process to the first answer, at most %.0f MB resident", *schemas, took.Seconds(), peak/1e6)
+	t.Logf("%d schemas: %.2f s from the start of the process to the first answer, at most %.0f MB resident",
+		*schemas, took.Seconds(), peak/1e6)
 	scale := max(float64(*schemas)/usualSchemas, 1)
 	if took.Seconds() > scale*goalLoadTime.Seconds() || peak > scale*goalPeakBytes {
 		t.Errorf("the goal is %v and %.0f MB for %d schemas", goalLoadTime, goalPeakBytes/1e6, usualSchemas)

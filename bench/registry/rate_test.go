@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	// With these variables the test program is the bare handler. Like the registry, it has a process of its own.
+	// With these variables the test program is the bare handler. Like the registry, it has a
+	// process of its own.
 	bareAddrVariable = "GREGOR_BARE_ADDR"
 	bareBodyVariable = "GREGOR_BARE_BODY"
 
@@ -80,13 +81,15 @@ func measureRegistrations(t *testing.T, addrs []string) {
 	perSecond := rate(t, addrs, func() string {
 		n := int(last.Add(1))
 		body := fmt.Sprintf(`{"schema":%q}`, schemaText(n))
-		return fmt.Sprintf("POST /subjects/topic%06d-value/versions HTTP/1.1\r\nHost: localhost\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n%s",
+		return fmt.Sprintf(
+			"POST /subjects/topic%06d-value/versions HTTP/1.1\r\nHost: localhost\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n%s",
 			n%1000, contentType, len(body), body)
 	})
 	t.Logf("new versions a second, at all brokers together: %.0f", perSecond)
 }
 
-// rate returns the answers a second. It writes to the sockets itself, because net/http's client would take most of the processors.
+// rate returns the answers a second. It writes to the sockets itself, because net/http's client
+// would take most of the processors.
 func rate(t *testing.T, addrs []string, request func() string) float64 {
 	var answers atomic.Int64
 	var clients sync.WaitGroup

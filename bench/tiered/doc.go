@@ -1,9 +1,11 @@
-// Package tiered measures tiered storage with whole nodes, and prints one table with the goals. A goal that is missed fails the run.
+// Package tiered measures tiered storage with whole nodes, and prints one table with the goals. A
+// goal that is missed fails the run.
 //
 //	make bench-tiered
 //
-// The goals are for gregor on SeaweedFS, which shares the processors with the broker and the load. The part for S3 of Aiven's plugin is
-// not on Maven Central, so Apache Kafka runs on a directory, and beside it gregor on a directory.
+// The goals are for gregor on SeaweedFS, which shares the processors with the broker and the load.
+// The part for S3 of Aiven's plugin is not on Maven Central, so Apache Kafka runs on a directory,
+// and beside it gregor on a directory.
 //
 // The cases measure:
 //

@@ -26,8 +26,9 @@ type produced struct {
 	copied     []float64 // percent of the sealed segments that are in the store when the load ends
 }
 
-// measureProducing offers half of what plain uploads to the store reach, and then as much as the broker takes. Each load has a broker and
-// a store of its own, so that it does not pay for the copies of another.
+// measureProducing offers half of what plain uploads to the store reach, and then as much as the
+// broker takes. Each load has a broker and a store of its own, so that it does not pay for the
+// copies of another.
 func measureProducing(t *testing.T, figures *table, s system) {
 	var upload float64
 	t.Run("upload", func(t *testing.T) { upload = plainUpload(t, s.newBucket(t)) })
@@ -105,7 +106,8 @@ func (p *produced) measure(t *testing.T, s system, tiered bool, rate float64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A load at a rate counts all requests that were due. It ends with the last answer, so only this time shows a broker that fell behind.
+	// A load at a rate counts all requests that were due. It ends with the last answer, so only
+	// this time shows a broker that fell behind.
 	took := time.Since(began)
 	p.cpu = append(p.cpu, (kit.CPU(n.Pid())-cpuBefore).Seconds()/(float64(result.Bytes)/1e9))
 	p.p99 = append(p.p99, result.Quantile(99).Seconds()*1000)
@@ -116,7 +118,8 @@ func (p *produced) measure(t *testing.T, s system, tiered bool, rate float64) {
 	p.throughput = append(p.throughput, megabytesPerSecond(result.Bytes, took))
 }
 
-// copiedShare returns which percentage of the offsets from one to another is copied, over all partitions.
+// copiedShare returns which percentage of the offsets from one to another is copied, over all
+// partitions.
 func (n *node) copiedShare(t *testing.T, from, to int64) float64 {
 	lastCopied, err := listOffsets(t.Context(), n.client, "t", producedPartitions, latestTiered)
 	if err != nil {

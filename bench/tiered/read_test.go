@@ -21,8 +21,8 @@ import (
 // downloaders is how many requests a plain download has under way.
 const downloaders = 8
 
-// measureReading has one consumer read one partition of 1 GB, with the limits of the Java client. The broker's cache holds a sixteenth of
-// that, and loses the beginning before the next round.
+// measureReading has one consumer read one partition of 1 GB, with the limits of the Java client.
+// The broker's cache holds a sixteenth of that, and loses the beginning before the next round.
 func measureReading(t *testing.T, figures *table, s system) {
 	n := s.start(t)
 	end := n.remoteTopic(t, "t", 1, scaled(16), segmentBytes)
@@ -42,7 +42,8 @@ func measureReading(t *testing.T, figures *table, s system) {
 	// The first round warms the store up, and Java.
 	figures.add(t, s, "plain parallel download, MB/s", goal{}, downloaded[1:]...)
 	figures.add(t, s, "one consumer, MB/s", goal{atLeast: 100}.onlyIf(s == gregorOnSlowS3), consumed[1:]...)
-	// A store without latency is limited by the processors. With two of them, store, broker and consumer take time from each other.
+	// A store without latency is limited by the processors. With two of them, store, broker and
+	// consumer take time from each other.
 	storeIsTheLimit := s == gregorOnSlowS3 || s == gregorOnS3 && runtime.NumCPU() > 2
 	figures.add(t, s, "one consumer by the download", goal{atLeast: 0.8}.onlyIf(storeIsTheLimit), ratios(consumed, downloaded)[1:]...)
 	figures.add(t, s, "one consumer: processor, s/GB", goal{}, cpu[1:]...)
@@ -93,7 +94,8 @@ func plainDownload(t *testing.T, b *bucket) float64 {
 	return megabytesPerSecond(total.Load(), time.Since(began))
 }
 
-// measureManyPartitions has one consumer with a client's defaults read 100 partitions of 12 MiB, after a restart of the broker.
+// measureManyPartitions has one consumer with a client's defaults read 100 partitions of 12 MiB,
+// after a restart of the broker.
 func measureManyPartitions(t *testing.T, figures *table, s system) {
 	const partitions = 100
 	n := s.start(t)
@@ -114,7 +116,8 @@ func measureManyPartitions(t *testing.T, figures *table, s system) {
 	figures.add(t, s, "100 partitions: MB/s", goal{}, throughput...)
 }
 
-// consume reads all partitions of a topic from offset 0 up to end, and checks that no offset is missing.
+// consume reads all partitions of a topic from offset 0 up to end, and checks that no offset is
+// missing.
 func consume(t *testing.T, addr, topic string, partitions int, end int64) {
 	client := kit.Client(t, addr, kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	defer client.Close()
@@ -138,7 +141,8 @@ func consume(t *testing.T, addr, topic string, partitions int, end int64) {
 	}
 }
 
-// watchMemory samples the resident memory of the broker until peak is called, which returns the most in MB.
+// watchMemory samples the resident memory of the broker until peak is called, which returns the
+// most in MB.
 func (n *node) watchMemory() (peak func() float64) {
 	pid := n.Pid()
 	stop := make(chan struct{})

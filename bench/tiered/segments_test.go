@@ -22,9 +22,11 @@ const (
 	segmentsEach       = 1000 // of an invented partition
 )
 
-// measureManySegments compares starts before and after the metadata of a million segments is written. A start ends when a remote record
-// of each partition of a small topic has been read. The million belong to invented partitions without objects. Their records share the
-// partitions of __remote_log_metadata with those of the small topic, so the broker cannot serve it without knowing them.
+// measureManySegments compares starts before and after the metadata of a million segments is
+// written. A start ends when a remote record of each partition of a small topic has been read. The
+// million belong to invented partitions without objects. Their records share the partitions of
+// __remote_log_metadata with those of the small topic, so the broker cannot serve it without
+// knowing them.
 func measureManySegments(t *testing.T, figures *table, s system) {
 	n := s.start(t)
 	n.remoteTopic(t, "probe", probePartitions, 1, 1<<20)
@@ -37,7 +39,8 @@ func measureManySegments(t *testing.T, figures *table, s system) {
 	figures.add(t, s, "start until remote reads, s", goal{}, fewSeconds...)
 	figures.add(t, s, "a million segments add to it, s", goal{below: 5}.onlyIf(!s.apache), less(manySeconds, median(fewSeconds))...)
 	figures.add(t, s, "the same, killed as soon as they are written, s", goal{}, afterCrash-median(fewSeconds))
-	figures.add(t, s, "a million segments add to the memory, MB", goal{below: 300}.onlyIf(!s.apache), less(manyMemory, median(fewMemory))...)
+	figures.add(t, s, "a million segments add to the memory, MB",
+		goal{below: 300}.onlyIf(!s.apache), less(manyMemory, median(fewMemory))...)
 }
 
 func less(values []float64, amount float64) []float64 {

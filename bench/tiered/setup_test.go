@@ -125,7 +125,8 @@ func (s system) directorySettings(t *testing.T, dir string) []string {
 	}
 }
 
-// startDelayingProxy returns the endpoint of a proxy that holds each request back for some nanoseconds.
+// startDelayingProxy returns the endpoint of a proxy that holds each request back for some
+// nanoseconds.
 func startDelayingProxy(t *testing.T, endpoint string, delay *atomic.Int64) string {
 	target, err := url.Parse(endpoint)
 	if err != nil {
@@ -168,7 +169,8 @@ func (s system) start(t *testing.T) *node {
 	return &node{Server: server, bucket: b, client: kit.Client(t, server.Addr)}
 }
 
-// topicSettings returns the settings of a topic that keeps all records, and at most localBytes of them locally if it is tiered.
+// topicSettings returns the settings of a topic that keeps all records, and at most localBytes of
+// them locally if it is tiered.
 func topicSettings(tiered bool, segmentBytes, localBytes int) []string {
 	settings := []string{"segment.bytes", fmt.Sprint(segmentBytes), "file.delete.delay.ms", "0"}
 	if tiered {
@@ -188,7 +190,8 @@ func (n *node) createTopic(t *testing.T, topic string, partitions int, settings 
 
 func newBatch() []byte { return load.Batch(batchRecords, recordBytes, time.Now().UnixMilli()) }
 
-// fill writes so many full segments to each partition, and one batch more. It returns the offset of that batch.
+// fill writes so many full segments to each partition, and one batch more. It returns the offset of
+// that batch.
 func fill(t *testing.T, topic string, leaders []string, segments, segmentBytes int) int64 {
 	batch := newBatch()
 	batches := segments * (segmentBytes / len(batch))
@@ -208,7 +211,9 @@ const (
 func listOffsets(ctx context.Context, client *kgo.Client, topic string, partitions int, timestamp int64) ([]int64, error) {
 	asked := kmsg.ListOffsetsRequestTopic{Topic: topic}
 	for i := range int32(partitions) {
-		asked.Partitions = append(asked.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: i, Timestamp: timestamp, CurrentLeaderEpoch: -1})
+		asked.Partitions = append(asked.Partitions, kmsg.ListOffsetsRequestTopicPartition{
+			Partition: i, Timestamp: timestamp, CurrentLeaderEpoch: -1,
+		})
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = -1
@@ -229,7 +234,8 @@ func listOffsets(ctx context.Context, client *kgo.Client, topic string, partitio
 	return offsets, nil
 }
 
-// awaitOffsets waits until ListOffsets for a timestamp gives at least an offset in all partitions of a topic.
+// awaitOffsets waits until ListOffsets for a timestamp gives at least an offset in all partitions
+// of a topic.
 func awaitOffsets(t *testing.T, client *kgo.Client, topic string, partitions int, timestamp, least int64) {
 	t.Helper()
 	err := kit.Poll(patience, func() error {
@@ -247,7 +253,8 @@ func awaitOffsets(t *testing.T, client *kgo.Client, topic string, partitions int
 	}
 }
 
-// remoteTopic makes a topic whose partitions have so many segments in the store alone. It returns the offset where they end.
+// remoteTopic makes a topic whose partitions have so many segments in the store alone. It returns
+// the offset where they end.
 func (n *node) remoteTopic(t *testing.T, topic string, partitions, segments, segmentBytes int) int64 {
 	leaders := n.createTopic(t, topic, partitions, topicSettings(true, segmentBytes, 1))
 	end := fill(t, topic, leaders, segments, segmentBytes)

@@ -72,10 +72,14 @@ func TestCompare(t *testing.T) {
 		}
 	}
 	for _, clients := range []int{1, 16, 100} {
-		measure(fmt.Sprintf("creates, clients: %d", clients), "more", "/s", *rounds, func(s *zk.Server) float64 { return creates(t, s, clients) })
+		measure(fmt.Sprintf("creates, clients: %d", clients), "more", "/s", *rounds, func(s *zk.Server) float64 {
+			return creates(t, s, clients)
+		})
 	}
 	for _, clients := range []int{1, 16, 100} {
-		measure(fmt.Sprintf("reads, clients: %d", clients), "more", "/s", *rounds, func(s *zk.Server) float64 { return reads(t, s, clients) })
+		measure(fmt.Sprintf("reads, clients: %d", clients), "more", "/s", *rounds, func(s *zk.Server) float64 {
+			return reads(t, s, clients)
+		})
 	}
 	for _, each := range []struct {
 		name string
@@ -87,7 +91,8 @@ func TestCompare(t *testing.T) {
 			return float64((s.CPU() - before).Microseconds()) / (rate * *seconds)
 		})
 	}
-	measure(fmt.Sprintf("one change until %d watchers know", watchers), "less", "ms", *rounds, func(s *zk.Server) float64 { return fanOut(t, s) })
+	measure(fmt.Sprintf("one change until %d watchers know", watchers),
+		"less", "ms", *rounds, func(s *zk.Server) float64 { return fanOut(t, s) })
 
 	// A tree of its own, since what was made until now would count.
 	for i := range columns {
@@ -96,10 +101,14 @@ func TestCompare(t *testing.T) {
 	}
 	measure("memory, empty", "less", "MB", 1, func(s *zk.Server) float64 { return float64(s.ResidentBytes()) / 1e6 })
 	measure(fmt.Sprintf("%d creates, 1,000 in flight", nodes), "less", "s", 1, func(s *zk.Server) float64 { return fill(t, s) })
-	measure(fmt.Sprintf("memory after that: %d nodes", nodes), "less", "MB", 1, func(s *zk.Server) float64 { return float64(s.ResidentBytes()) / 1e6 })
+	measure(fmt.Sprintf("memory after that: %d nodes", nodes), "less", "MB", 1, func(s *zk.Server) float64 {
+		return float64(s.ResidentBytes()) / 1e6
+	})
 	measure(fmt.Sprintf("start, %d nodes in the log", nodes), "less", "ms", 1, func(s *zk.Server) float64 { return restart(t, s) })
 	measure(fmt.Sprintf("start, %d nodes in a snapshot", nodes), "less", "ms", *rounds, func(s *zk.Server) float64 { return restart(t, s) })
-	measure(fmt.Sprintf("memory after a start: %d nodes", nodes), "less", "MB", 1, func(s *zk.Server) float64 { return float64(s.ResidentBytes()) / 1e6 })
+	measure(fmt.Sprintf("memory after a start: %d nodes", nodes), "less", "MB", 1, func(s *zk.Server) float64 {
+		return float64(s.ResidentBytes()) / 1e6
+	})
 	t.Logf("\n%s", markdown(columns, table))
 }
 

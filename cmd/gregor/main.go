@@ -1,5 +1,5 @@
-// Command gregor is a Kafka broker and Kafka's tools in one binary. The first argument, or the name under which it is
-// called (kafka-topics, kafka-topics.sh), selects the tool.
+// Command gregor is a Kafka broker and Kafka's tools in one binary. The first argument, or the name
+// under which it is called (kafka-topics, kafka-topics.sh), selects the tool.
 package main
 
 import (
@@ -32,16 +32,16 @@ func main() {
 	os.Exit(code)
 }
 
-// emptyHeap is memory that is allocated but never used. The garbage collector counts it as part of a server's heap,
-// but it takes no physical memory.
+// emptyHeap is memory that is allocated but never used. The garbage collector counts it as part of
+// a server's heap, but it takes no physical memory.
 const emptyHeap = 32 << 20
 
-// tuneServer makes the garbage collector run when the heap has grown by half, but not before 16 MB were allocated. A
-// server uses only a few megabytes of heap, because record bytes are not in it. Collecting after every two megabytes
-// would cost a tenth of the CPU time with small requests.
+// tuneServer makes the garbage collector run when the heap has grown by half, but not before 16 MB
+// were allocated. A server uses only a few megabytes of heap, because record bytes are not in it.
+// Collecting after every two megabytes would cost a tenth of the CPU time with small requests.
 //
-// GOGC overrides this. There is no default for GOMEMLIMIT: a limit below what ten thousand partitions need would make
-// the collector run all the time.
+// GOGC overrides this. There is no default for GOMEMLIMIT: a limit below what ten thousand
+// partitions need would make the collector run all the time.
 func tuneServer() (heap []byte) {
 	if os.Getenv("GOGC") != "" {
 		return nil

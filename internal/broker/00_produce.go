@@ -19,13 +19,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Produce: versions 3-13 (KIP-98 batches, KIP-110 zstd from 7, KIP-467 record errors from 8, KIP-951 leaders from 10,
-// KIP-516 topic ids from 13). KIP-890: the first batch of a transaction in a partition waits until the coordinator
-// confirms that the partition is in the transaction, or, from version 12, adds it.
+// Produce: versions 3-13 (KIP-98 batches, KIP-110 zstd from 7, KIP-467 record errors from 8,
+// KIP-951 leaders from 10, KIP-516 topic ids from 13). KIP-890: the first batch of a transaction in
+// a partition waits until the coordinator confirms that the partition is in the transaction, or,
+// from version 12, adds it.
 //
-// Deviations: the error of an invalid batch always has a message that names the broken rule; Kafka has one for some
-// rules only. Offsets of records that do not count from 0 are corrected. If a request names a partition twice, both
-// batches are written.
+// Deviations: the error of an invalid batch always has a message that names the broken rule; Kafka
+// has one for some rules only. Offsets of records that do not count from 0 are corrected. If a
+// request names a partition twice, both batches are written.
 func (b *Broker) produce(_ context.Context, r *server.Request) {
 	p := r.Body.(*produceState)
 	p.resp.ThrottleMillis = p.countProduced()
@@ -91,8 +92,8 @@ type commitWait struct {
 	cancel func() bool
 }
 
-// append writes the records of one partition, or passes them to [replica.Manager.Verify] if they belong to a
-// transaction.
+// append writes the records of one partition, or passes them to [replica.Manager.Verify] if they
+// belong to a transaction.
 func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition) {
 	*out = failedPartition(in.Partition, 0)
 	part, batch, err := p.check(t, in)
@@ -153,7 +154,8 @@ func (w producedBatch) write(guard producer.Guard) {
 	w.written(w.part.AppendGuarded(w.batch, p.Acks, replica.NoEpoch, log.Client, guard))
 }
 
-// written puts the result of the append into the response, and waits for the commit if acks requires that.
+// written puts the result of the append into the response, and waits for the commit if acks
+// requires that.
 func (w producedBatch) written(info replica.Appended, err error) {
 	p, part, batch, t, in, out := w.request, w.part, w.batch, w.topic, w.in, w.out
 	if err != nil {
@@ -176,7 +178,10 @@ func (w producedBatch) written(info replica.Appended, err error) {
 
 // awaitPartition delays the response until the appended records are committed or flushed, depending
 // on await, which is one of the partition's Await methods. It does not block.
-func (p *produceState) awaitPartition(await func(int64, int32, func(error)) func() bool, info replica.Appended, out *kmsg.ProduceResponseTopicPartition, traffic *replica.Traffic) {
+func (p *produceState) awaitPartition(
+	await func(int64, int32, func(error)) func() bool, info replica.Appended,
+	out *kmsg.ProduceResponseTopicPartition, traffic *replica.Traffic,
+) {
 	p.shared = true
 	// Count the partition before registering the callback, which may run at once. The response is
 	// sent only when the count reaches zero, so the producer never sees a success before its
@@ -213,7 +218,8 @@ func (p *produceState) check(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReques
 	if ident.IsInternal(part.Topic()) && p.request.ClientID != adminClientID {
 		return nil, nil, kerr.InvalidTopicException
 	}
-	if len(p.openings) > 0 && batch.IsTransactional() && (p.openings[0].ProducerID != batch.ProducerID() || p.openings[0].ProducerEpoch != batch.ProducerEpoch()) {
+	if len(p.openings) > 0 && batch.IsTransactional() &&
+		(p.openings[0].ProducerID != batch.ProducerID() || p.openings[0].ProducerEpoch != batch.ProducerEpoch()) {
 		return nil, nil, refused{kerr.InvalidProducerIDMapping, "Transactional records contained more than one producer ID"}
 	}
 	return part, batch, nil
@@ -231,8 +237,11 @@ func notVerified(err error, version int16) error {
 		k = kerr.NetworkException
 	}
 	switch k {
-	case kerr.ConcurrentTransactions, kerr.NetworkException, kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable, kerr.NotCoordinator, kerr.RequestTimedOut:
-		return refused{kerr.NotEnoughReplicas, "Unable to verify the partition has been added to the transaction. Underlying error: " + k.Message}
+	case kerr.ConcurrentTransactions, kerr.NetworkException, kerr.CoordinatorLoadInProgress,
+		kerr.CoordinatorNotAvailable, kerr.NotCoordinator, kerr.RequestTimedOut:
+		return refused{
+			kerr.NotEnoughReplicas, "Unable to verify the partition has been added to the transaction. Underlying error: " + k.Message,
+		}
 	case kerr.ProducerFenced:
 		return kerr.InvalidProducerEpoch
 	case kerr.InvalidTxnState, kerr.ClusterAuthorizationFailed:
@@ -248,34 +257,49 @@ func notVerified(err error, version int16) error {
 // adminClientID is the only client id that may write to internal topics, as in Kafka.
 const adminClientID = "__admin_client"
 
-// checkProduced applies Kafka's rules for the records of one partition: exactly one batch, of the current format. It
-// ignores trailing bytes that are too few for another batch.
+// checkProduced applies Kafka's rules for the records of one partition: exactly one batch, of the
+// current format. It ignores trailing bytes that are too few for another batch.
 func checkProduced(version int16, records []byte, transactionalID *string) (record.Batch, error) {
 	batch, rest, err := record.Next(records)
 	switch {
 	case len(records) == 0 || errors.Is(err, record.ErrTruncated):
-		return nil, refused{kerr.InvalidRecord, fmt.Sprintf("Produce requests with version %d must have at least one record batch per partition", version)}
+		return nil, refused{
+			kerr.InvalidRecord, fmt.Sprintf("Produce requests with version %d must have at least one record batch per partition", version),
+		}
 	case errors.Is(err, record.ErrOldMagic):
-		return nil, refused{kerr.InvalidRecord, fmt.Sprintf("Produce requests with version %d are only allowed to contain record batches with magic version 2", version)}
+		return nil, refused{
+			kerr.InvalidRecord,
+			fmt.Sprintf("Produce requests with version %d are only allowed to contain record batches with magic version 2", version),
+		}
 	case err != nil:
 		return nil, refused{kerr.CorruptMessage, err.Error()}
 	case batch.Codec() == record.Zstd && version < 7:
-		return nil, refused{kerr.UnsupportedCompressionType, fmt.Sprintf("Produce requests with version %d are not allowed to use ZStandard compression", version)}
+		return nil, refused{
+			kerr.UnsupportedCompressionType,
+			fmt.Sprintf("Produce requests with version %d are not allowed to use ZStandard compression", version),
+		}
 	case batch.IsTransactional() && transactionalID == nil:
 		return nil, kerr.TransactionalIDAuthorizationFailed
 	}
 	if _, _, err := record.Next(rest); len(rest) > 0 && !errors.Is(err, record.ErrTruncated) {
-		return nil, refused{kerr.InvalidRecord, fmt.Sprintf("Produce requests with version %d are only allowed to contain exactly one record batch per partition", version)}
+		return nil, refused{
+			kerr.InvalidRecord,
+			fmt.Sprintf("Produce requests with version %d are only allowed to contain exactly one record batch per partition", version),
+		}
 	}
 	return batch, nil
 }
 
-// fail writes an error into the response, with the current leader if the request's version supports it.
-func (p *produceState) fail(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition, refusal error) {
+// fail writes an error into the response, with the current leader if the request's version supports
+// it.
+func (p *produceState) fail(
+	t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition, refusal error,
+) {
 	p.countRefused(t, in)
 	code, message := errorOf(refusal)
 	if code == kerr.UnknownServerError.Code {
-		p.b.log.Error("request failed", "request", "Produce", "topic", strings.Clone(t.Topic), "partition", in.Partition, "error", refusal.Error())
+		p.b.log.Error("request failed", "request", "Produce", "topic", strings.Clone(t.Topic),
+			"partition", in.Partition, "error", refusal.Error())
 	}
 	out.ErrorCode, out.ErrorMessage = code, message
 	if batch, _, err := record.Next(in.Records); err == nil {
@@ -283,7 +307,9 @@ func (p *produceState) fail(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequest
 	}
 	if bad := (*record.RecordErrors)(nil); errors.As(refusal, &bad) { // list the invalid records (KIP-467)
 		for _, r := range bad.Records {
-			out.ErrorRecords = append(out.ErrorRecords, kmsg.ProduceResponseTopicPartitionErrorRecord{RelativeOffset: r.Index, ErrorMessage: &r.Reason})
+			out.ErrorRecords = append(out.ErrorRecords, kmsg.ProduceResponseTopicPartitionErrorRecord{
+				RelativeOffset: r.Index, ErrorMessage: &r.Reason,
+			})
 		}
 	}
 	if p.Version >= 10 && code == kerr.NotLeaderForPartition.Code {
@@ -377,14 +403,15 @@ func (p *produceState) done() {
 	p.reuse()
 }
 
-// drop ends a request with acks=0. After an error it closes the connection, so that the client refreshes its metadata
-// and finds the new leader.
+// drop ends a request with acks=0. After an error it closes the connection, so that the client
+// refreshes its metadata and finds the new leader.
 func (p *produceState) drop() {
 	for _, t := range p.resp.Topics {
 		for _, part := range t.Partitions {
 			if part.ErrorCode != 0 {
 				p.request.CountProduceErrors(&p.resp)
-				p.request.DropConn(fmt.Sprintf("error %s on partition %d of a Produce request with acks=0", kerr.ErrorForCode(part.ErrorCode), part.Partition))
+				p.request.DropConn(fmt.Sprintf("error %s on partition %d of a Produce request with acks=0",
+					kerr.ErrorForCode(part.ErrorCode), part.Partition))
 				return
 			}
 		}

@@ -21,8 +21,9 @@ var metadataLogID = [16]byte{15: 1}
 // batch of a response may exceed the limit.
 const maxMetadataFetch = 8 << 20
 
-// Fetch on controller listeners: versions 4-18 (KIP-595, KIP-630 snapshots, KIP-853 directory ids). Observers read the
-// committed part of the metadata log from the active controller. gregor's voters get the log through Raft.
+// Fetch on controller listeners: versions 4-18 (KIP-595, KIP-630 snapshots, KIP-853 directory ids).
+// Observers read the committed part of the metadata log from the active controller. gregor's voters
+// get the log through Raft.
 func (l *ControllerListener) fetchMetadata(ctx context.Context, r *server.Request) {
 	req := r.Park().(*kmsg.FetchRequest)
 	r.FreeWork() // requests of other nodes are exempt from the request quota
@@ -79,8 +80,8 @@ func (l *ControllerListener) checkMetadataFetch(req *kmsg.FetchRequest) int16 {
 	return 0
 }
 
-// readMetadata answers a fetch with the records that are available. wait reports that the reader is up to date and can
-// wait for more.
+// readMetadata answers a fetch with the records that are available. wait reports that the reader is
+// up to date and can wait for more.
 func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener string) (resp *kmsg.FetchResponse, wait bool) {
 	topic := &req.Topics[0]
 	requested := &topic.Partitions[0]
@@ -94,7 +95,8 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener strin
 		answer.Partitions = append(answer.Partitions, p)
 		resp.Topics = append(resp.Topics, answer)
 	}()
-	if requested.Partition != 0 || req.Version < 13 && topic.Topic != ident.MetadataTopic || req.Version >= 13 && topic.TopicID != metadataLogID {
+	if requested.Partition != 0 || req.Version < 13 && topic.Topic != ident.MetadataTopic ||
+		req.Version >= 13 && topic.TopicID != metadataLogID {
 		p.ErrorCode = kerr.UnknownTopicOrPartition.Code
 		if req.Version >= 13 && topic.TopicID != metadataLogID {
 			p.ErrorCode = kerr.UnknownTopicID.Code
@@ -144,7 +146,8 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener strin
 		if read.Records != nil {
 			p.RecordBatches = read.Records
 		}
-		return resp, len(read.Records) == 0 && read.HighWatermark <= requested.HighWatermark // a new high watermark is sent at once (KIP-1166)
+		// A new high watermark is sent at once (KIP-1166).
+		return resp, len(read.Records) == 0 && read.HighWatermark <= requested.HighWatermark
 	}
 	return resp, false
 }
@@ -169,8 +172,8 @@ func (l *ControllerListener) addLeaderEndpoint(resp *kmsg.FetchResponse, leader 
 	}
 }
 
-// checkMetadataLeader returns an error if this node is not the leader, or if the reader has another leader epoch
-// (KIP-595).
+// checkMetadataLeader returns an error if this node is not the leader, or if the reader has another
+// leader epoch (KIP-595).
 func (l *ControllerListener) checkMetadataLeader(s journal.Status, epoch int32) int16 {
 	switch {
 	case epoch >= 0 && epoch < s.Epoch:

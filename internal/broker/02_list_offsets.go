@@ -173,8 +173,8 @@ func (b *Broker) remoteSearchTimeout(req *kmsg.ListOffsetsRequest) time.Duration
 	return b.config.Load().Millis("remote.list.offsets.request.timeout.ms")
 }
 
-// timestampKnown reports whether a version of the request supports this timestamp. Negative timestamps have special
-// meanings.
+// timestampKnown reports whether a version of the request supports this timestamp. Negative
+// timestamps have special meanings.
 func timestampKnown(timestamp int64, version int16) bool {
 	switch timestamp {
 	case request.Latest, request.Earliest:

@@ -17,10 +17,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Metadata: versions 0-13 (KIP-4, KIP-430 authorized operations, KIP-516 topic ids, KIP-1102 rebootstrap).
+// Metadata: versions 0-13 (KIP-4, KIP-430 authorized operations, KIP-516 topic ids, KIP-1102
+// rebootstrap).
 //
-// If a topic is created on demand, the response waits for the controller and contains the new partitions. Kafka answers
-// UNKNOWN_TOPIC_OR_PARTITION, and the client must retry.
+// If a topic is created on demand, the response waits for the controller and contains the new
+// partitions. Kafka answers UNKNOWN_TOPIC_OR_PARTITION, and the client must retry.
 func (b *Broker) metadata(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.MetadataRequest)
 	if all := req.Topics == nil || r.Version == 0 && len(req.Topics) == 0; all {
@@ -118,7 +119,9 @@ func (b *Broker) metadataOfAll(r *server.Request) *wire.MetadataResponse {
 // metadataOf builds the response for the topics that a request names. denied contains the topics
 // that the client may not describe. failed contains the error code for each topic that could not be
 // created.
-func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied map[string]bool, failed map[string]int16) *wire.MetadataResponse {
+func (b *Broker) metadataOf(
+	r *server.Request, req *kmsg.MetadataRequest, denied map[string]bool, failed map[string]int16,
+) *wire.MetadataResponse {
 	image := b.image()
 	view := b.views.View(image, r.Conn.Listener(), r.Version)
 	resp := b.metadataBase(r, image)
@@ -232,7 +235,8 @@ func (b *Broker) clientController(image *metadata.Image) int32 {
 
 func (b *Broker) topicMetadata(r *server.Request, view clientview.View, t *metadata.Topic) wire.MetadataTopic {
 	m := wire.MetadataTopic{
-		Name: &t.Name, ID: t.ID, IsInternal: ident.IsInternal(t.Name), Partitions: view.Partitions(t), AuthorizedOperations: response.NotRequested,
+		Name: &t.Name, ID: t.ID, IsInternal: ident.IsInternal(t.Name),
+		Partitions: view.Partitions(t), AuthorizedOperations: response.NotRequested,
 	}
 	if r.Body.(*kmsg.MetadataRequest).IncludeTopicAuthorizedOperations {
 		m.AuthorizedOperations = b.caller(r).Operations(authorize.TopicOperations, topics, t.Name)

@@ -20,10 +20,12 @@ const (
 	newTopicPause = 20 * time.Millisecond
 )
 
-// mayLackNewTopic reports whether a request has the id of a topic that this broker does not know, but another broker might.
+// mayLackNewTopic reports whether a request has the id of a topic that this broker does not know,
+// but another broker might.
 func (b *Broker) mayLackNewTopic(req *kmsg.MetadataRequest) bool {
 	image := b.image()
-	if req.Version < 12 || !slices.ContainsFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool { return isUnknownID(image, t.TopicID) }) {
+	if req.Version < 12 ||
+		!slices.ContainsFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool { return isUnknownID(image, t.TopicID) }) {
 		return false
 	}
 	for broker := range image.Brokers() {

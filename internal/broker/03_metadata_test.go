@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A client that asks for a topic by its id a moment before the broker learns of it gets the topic. An id that never comes gets the error.
+// A client that asks for a topic by its id a moment before the broker learns of it gets the topic.
+// An id that never comes gets the error.
 func TestMetadataWaitsForANewTopicID(t *testing.T) {
 	t.Parallel()
 	tb := worldOf(t)

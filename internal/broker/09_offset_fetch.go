@@ -11,8 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OffsetFetch: versions 1-10 (KIP-447 require stable in 7, KIP-709 several groups in 8, KIP-848 member epochs in 9,
-// KIP-516 topic ids in 10). The member epoch is ignored, because only groups of the KIP-848 protocol use it.
+// OffsetFetch: versions 1-10 (KIP-447 require stable in 7, KIP-709 several groups in 8, KIP-848
+// member epochs in 9, KIP-516 topic ids in 10). The member epoch is ignored, because only groups of
+// the KIP-848 protocol use it.
 func (b *Broker) offsetFetch(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.OffsetFetchRequest)
 	switch {
@@ -60,7 +61,8 @@ func (b *Broker) offsetFetchOne(r *server.Request, req *kmsg.OffsetFetchRequest)
 	}))
 }
 
-// offsetFetchByID replaces topic ids by names for the coordinator, and adds the ids to its response.
+// offsetFetchByID replaces topic ids by names for the coordinator, and adds the ids to its
+// response.
 func (b *Broker) offsetFetchByID(r *server.Request, req *kmsg.OffsetFetchRequest) {
 	image := b.image()
 	unknown := make([][]kmsg.OffsetFetchRequestGroupTopic, len(req.Groups))

@@ -18,11 +18,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// FindCoordinator: versions 0-6 (KIP-98 kinds in 1, KIP-699 several keys in 4, KIP-932 share groups in 6).
+// FindCoordinator: versions 0-6 (KIP-98 kinds in 1, KIP-699 several keys in 4, KIP-932 share groups
+// in 6).
 //
-// The coordinator of a group is the leader of the group's partition of __consumer_offsets. For a transactional id it is
-// the leader of a partition of __transaction_state. If the topic does not exist, this request creates it, and the
-// response waits until it exists. Kafka answers COORDINATOR_NOT_AVAILABLE, and the client must retry.
+// The coordinator of a group is the leader of the group's partition of __consumer_offsets. For a
+// transactional id it is the leader of a partition of __transaction_state. If the topic does not
+// exist, this request creates it, and the response waits until it exists. Kafka answers
+// COORDINATOR_NOT_AVAILABLE, and the client must retry.
 //
 // The key of a share coordinator is group:topic id:partition, and its topic is __share_group_state.
 func (b *Broker) findCoordinator(ctx context.Context, r *server.Request) {
@@ -35,20 +37,27 @@ func (b *Broker) findCoordinator(ctx context.Context, r *server.Request) {
 	b.autoCreate(ctx, b.caller(r), b.brokerCaller(r), []string{topic.name}, func(failed map[string]int16) {
 		if err := kerr.ErrorForCode(failed[topic.name]); err != nil && err != kerr.LeaderNotAvailable {
 			b.failures.Note(health.InternalTopicMissing, topic.name, err.Error()+" Its settings: "+topic.settings)
-			if times, ok := b.server.MayLog(logging.Source{}, "topics of coordinators", topic.name); ok { // rate-limited, because clients keep retrying
-				b.log.Error("cannot create the coordinator's topic: check its settings", "topic", topic.name, "error", err.Error(), "settings", topic.settings, "times", times)
+			// rate-limited, because clients keep retrying
+			if times, ok := b.server.MayLog(logging.Source{}, "topics of coordinators", topic.name); ok {
+				b.log.Error("cannot create the coordinator's topic: check its settings",
+					"topic", topic.name, "error", err.Error(), "settings", topic.settings, "times", times)
 			}
 		}
 		r.Reply(b.coordinators(r, req))
 	})
 }
 
-// coordinatorTopics are the internal topics in which coordinators store their state, by kind of coordinator.
+// coordinatorTopics are the internal topics in which coordinators store their state, by kind of
+// coordinator.
 var coordinatorTopics = map[int8]struct{ name, settings string }{
-	response.GroupCoordinator: {ident.OffsetsTopic, "offsets.topic.replication.factor, offsets.topic.num.partitions, offsets.topic.segment.bytes"},
+	response.GroupCoordinator: {
+		ident.OffsetsTopic, "offsets.topic.replication.factor, offsets.topic.num.partitions, offsets.topic.segment.bytes",
+	},
 	response.TxnCoordinator: {ident.TransactionsTopic, "transaction.state.log.replication.factor, transaction.state.log.min.isr, " +
 		"transaction.state.log.num.partitions, transaction.state.log.segment.bytes"},
-	response.ShareCoordinator: {ident.ShareStateTopic, "share.coordinator.state.topic.replication.factor, share.coordinator.state.topic.min.isr"},
+	response.ShareCoordinator: {
+		ident.ShareStateTopic, "share.coordinator.state.topic.replication.factor, share.coordinator.state.topic.min.isr",
+	},
 }
 
 // coordinators builds the FindCoordinator response from the current metadata.
@@ -117,7 +126,8 @@ func (b *Broker) whyMissing(image *metadata.Image, topic string) string {
 		}
 	}
 	if running >= v.Int(setting) {
-		return fmt.Sprintf("The topic %s does not exist yet. If that lasts, run gregor doctor, or see the log of broker %d.", topic, b.nodeID)
+		return fmt.Sprintf("The topic %s does not exist yet. If that lasts, run gregor doctor, or see the log of broker %d.",
+			topic, b.nodeID)
 	}
 	count := fmt.Sprintf("%d brokers run", running)
 	if running == 1 {

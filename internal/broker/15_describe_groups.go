@@ -11,16 +11,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeGroups: versions 0-6 (KIP-430 authorized operations in 3, KIP-345 instance ids in 4, KIP-1043 an error instead of
-// state Dead in 6).
+// DescribeGroups: versions 0-6 (KIP-430 authorized operations in 3, KIP-345 instance ids in 4,
+// KIP-1043 an error instead of state Dead in 6).
 //
-// If a group is named twice, the response contains it once, because it may be large. Kafka answers twice.
+// If a group is named twice, the response contains it once, because it may be large. Kafka answers
+// twice.
 func (b *Broker) describeGroups(_ context.Context, r *server.Request) {
 	req, c := r.Body.(*kmsg.DescribeGroupsRequest), b.caller(r)
 	b.groups.DescribeGroups(groupCaller(r), req, outsideLoopIfLarge(b, r, func(resp *kmsg.DescribeGroupsResponse) {
 		for i := range resp.Groups {
 			if text := resp.Groups[i].ErrorMessage; text != nil {
-				resp.Groups[i].ErrorMessage = new(controller.ClipText(*text)) // it quotes the group id, which may be very long
+				// It quotes the group id, which may be very long.
+				resp.Groups[i].ErrorMessage = new(controller.ClipText(*text))
 			}
 			resp.Groups[i].AuthorizedOperations = response.NotRequested
 			if req.IncludeAuthorizedOperations && resp.Groups[i].ErrorCode == 0 {

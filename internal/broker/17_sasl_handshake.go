@@ -25,7 +25,8 @@ func (n *node) saslHandshake(_ context.Context, r *server.Request) {
 		r.ReplyRefused(resp)
 	default:
 		if r.Conn.Mechanism() == "" {
-			r.Conn.Warn("a client wants to authenticate, but this listener does not support it; set security.protocol=PLAINTEXT in the client",
+			r.Conn.Warn(
+				"a client wants to authenticate, but this listener does not support it; set security.protocol=PLAINTEXT in the client",
 				"mechanism", mechanism)
 		}
 		resp.ErrorCode = kerr.IllegalSaslState.Code

@@ -37,7 +37,9 @@ func (n *node) apiVersions(_ context.Context, r *server.Request) {
 			peer.NoticeLoss(r.Conn.NetConn())
 			resp.UnknownTags.Set(peer.GregorTag, nil)
 			resp.UnknownTags.Set(peer.TieringTag, nil)
-			peer.Offer(resp, slices.DeleteFunc([]int16{logreport.Key, sequencer.Key}, func(key int16) bool { return n.table.Find(key) == nil })...)
+			peer.Offer(resp, slices.DeleteFunc([]int16{logreport.Key, sequencer.Key}, func(key int16) bool {
+				return n.table.Find(key) == nil
+			})...)
 		}
 	}
 	resp.ApiKeys = n.apiKeys
@@ -64,8 +66,8 @@ func apiKeysOf(table *server.Table) []kmsg.ApiVersionsResponseApiKey {
 	return keys
 }
 
-// checkAPIVersions validates the software name and version in an ApiVersions request, and checks that
-// the client has reached the cluster and node that it expects.
+// checkAPIVersions validates the software name and version in an ApiVersions request, and checks
+// that the client has reached the cluster and node that it expects.
 func (n *node) checkAPIVersions(req *kmsg.ApiVersionsRequest) *kerr.Error {
 	switch {
 	case req.Version >= 3 && !(validSoftware(req.ClientSoftwareName) && validSoftware(req.ClientSoftwareVersion)):
@@ -104,7 +106,8 @@ func (n *node) addFeatures(resp *kmsg.ApiVersionsResponse, version int16) {
 	}
 	features := map[string]int16{}
 	maps.Copy(features, image.Features())
-	features[metadata.KRaftVersionFeature] = n.kraftVersion() // not part of the image: Raft stores it in control records
+	// not part of the image: Raft stores it in control records
+	features[metadata.KRaftVersionFeature] = n.kraftVersion()
 	for _, name := range slices.Sorted(maps.Keys(features)) {
 		if features[name] == 0 {
 			continue
@@ -124,8 +127,8 @@ func isNodeOrDoctor(req kmsg.Request) bool {
 	return software == peer.SoftwareName || software == health.DoctorSoftware
 }
 
-// validSoftware applies Kafka's rule for the name and version of a client: letters, digits, '.' and '-', and the first
-// and last character must be a letter or digit.
+// validSoftware applies Kafka's rule for the name and version of a client: letters, digits, '.' and
+// '-', and the first and last character must be a letter or digit.
 func validSoftware(s string) bool {
 	alnum := func(c byte) bool { return c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' }
 	for i := 0; i < len(s); i++ {

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DeleteRecords: versions 0-2 (KIP-107). Offset -1 means the high watermark. The response waits until all replicas have
-// moved their log start offset, or until the request times out.
+// DeleteRecords: versions 0-2 (KIP-107). Offset -1 means the high watermark. The response waits
+// until all replicas have moved their log start offset, or until the request times out.
 func (b *Broker) deleteRecords(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DeleteRecordsRequest)
 	resp := req.ResponseKind().(*kmsg.DeleteRecordsResponse)

@@ -21,7 +21,8 @@ func (tb *testBroker) idle(followers int) bool {
 	return n == followers
 }
 
-// Followers of an idle partition have nothing to fetch, so the leader must tell them that records were deleted.
+// Followers of an idle partition have nothing to fetch, so the leader must tell them that records
+// were deleted.
 func TestDeleteRecordsOfAnIdlePartition(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, 30*time.Second)
@@ -37,7 +38,9 @@ func TestDeleteRecordsOfAnIdlePartition(t *testing.T) {
 		kit.Until(t, "the partition is idle", func() bool { return leader.idle(2) })
 		req := kmsg.NewPtrDeleteRecordsRequest()
 		req.Version, req.TimeoutMillis = 2, 20_000
-		req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: del.offset}}}}
+		req.Topics = []kmsg.DeleteRecordsRequestTopic{
+			{Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: del.offset}}},
+		}
 		got := kit.Do[*kmsg.DeleteRecordsResponse](client.Conn, req).Topics[0].Partitions[0]
 		if got.ErrorCode != 0 || got.LowWatermark != del.want {
 			t.Errorf("records before %d: %v, low watermark %d", del.offset, kerr.ErrorForCode(got.ErrorCode), got.LowWatermark)

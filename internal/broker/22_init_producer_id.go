@@ -10,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// InitProducerId: versions 0-5 (KIP-98, KIP-360 from 3, KIP-588 PRODUCER_FENCED from 4). Without a transactional id
-// every request gets a new producer id with epoch 0. Version 6 (KIP-939) is not stable in Apache Kafka 4.4 either.
+// InitProducerId: versions 0-5 (KIP-98, KIP-360 from 3, KIP-588 PRODUCER_FENCED from 4). Without a
+// transactional id every request gets a new producer id with epoch 0. Version 6 (KIP-939) is not
+// stable in Apache Kafka 4.4 either.
 func (b *Broker) initProducerID(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.InitProducerIDRequest)
 	reply := func(p txn.Producer, err *kerr.Error) {
@@ -40,7 +41,8 @@ func (b *Broker) initProducerID(ctx context.Context, r *server.Request) {
 	}
 }
 
-// NextProducerID calls done with a new producer id, which is unique in the cluster, or with an error.
+// NextProducerID calls done with a new producer id, which is unique in the cluster, or with an
+// error.
 func (b *Broker) NextProducerID(ctx context.Context, done func(int64, error)) {
 	b.producerIDs.next(context.WithoutCancel(ctx), done)
 }

@@ -13,15 +13,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// AddPartitionsToTxn: versions 0-5 (KIP-98; KIP-588 PRODUCER_FENCED from 2). From version 4 (KIP-890) brokers send it,
-// for several transactions: to add partitions, or only to verify that they are in the transaction.
+// AddPartitionsToTxn: versions 0-5 (KIP-98; KIP-588 PRODUCER_FENCED from 2). From version 4
+// (KIP-890) brokers send it, for several transactions: to add partitions, or only to verify that
+// they are in the transaction.
 func (b *Broker) addPartitionsToTxn(_ context.Context, r *server.Request) {
 	b.AddPartitionsToTxn(r.Version, r.Body.(*kmsg.AddPartitionsToTxnRequest), func(resp *kmsg.AddPartitionsToTxnResponse) { r.Reply(resp) })
 }
 
 // AddPartitionsToTxn answers a request that this broker sends to itself, without a connection.
 func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.AddPartitionsToTxnResponse)) {
-	if version > response.LastProducerVersion && txn.IsInquiry(req) { // only brokers get here: these versions require ClusterAction
+	// Only brokers get here: these versions require ClusterAction.
+	if version > response.LastProducerVersion && txn.IsInquiry(req) {
 		b.txns.Inquire(req, done)
 		return
 	}
@@ -42,7 +44,9 @@ func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnR
 				rt := kmsg.NewAddPartitionsToTxnResponseTopic()
 				rt.Topic = t.Topic
 				for _, p := range t.Partitions {
-					rt.Partitions = append(rt.Partitions, kmsg.AddPartitionsToTxnResponseTopicPartition{Partition: p.Partition, ErrorCode: p.ErrorCode})
+					rt.Partitions = append(rt.Partitions, kmsg.AddPartitionsToTxnResponseTopicPartition{
+						Partition: p.Partition, ErrorCode: p.ErrorCode,
+					})
 				}
 				resp.Topics = append(resp.Topics, rt)
 			}
@@ -66,7 +70,9 @@ func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnR
 }
 
 // addToTransaction adds all partitions of one transaction, or none if one of them is unknown.
-func (b *Broker) addToTransaction(image *metadata.Image, version int16, mayWait bool, t *kmsg.AddPartitionsToTxnRequestTransaction, done func([]*kerr.Error)) {
+func (b *Broker) addToTransaction(
+	image *metadata.Image, version int16, mayWait bool, t *kmsg.AddPartitionsToTxnRequestTransaction, done func([]*kerr.Error),
+) {
 	var partitions []ident.TopicPartition
 	var errs []*kerr.Error
 	refused := false
@@ -109,16 +115,17 @@ func (b *Broker) addToTransaction(image *metadata.Image, version int16, mayWait 
 func addResult(t *kmsg.AddPartitionsToTxnRequestTransaction, errs []*kerr.Error, older bool) kmsg.AddPartitionsToTxnResponseTransaction {
 	out := kmsg.NewAddPartitionsToTxnResponseTransaction()
 	out.TransactionalID = t.TransactionalID
-	out.Topics = response.AnswerAll(t.Topics, func(topic *kmsg.AddPartitionsToTxnRequestTransactionTopic) kmsg.AddPartitionsToTxnResponseTransactionTopic {
-		rt := kmsg.NewAddPartitionsToTxnResponseTransactionTopic()
-		rt.Topic = topic.Topic
-		rt.Partitions = response.AnswerAll(topic.Partitions, func(p *int32) kmsg.AddPartitionsToTxnResponseTransactionTopicPartition {
-			rp := kmsg.NewAddPartitionsToTxnResponseTransactionTopicPartition()
-			rp.Partition, rp.ErrorCode = *p, txnErrorCode(errs[0], older)
-			errs = errs[1:]
-			return rp
+	out.Topics = response.AnswerAll(t.Topics,
+		func(topic *kmsg.AddPartitionsToTxnRequestTransactionTopic) kmsg.AddPartitionsToTxnResponseTransactionTopic {
+			rt := kmsg.NewAddPartitionsToTxnResponseTransactionTopic()
+			rt.Topic = topic.Topic
+			rt.Partitions = response.AnswerAll(topic.Partitions, func(p *int32) kmsg.AddPartitionsToTxnResponseTransactionTopicPartition {
+				rp := kmsg.NewAddPartitionsToTxnResponseTransactionTopicPartition()
+				rp.Partition, rp.ErrorCode = *p, txnErrorCode(errs[0], older)
+				errs = errs[1:]
+				return rp
+			})
+			return rt
 		})
-		return rt
-	})
 	return out
 }

@@ -18,15 +18,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// WriteTxnMarkers: versions 1-2 (KIP-98, KIP-1228 transaction version in 2). A transaction coordinator sends it to the
-// leaders of the transaction's partitions, which write the markers. Markers in __consumer_offsets go through the group
-// coordinator, which then applies the transaction's offsets.
+// WriteTxnMarkers: versions 1-2 (KIP-98, KIP-1228 transaction version in 2). A transaction
+// coordinator sends it to the leaders of the transaction's partitions, which write the markers.
+// Markers in __consumer_offsets go through the group coordinator, which then applies the
+// transaction's offsets.
 func (b *Broker) writeTxnMarkers(_ context.Context, r *server.Request) {
 	b.WriteTxnMarkers(r.Body.(*kmsg.WriteTxnMarkersRequest), func(resp *kmsg.WriteTxnMarkersResponse) { r.Reply(resp) })
 }
 
-// WriteTxnMarkers answers a request that this broker sends to itself, without a connection. The response waits until
-// all markers are committed, at most for request.timeout.ms.
+// WriteTxnMarkers answers a request that this broker sends to itself, without a connection. The
+// response waits until all markers are committed, at most for request.timeout.ms.
 func (b *Broker) WriteTxnMarkers(req *kmsg.WriteTxnMarkersRequest, done func(*kmsg.WriteTxnMarkersResponse)) {
 	resp := kmsg.NewPtrWriteTxnMarkersResponse()
 	w := &writeMarkersState{b: b}
@@ -76,7 +77,10 @@ type markerWait struct {
 
 // write appends the marker of one partition. It sets the error code in answer before it calls
 // waiting.end, which may send the response.
-func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.WriteTxnMarkersRequestMarkerTopic, answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition) {
+func (w *writeMarkersState) write(
+	m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.WriteTxnMarkersRequestMarkerTopic,
+	answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition,
+) {
 	partition, code := answer.Partition, &answer.ErrorCode
 	w.waiting.begin()
 	part, err := w.b.replicas.Partition(t.Topic, partition)
@@ -119,7 +123,9 @@ func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.
 
 // writeToGroups writes a marker to a partition of __consumer_offsets through the group coordinator,
 // and then calls waiting.end.
-func (w *writeMarkersState) writeToGroups(m *kmsg.WriteTxnMarkersRequestMarker, part *replica.Partition, answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition) {
+func (w *writeMarkersState) writeToGroups(
+	m *kmsg.WriteTxnMarkersRequestMarker, part *replica.Partition, answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition,
+) {
 	done := func(kafka *kerr.Error, err error) {
 		switch {
 		case kafka == kerr.CoordinatorNotAvailable, kafka == kerr.CoordinatorLoadInProgress, kafka == kerr.NotCoordinator:

@@ -32,12 +32,14 @@ func (n *node) describeACLs(_ context.Context, r *server.Request) {
 	for i, one := range found {
 		if i == 0 || !sameResource(one, found[i-1]) {
 			resource := kmsg.NewDescribeACLsResponseResource()
-			resource.ResourceType, resource.ResourceName, resource.ResourcePatternType = kmsg.ACLResourceType(one.ResourceType), one.ResourceName, kmsg.ACLResourcePatternType(one.PatternType)
+			resource.ResourceType, resource.ResourceName, resource.ResourcePatternType =
+				kmsg.ACLResourceType(one.ResourceType), one.ResourceName, kmsg.ACLResourcePatternType(one.PatternType)
 			resp.Resources = append(resp.Resources, resource)
 		}
 		resource := &resp.Resources[len(resp.Resources)-1]
 		resource.ACLs = append(resource.ACLs, kmsg.DescribeACLsResponseResourceACL{
-			Principal: one.Principal, Host: one.Host, Operation: kmsg.ACLOperation(one.Operation), PermissionType: kmsg.ACLPermissionType(one.PermissionType),
+			Principal: one.Principal, Host: one.Host, Operation: kmsg.ACLOperation(one.Operation),
+			PermissionType: kmsg.ACLPermissionType(one.PermissionType),
 		})
 	}
 	r.Reply(resp)

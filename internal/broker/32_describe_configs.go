@@ -157,7 +157,8 @@ func invalidRequest(format string, args ...any) error {
 	return refused{kerr.InvalidRequest, fmt.Sprintf(format, args...)}
 }
 
-// configErrorCode returns the code of the Kafka error that err wraps, or INVALID_CONFIG if it wraps none.
+// configErrorCode returns the code of the Kafka error that err wraps, or INVALID_CONFIG if it wraps
+// none.
 func configErrorCode(err error) int16 {
 	if k, ok := errors.AsType[*kerr.Error](err); ok {
 		return k.Code

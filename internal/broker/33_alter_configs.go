@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// AlterConfigs: versions 0-2 (KIP-133). It replaces the whole configuration of a resource. IncrementalAlterConfigs
-// (KIP-339) is its successor.
+// AlterConfigs: versions 0-2 (KIP-133). It replaces the whole configuration of a resource.
+// IncrementalAlterConfigs (KIP-339) is its successor.
 func (n *node) alterConfigs(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.AlterConfigsRequest)
 	answers := newAlterAnswers(req.Resources, func(res *kmsg.AlterConfigsRequestResource) configResource {
@@ -52,7 +52,8 @@ func (n *node) checkAlter(res *kmsg.AlterConfigsRequestResource) error {
 	case kmsg.ConfigResourceTypeBroker:
 		return n.checkBrokerProps(res.ResourceName, props, seen)
 	case kmsg.ConfigResourceTypeBrokerLogger:
-		return invalidRequest("Unknown resource type %d", res.ResourceType) // only IncrementalAlterConfigs supports loggers
+		// Only IncrementalAlterConfigs supports loggers.
+		return invalidRequest("Unknown resource type %d", res.ResourceType)
 	}
 	return knownResource(res.ResourceType)
 }

@@ -25,7 +25,9 @@ func (n *node) createDelegationToken(ctx context.Context, r *server.Request) {
 		r.Reply(refusal)
 		return
 	}
-	if slices.ContainsFunc(req.Renewers, func(renewer kmsg.CreateDelegationTokenRequestRenewer) bool { return renewer.PrincipalType != "User" }) {
+	if slices.ContainsFunc(req.Renewers, func(renewer kmsg.CreateDelegationTokenRequestRenewer) bool {
+		return renewer.PrincipalType != "User"
+	}) {
 		r.Reply(tokenError(r.Conn.Principal(), req, kerr.InvalidPrincipalType))
 		return
 	}

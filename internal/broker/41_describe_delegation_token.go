@@ -14,8 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeDelegationToken: versions 1-3 (KIP-48), from the metadata of this broker. Clients see the tokens that they own, have requested
-// or may renew. For others they need Describe on the token, or DescribeTokens on its owner.
+// DescribeDelegationToken: versions 1-3 (KIP-48), from the metadata of this broker. Clients see the
+// tokens that they own, have requested or may renew. For others they need Describe on the token, or
+// DescribeTokens on its owner.
 func (n *node) describeDelegationToken(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeDelegationTokenRequest)
 	resp := kmsg.NewPtrDescribeDelegationTokenResponse()
@@ -50,7 +51,8 @@ func belongsTo(t *metadata.DelegationTokenRecord, principal string) bool {
 }
 
 func seesToken(c caller, t *metadata.DelegationTokenRecord) bool {
-	return belongsTo(t, c.Client.Principal) || c.Sees(toDescribe, kmsg.ACLResourceTypeDelegationToken, t.TokenID) || c.Sees(toDescribeTokens, users, t.Owner)
+	return belongsTo(t, c.Client.Principal) || c.Sees(toDescribe, kmsg.ACLResourceTypeDelegationToken, t.TokenID) ||
+		c.Sees(toDescribeTokens, users, t.Owner)
 }
 
 func tokenDetail(t *metadata.DelegationTokenRecord, secret string) kmsg.DescribeDelegationTokenResponseTokenDetail {

@@ -135,7 +135,8 @@ func (n *node) checkBrokerProps(name string, props map[string]string, named map[
 	return nil
 }
 
-// invalidBrokerConfig returns INVALID_REQUEST, which Kafka uses for an invalid broker configuration (KAFKA-13609).
+// invalidBrokerConfig returns INVALID_REQUEST, which Kafka uses for an invalid broker configuration
+// (KAFKA-13609).
 func invalidBrokerConfig(err error) error {
 	text := err.Error()
 	for _, e := range []error{config.ErrNotDynamic, config.ErrUnknownKey} {

@@ -25,7 +25,8 @@ func (b *Broker) describeClientQuotas(_ context.Context, r *server.Request) {
 		r.Reply(resp)
 		return
 	}
-	resp.Entries, resp.ErrorMessage = []kmsg.DescribeClientQuotasResponseEntry{}, new("") // Kafka sends these empty, not null
+	// Kafka sends these empty, not null
+	resp.Entries, resp.ErrorMessage = []kmsg.DescribeClientQuotasResponseEntry{}, new("")
 	for q := range candidateQuotas(b.image(), req) {
 		if !quotaMatches(req, q) {
 			continue
@@ -60,7 +61,8 @@ func checkQuotaFilter(req *kmsg.DescribeClientQuotasRequest) (code *kerr.Error, 
 		has[c.EntityType] = true
 	}
 	if has["ip"] && len(has) > 1 {
-		return kerr.InvalidRequest, "Invalid entity filter component combination. IP filter component should not be used with user or clientId filter component."
+		return kerr.InvalidRequest,
+			"Invalid entity filter component combination. IP filter component should not be used with user or clientId filter component."
 	}
 	return nil, ""
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeUserScramCredentials: version 0 (KIP-554), from the metadata of this broker. The response contains mechanisms
-// and iterations, but no secrets.
+// DescribeUserScramCredentials: version 0 (KIP-554), from the metadata of this broker. The response
+// contains mechanisms and iterations, but no secrets.
 func (n *node) describeUserScramCredentials(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeUserSCRAMCredentialsRequest)
 	resp := kmsg.NewPtrDescribeUserSCRAMCredentialsResponse()
@@ -35,7 +35,8 @@ func (n *node) describeUserScramCredentials(_ context.Context, r *server.Request
 		switch {
 		case requested[name] > 1:
 			result.ErrorCode = kerr.DuplicateResource.Code
-			result.ErrorMessage = new(controller.ClipText("Cannot describe SCRAM credentials for the same user twice in a single request: " + name))
+			result.ErrorMessage = new(
+				controller.ClipText("Cannot describe SCRAM credentials for the same user twice in a single request: " + name))
 		case stored == nil:
 			result.ErrorCode = kerr.ResourceNotFound.Code
 			result.ErrorMessage = new(controller.ClipText("Attempt to describe a user credential that does not exist: " + name))
@@ -51,7 +52,9 @@ func credentialsOf(image *metadata.Image, user string) (found []kmsg.DescribeUse
 	const sha256, sha512 = 1, 2
 	for _, mechanism := range []int8{sha256, sha512} {
 		if c := image.ScramCredential(mechanism, user); c != nil {
-			found = append(found, kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo{Mechanism: mechanism, Iterations: c.Iterations})
+			found = append(found, kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo{
+				Mechanism: mechanism, Iterations: c.Iterations,
+			})
 		}
 	}
 	return found

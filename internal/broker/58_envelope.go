@@ -12,8 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Envelope: version 0, on controller listeners (KIP-590). A broker forwards a client's request to the controller. If
-// this controller is not active, the Envelope gets NOT_CONTROLLER, so that the broker retries at the active one.
+// Envelope: version 0, on controller listeners (KIP-590). A broker forwards a client's request to
+// the controller. If this controller is not active, the Envelope gets NOT_CONTROLLER, so that the
+// broker retries at the active one.
 func (p *controlPlane) envelope(ctx context.Context, r *server.Request) {
 	e := r.Body.(*kmsg.EnvelopeRequest)
 	resp := kmsg.NewPtrEnvelopeResponse()
@@ -77,8 +78,8 @@ func (p *controlPlane) envelope(ctx context.Context, r *server.Request) {
 	})
 }
 
-// open decodes the request in an Envelope, within the same limits as any other request. It returns only errors of type
-// *kerr.Error.
+// open decodes the request in an Envelope, within the same limits as any other request. It returns
+// only errors of type *kerr.Error.
 func (p *controlPlane) open(r *server.Request, e *kmsg.EnvelopeRequest) (from Caller, h wire.RequestHeader, req kmsg.Request, err error) {
 	from.Listener = r.Conn.Listener()
 	if from.Principal, from.ClientHost, err = forward.Sender(e); err != nil {

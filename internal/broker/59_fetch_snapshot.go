@@ -15,8 +15,8 @@ import (
 // maxSnapshotChunk limits the bytes of a snapshot in one response.
 const maxSnapshotChunk = 1 << 20
 
-// FetchSnapshot: versions 0-1, on controller listeners (KIP-630). A reader whose position is before the start of the
-// metadata log reads a snapshot in chunks.
+// FetchSnapshot: versions 0-1, on controller listeners (KIP-630). A reader whose position is before
+// the start of the metadata log reads a snapshot in chunks.
 func (l *ControllerListener) fetchSnapshot(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.FetchSnapshotRequest)
 	resp := kmsg.NewPtrFetchSnapshotResponse()
@@ -34,7 +34,9 @@ func (l *ControllerListener) fetchSnapshot(_ context.Context, r *server.Request)
 	r.Reply(resp)
 }
 
-func (l *ControllerListener) readSnapshot(req *kmsg.FetchSnapshotRequest, resp *kmsg.FetchSnapshotResponse, listener string) kmsg.FetchSnapshotResponseTopicPartition {
+func (l *ControllerListener) readSnapshot(
+	req *kmsg.FetchSnapshotRequest, resp *kmsg.FetchSnapshotResponse, listener string,
+) kmsg.FetchSnapshotResponseTopicPartition {
 	requested := &req.Topics[0].Partitions[0]
 	p := kmsg.NewFetchSnapshotResponseTopicPartition()
 	p.Partition, p.Bytes = requested.Partition, []byte{}
@@ -44,7 +46,8 @@ func (l *ControllerListener) readSnapshot(req *kmsg.FetchSnapshotRequest, resp *
 		return p
 	}
 	s := l.quorum.Status()
-	p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.Leader, s.Epoch // Apache Kafka ignores a response without the leader epoch
+	// Apache Kafka ignores a response without the leader epoch
+	p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.Leader, s.Epoch
 	p.ErrorCode = l.checkMetadataLeader(s, requested.CurrentLeaderEpoch)
 	if p.ErrorCode != 0 {
 		if at, ok := l.voterEndpoint(s.Leader, listener); ok {

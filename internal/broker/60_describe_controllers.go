@@ -16,8 +16,8 @@ const (
 	endpointController = 2
 )
 
-// DescribeCluster on controller listeners: versions 0-2 (KIP-919). It returns the voters, for clients that use
-// bootstrap.controllers.
+// DescribeCluster on controller listeners: versions 0-2 (KIP-919). It returns the voters, for
+// clients that use bootstrap.controllers.
 func (l *ControllerListener) describeControllers(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeClusterRequest)
 	if l.describeNodes(r) {

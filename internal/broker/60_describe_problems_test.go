@@ -9,10 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Everybody may use DescribeCluster, so each of its questions about problems must check the permission itself.
+// Everybody may use DescribeCluster, so each of its questions about problems must check the
+// permission itself.
 func TestProblemsNeedAPermission(t *testing.T) {
 	for superUser, denied := range map[string]bool{"User:admin": true, "User:ANONYMOUS": false} {
-		tb := startBroker(t, map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": superUser})
+		tb := startBroker(t, map[string]string{
+			"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": superUser,
+		})
 		tb.problems.Set(health.DiskFull, "/data", "")
 		for name, ask := range map[string]func(*kmsg.Tags){"the broker": health.Ask, "all nodes": health.AskForNodes} {
 			req := kmsg.NewPtrDescribeClusterRequest()

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ListTransactions: versions 0-2 (KIP-664, KIP-994 durations in 1, KIP-1152 patterns in 2). It lists the transactions
-// that this broker coordinates.
+// ListTransactions: versions 0-2 (KIP-664, KIP-994 durations in 1, KIP-1152 patterns in 2). It
+// lists the transactions that this broker coordinates.
 func (b *Broker) listTransactions(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ListTransactionsRequest)
 	if req.TransactionalIDPattern != nil && *req.TransactionalIDPattern != "" {

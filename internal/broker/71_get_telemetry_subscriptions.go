@@ -18,7 +18,8 @@ import (
 // GetTelemetrySubscriptions: version 0 (KIP-714).
 func (b *Broker) getTelemetrySubscriptions(_ context.Context, r *server.Request) {
 	id := cmp.Or(r.Body.(*kmsg.GetTelemetrySubscriptionsRequest).ClientInstanceID, ident.NewUUID())
-	r.Reply(b.telemetry.Subscriptions(telemetryClient(r, id), b.config.Load().Int32("telemetry.max.bytes"), b.telemetry.Clock.MonotonicMs()))
+	r.Reply(b.telemetry.Subscriptions(telemetryClient(r, id),
+		b.config.Load().Int32("telemetry.max.bytes"), b.telemetry.Clock.MonotonicMs()))
 }
 
 // offeredKeys returns the APIs that ApiVersions lists for a client. The telemetry APIs are served

@@ -17,7 +17,10 @@ func (b *Broker) listConfigResources(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ListConfigResourcesRequest)
 	resp := kmsg.NewPtrListConfigResourcesResponse()
 	kinds := req.ResourceTypes
-	supported := []int8{int8(metadata.TopicConfig), int8(metadata.BrokerConfig), int8(metadata.BrokerLoggerConfig), int8(metadata.ClientMetricsConfig), int8(metadata.GroupConfig)}
+	supported := []int8{
+		int8(metadata.TopicConfig), int8(metadata.BrokerConfig), int8(metadata.BrokerLoggerConfig),
+		int8(metadata.ClientMetricsConfig), int8(metadata.GroupConfig),
+	}
 	if r.Version == 0 {
 		kinds = []int8{int8(metadata.ClientMetricsConfig)}
 	} else if len(kinds) == 0 {

@@ -15,8 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeTopicPartitions: version 0 (KIP-966). Topics are sorted by name. A response contains at most
-// max.request.partition.size.limit partitions, and a cursor at which the next request continues.
+// DescribeTopicPartitions: version 0 (KIP-966). Topics are sorted by name. A response contains at
+// most max.request.partition.size.limit partitions, and a cursor at which the next request
+// continues.
 func (b *Broker) describeTopicPartitions(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeTopicPartitionsRequest)
 	resp := kmsg.NewPtrDescribeTopicPartitionsResponse()
@@ -25,7 +26,9 @@ func (b *Broker) describeTopicPartitions(_ context.Context, r *server.Request) {
 
 	first, partition := "", 0
 	if c := req.Cursor; c != nil {
-		listed := len(req.Topics) == 0 || slices.ContainsFunc(req.Topics, func(t kmsg.DescribeTopicPartitionsRequestTopic) bool { return t.Topic == c.Topic })
+		listed := len(req.Topics) == 0 || slices.ContainsFunc(req.Topics, func(t kmsg.DescribeTopicPartitionsRequestTopic) bool {
+			return t.Topic == c.Topic
+		})
 		if c.Partition < 0 || !listed {
 			r.Reply(badCursor(req))
 			return
@@ -91,7 +94,9 @@ func badCursor(req *kmsg.DescribeTopicPartitionsRequest) *kmsg.DescribeTopicPart
 
 // topicsFrom yields the requested topics in order of their names, starting at the name first. If
 // requested is empty, it selects all topics. An unknown name is yielded with a nil topic.
-func topicsFrom(image *metadata.Image, requested []kmsg.DescribeTopicPartitionsRequestTopic, first string) iter.Seq2[string, *metadata.Topic] {
+func topicsFrom(
+	image *metadata.Image, requested []kmsg.DescribeTopicPartitionsRequestTopic, first string,
+) iter.Seq2[string, *metadata.Topic] {
 	return func(yield func(string, *metadata.Topic) bool) {
 		if len(requested) == 0 {
 			for t := range image.TopicsFrom(first) {
@@ -116,7 +121,9 @@ func topicsFrom(image *metadata.Image, requested []kmsg.DescribeTopicPartitionsR
 	}
 }
 
-func describePartition(image *metadata.Image, p *metadata.Partition, id int32, listener string) kmsg.DescribeTopicPartitionsResponseTopicPartition {
+func describePartition(
+	image *metadata.Image, p *metadata.Partition, id int32, listener string,
+) kmsg.DescribeTopicPartitionsResponseTopicPartition {
 	m := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 	state := clientview.StateOf(image, p, listener)
 	m.Partition, m.LeaderID, m.LeaderEpoch = id, state.Leader, p.LeaderEpoch

@@ -36,7 +36,8 @@ func (b *Broker) shareFetch(ctx context.Context, r *server.Request) {
 	}
 	fetch := share.Fetch{
 		MinBytes: int(min(req.MinBytes, req.MaxBytes)), MaxBytes: int(min(req.MaxBytes, b.fetchMaxBytes.Load())),
-		MaxRecords: int64(req.MaxRecords), BatchSize: int64(req.BatchSize), Exact: req.ShareAcquireMode == 1, Check: s.check, Access: s.access(),
+		MaxRecords: int64(req.MaxRecords), BatchSize: int64(req.BatchSize),
+		Exact: req.ShareAcquireMode == 1, Check: s.check, Access: s.access(),
 	}
 	lockMs := b.shares.LockMs(*req.GroupID)
 	polling, stop := context.WithTimeout(ctx, time.Duration(req.MaxWaitMillis)*time.Millisecond)
@@ -68,16 +69,18 @@ func validShareFetch(req *kmsg.ShareFetchRequest) bool {
 	return !req.IsRenewAck || req.MaxBytes|req.MinBytes|req.MaxRecords|req.MaxWaitMillis == 0
 }
 
-// update applies the acknowledgements of a request and its changes to the session. It returns the partitions that the request names.
+// update applies the acknowledgements of a request and its changes to the session. It returns the
+// partitions that the request names.
 func (s *shareCall) update(req *kmsg.ShareFetchRequest) (named []ident.TopicIDPartition) {
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
 			tp := ident.TopicIDPartition{TopicID: t.TopicID, Partition: p.Partition}
 			named = append(named, tp)
 			if len(p.AcknowledgementBatches) > 0 {
-				s.collect(tp, response.AnswerAll(p.AcknowledgementBatches, func(a *kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) flight.Ack {
-					return flight.Ack{First: a.FirstOffset, Last: a.LastOffset, Types: a.AcknowledgeTypes}
-				}))
+				s.collect(tp, response.AnswerAll(p.AcknowledgementBatches,
+					func(a *kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) flight.Ack {
+						return flight.Ack{First: a.FirstOffset, Last: a.LastOffset, Types: a.AcknowledgeTypes}
+					}))
 			}
 		}
 	}
@@ -104,7 +107,8 @@ func (s *shareCall) fetchResponse(named []ident.TopicIDPartition, fetched []shar
 		}
 		t := &resp.Topics[topicAt[tp.TopicID]]
 		if _, ok := partitionAt[tp]; !ok {
-			partitionAt[tp], t.Partitions = len(t.Partitions), append(t.Partitions, kmsg.ShareFetchResponseTopicPartition{Partition: tp.Partition, Records: []byte{}})
+			partitionAt[tp], t.Partitions =
+				len(t.Partitions), append(t.Partitions, kmsg.ShareFetchResponseTopicPartition{Partition: tp.Partition, Records: []byte{}})
 		}
 		return &t.Partitions[partitionAt[tp]]
 	}
@@ -123,12 +127,17 @@ func (s *shareCall) fetchResponse(named []ident.TopicIDPartition, fetched []shar
 			p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.leaderAfter(p.ErrorCode, f.TopicIDPartition)
 			continue
 		}
-		p.Records, p.AcquiredRecords = f.Records, response.AnswerAll(f.Ranges, func(r *flight.Range) kmsg.ShareFetchResponseTopicPartitionAcquiredRecord {
-			return kmsg.ShareFetchResponseTopicPartitionAcquiredRecord{FirstOffset: r.First, LastOffset: r.Last, DeliveryCount: r.Deliveries}
-		})
+		p.Records, p.AcquiredRecords =
+			f.Records, response.AnswerAll(f.Ranges, func(r *flight.Range) kmsg.ShareFetchResponseTopicPartitionAcquiredRecord {
+				return kmsg.ShareFetchResponseTopicPartitionAcquiredRecord{
+					FirstOffset: r.First, LastOffset: r.Last, DeliveryCount: r.Deliveries,
+				}
+			})
 	}
 	for _, n := range s.leaders.nodes {
-		resp.NodeEndpoints = append(resp.NodeEndpoints, kmsg.ShareFetchResponseNodeEndpoint{NodeID: n.id, Host: n.host, Port: n.port, Rack: n.rack})
+		resp.NodeEndpoints = append(resp.NodeEndpoints, kmsg.ShareFetchResponseNodeEndpoint{
+			NodeID: n.id, Host: n.host, Port: n.port, Rack: n.rack,
+		})
 	}
 	return resp
 }

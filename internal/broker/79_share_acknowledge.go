@@ -28,9 +28,10 @@ func (b *Broker) shareAcknowledge(ctx context.Context, r *server.Request) {
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
 			s.collect(ident.TopicIDPartition{TopicID: t.TopicID, Partition: p.Partition},
-				response.AnswerAll(p.AcknowledgementBatches, func(a *kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch) flight.Ack {
-					return flight.Ack{First: a.FirstOffset, Last: a.LastOffset, Types: a.AcknowledgeTypes}
-				}))
+				response.AnswerAll(p.AcknowledgementBatches,
+					func(a *kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch) flight.Ack {
+						return flight.Ack{First: a.FirstOffset, Last: a.LastOffset, Types: a.AcknowledgeTypes}
+					}))
 		}
 	}
 	s.acknowledge()
@@ -55,7 +56,9 @@ func (s *shareCall) acknowledgeResponse(lockMs int32) kmsg.Response {
 		t.Partitions = append(t.Partitions, p)
 	}
 	for _, n := range s.leaders.nodes {
-		resp.NodeEndpoints = append(resp.NodeEndpoints, kmsg.ShareAcknowledgeResponseNodeEndpoint{NodeID: n.id, Host: n.host, Port: n.port, Rack: n.rack})
+		resp.NodeEndpoints = append(resp.NodeEndpoints, kmsg.ShareAcknowledgeResponseNodeEndpoint{
+			NodeID: n.id, Host: n.host, Port: n.port, Rack: n.rack,
+		})
 	}
 	return resp
 }

@@ -24,7 +24,9 @@ func (b *Broker) streamsGroupHeartbeat(_ context.Context, r *server.Request) {
 		resp.ErrorMessage = new(controller.ClipText(fmt.Sprintf(format, strings.Join(names, ","))))
 		r.Reply(resp)
 	}
-	names, internal := response.Split(distinct(authorize.SubscribedTopics(r.Body)), func(name *string) bool { return !ident.IsInternal(*name) })
+	names, internal := response.Split(distinct(authorize.SubscribedTopics(r.Body)), func(name *string) bool {
+		return !ident.IsInternal(*name)
+	})
 	switch _, invalid := response.Split(names, func(name *string) bool { return metadata.ValidateTopicName(*name) == nil }); {
 	case internal != nil:
 		refuse("Use of Kafka internal topics %s in a Kafka Streams topology is prohibited.", internal)

@@ -13,7 +13,8 @@ import (
 	"gregor/internal/network/server"
 )
 
-// StreamsGroupDescribe: versions 0-1 (KIP-1071; KIP-1331 topology descriptions and KIP-1357 the assignor in 1).
+// StreamsGroupDescribe: versions 0-1 (KIP-1071; KIP-1331 topology descriptions and KIP-1357 the
+// assignor in 1).
 func (b *Broker) streamsGroupDescribe(_ context.Context, r *server.Request) {
 	req, c := r.Body.(*kmsg.StreamsGroupDescribeRequest), b.caller(r)
 	describe := func(id *string) kmsg.StreamsGroupDescribeResponseGroup {
@@ -23,7 +24,8 @@ func (b *Broker) streamsGroupDescribe(_ context.Context, r *server.Request) {
 		case err != nil:
 			g.ErrorCode = err.Code
 		case !c.MayDescribeAll(topicsOfStreamsGroup(&resp.Groups[0])):
-			g.ErrorCode, g.ErrorMessage = kerr.TopicAuthorizationFailed.Code, new("The described group uses topics that the client is not authorized to describe.")
+			g.ErrorCode, g.ErrorMessage =
+				kerr.TopicAuthorizationFailed.Code, new("The described group uses topics that the client is not authorized to describe.")
 		default:
 			g = resp.Groups[0]
 			if req.IncludeAuthorizedOperations && g.ErrorCode == 0 {

@@ -40,7 +40,9 @@ func (b *Broker) shareOffsets(c caller, asked kmsg.DescribeShareGroupOffsetsRequ
 		return kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: asked.GroupID, ErrorCode: err.Code}
 	}
 	g := resp.Groups[0]
-	g.Topics = slices.DeleteFunc(g.Topics, func(t shareOffsetsTopic) bool { return asked.Topics != nil || !c.Sees(toDescribe, topics, t.Topic) })
+	g.Topics = slices.DeleteFunc(g.Topics, func(t shareOffsetsTopic) bool {
+		return asked.Topics != nil || !c.Sees(toDescribe, topics, t.Topic)
+	})
 	for _, t := range asked.Topics {
 		rt, blank := shareOffsetsTopic{Topic: t.Topic}, shareOffsetsPartition{StartOffset: -1, Lag: -1}
 		if !c.May(toDescribe, topics, t.Topic) {

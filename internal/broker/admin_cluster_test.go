@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// worldOf returns an image of five brokers: 1 answers the requests, 2 is alive, 3 is fenced, 4 has no such listener,
-// and 5 has a failed log directory. Broker 9 is not registered.
+// worldOf returns an image of five brokers: 1 answers the requests, 2 is alive, 3 is fenced, 4 has
+// no such listener, and 5 has a failed log directory. Broker 9 is not registered.
 func worldOf(t *testing.T) *testBroker {
 	tb := startBroker(t, nil)
 	good, bad := metadata.UUID{1, 15: 200}, metadata.UUID{2, 15: 200}
@@ -27,14 +27,20 @@ func worldOf(t *testing.T) *testBroker {
 			EligibleLeaderReplicas: []int32{3}, Directories: []metadata.UUID{good, good, good}},
 		&metadata.PartitionRecord{TopicID: topicID("t"), PartitionID: 1, Replicas: []int32{3}, ISR: []int32{}, Leader: -1,
 			EligibleLeaderReplicas: []int32{3}, LastKnownELR: []int32{3}, Directories: []metadata.UUID{good}},
-		&metadata.PartitionRecord{TopicID: topicID("t"), PartitionID: 2, Replicas: []int32{4, 2}, ISR: []int32{4, 2}, Leader: 4, Directories: []metadata.UUID{good, good}},
-		&metadata.PartitionRecord{TopicID: topicID("t"), PartitionID: 3, Replicas: []int32{2, 5}, ISR: []int32{2}, Leader: 2, Directories: []metadata.UUID{good, bad}},
+		&metadata.PartitionRecord{
+			TopicID: topicID("t"), PartitionID: 2, Replicas: []int32{4, 2},
+			ISR: []int32{4, 2}, Leader: 4, Directories: []metadata.UUID{good, good},
+		},
+		&metadata.PartitionRecord{
+			TopicID: topicID("t"), PartitionID: 3, Replicas: []int32{2, 5},
+			ISR: []int32{2}, Leader: 2, Directories: []metadata.UUID{good, bad},
+		},
 	)
 	return tb
 }
 
-// Metadata describes partitions with replicas that are fenced, unregistered, on a failed disk, or without the client's
-// listener.
+// Metadata describes partitions with replicas that are fenced, unregistered, on a failed disk, or
+// without the client's listener.
 func TestMetadataReportsUnreachableReplicas(t *testing.T) {
 	c := worldOf(t).dial()
 	name := "t"
@@ -44,9 +50,15 @@ func TestMetadataReportsUnreachableReplicas(t *testing.T) {
 		err     *kerr.Error
 	}
 	for version, want := range map[int16][]partition{
-		12: {{2, []int32{3, 9}, nil}, {-1, []int32{3}, kerr.LeaderNotAvailable}, {-1, []int32{4}, kerr.ListenerNotFound}, {2, []int32{5}, nil}},
-		5:  {{2, []int32{3, 9}, nil}, {-1, []int32{3}, kerr.LeaderNotAvailable}, {-1, []int32{4}, kerr.LeaderNotAvailable}, {2, []int32{5}, nil}},
-		0:  {{2, nil, kerr.ReplicaNotAvailable}, {-1, nil, kerr.LeaderNotAvailable}, {-1, nil, kerr.LeaderNotAvailable}, {2, nil, nil}},
+		12: {
+			{2, []int32{3, 9}, nil}, {-1, []int32{3}, kerr.LeaderNotAvailable},
+			{-1, []int32{4}, kerr.ListenerNotFound}, {2, []int32{5}, nil},
+		},
+		5: {
+			{2, []int32{3, 9}, nil}, {-1, []int32{3}, kerr.LeaderNotAvailable},
+			{-1, []int32{4}, kerr.LeaderNotAvailable}, {2, []int32{5}, nil},
+		},
+		0: {{2, nil, kerr.ReplicaNotAvailable}, {-1, nil, kerr.LeaderNotAvailable}, {-1, nil, kerr.LeaderNotAvailable}, {2, nil, nil}},
 	} {
 		req := kmsg.NewPtrMetadataRequest()
 		req.SetVersion(version)
@@ -61,7 +73,8 @@ func TestMetadataReportsUnreachableReplicas(t *testing.T) {
 		}
 		for i, p := range resp.Topics[0].Partitions {
 			if p.Leader != want[i].leader || !slices.Equal(p.OfflineReplicas, want[i].offline) || !isCode(p.ErrorCode, want[i].err) {
-				t.Errorf("version %d: partition %d: leader %d, offline %v, %v", version, i, p.Leader, p.OfflineReplicas, kerr.ErrorForCode(p.ErrorCode))
+				t.Errorf("version %d: partition %d: leader %d, offline %v, %v",
+					version, i, p.Leader, p.OfflineReplicas, kerr.ErrorForCode(p.ErrorCode))
 			}
 		}
 	}
@@ -74,7 +87,8 @@ func isCode(code int16, want *kerr.Error) bool {
 	return code == want.Code
 }
 
-// DescribeTopicPartitions lists the replicas that may become leader when the ISR is empty (KIP-966).
+// DescribeTopicPartitions lists the replicas that may become leader when the ISR is empty
+// (KIP-966).
 func TestDescribeEligibleLeaders(t *testing.T) {
 	c := worldOf(t).dial()
 	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
@@ -82,7 +96,8 @@ func TestDescribeEligibleLeaders(t *testing.T) {
 	resp := kit.Do[*kmsg.DescribeTopicPartitionsResponse](c.Conn, req)
 	for i, want := range [][2][]int32{{{3}, {}}, {{3}, {3}}, {{}, {}}, {{}, {}}} {
 		p := resp.Topics[0].Partitions[i]
-		if !slices.Equal(p.EligibleLeaderReplicas, want[0]) || !slices.Equal(p.LastKnownELR, want[1]) || p.EligibleLeaderReplicas == nil || p.LastKnownELR == nil {
+		if !slices.Equal(p.EligibleLeaderReplicas, want[0]) || !slices.Equal(p.LastKnownELR, want[1]) ||
+			p.EligibleLeaderReplicas == nil || p.LastKnownELR == nil {
 			t.Errorf("partition %d: eligible %v, last known %v", i, p.EligibleLeaderReplicas, p.LastKnownELR)
 		}
 	}
@@ -133,16 +148,32 @@ func TestDescribeClientQuotasAppliesItsFilter(t *testing.T) {
 		want       []float64
 		err        *kerr.Error
 	}{
-		"everything":        {want: []float64{3, 2, 1}},
-		"nothing else":      {strict: true},
-		"alice":             {components: []kmsg.DescribeClientQuotasRequestComponent{component("user", exact, &alice)}, want: []float64{3, 1}},
-		"alice alone":       {components: []kmsg.DescribeClientQuotasRequestComponent{component("user", exact, &alice)}, strict: true, want: []float64{1}},
-		"the default user":  {components: []kmsg.DescribeClientQuotasRequestComponent{component("user", def, nil)}, want: []float64{2}},
-		"any client":        {components: []kmsg.DescribeClientQuotasRequestComponent{component("client-id", anyName, nil)}, want: []float64{3}},
-		"a planet":          {components: []kmsg.DescribeClientQuotasRequestComponent{component("planet", anyName, nil)}, err: kerr.UnsupportedVersion},
-		"twice":             {components: []kmsg.DescribeClientQuotasRequestComponent{component("user", anyName, nil), component("user", def, nil)}, err: kerr.InvalidRequest},
-		"an address and so": {components: []kmsg.DescribeClientQuotasRequestComponent{component("user", anyName, nil), component("ip", anyName, nil)}, err: kerr.InvalidRequest},
-		"no name":           {components: []kmsg.DescribeClientQuotasRequestComponent{component("user", exact, nil)}, err: kerr.InvalidRequest},
+		"everything":   {want: []float64{3, 2, 1}},
+		"nothing else": {strict: true},
+		"alice": {
+			components: []kmsg.DescribeClientQuotasRequestComponent{component("user", exact, &alice)}, want: []float64{3, 1},
+		},
+		"alice alone": {
+			components: []kmsg.DescribeClientQuotasRequestComponent{component("user", exact, &alice)}, strict: true, want: []float64{1},
+		},
+		"the default user": {components: []kmsg.DescribeClientQuotasRequestComponent{component("user", def, nil)}, want: []float64{2}},
+		"any client": {
+			components: []kmsg.DescribeClientQuotasRequestComponent{component("client-id", anyName, nil)}, want: []float64{3},
+		},
+		"a planet": {
+			components: []kmsg.DescribeClientQuotasRequestComponent{component("planet", anyName, nil)}, err: kerr.UnsupportedVersion,
+		},
+		"twice": {
+			components: []kmsg.DescribeClientQuotasRequestComponent{component("user", anyName, nil), component("user", def, nil)},
+			err:        kerr.InvalidRequest,
+		},
+		"an address and so": {
+			components: []kmsg.DescribeClientQuotasRequestComponent{component("user", anyName, nil), component("ip", anyName, nil)},
+			err:        kerr.InvalidRequest,
+		},
+		"no name": {
+			components: []kmsg.DescribeClientQuotasRequestComponent{component("user", exact, nil)}, err: kerr.InvalidRequest,
+		},
 	} {
 		req := kmsg.NewPtrDescribeClientQuotasRequest()
 		req.SetVersion(1)

@@ -104,7 +104,9 @@ func (n *node) tokenID(image *metadata.Image, principal string, mac []byte) stri
 
 // createAutomatically sends a CreateTopics request to the controller, and records it in the audit
 // log as an automatic creation on behalf of client.
-func (b *Broker) createAutomatically(ctx context.Context, client caller, from Caller, req *kmsg.CreateTopicsRequest, done func(kmsg.Response)) {
+func (b *Broker) createAutomatically(
+	ctx context.Context, client caller, from Caller, req *kmsg.CreateTopicsRequest, done func(kmsg.Response),
+) {
 	record := b.beginChange(client, req, true)
 	b.controller.Do(ctx, from, req, func(resp kmsg.Response) {
 		if record != nil {
@@ -124,7 +126,8 @@ func (n *node) isRoutine(r *server.Request) bool {
 		// Recognize the client ids of the transaction coordinators of gregor and Apache Kafka. Any
 		// client can choose such an id to evade the audit log, so the principal must also have
 		// ClusterAction.
-		coordinator := strings.HasPrefix(r.ClientID, "broker-") && (strings.HasSuffix(r.ClientID, "-transactions") || strings.HasSuffix(r.ClientID, "-txn-marker-sender"))
+		coordinator := strings.HasPrefix(r.ClientID, "broker-") &&
+			(strings.HasSuffix(r.ClientID, "-transactions") || strings.HasSuffix(r.ClientID, "-txn-marker-sender"))
 		return coordinator && n.caller(r).SeesCluster(toAct)
 	}
 	return false

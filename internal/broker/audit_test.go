@@ -35,7 +35,9 @@ func TestEachChangeFindsItsResults(t *testing.T) {
 			continue
 		}
 		req := filledRequest(t, s.Key, s.version)
-		for code, want := range map[int16]audit.Result{0: audit.Success, kerr.RequestTimedOut.Code: audit.Unknown, kerr.PolicyViolation.Code: audit.Failed} {
+		for code, want := range map[int16]audit.Result{
+			0: audit.Success, kerr.RequestTimedOut.Code: audit.Unknown, kerr.PolicyViolation.Code: audit.Failed,
+		} {
 			filled, resp := req.ResponseKind(), req.ResponseKind()
 			fillFields(reflect.ValueOf(filled).Elem())
 			setErrorCodes(reflect.ValueOf(filled).Elem(), code)

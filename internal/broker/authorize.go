@@ -60,7 +60,13 @@ func (n *node) caller(r *server.Request) caller {
 // callerAt returns the caller for a principal that sends a request with the given API key. host has
 // the form "/127.0.0.1".
 func (n *node) callerAt(principal, host string, key int16) caller {
-	return caller{Node: (*authorizingNode)(n), Authorizer: n.authorizer, Client: acl.Client{Principal: principal, Addr: acl.AddrOf(host)}, Host: host, Key: key}
+	return caller{
+		Node:       (*authorizingNode)(n),
+		Authorizer: n.authorizer,
+		Client:     acl.Client{Principal: principal, Addr: acl.AddrOf(host)},
+		Host:       host,
+		Key:        key,
+	}
 }
 
 // authorizingNode adapts a node to the interface [authorize.Node].
@@ -91,8 +97,10 @@ func (n *authorizingNode) LogDenial(c caller, op kmsg.ACLOperation, kind kmsg.AC
 	}
 	source, text := logging.SourceOf(c.Client.Principal, c.Host), c.Host+" "+resource
 	if times, ok := n.server.MayLog(source, class, text); ok {
-		n.denials.LogAttrs(n.server.Context(), slog.LevelInfo, "denied", slog.String("principal", strings.Clone(c.Client.Principal)), slog.String("host", strings.TrimPrefix(c.Host, "/")),
-			slog.String("operation", acl.OperationName(op)), slog.String("resource", audit.Clip(resource)), slog.String("request", kmsg.NameForKey(c.Key)),
+		n.denials.LogAttrs(n.server.Context(), slog.LevelInfo, "denied", slog.String("principal", strings.Clone(c.Client.Principal)),
+			slog.String("host", strings.TrimPrefix(c.Host, "/")),
+			slog.String("operation", acl.OperationName(op)), slog.String("resource", audit.Clip(resource)),
+			slog.String("request", kmsg.NameForKey(c.Key)),
 			slog.String("reason", reason.String()), slog.Int("times", times))
 	}
 	if n.audit == nil {
@@ -100,7 +108,8 @@ func (n *authorizingNode) LogDenial(c caller, op kmsg.ACLOperation, kind kmsg.AC
 	}
 	if times, ok := n.audit.MayDeny(source, class, text); ok {
 		n.audit.Denial(audit.Event{
-			Client: (*node)(n).auditClient(c), Request: kmsg.NameForKey(c.Key), Operation: acl.OperationName(op), Reason: reason.String(), Times: times,
+			Client: (*node)(n).auditClient(c), Request: kmsg.NameForKey(c.Key),
+			Operation: acl.OperationName(op), Reason: reason.String(), Times: times,
 			Resources: []audit.Resource{{Type: strings.ToLower(kind.String()), Name: audit.Clip(name)}},
 		})
 	}

@@ -57,7 +57,10 @@ func TestDenialsAreLogged(t *testing.T) {
 	if strings.Count(line, "\n") != 1 {
 		t.Errorf("three denials of the same kind were logged as\n%s", line)
 	}
-	for _, want := range []string{"level=INFO", "principal=User:ANONYMOUS", "host=127.0.0.1", "operation=READ", "resource=Group:LITERAL:orders", "request=Heartbeat", `reason="no ACL fits"`} {
+	for _, want := range []string{
+		"level=INFO", "principal=User:ANONYMOUS", "host=127.0.0.1", "operation=READ", "resource=Group:LITERAL:orders",
+		"request=Heartbeat", `reason="no ACL fits"`,
+	} {
 		if !strings.Contains(line, want) {
 			t.Errorf("the log does not say %s: %s", want, line)
 		}
@@ -97,7 +100,8 @@ func TestEnvelopeIsAuthorized(t *testing.T) {
 	} {
 		h := startAuthorizedController(t, loaded(c.superUsers...))
 		resp := kit.Do[*kmsg.EnvelopeResponse](h.dial().Conn, e)
-		if got := kerr.ErrorForCode(resp.ErrorCode); got != error(nil) && c.envelope == nil || c.envelope != nil && resp.ErrorCode != c.envelope.Code {
+		if got := kerr.ErrorForCode(resp.ErrorCode); got != error(nil) && c.envelope == nil ||
+			c.envelope != nil && resp.ErrorCode != c.envelope.Code {
 			t.Errorf("%s: the Envelope is answered with %v", name, got)
 		}
 		asked := -1
@@ -112,13 +116,15 @@ func TestEnvelopeIsAuthorized(t *testing.T) {
 		}
 		inner := kmsg.NewPtrCreateTopicsResponse()
 		inner.Version = 5
-		if err := inner.ReadFrom(resp.ResponseData[5:]); err != nil || len(inner.Topics) != 1 || inner.Topics[0].ErrorCode != kerr.TopicAuthorizationFailed.Code {
+		if err := inner.ReadFrom(resp.ResponseData[5:]); err != nil || len(inner.Topics) != 1 ||
+			inner.Topics[0].ErrorCode != kerr.TopicAuthorizationFailed.Code {
 			t.Errorf("%s: the client is told %+v, %v", name, inner, err)
 		}
 	}
 }
 
-// Requests of other nodes of gregor need ClusterAction. They are not answered, because their responses have no errors.
+// Requests of other nodes of gregor need ClusterAction. They are not answered, because their
+// responses have no errors.
 func TestPrivateRequestsAreAuthorized(t *testing.T) {
 	h := startAuthorizedController(t, loaded())
 	c := h.dial()

@@ -49,7 +49,8 @@ func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, nam
 			case 0, kerr.TopicAlreadyExists.Code:
 				// LEADER_NOT_AVAILABLE applies until this broker has the topic's metadata.
 				failed[t.Topic] = kerr.LeaderNotAvailable.Code
-			case kerr.RequestTimedOut.Code, kerr.NotController.Code, kerr.ThrottlingQuotaExceeded.Code: // temporary errors: make the client retry
+			case kerr.RequestTimedOut.Code, kerr.NotController.Code, kerr.ThrottlingQuotaExceeded.Code:
+				// temporary errors: make the client retry
 				failed[t.Topic] = kerr.LeaderNotAvailable.Code
 			case kerr.InvalidReplicationFactor.Code:
 				failed[t.Topic] = t.ErrorCode
@@ -104,7 +105,11 @@ func (b *Broker) CreateTopic(ctx context.Context, name string, configs map[strin
 	for key, value := range configs {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
 	}
-	req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: int32(stateTimeout.Milliseconds()), Topics: []kmsg.CreateTopicsRequestTopic{t}}
+	req := &kmsg.CreateTopicsRequest{
+		Version:       7,
+		TimeoutMillis: int32(stateTimeout.Milliseconds()),
+		Topics:        []kmsg.CreateTopicsRequestTopic{t},
+	}
 	return b.createTopics(ctx, caller{ClientID: "broker"}, controller.NodeCaller(b.authorizer != nil), req)
 }
 

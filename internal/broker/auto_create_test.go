@@ -2,7 +2,8 @@ package broker
 
 import "testing"
 
-// A topic that is created on demand gets the controller's defaults, unless this broker has configured its own.
+// A topic that is created on demand gets the controller's defaults, unless this broker has
+// configured its own.
 func TestAutoCreatedTopicsUseConfiguredDefaults(t *testing.T) {
 	for _, c := range []struct {
 		props      map[string]string

@@ -22,7 +22,8 @@ func (c *client) roundTrip(frame []byte) int {
 	return len(f.Bytes)
 }
 
-// BenchmarkProduce measures a Produce request from the socket to the file and back. The client only writes and reads.
+// BenchmarkProduce measures a Produce request from the socket to the file and back. The client only
+// writes and reads.
 func BenchmarkProduce(b *testing.B) {
 	for _, size := range []int{100, 16 << 10, 900 << 10} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
@@ -85,8 +86,8 @@ func BenchmarkEmptySessionFetch(b *testing.B) {
 	}
 }
 
-// BenchmarkTail produces a record for waiting consumers. Each consumer only reads the response and sends its next
-// request.
+// BenchmarkTail produces a record for waiting consumers. Each consumer only reads the response and
+// sends its next request.
 func BenchmarkTail(b *testing.B) {
 	for _, readers := range []int{1, 10} {
 		b.Run(fmt.Sprint(readers), func(b *testing.B) {

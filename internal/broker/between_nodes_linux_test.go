@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A node that waits for a response sends nothing, so it cannot detect a lost connection. The broker must detect it.
-// Client connections have no such limit: a client that reads slowly is not lost.
+// A node that waits for a response sends nothing, so it cannot detect a lost connection. The broker
+// must detect it. Client connections have no such limit: a client that reads slowly is not lost.
 func TestBrokerNoticesLostNodes(t *testing.T) {
 	tb := startBroker(t, nil)
 	limit := func(c net.Conn) (ms int) {

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A request that names the same thing many times is short, but its response would be large. So each thing is answered
-// once.
+// A request that names the same thing many times is short, but its response would be large. So each
+// thing is answered once.
 func TestRepeatedNamesAreAnsweredOnce(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 3)
@@ -25,7 +25,8 @@ func TestRepeatedNamesAreAnsweredOnce(t *testing.T) {
 		topic.TopicID = topicID("t")
 		meta.Topics = append(meta.Topics, topic)
 	}
-	if got := kit.Do[*kmsg.MetadataResponse](c.Conn, meta); len(got.Topics) != 1 || got.Topics[0].ErrorCode != 0 || len(got.Topics[0].Partitions) != 3 {
+	if got := kit.Do[*kmsg.MetadataResponse](c.Conn, meta); len(got.Topics) != 1 ||
+		got.Topics[0].ErrorCode != 0 || len(got.Topics[0].Partitions) != 3 {
 		t.Errorf("metadata: %d topics", len(got.Topics))
 	}
 	configs := kmsg.NewPtrDescribeConfigsRequest()
@@ -35,7 +36,8 @@ func TestRepeatedNamesAreAnsweredOnce(t *testing.T) {
 		r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeBroker, "1"
 		configs.Resources = append(configs.Resources, r)
 	}
-	if got := kit.Do[*kmsg.DescribeConfigsResponse](c.Conn, configs); len(got.Resources) != 1 || got.Resources[0].ErrorCode != 0 || len(got.Resources[0].Configs) == 0 {
+	if got := kit.Do[*kmsg.DescribeConfigsResponse](c.Conn, configs); len(got.Resources) != 1 ||
+		got.Resources[0].ErrorCode != 0 || len(got.Resources[0].Configs) == 0 {
 		t.Errorf("configurations: %d resources", len(got.Resources))
 	}
 	fetch := fetchRequest(11, "t", 0)
@@ -44,12 +46,16 @@ func TestRepeatedNamesAreAnsweredOnce(t *testing.T) {
 	fetch.Topics[1].Partitions[0].Partition = 1
 	fetch.Topics[1].Partitions[1].FetchOffset = 5 // the last entry counts, and its offset is out of range
 	fetch.Topics = fetch.Topics[:2]
-	if got := kit.Do[*kmsg.FetchResponse](c.Conn, fetch).Topics; len(got) != 1 || len(got[0].Partitions) != 2 || got[0].Partitions[0].ErrorCode != kerr.OffsetOutOfRange.Code || got[0].Partitions[1].Partition != 1 {
+	if got := kit.Do[*kmsg.FetchResponse](c.Conn, fetch).Topics; len(got) != 1 || len(got[0].Partitions) != 2 ||
+		got[0].Partitions[0].ErrorCode != kerr.OffsetOutOfRange.Code || got[0].Partitions[1].Partition != 1 {
 		t.Errorf("fetch: %+v", got)
 	}
 	producers := kmsg.NewPtrDescribeProducersRequest()
-	producers.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: "t", Partitions: []int32{0, 0, 1}}, {Topic: "t", Partitions: []int32{1, 2}}}
-	if got := kit.Do[*kmsg.DescribeProducersResponse](c.Conn, producers).Topics; len(got[0].Partitions) != 2 || len(got[1].Partitions) != 1 || got[1].Partitions[0].Partition != 2 {
+	producers.Topics = []kmsg.DescribeProducersRequestTopic{
+		{Topic: "t", Partitions: []int32{0, 0, 1}}, {Topic: "t", Partitions: []int32{1, 2}},
+	}
+	if got := kit.Do[*kmsg.DescribeProducersResponse](c.Conn, producers).Topics; len(got[0].Partitions) != 2 ||
+		len(got[1].Partitions) != 1 || got[1].Partitions[0].Partition != 2 {
 		t.Errorf("producers: %+v", got)
 	}
 }

@@ -27,8 +27,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Options configures a Broker. All fields but Loggers, Groups, Txns, Shares, Private, KRaftVersion, CheckSecurity, ControlPlane,
-// Logins, Ready, Authorizer, Denials, Audit, Logger and Now are required.
+// Options configures a Broker. All fields but Loggers, Groups, Txns, Shares, Private, KRaftVersion,
+// CheckSecurity, ControlPlane, Logins, Ready, Authorizer, Denials, Audit, Logger and Now are
+// required.
 type Options struct {
 	NodeID    int32
 	ClusterID string
@@ -49,13 +50,14 @@ type Options struct {
 	SchemasTopic func(name string) kmsg.CreateTopicsRequestTopic
 	// KRaftVersion returns the level of the feature kraft.version. If it is nil, the level is 0.
 	KRaftVersion func() int16
-	// CheckSecurity returns an error if the open listeners cannot work with a changed configuration. nil: no check.
+	// CheckSecurity returns an error if the open listeners cannot work with a changed
+	// configuration. nil: no check.
 	CheckSecurity func(*config.Values) error
 	// Logins is the login state that all servers of the node share. If it is nil, each listener
 	// loads its own keys when a login needs them.
 	Logins *login.Shared
-	// ControlPlane is set if the metadata is in ZooKeeper: then the broker also serves requests to the active
-	// controller.
+	// ControlPlane is set if the metadata is in ZooKeeper: then the broker also serves requests to
+	// the active controller.
 	ControlPlane *ControlPlane
 	// Ready is closed when the broker may serve clients. Until then it answers only ApiVersions
 	// from other nodes, logins, private APIs and requests to the active controller, and all other
@@ -115,7 +117,8 @@ func New(o Options) *Broker {
 	b := &Broker{
 		node: node{
 			nodeID: o.NodeID, clusterID: o.ClusterID, config: o.Config, controller: o.Controller, loggers: o.Loggers,
-			isBroker: true, kraftVersion: o.KRaftVersion, checkSecurity: o.CheckSecurity, authorizer: o.Authorizer, denials: o.Denials, audit: o.Audit, log: o.Logger, now: o.Now,
+			isBroker: true, kraftVersion: o.KRaftVersion, checkSecurity: o.CheckSecurity,
+			authorizer: o.Authorizer, denials: o.Denials, audit: o.Audit, log: o.Logger, now: o.Now,
 		},
 		replicas: o.Replicas, dirs: o.Dirs, groups: o.Groups, txns: o.Txns, shares: o.Shares, problems: o.Problems,
 	}

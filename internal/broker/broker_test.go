@@ -27,7 +27,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// testBroker is a broker on a loopback listener without a controller. The test makes its metadata image.
+// testBroker is a broker on a loopback listener without a controller. The test makes its metadata
+// image.
 type testBroker struct {
 	t        testing.TB
 	b        *Broker
@@ -58,8 +59,10 @@ func startBroker(t testing.TB, props map[string]string) *testBroker {
 // startNode starts a broker with this node id. The options configure replication.
 func startNode(t testing.TB, node int32, props map[string]string, replication func(*replica.Options)) *testBroker {
 	t.Helper()
-	all := map[string]string{"node.id": "1", "process.roles": "broker,controller", "listeners": "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:1",
-		"controller.listener.names": "CONTROLLER", "controller.quorum.voters": "1@127.0.0.1:1", "log.dirs": t.TempDir()}
+	all := map[string]string{
+		"node.id": "1", "process.roles": "broker,controller", "listeners": "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:1",
+		"controller.listener.names": "CONTROLLER", "controller.quorum.voters": "1@127.0.0.1:1", "log.dirs": t.TempDir(),
+	}
 	for k, v := range props {
 		all[k] = v
 	}
@@ -104,7 +107,8 @@ func startNode(t testing.TB, node int32, props map[string]string, replication fu
 		Problems:    &tb.problems,
 		OtherBroker: func(int32) kmsg.Requestor { return &tb.other },
 		AskNodes:    func(done func([]health.Node)) { done([]health.Node{{ID: node, Problems: tb.problems.Found()}}) },
-		NodeID:      node, ClusterID: "cluster", Config: tb.live, Controller: tb.ctl, Replicas: tb.manager, Txns: tb.txns, Logger: logger, Now: tb.now,
+		NodeID:      node, ClusterID: "cluster", Config: tb.live, Controller: tb.ctl,
+		Replicas: tb.manager, Txns: tb.txns, Logger: logger, Now: tb.now,
 		Image: func() *metadata.Image {
 			tb.mu.Lock()
 			defer tb.mu.Unlock()
@@ -120,8 +124,10 @@ func startNode(t testing.TB, node int32, props map[string]string, replication fu
 	go func() { served <- tb.b.Serve("PLAINTEXT", l) }()
 	tb.registration = &metadata.RegisterBrokerRecord{BrokerID: node, BrokerEpoch: 5, EndPoints: []metadata.RecordEndpoint{
 		{Name: "PLAINTEXT", Host: "127.0.0.1", Port: uint16(l.Addr().(*net.TCPAddr).Port)},
-	}, Features: []metadata.RecordFeature{{Name: "metadata.version", MinSupportedVersion: 7, MaxSupportedVersion: 25}, {Name: "group.version", MaxSupportedVersion: 1},
-		{Name: "gregor.log.dirs.ignore.case", MaxSupportedVersion: 1}}} // clients do not see this one
+	}, Features: []metadata.RecordFeature{
+		{Name: "metadata.version", MinSupportedVersion: 7, MaxSupportedVersion: 25}, {Name: "group.version", MaxSupportedVersion: 1},
+		{Name: "gregor.log.dirs.ignore.case", MaxSupportedVersion: 1},
+	}} // clients do not see this one
 	if replication == nil {
 		tb.publish(tb.registration, &metadata.FeatureLevelRecord{Name: "metadata.version", FeatureLevel: 25})
 	}
@@ -186,10 +192,15 @@ func (tb *testBroker) createTopic(name string, partitions int, configs ...string
 	tb.t.Helper()
 	records := []metadata.Record{&metadata.TopicRecord{Name: name, TopicID: topicID(name)}}
 	for i := 0; i+1 < len(configs); i += 2 {
-		records = append(records, &metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: name, Name: configs[i], Value: &configs[i+1]})
+		records = append(records, &metadata.ConfigRecord{
+			ResourceType: int8(metadata.TopicConfig), ResourceName: name, Name: configs[i], Value: &configs[i+1],
+		})
 	}
 	for i := range partitions {
-		records = append(records, &metadata.PartitionRecord{TopicID: topicID(name), PartitionID: int32(i), Replicas: []int32{testNode}, ISR: []int32{testNode}, Leader: testNode, LeaderEpoch: 3})
+		records = append(records, &metadata.PartitionRecord{
+			TopicID: topicID(name), PartitionID: int32(i), Replicas: []int32{testNode},
+			ISR: []int32{testNode}, Leader: testNode, LeaderEpoch: 3,
+		})
 	}
 	tb.publish(records...)
 }

@@ -14,19 +14,22 @@ import (
 	"gregor/internal/network/server"
 )
 
-// probeDelays are the pauses between attempts to connect to a broker whose connection was lost. A process that is
-// killed loses its connections a little earlier than its listeners, so one successful attempt does not prove that it is
-// alive.
-var probeDelays = []time.Duration{0, 20 * time.Millisecond, 50 * time.Millisecond, 100 * time.Millisecond, 200 * time.Millisecond, 400 * time.Millisecond}
+// probeDelays are the pauses between attempts to connect to a broker whose connection was lost. A
+// process that is killed loses its connections a little earlier than its listeners, so one
+// successful attempt does not prove that it is alive.
+var probeDelays = []time.Duration{
+	0, 20 * time.Millisecond, 50 * time.Millisecond, 100 * time.Millisecond, 200 * time.Millisecond, 400 * time.Millisecond,
+}
 
 const (
 	probeTimeout = time.Second
 	maxProbes    = 64 // the limit of concurrent probes
 )
 
-// brokerWatch detects that the process of a broker has ended, without waiting until its session expires: the connection
-// with the broker's heartbeats was lost, and its address refuses connections. Only a refused connection is proof. A
-// host that does not answer, or a process that is paused, is fenced when its session expires.
+// brokerWatch detects that the process of a broker has ended, without waiting until its session
+// expires: the connection with the broker's heartbeats was lost, and its address refuses
+// connections. Only a refused connection is proof. A host that does not answer, or a process that
+// is paused, is fenced when its session expires.
 type brokerWatch struct {
 	self        int32 // this node's id, which is never probed
 	server      *server.Server
@@ -124,14 +127,16 @@ func (w *brokerWatch) probe(b *metadata.Broker) {
 		}
 		switch err := w.dialBroker(addr); {
 		case neterr.IsRefused(err):
-			w.log.Warn("broker process has ended, fencing the broker: its connection was lost and its address refuses connections", "broker", b.ID, "address", addr)
+			w.log.Warn("broker process has ended, fencing the broker: its connection was lost and its address refuses connections",
+				"broker", b.ID, "address", addr)
 			w.lost(b.ID, b.Epoch)
 			return
 		case neterr.IsReset(err):
-			// The host had accepted the connection, and then the listener was closed: the process is probably ending
-			// right now. That is no proof yet, but the next attempt is refused.
+			// The host had accepted the connection, and then the listener was closed: the process
+			// is probably ending right now. That is no proof yet, but the next attempt is refused.
 		case err != nil:
-			w.log.Info("broker unreachable: it will be fenced unless it sends a heartbeat before its session expires", "broker", b.ID, "address", addr, "error", err.Error())
+			w.log.Info("broker unreachable: it will be fenced unless it sends a heartbeat before its session expires",
+				"broker", b.ID, "address", addr, "error", err.Error())
 			return
 		}
 	}

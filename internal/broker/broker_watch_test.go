@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// A killed process resets the connection that reaches it while its listener closes. The controller must probe again, and not
-// wait until the session expires.
+// A killed process resets the connection that reaches it while its listener closes. The controller
+// must probe again, and not wait until the session expires.
 func TestProbeIsRepeatedAfterReset(t *testing.T) {
 	h := startController(t)
 	h.register(1)

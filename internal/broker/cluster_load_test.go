@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Leaders change repeatedly while an idempotent producer and consumers work. No acknowledged record is lost, duplicated
-// or out of order. The race detector runs this test too.
+// Leaders change repeatedly while an idempotent producer and consumers work. No acknowledged record
+// is lost, duplicated or out of order. The race detector runs this test too.
 func TestLeaderChangesUnderLoadLoseNoRecord(t *testing.T) {
 	c := startCluster(t, 3, 2*time.Second)
 	const partitions = 4
@@ -66,7 +66,8 @@ func TestLeaderChangesUnderLoadLoseNoRecord(t *testing.T) {
 	if err := producer.Flush(ctx); err != nil {
 		t.Fatal(err)
 	}
-	consumer, err := kgo.NewClient(seeds, pause, kgo.MetadataMinAge(10*time.Millisecond), kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	consumer, err := kgo.NewClient(seeds, pause, kgo.MetadataMinAge(10*time.Millisecond),
+		kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
 		t.Fatal(err)
 	}

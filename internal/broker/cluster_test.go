@@ -135,7 +135,9 @@ func (c *testCluster) createTopic(name string, partitions int, replicas ...int32
 	c.t.Helper()
 	records := []metadata.Record{&metadata.TopicRecord{Name: name, TopicID: topicID(name)}}
 	for i := range partitions {
-		records = append(records, &metadata.PartitionRecord{TopicID: topicID(name), PartitionID: int32(i), Replicas: replicas, ISR: replicas, Leader: replicas[0], LeaderEpoch: 3})
+		records = append(records, &metadata.PartitionRecord{
+			TopicID: topicID(name), PartitionID: int32(i), Replicas: replicas, ISR: replicas, Leader: replicas[0], LeaderEpoch: 3,
+		})
 	}
 	c.publish(records...)
 }
@@ -147,8 +149,8 @@ func (c *testCluster) lead(topic string, leader int32, isr ...int32) {
 	c.publish(r)
 }
 
-// Records reach every replica, acknowledgements wait for that, and a new leader continues with the records of the old
-// one.
+// Records reach every replica, acknowledgements wait for that, and a new leader continues with the
+// records of the old one.
 func TestReplicationOverConnections(t *testing.T) {
 	c := startCluster(t, 3, 30*time.Second)
 	c.createTopic("t", 1, 1, 2, 3)
@@ -193,7 +195,8 @@ func TestDescribeProducersOfFollower(t *testing.T) {
 	}
 }
 
-// A follower that stops fetching leaves the ISR, so that waiting requests continue. Later it returns to the ISR.
+// A follower that stops fetching leaves the ISR, so that waiting requests continue. Later it
+// returns to the ISR.
 func TestISRShrinksAndGrows(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, 2*time.Second)
@@ -239,14 +242,16 @@ func followerFetch(id, epoch int32, waitMs int32, topic string, offsets map[int3
 	return req
 }
 
-// A follower's session returns only changes. The follower does not have to name idle partitions again, and a new
-// request ends the long poll of the previous one.
+// A follower's session returns only changes. The follower does not have to name idle partitions
+// again, and a new request ends the long poll of the previous one.
 func TestFollowerSessionReturnsOnlyChanges(t *testing.T) {
 	tb := startBroker(t, nil)
 	records := []metadata.Record{&metadata.TopicRecord{Name: "t", TopicID: topicID("t")},
 		&metadata.RegisterBrokerRecord{BrokerID: 2, BrokerEpoch: 5}}
 	for i := range int32(5) {
-		records = append(records, &metadata.PartitionRecord{TopicID: topicID("t"), PartitionID: i, Replicas: []int32{1, 2}, ISR: []int32{1, 2}, Leader: 1, LeaderEpoch: 3})
+		records = append(records, &metadata.PartitionRecord{
+			TopicID: topicID("t"), PartitionID: i, Replicas: []int32{1, 2}, ISR: []int32{1, 2}, Leader: 1, LeaderEpoch: 3,
+		})
 	}
 	tb.publish(records...)
 	c, producer := tb.dial(), tb.dial()
@@ -276,7 +281,8 @@ func TestFollowerSessionReturnsOnlyChanges(t *testing.T) {
 	if hw := p.Log().HighWatermark(); hw != 1 {
 		t.Fatalf("high watermark %d", hw)
 	}
-	// A partition that the follower names again is returned again, because it could not use the response.
+	// A partition that the follower names again is returned again, because it could not use the
+	// response.
 	want("asked again", "1: 1 records", kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(id, 4, 0, "t", map[int32]int64{1: 0})))
 	kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(id, 5, 0, "t", map[int32]int64{1: 1}))
 	// A second request ends the long poll of the first one, which gets an empty response.
@@ -317,7 +323,8 @@ func (tb *testBroker) waitParked(id int32) {
 	})
 }
 
-// Fetches are refused from a broker that has no replica of the partition, and from an older process of a broker.
+// Fetches are refused from a broker that has no replica of the partition, and from an older process
+// of a broker.
 func TestUnknownAndStaleFollowersAreRefused(t *testing.T) {
 	tb := startLeader(t)
 	c := tb.dial()
@@ -342,7 +349,8 @@ func TestUnknownAndStaleFollowersAreRefused(t *testing.T) {
 	}
 }
 
-// Commits, timeouts and closed connections occur at the same time. The first event answers the request, exactly once.
+// Commits, timeouts and closed connections occur at the same time. The first event answers the
+// request, exactly once.
 func TestCommitAndTimeoutRace(t *testing.T) {
 	c := startCluster(t, 2, 30*time.Second)
 	c.createTopic("t", 1, 1, 2)
@@ -381,7 +389,8 @@ func TestCommitAndTimeoutRace(t *testing.T) {
 	}
 }
 
-// BenchmarkFollowerRound measures the replication of a record and its acknowledgement, while other partitions are idle.
+// BenchmarkFollowerRound measures the replication of a record and its acknowledgement, while other
+// partitions are idle.
 func BenchmarkFollowerRound(b *testing.B) {
 	for _, partitions := range []int{1, 100, 1000} {
 		b.Run(fmt.Sprint(partitions), func(b *testing.B) {
@@ -400,8 +409,8 @@ func BenchmarkFollowerRound(b *testing.B) {
 	}
 }
 
-// If each write waits for the disk, a follower writes to many partitions in parallel. It confirms records only after
-// they are on disk.
+// If each write waits for the disk, a follower writes to many partitions in parallel. It confirms
+// records only after they are on disk.
 func TestFollowerFlushesManyPartitions(t *testing.T) {
 	c := startCluster(t, 2, 30*time.Second)
 	value := "1"
@@ -434,8 +443,8 @@ func TestFollowerFlushesManyPartitions(t *testing.T) {
 	}
 }
 
-// The leader of a group's partition of __consumer_offsets is the group's coordinator, and knows what was committed to
-// the previous one.
+// The leader of a group's partition of __consumer_offsets is the group's coordinator, and knows
+// what was committed to the previous one.
 func TestCoordinatorMoves(t *testing.T) {
 	c := startCluster(t, 3, 30*time.Second)
 	c.createTopic("t", 1, 1, 2, 3)

@@ -17,7 +17,8 @@ var update = flag.Bool("update", false, "write docs/compatibility.md")
 
 const compatibilityPage = "../../docs/compatibility.md"
 
-// kafkaVersions are the APIs of a broker listener of Apache Kafka 4.4.0: key, lowest and highest stable version.
+// kafkaVersions are the APIs of a broker listener of Apache Kafka 4.4.0: key, lowest and highest
+// stable version.
 var kafkaVersions = strings.Fields(`
 	0:3-13 1:4-18 2:1-11 3:0-13 8:2-10 9:1-10 10:0-6 11:0-9 12:0-4 13:0-5 14:0-5 15:0-6 16:0-5 17:0-1 18:0-5 19:2-7 20:1-6
 	21:0-2 22:0-5 23:2-4 24:0-5 25:0-4 26:0-5 27:1-2 28:0-6 29:1-3 30:1-3 31:1-3 32:1-4 33:0-2 34:1-2 35:1-5 36:0-2 37:0-3
@@ -25,8 +26,8 @@ var kafkaVersions = strings.Fields(`
 	61:0-0 64:0-0 65:0-0 66:0-2 68:0-1 69:0-1 71:0-0 72:0-0 74:0-1 75:0-0 76:1-1 77:1-1 78:1-2 79:1-2 80:0-1 81:0-0 83:0-0
 	84:0-0 85:0-1 86:0-0 87:0-1 88:0-1 89:0-1 90:0-1 91:0-0 92:0-0 93:0-0 94:0-0`)
 
-// docs/compatibility.md is generated from the tables of APIs: `go test ./internal/broker -run Compatibility -update`
-// writes it.
+// docs/compatibility.md is generated from the tables of APIs: `go test ./internal/broker -run
+// Compatibility -update` writes it.
 func TestCompatibilityPage(t *testing.T) {
 	b := new(Broker)
 	table := b.tableOf(append(b.apis(), b.quorumAPIs()...))
@@ -51,7 +52,8 @@ func TestCompatibilityPage(t *testing.T) {
 		}
 		fmt.Fprintf(&page, "| %d | %s | %s |\n", key, kmsg.NameForKey(key), ours)
 	}
-	page.WriteString("\nAPIs 71 and 72 are listed only while there is a subscription to [client metrics](monitoring.md), except to Java applications.\n")
+	page.WriteString(
+		"\nAPIs 71 and 72 are listed only while there is a subscription to [client metrics](monitoring.md), except to Java applications.\n")
 	names := func(apis []api) string {
 		var all []string
 		for _, a := range b.tableOf(apis).Public() {

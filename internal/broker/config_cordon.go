@@ -19,7 +19,9 @@ import (
 // Kafka's brokers refuse every change for another broker. This exception lets the command clean up
 // without access to a controller listener. Do not extend it: a fenced broker may still be alive and
 // need its other settings, such as key stores.
-func asCordonRemoval(image *metadata.Image, res kmsg.IncrementalAlterConfigsRequestResource) (kmsg.IncrementalAlterConfigsRequestResource, bool) {
+func asCordonRemoval(
+	image *metadata.Image, res kmsg.IncrementalAlterConfigsRequestResource,
+) (kmsg.IncrementalAlterConfigsRequestResource, bool) {
 	if res.ResourceType != kmsg.ConfigResourceTypeBroker || len(res.Configs) != 1 {
 		return res, false
 	}

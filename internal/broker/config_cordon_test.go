@@ -35,11 +35,15 @@ func TestOnlyTheCordonOfADecommissionIsDeletedForAnotherBroker(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			tb := worldOf(t)
 			for key, value := range c.stored {
-				tb.publish(&metadata.ConfigRecord{ResourceType: int8(kmsg.ConfigResourceTypeBroker), ResourceName: c.broker, Name: key, Value: &value})
+				tb.publish(&metadata.ConfigRecord{
+					ResourceType: int8(kmsg.ConfigResourceTypeBroker), ResourceName: c.broker, Name: key, Value: &value,
+				})
 			}
 			res := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: c.broker}
 			for _, key := range c.deleted {
-				res.Configs = append(res.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete})
+				res.Configs = append(res.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{
+					Name: key, Op: kmsg.IncrementalAlterConfigOpDelete,
+				})
 			}
 			var got []string
 			if removal, ok := asCordonRemoval(tb.image, res); ok {

@@ -51,7 +51,9 @@ func (n *node) resolveChange(name string, props map[string]string, named map[str
 		n.log.Warn("refused a setting that cannot be resolved", "key", u.Key, "error", u.Cause.Error())
 		// The cause is only logged, because it would reveal to the client which files and
 		// environment variables exist.
-		return nil, invalidRequest("%s has a ${...} that broker %d cannot resolve with the config.providers of its properties file; its log has the cause", u.Key, n.nodeID)
+		return nil, invalidRequest(
+			"%s has a ${...} that broker %d cannot resolve with the config.providers of its properties file; its log has the cause",
+			u.Key, n.nodeID)
 	}
 	return next, nil
 }

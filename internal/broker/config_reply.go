@@ -39,8 +39,8 @@ func newAlterAnswers[R any](resources []R, identify func(*R) configResource) []a
 	return answers
 }
 
-// noteCheck records the result of a check, and reports whether the check has passed. An error becomes
-// the final result for the resource.
+// noteCheck records the result of a check, and reports whether the check has passed. An error
+// becomes the final result for the resource.
 func (a *alterAnswer) noteCheck(err error) bool {
 	if err != nil {
 		a.done = true
@@ -49,8 +49,8 @@ func (a *alterAnswer) noteCheck(err error) bool {
 	return err == nil
 }
 
-// forwardAlter sends req, which contains count resources, to the controller, and passes the response
-// to done. If count is 0, it calls done with an empty response instead.
+// forwardAlter sends req, which contains count resources, to the controller, and passes the
+// response to done. If count is 0, it calls done with an empty response instead.
 func (n *node) forwardAlter(
 	ctx context.Context, r *server.Request, req kmsg.Request, count int, done func(kmsg.Response),
 ) {

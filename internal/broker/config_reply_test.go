@@ -31,14 +31,19 @@ func (b *laggingBroker) Request(ctx context.Context, _ kmsg.Request) (kmsg.Respo
 	return resp, nil
 }
 
-// acceptSettings returns a controller's consent to a change of one resource, or nil for other requests.
+// acceptSettings returns a controller's consent to a change of one resource, or nil for other
+// requests.
 func acceptSettings(req kmsg.Request) kmsg.Response {
 	switch req := req.(type) {
 	case *kmsg.AlterConfigsRequest:
-		result := kmsg.AlterConfigsResponseResource{ResourceType: req.Resources[0].ResourceType, ResourceName: req.Resources[0].ResourceName}
+		result := kmsg.AlterConfigsResponseResource{
+			ResourceType: req.Resources[0].ResourceType, ResourceName: req.Resources[0].ResourceName,
+		}
 		return &kmsg.AlterConfigsResponse{Resources: []kmsg.AlterConfigsResponseResource{result}}
 	case *kmsg.IncrementalAlterConfigsRequest:
-		result := kmsg.IncrementalAlterConfigsResponseResource{ResourceType: req.Resources[0].ResourceType, ResourceName: req.Resources[0].ResourceName}
+		result := kmsg.IncrementalAlterConfigsResponseResource{
+			ResourceType: req.Resources[0].ResourceType, ResourceName: req.Resources[0].ResourceName,
+		}
 		return &kmsg.IncrementalAlterConfigsResponse{Resources: []kmsg.IncrementalAlterConfigsResponseResource{result}}
 	}
 	return nil
@@ -48,7 +53,9 @@ func TestChangeOfAGroupIsAnsweredWhenTheOtherBrokersHaveIt(t *testing.T) {
 	const group = kmsg.ConfigResourceTypeGroupConfig
 	change := func(kind kmsg.ConfigResourceType, validateOnly bool) kmsg.Request {
 		resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: "a"}
-		return &kmsg.IncrementalAlterConfigsRequest{ValidateOnly: validateOnly, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
+		return &kmsg.IncrementalAlterConfigsRequest{
+			ValidateOnly: validateOnly, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource},
+		}
 	}
 	replacement := &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{ResourceType: group, ResourceName: "a"}}}
 	for _, c := range []struct {

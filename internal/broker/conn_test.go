@@ -93,7 +93,8 @@ func TestApiVersionsListsAPIsAndFeatures(t *testing.T) {
 	c.Write(b)
 	zero := kmsg.NewPtrApiVersionsRequest()
 	r := c.Receive(zero, c.Corr).(*kmsg.ApiVersionsResponse)
-	if want := []kmsg.ApiVersionsResponseApiKey{{ApiKey: 18, MaxVersion: 5}}; r.ErrorCode != kerr.UnsupportedVersion.Code || !reflect.DeepEqual(r.ApiKeys, want) {
+	if want := []kmsg.ApiVersionsResponseApiKey{{ApiKey: 18, MaxVersion: 5}}; r.ErrorCode != kerr.UnsupportedVersion.Code ||
+		!reflect.DeepEqual(r.ApiKeys, want) {
 		t.Errorf("unknown version: %+v", r)
 	}
 	bad := apiVersions(3)
@@ -103,7 +104,8 @@ func TestApiVersionsListsAPIsAndFeatures(t *testing.T) {
 	}
 }
 
-// A request that waits does not delay the handling of the next ones, and the responses keep the order of the requests.
+// A request that waits does not delay the handling of the next ones, and the responses keep the
+// order of the requests.
 func TestPipelinedRequestsAreAnsweredInOrder(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)
@@ -166,8 +168,8 @@ func TestManyPipelinedClientsGetOrderedResponses(t *testing.T) {
 	wg.Wait()
 }
 
-// The broker stops reading from a client that does not read its responses, and finally disconnects it. Other clients
-// are served.
+// The broker stops reading from a client that does not read its responses, and finally disconnects
+// it. Other clients are served.
 func TestSlowReaderIsDisconnected(t *testing.T) {
 	t.Parallel()
 	tb := startBroker(t, map[string]string{"connections.max.idle.ms": "2000", "socket.send.buffer.bytes": "8192"})

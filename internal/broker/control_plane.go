@@ -6,8 +6,9 @@ import (
 	"gregor/internal/network/server"
 )
 
-// controlPlane answers requests of brokers to the active controller. In a cluster with a quorum of controllers,
-// [ControllerListener] serves them. If the metadata is in ZooKeeper, a Broker does: see [ControlPlane].
+// controlPlane answers requests of brokers to the active controller. In a cluster with a quorum of
+// controllers, [ControllerListener] serves them. If the metadata is in ZooKeeper, a Broker does:
+// see [ControlPlane].
 type controlPlane struct {
 	node  // node.controller is the local controller, not a forwarder
 	watch *brokerWatch
@@ -26,6 +27,6 @@ func newControlPlane(n node, own LocalController, dial peer.Dialer) controlPlane
 	}}
 }
 
-// ProbeBrokers checks which unfenced brokers are still alive. A controller that has just become active calls it,
-// because it has not received heartbeats yet.
+// ProbeBrokers checks which unfenced brokers are still alive. A controller that has just become
+// active calls it, because it has not received heartbeats yet.
 func (p *controlPlane) ProbeBrokers(image *metadata.Image) { p.watch.probeAll(image) }

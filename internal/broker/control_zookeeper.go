@@ -54,7 +54,8 @@ func (c *zooKeeperControl) apis() []api {
 		row.BeforeReady = server.Always
 		row.Serve = func(ctx context.Context, r *server.Request) {
 			if r.Conn.Listener() != c.listener {
-				r.Conn.Refuse(fmt.Errorf("%s is a request to the active controller; send it to listener %s", kmsg.NameForKey(r.Key), c.listener))
+				r.Conn.Refuse(fmt.Errorf("%s is a request to the active controller; send it to listener %s",
+					kmsg.NameForKey(r.Key), c.listener))
 				return
 			}
 			serve(ctx, r)

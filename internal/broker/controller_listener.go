@@ -18,8 +18,8 @@ import (
 	"gregor/internal/storage/log/logdirs"
 )
 
-// ControllerOptions configures a ControllerListener. All fields but AfterPublished, Private, Loggers, Dial, Logins, Logger and Now are
-// required.
+// ControllerOptions configures a ControllerListener. All fields but AfterPublished, Private,
+// Loggers, Dial, Logins, Logger and Now are required.
 type ControllerOptions struct {
 	NodeID    int32
 	ClusterID string
@@ -30,7 +30,8 @@ type ControllerOptions struct {
 		LocalController
 		KRaftVersion() int16
 	}
-	// AfterPublished delays the answer to a change until it is in effect on this node; see [forward.Direct].
+	// AfterPublished delays the answer to a change until it is in effect on this node; see
+	// [forward.Direct].
 	AfterPublished func(limit time.Duration, then func())
 
 	Quorum   Quorum
@@ -57,7 +58,8 @@ type Quorum interface {
 	Status() journal.Status
 }
 
-// ControllerListener serves controller listeners: brokers, other controllers, and tools with --bootstrap-controller.
+// ControllerListener serves controller listeners: brokers, other controllers, and tools with
+// --bootstrap-controller.
 type ControllerListener struct {
 	controlPlane
 	quorum   Quorum
@@ -79,7 +81,8 @@ func NewController(o ControllerOptions) *ControllerListener {
 	l.apiKeys = apiKeysOf(l.table)
 	l.enveloped = l.table
 	l.server = server.New(server.Options{
-		Config: o.Config, APIs: l.table, MaxConnections: logdirs.MaxConnections, Login: (&logins{n: &l.node, shared: o.Logins}).of, Authorize: l.beforeHandler(),
+		Config: o.Config, APIs: l.table, MaxConnections: logdirs.MaxConnections,
+		Login: (&logins{n: &l.node, shared: o.Logins}).of, Authorize: l.beforeHandler(),
 		OnLogin: l.onLogin(),
 		Quota:   workQuota{l.quotas.worked, l.now}, Logger: l.log,
 	})

@@ -45,7 +45,8 @@ func startController(t testing.TB) *controllerHost {
 func startAuthorizedController(t testing.TB, authorizer *acl.Authorizer) *controllerHost {
 	t.Helper()
 	values, _, err := config.ParseBroker(map[string]string{
-		"node.id": "3000", "process.roles": "controller", "listeners": "CONTROLLER://127.0.0.1:1", "controller.listener.names": "CONTROLLER",
+		"node.id": "3000", "process.roles": "controller",
+		"listeners": "CONTROLLER://127.0.0.1:1", "controller.listener.names": "CONTROLLER",
 		"controller.quorum.voters": "3000@127.0.0.1:1", "log.dirs": t.TempDir(),
 	})
 	if err != nil {
@@ -111,7 +112,11 @@ func (h *controllerHost) register(ids ...int32) {
 	defer h.mu.Unlock()
 	d := metadata.NewDelta(h.image)
 	for _, id := range ids {
-		r := &metadata.RegisterBrokerRecord{BrokerID: id, BrokerEpoch: int64(id) * 10, EndPoints: []metadata.RecordEndpoint{{Name: "PLAINTEXT", Host: "host", Port: uint16(9000 + id)}}}
+		r := &metadata.RegisterBrokerRecord{
+			BrokerID: id, BrokerEpoch: int64(id) * 10, EndPoints: []metadata.RecordEndpoint{
+				{Name: "PLAINTEXT", Host: "host", Port: uint16(9000 + id)},
+			},
+		}
 		if err := d.Apply(r); err != nil {
 			h.t.Fatal(err)
 		}
@@ -213,7 +218,9 @@ func (q *testQuorum) Describe() journal.QuorumState {
 
 func (q *testQuorum) Voters() []journal.Voter {
 	return []journal.Voter{
-		{ID: testController2, Endpoints: []journal.Endpoint{{Name: "OTHER", Host: "x", Port: 1}, {Name: "CONTROLLER", Host: "c0", Port: 9093}}},
+		{ID: testController2, Endpoints: []journal.Endpoint{
+			{Name: "OTHER", Host: "x", Port: 1}, {Name: "CONTROLLER", Host: "c0", Port: 9093},
+		}},
 		{ID: 3001, Endpoints: []journal.Endpoint{{Name: "OTHER", Host: "y", Port: 2}, {Name: "CONTROLLER", Host: "c1", Port: 9094}}},
 		{ID: 3002},
 	}
@@ -296,8 +303,11 @@ func TestControllerListenerServes(t *testing.T) {
 	for _, k := range resp.ApiKeys {
 		keys = append(keys, int(k.ApiKey))
 	}
-	for _, want := range []kmsg.Key{kmsg.Fetch, kmsg.ApiVersions, kmsg.CreateTopics, kmsg.DescribeQuorum, kmsg.AlterPartition, kmsg.Envelope, kmsg.FetchSnapshot,
-		kmsg.DescribeCluster, kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.AllocateProducerIDs, kmsg.ControllerRegistration, kmsg.AssignReplicasToDirs, kmsg.UpdateRaftVoter} {
+	for _, want := range []kmsg.Key{
+		kmsg.Fetch, kmsg.ApiVersions, kmsg.CreateTopics, kmsg.DescribeQuorum, kmsg.AlterPartition, kmsg.Envelope, kmsg.FetchSnapshot,
+		kmsg.DescribeCluster, kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.AllocateProducerIDs,
+		kmsg.ControllerRegistration, kmsg.AssignReplicasToDirs, kmsg.UpdateRaftVoter,
+	} {
 		if !slices.Contains(keys, int(want.Int16())) {
 			t.Errorf("%s is not advertised", want.Name())
 		}
@@ -318,7 +328,9 @@ func TestControllerListenerServes(t *testing.T) {
 
 func TestBrokerListenerHasNoControllerRequests(t *testing.T) {
 	tb := startBroker(t, nil)
-	for _, req := range []kmsg.Request{kmsg.NewPtrBrokerHeartbeatRequest(), kmsg.NewPtrEnvelopeRequest(), kmsg.NewPtrFetchSnapshotRequest(), &secretRequest{}} {
+	for _, req := range []kmsg.Request{
+		kmsg.NewPtrBrokerHeartbeatRequest(), kmsg.NewPtrEnvelopeRequest(), kmsg.NewPtrFetchSnapshotRequest(), &secretRequest{},
+	} {
 		c := tb.dial()
 		c.Send(req)
 		c.Ended()
@@ -360,7 +372,8 @@ func TestFetchMetadataServesTheMetadataLog(t *testing.T) {
 			t.Fatalf("version %d: %+v", v, resp)
 		}
 		p := resp.Topics[0].Partitions[0]
-		if p.ErrorCode != 0 || string(p.RecordBatches) != "def" || p.HighWatermark != 6 || v >= 12 && (p.CurrentLeader.LeaderID != testController2 || p.CurrentLeader.LeaderEpoch != 7) {
+		if p.ErrorCode != 0 || string(p.RecordBatches) != "def" || p.HighWatermark != 6 ||
+			v >= 12 && (p.CurrentLeader.LeaderID != testController2 || p.CurrentLeader.LeaderEpoch != 7) {
 			t.Errorf("version %d: %+v", v, p)
 		}
 	}
@@ -442,7 +455,8 @@ func TestFetchMetadataServesTheMetadataLog(t *testing.T) {
 	}
 }
 
-// A node with an empty log knows no voters. It learns where the leader is, also if it has the id of a voter that runs Apache Kafka.
+// A node with an empty log knows no voters. It learns where the leader is, also if it has the id of
+// a voter that runs Apache Kafka.
 func TestFetchMetadataTellsAnEmptyNodeWhereTheLeaderIs(t *testing.T) {
 	c := startController(t).dial()
 	for _, id := range []int32{7, testApacheVoter} {
@@ -458,7 +472,8 @@ func TestFetchMetadataWaits(t *testing.T) {
 	h := startController(t)
 	c := h.dial()
 	began := time.Now()
-	if p := kit.Do[*kmsg.FetchResponse](c.Conn, metadataFetch(17, 0, 50)).Topics[0].Partitions[0]; p.ErrorCode != 0 || len(p.RecordBatches) > 0 || time.Since(began) < 50*time.Millisecond {
+	if p := kit.Do[*kmsg.FetchResponse](c.Conn, metadataFetch(17, 0, 50)).Topics[0].Partitions[0]; p.ErrorCode != 0 ||
+		len(p.RecordBatches) > 0 || time.Since(began) < 50*time.Millisecond {
 		t.Errorf("after %s: %+v", time.Since(began), p)
 	}
 	req := metadataFetch(17, 0, 60_000)
@@ -474,7 +489,8 @@ func TestFetchMetadataWaits(t *testing.T) {
 	kit.Until(t, "the fetch waits", func() bool { return h.quorum.waiting.Load() == 1 })
 	h.quorum.change(func() { h.quorum.status.Leader = 3001 })
 	resp := c.Receive(req, c.Corr).(*kmsg.FetchResponse)
-	if p := resp.Topics[0].Partitions[0]; p.ErrorCode != kerr.NotLeaderForPartition.Code || p.CurrentLeader.LeaderID != 3001 || len(resp.Brokers) != 1 || resp.Brokers[0].Host != "c1" || resp.Brokers[0].Port != 9094 {
+	if p := resp.Topics[0].Partitions[0]; p.ErrorCode != kerr.NotLeaderForPartition.Code || p.CurrentLeader.LeaderID != 3001 ||
+		len(resp.Brokers) != 1 || resp.Brokers[0].Host != "c1" || resp.Brokers[0].Port != 9094 {
 		t.Errorf("%+v", resp)
 	}
 	// The end of a connection ends its wait.
@@ -510,22 +526,31 @@ func TestFetchSnapshotServesSnapshotChunks(t *testing.T) {
 		"another one": {func(_ *kmsg.FetchSnapshotRequest, p *kmsg.FetchSnapshotRequestTopicPartition) {
 			p.SnapshotID.EndOffset = 5
 		}, kerr.SnapshotNotFound, ""},
-		"behind it": {func(_ *kmsg.FetchSnapshotRequest, p *kmsg.FetchSnapshotRequestTopicPartition) { p.Position = 10 }, kerr.PositionOutOfRange, ""},
-		"before it": {func(_ *kmsg.FetchSnapshotRequest, p *kmsg.FetchSnapshotRequestTopicPartition) { p.Position = -1 }, kerr.PositionOutOfRange, ""},
+		"behind it": {
+			func(_ *kmsg.FetchSnapshotRequest, p *kmsg.FetchSnapshotRequestTopicPartition) { p.Position = 10 }, kerr.PositionOutOfRange, "",
+		},
+		"before it": {
+			func(_ *kmsg.FetchSnapshotRequest, p *kmsg.FetchSnapshotRequestTopicPartition) { p.Position = -1 }, kerr.PositionOutOfRange, "",
+		},
 		"an old epoch": {func(_ *kmsg.FetchSnapshotRequest, p *kmsg.FetchSnapshotRequestTopicPartition) {
 			p.CurrentLeaderEpoch = 1
 		}, kerr.FencedLeaderEpoch, ""},
-		"partition 1": {func(_ *kmsg.FetchSnapshotRequest, p *kmsg.FetchSnapshotRequestTopicPartition) { p.Partition = 1 }, kerr.UnknownTopicOrPartition, ""},
+		"partition 1": {
+			func(_ *kmsg.FetchSnapshotRequest, p *kmsg.FetchSnapshotRequestTopicPartition) { p.Partition = 1 },
+			kerr.UnknownTopicOrPartition, "",
+		},
 	} {
 		resp := ask(c.change)
 		p := resp.Topics[0].Partitions[0]
-		if err := kerr.ErrorForCode(p.ErrorCode); err != error(nil) && c.code == nil || c.code != nil && p.ErrorCode != c.code.Code || string(p.Bytes) != c.want {
+		if err := kerr.ErrorForCode(p.ErrorCode); err != error(nil) && c.code == nil ||
+			c.code != nil && p.ErrorCode != c.code.Code || string(p.Bytes) != c.want {
 			t.Errorf("%s: %+v", name, p)
 		}
 	}
 	h.quorum.change(func() { h.quorum.status.Leader = 3001 })
 	resp := ask(func(*kmsg.FetchSnapshotRequest, *kmsg.FetchSnapshotRequestTopicPartition) {})
-	if p := resp.Topics[0].Partitions[0]; p.ErrorCode != kerr.NotLeaderForPartition.Code || len(resp.NodeEndpoints) != 1 || resp.NodeEndpoints[0].Host != "c1" {
+	if p := resp.Topics[0].Partitions[0]; p.ErrorCode != kerr.NotLeaderForPartition.Code ||
+		len(resp.NodeEndpoints) != 1 || resp.NodeEndpoints[0].Host != "c1" {
 		t.Errorf("%+v", resp)
 	}
 	if resp := ask(func(r *kmsg.FetchSnapshotRequest, _ *kmsg.FetchSnapshotRequestTopicPartition) {
@@ -566,9 +591,15 @@ func TestEnvelopeReachesTheActiveController(t *testing.T) {
 		e    *kmsg.EnvelopeRequest
 		code *kerr.Error
 	}{
-		"nothing":            {&kmsg.EnvelopeRequest{}, kerr.InvalidRequest},
-		"no principal":       {&kmsg.EnvelopeRequest{RequestData: nested.RequestData, ClientHostAddress: []byte{1, 2, 3, 4}}, kerr.PrincipalDeserializationFailure},
-		"cut off":            {&kmsg.EnvelopeRequest{RequestData: nested.RequestData[:len(nested.RequestData)-3], RequestPrincipal: nested.RequestPrincipal, ClientHostAddress: []byte{1, 2, 3, 4}}, kerr.InvalidRequest},
+		"nothing": {&kmsg.EnvelopeRequest{}, kerr.InvalidRequest},
+		"no principal": {
+			&kmsg.EnvelopeRequest{RequestData: nested.RequestData, ClientHostAddress: []byte{1, 2, 3, 4}},
+			kerr.PrincipalDeserializationFailure,
+		},
+		"cut off": {
+			&kmsg.EnvelopeRequest{RequestData: nested.RequestData[:len(nested.RequestData)-3],
+				RequestPrincipal: nested.RequestPrincipal, ClientHostAddress: []byte{1, 2, 3, 4}}, kerr.InvalidRequest,
+		},
 		"a broker's request": {wrap(heartbeat), kerr.InvalidRequest},
 		"an Envelope":        {wrap(nested), kerr.InvalidRequest},
 		"a private request":  {wrap(&secretRequest{text: "x"}), kerr.InvalidRequest},
@@ -594,7 +625,8 @@ func TestDescribeControllersListsTheVoters(t *testing.T) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.Version, req.EndpointType = 2, 2
 	resp := kit.Do[*kmsg.DescribeClusterResponse](h.dial().Conn, req)
-	if resp.ErrorCode != 0 || resp.ClusterID != "cluster" || resp.ControllerID != testController2 || resp.EndpointType != 2 || len(resp.Brokers) != 2 || resp.Brokers[0].Host != "c0" || resp.Brokers[1].Port != 9094 {
+	if resp.ErrorCode != 0 || resp.ClusterID != "cluster" || resp.ControllerID != testController2 ||
+		resp.EndpointType != 2 || len(resp.Brokers) != 2 || resp.Brokers[0].Host != "c0" || resp.Brokers[1].Port != 9094 {
 		t.Errorf("%+v", resp)
 	}
 	req.EndpointType = 1
@@ -665,7 +697,8 @@ func TestOnlyRefusalProvesEnd(t *testing.T) {
 		}
 		return nil
 	}
-	// Broker 1 accepts every probe. 2 does not answer. 3 has reconnected. The controller of 4 is not active.
+	// Broker 1 accepts every probe. 2 does not answer. 3 has reconnected. The controller of 4 is
+	// not active.
 	c1, c2, c3, c3again, c4 := h.dial(), h.dial(), h.dial(), h.dial(), h.dial()
 	kit.Do[*kmsg.BrokerHeartbeatResponse](c1.Conn, heartbeatOf(1))
 	kit.Do[*kmsg.BrokerHeartbeatResponse](c2.Conn, heartbeatOf(2))

@@ -18,8 +18,9 @@ func startLeader(t *testing.T) *testBroker {
 	return tb
 }
 
-// A broker that was unregistered or disconnected registers again while its session stays open. Its next request must
-// report the new epoch for idle partitions too, or they would never return to the ISR.
+// A broker that was unregistered or disconnected registers again while its session stays open. Its
+// next request must report the new epoch for idle partitions too, or they would never return to the
+// ISR.
 func TestSessionAfterReregistration(t *testing.T) {
 	tb := startLeader(t)
 	c := tb.dial()
@@ -29,7 +30,8 @@ func TestSessionAfterReregistration(t *testing.T) {
 	anew.ReplicaState.Epoch = 9
 	kit.Do[*kmsg.FetchResponse](c.Conn, anew)
 	// The leader now refuses the old epoch, which shows that it knows the new one.
-	if got := contents(t, kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(0, -1, 0, "t", map[int32]int64{0: 0}))); got != "0: NOT_LEADER_FOR_PARTITION" {
+	if got := contents(t,
+		kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(0, -1, 0, "t", map[int32]int64{0: 0}))); got != "0: NOT_LEADER_FOR_PARTITION" {
 		t.Errorf("a fetch with the old broker epoch: %s", got)
 	}
 }

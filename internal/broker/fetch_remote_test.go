@@ -26,8 +26,8 @@ func (tier lateTier) Read(*log.Log, log.RemoteRead) (log.RemoteRecords, error) {
 
 func (tier lateTier) Notify(ready func()) func() bool { return context.AfterFunc(tier.arrived, ready) }
 
-// The server stops reading from a connection whose finished responses take too much memory. That does not limit requests which it has
-// read already, and which all get their records later.
+// The server stops reading from a connection whose finished responses take too much memory. That
+// does not limit requests which it has read already, and which all get their records later.
 func TestFewFetchesOfAConnectionWaitForRemoteRecords(t *testing.T) {
 	const fetches = 100
 	arrived, arrive := context.WithCancel(t.Context())

@@ -73,7 +73,8 @@ func TestFetchSessionSendsOnlyChanges(t *testing.T) {
 					id = resp.SessionID
 				}
 			}
-			step("a full request tells everything", sessionFetch(v, 0, 0, "t", map[int32]int64{0: 0, 1: 0, 2: 0}), "0: 1 records, 1: 0 records, 2: 0 records")
+			step("a full request tells everything",
+				sessionFetch(v, 0, 0, "t", map[int32]int64{0: 0, 1: 0, 2: 0}), "0: 1 records, 1: 0 records, 2: 0 records")
 			if id == 0 {
 				t.Fatal("no session was created")
 			}
@@ -118,7 +119,8 @@ func TestFetchSessionKeepsItsKind(t *testing.T) {
 	tb.createTopic("t", 1)
 	c := tb.dial()
 	resp := kit.Do[*kmsg.FetchResponse](c.Conn, sessionFetch(12, 0, 0, "t", map[int32]int64{0: 0}))
-	if got := contents(t, kit.Do[*kmsg.FetchResponse](c.Conn, sessionFetch(13, resp.SessionID, 1, "t", nil))); got != "FETCH_SESSION_TOPIC_ID_ERROR" {
+	if got := contents(t,
+		kit.Do[*kmsg.FetchResponse](c.Conn, sessionFetch(13, resp.SessionID, 1, "t", nil))); got != "FETCH_SESSION_TOPIC_ID_ERROR" {
 		t.Error(got)
 	}
 }
@@ -137,7 +139,8 @@ func TestFetchSessionResolvesLate(t *testing.T) {
 	}
 }
 
-// Partitions that returned records move to the end, so that small responses do not starve the others.
+// Partitions that returned records move to the end, so that small responses do not starve the
+// others.
 func TestFetchSessionIsFair(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 4)
@@ -172,7 +175,8 @@ func TestFetchSessionIsFair(t *testing.T) {
 	}
 }
 
-// The next request of a session reports that a permission has ended, also for a partition without changes.
+// The next request of a session reports that a permission has ended, also for a partition without
+// changes.
 func TestFetchSessionReportsARemovedACL(t *testing.T) {
 	tb := startBroker(t, map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"})
 	tb.createTopic("t", 1)
@@ -185,8 +189,10 @@ func TestFetchSessionReportsARemovedACL(t *testing.T) {
 		image = d.Image(image.Offset()+1, 0)
 		tb.b.authorizer.Publish(d, image)
 	}
-	allow := &metadata.AccessControlEntryRecord{ID: ident.NewUUID(), ResourceType: int8(topics), ResourceName: "t", Principal: "User:*", Host: "*",
-		PatternType: int8(kmsg.ACLResourcePatternTypeLiteral), Operation: int8(toRead), PermissionType: int8(kmsg.ACLPermissionTypeAllow)}
+	allow := &metadata.AccessControlEntryRecord{
+		ID: ident.NewUUID(), ResourceType: int8(topics), ResourceName: "t", Principal: "User:*", Host: "*",
+		PatternType: int8(kmsg.ACLResourcePatternTypeLiteral), Operation: int8(toRead), PermissionType: int8(kmsg.ACLPermissionTypeAllow),
+	}
 	publish(allow)
 	c := tb.dial()
 	id := kit.Do[*kmsg.FetchResponse](c.Conn, sessionFetch(17, 0, 0, "t", map[int32]int64{0: 0})).SessionID

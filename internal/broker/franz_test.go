@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A current client produces with each codec and idempotence, and consumes in sessions with topic ids.
+// A current client produces with each codec and idempotence, and consumes in sessions with topic
+// ids.
 func TestFranzGoProducesAndConsumes(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 3)
@@ -20,7 +21,8 @@ func TestFranzGoProducesAndConsumes(t *testing.T) {
 	defer cancel()
 	want := make(map[string]bool)
 	for name, codec := range map[string]kgo.CompressionCodec{
-		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(),
+		"snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 	} {
 		producer, err := kgo.NewClient(kgo.SeedBrokers(tb.addr), kgo.DefaultProduceTopic("t"), kgo.ProducerBatchCompression(codec))
 		if err != nil {
@@ -29,7 +31,11 @@ func TestFranzGoProducesAndConsumes(t *testing.T) {
 		for i := range 200 {
 			value := fmt.Sprintf("%s %d %s", name, i, strings.Repeat("x", i))
 			want[value] = true
-			producer.Produce(ctx, &kgo.Record{Key: fmt.Append(nil, i), Value: []byte(value), Headers: []kgo.RecordHeader{{Key: "h", Value: nil}}}, func(_ *kgo.Record, err error) {
+			producer.Produce(ctx, &kgo.Record{
+				Key: fmt.Append(nil, i), Value: []byte(value), Headers: []kgo.RecordHeader{{Key: "h", Value: nil}},
+			}, func(
+				_ *kgo.Record, err error,
+			) {
 				if err != nil {
 					t.Error(err)
 				}
@@ -52,7 +58,8 @@ func TestFranzGoProducesAndConsumes(t *testing.T) {
 			t.Fatal(errs)
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
-			if !want[string(r.Value)] || r.Offset != last[r.Partition] || !slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == "h" && h.Value == nil }) {
+			if !want[string(r.Value)] || r.Offset != last[r.Partition] ||
+				!slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == "h" && h.Value == nil }) {
 				t.Fatalf("partition %d offset %d, want %d: %.20q %v", r.Partition, r.Offset, last[r.Partition], r.Value, r.Headers)
 			}
 			delete(want, string(r.Value))

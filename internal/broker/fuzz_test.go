@@ -12,12 +12,14 @@ import (
 )
 
 // fuzzed are the handlers that need neither a controller nor a group coordinator.
-var fuzzed = []kmsg.Key{kmsg.Produce, kmsg.Fetch, kmsg.ListOffsets, kmsg.Metadata, kmsg.ApiVersions, kmsg.DeleteRecords, kmsg.InitProducerID,
+var fuzzed = []kmsg.Key{
+	kmsg.Produce, kmsg.Fetch, kmsg.ListOffsets, kmsg.Metadata, kmsg.ApiVersions, kmsg.DeleteRecords, kmsg.InitProducerID,
 	kmsg.OffsetForLeaderEpoch, kmsg.DescribeCluster, kmsg.DescribeProducers, kmsg.DescribeTopicPartitions,
-	kmsg.AddPartitionsToTxn, kmsg.EndTxn, kmsg.WriteTxnMarkers, kmsg.DescribeTransactions, kmsg.ListTransactions}
+	kmsg.AddPartitionsToTxn, kmsg.EndTxn, kmsg.WriteTxnMarkers, kmsg.DescribeTransactions, kmsg.ListTransactions,
+}
 
-// FuzzHandlers sends requests with random contents in valid frames. The broker answers or closes the connection,
-// without a panic, and serves the next client.
+// FuzzHandlers sends requests with random contents in valid frames. The broker answers or closes
+// the connection, without a panic, and serves the next client.
 func FuzzHandlers(f *testing.F) {
 	tb := startBroker(f, nil)
 	tb.createTopic("t", 2)
@@ -62,8 +64,8 @@ func FuzzHandlers(f *testing.F) {
 	})
 }
 
-// FuzzControllerHandlers sends random requests, also inside Envelopes, to a controller. It answers or closes the
-// connection, without a panic, and serves the next client.
+// FuzzControllerHandlers sends random requests, also inside Envelopes, to a controller. It answers
+// or closes the connection, without a panic, and serves the next client.
 func FuzzControllerHandlers(f *testing.F) {
 	h := startController(f)
 	h.quorum.log, h.quorum.snapshot, h.quorum.snapEnd = "--cdef", "0123456789", 2
@@ -107,8 +109,8 @@ func FuzzControllerHandlers(f *testing.F) {
 	})
 }
 
-// survives sends a frame and then a valid request. It waits for the second response or the end of the connection, and
-// fails if a handler has panicked.
+// survives sends a frame and then a valid request. It waits for the second response or the end of
+// the connection, and fails if a handler has panicked.
 func survives(t *testing.T, addr string, frame []byte, logged func() string) {
 	c := (&testBroker{t: t, addr: addr}).dial()
 	defer c.Net.Close()

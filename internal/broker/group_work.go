@@ -77,7 +77,8 @@ func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 	return failed
 }
 
-// coordinatorEpoch returns the epoch in which this broker leads a group's partition of __consumer_offsets.
+// coordinatorEpoch returns the epoch in which this broker leads a group's partition of
+// __consumer_offsets.
 func (b *Broker) coordinatorEpoch(groupID string) (epoch int32, leads bool) {
 	topic := b.image().Topic(ident.OffsetsTopic)
 	if topic == nil {
@@ -226,7 +227,8 @@ func (b *Broker) createInternalTopics(c caller, who Caller, w group.Work) {
 	b.finishGroupWork(w)
 }
 
-// finishGroupWork reports the outcome of w to the group coordinator, and waits until the outcome is stored.
+// finishGroupWork reports the outcome of w to the group coordinator, and waits until the outcome is
+// stored.
 func (b *Broker) finishGroupWork(w group.Work) *kerr.Error {
 	if w.Error == "" {
 		b.failures.Clear(health.GroupBlocked, w.Group)

@@ -57,7 +57,8 @@ func awaitCallback[A, B any](start func(done func(A, B))) (a A, b B) {
 	return a, b
 }
 
-// describeGroup returns the coordinator's answer to a request about one group, if the client may describe the group. It blocks.
+// describeGroup returns the coordinator's answer to a request about one group, if the client may
+// describe the group. It blocks.
 func describeGroup[R kmsg.Response](b *Broker, c caller, kind group.Kind, id string, req kmsg.Request) (resp R, err *kerr.Error) {
 	if b.groups.Enabled(kind) && !c.May(toDescribe, groups, id) {
 		return resp, kerr.GroupAuthorizationFailed
@@ -78,5 +79,6 @@ func distinct(names []string) []string {
 	})
 }
 
-// hiddenTopicsText is Kafka's message for a group that has topics which the client may not describe.
+// hiddenTopicsText is Kafka's message for a group that has topics which the client may not
+// describe.
 const hiddenTopicsText = "The group has described topic(s) that the client is not authorized to describe."

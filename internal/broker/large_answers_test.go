@@ -15,7 +15,9 @@ func TestLargeAnswerDoesNotHoldTheCoordinator(t *testing.T) {
 	for _, resp := range []kmsg.Response{
 		&kmsg.ListGroupsResponse{Groups: make([]kmsg.ListGroupsResponseGroup, n)},
 		&kmsg.ListTransactionsResponse{TransactionStates: make([]kmsg.ListTransactionsResponseTransactionState, n)},
-		&kmsg.DescribeGroupsResponse{Groups: []kmsg.DescribeGroupsResponseGroup{{Members: make([]kmsg.DescribeGroupsResponseGroupMember, n)}}},
+		&kmsg.DescribeGroupsResponse{
+			Groups: []kmsg.DescribeGroupsResponseGroup{{Members: make([]kmsg.DescribeGroupsResponseGroupMember, n)}},
+		},
 		&kmsg.OffsetFetchResponse{Groups: []kmsg.OffsetFetchResponseGroup{{Topics: topics}}},
 	} {
 		returned, replied := make(chan struct{}), make(chan bool, 1)

@@ -30,7 +30,9 @@ func (n *node) checkListeners(next *config.Values) error {
 		case i >= 0 && old.Broker[i].Protocol != l.Protocol:
 			return invalidRequest("Security protocol cannot be updated for existing listener %s", l.Name)
 		case i >= 0 && !slices.Contains(old.Broker, l):
-			return invalidRequest("Listener %s is open at %s and cannot change its address while the broker runs; add a listener with another name", l.Name, old.Broker[i].Addr())
+			return invalidRequest(
+				"Listener %s is open at %s and cannot change its address while the broker runs; add a listener with another name",
+				l.Name, old.Broker[i].Addr())
 		}
 	}
 	if n.checkSecurity != nil {

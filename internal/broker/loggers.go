@@ -9,13 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Loggers reads and sets the log levels of this process while it runs (KIP-412). A logger is named after its part of
-// the program; "root" is the default for parts without their own level. Levels are log4j's: TRACE, DEBUG, INFO, WARN,
-// ERROR, FATAL.
+// Loggers reads and sets the log levels of this process while it runs (KIP-412). A logger is named
+// after its part of the program; "root" is the default for parts without their own level. Levels
+// are log4j's: TRACE, DEBUG, INFO, WARN, ERROR, FATAL.
 type Loggers interface {
 	Levels() map[string]string
-	// Set sets the level of a part; "" removes it. It returns false and changes nothing if the part or level is
-	// unknown, or if the level of root would be removed.
+	// Set sets the level of a part; "" removes it. It returns false and changes nothing if the part
+	// or level is unknown, or if the level of root would be removed.
 	Set(part, level string) bool
 }
 
@@ -47,7 +47,8 @@ func (n *node) alterLoggers(res *kmsg.IncrementalAlterConfigsRequestResource, va
 		switch config.Op(c.Op) {
 		case config.OpSet:
 			if !slices.Contains(logLevels, strings.ToUpper(*c.Value)) {
-				return invalidConfig("Cannot set the log level of %s to %s as it is not a supported log level. Valid log levels are %s", c.Name, *c.Value, strings.Join(logLevels, ", "))
+				return invalidConfig("Cannot set the log level of %s to %s as it is not a supported log level. Valid log levels are %s",
+					c.Name, *c.Value, strings.Join(logLevels, ", "))
 			}
 			if _, ok := known[c.Name]; !ok {
 				return invalidConfig("Logger %s does not exist!", c.Name)

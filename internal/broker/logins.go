@@ -62,7 +62,8 @@ func (l *logins) read(v *config.Values) {
 		}
 		if err != nil {
 			wrong = fmt.Errorf("the previous settings stay in force: %w", err)
-			l.n.log.Warn("the SASL settings of a listener are wrong, so the previous ones stay in force", "listener", listener.Name, "error", err.Error())
+			l.n.log.Warn("the SASL settings of a listener are wrong, so the previous ones stay in force",
+				"listener", listener.Name, "error", err.Error())
 		}
 	}
 	l.byListener = next

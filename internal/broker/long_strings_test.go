@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeConfigs withholds a value that does not fit into a response, and shows the longest one that does.
+// DescribeConfigs withholds a value that does not fit into a response, and shows the longest one
+// that does.
 func TestLongConfigValueIsWithheld(t *testing.T) {
 	for _, n := range []int{wire.MaxStringBytes, wire.MaxStringBytes + 1} {
 		value := new(strings.Repeat("x", n))
@@ -19,7 +20,8 @@ func TestLongConfigValueIsWithheld(t *testing.T) {
 		got := configEntry(e, &kmsg.DescribeConfigsRequest{IncludeSynonyms: true})
 		noValue, noSynonym := got.Value == nil, got.ConfigSynonyms[0].Value == nil
 		if want := n > wire.MaxStringBytes; noValue != want || noSynonym != want || got.IsSensitive != want {
-			t.Errorf("%d bytes: got null value %v, null synonym %v and sensitive %v, want %v for all", n, noValue, noSynonym, got.IsSensitive, want)
+			t.Errorf("%d bytes: got null value %v, null synonym %v and sensitive %v, want %v for all",
+				n, noValue, noSynonym, got.IsSensitive, want)
 		}
 	}
 }
@@ -28,7 +30,8 @@ func TestLongConfigValueIsWithheld(t *testing.T) {
 func TestTokenWithLongNamesIsDescribed(t *testing.T) {
 	long := "User:" + strings.Repeat("x", wire.MaxStringBytes+1)
 	resp := &kmsg.DescribeDelegationTokenResponse{Version: 3}
-	resp.TokenDetails = append(resp.TokenDetails, tokenDetail(&metadata.DelegationTokenRecord{Owner: long, Requester: long, TokenID: "id"}, "secret"))
+	resp.TokenDetails = append(resp.TokenDetails,
+		tokenDetail(&metadata.DelegationTokenRecord{Owner: long, Requester: long, TokenID: "id"}, "secret"))
 	if wire.AppendResponse(nil, 1, resp) == nil {
 		t.Errorf("got %v, want a response", wire.TooLong(resp))
 	}

@@ -58,7 +58,8 @@ type node struct {
 // Caller is the client on whose behalf a request goes to the controller.
 type Caller = controller.Caller
 
-// Controller passes requests to the active controller. Do calls done exactly once, from any goroutine.
+// Controller passes requests to the active controller. Do calls done exactly once, from any
+// goroutine.
 type Controller interface {
 	Do(ctx context.Context, from Caller, req kmsg.Request, done func(kmsg.Response))
 }
@@ -86,7 +87,8 @@ func (n *node) setDefaults() {
 	}
 }
 
-// Serve accepts connections until the listener or the server is closed. name is the listener's name in `listeners`.
+// Serve accepts connections until the listener or the server is closed. name is the listener's name
+// in `listeners`.
 func (n *node) Serve(name string, l net.Listener) error { return n.server.Serve(name, l) }
 
 // StopListener closes the listeners with this name and their connections. Until ctx ends, it still
@@ -106,8 +108,8 @@ func (n *node) brokerCaller(r *server.Request) Caller {
 	return c
 }
 
-// forward passes the request to the active controller. As in Kafka, the request is still processed if the client
-// disconnects.
+// forward passes the request to the active controller. As in Kafka, the request is still processed
+// if the client disconnects.
 func (n *node) forward(ctx context.Context, r *server.Request) {
 	n.controller.Do(context.WithoutCancel(ctx), callerOf(r), r.Body, r.Reply)
 }

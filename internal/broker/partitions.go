@@ -25,15 +25,16 @@ type nodeAddress struct {
 	rack *string
 }
 
-// leaders collects the current leaders for a response (KIP-951), so that the client does not have to refresh its
-// metadata.
+// leaders collects the current leaders for a response (KIP-951), so that the client does not have
+// to refresh its metadata.
 type leaders struct {
 	b        *Broker
 	listener string
 	nodes    []nodeAddress
 }
 
-// of returns the leader of a partition and adds its address to nodes. It returns -1, -1 if the partition is unknown.
+// of returns the leader of a partition and adds its address to nodes. It returns -1, -1 if the
+// partition is unknown.
 func (l *leaders) of(topic string, id [16]byte, partition int32) (leader, epoch int32) {
 	image := l.b.image()
 	var p *metadata.Partition

@@ -157,7 +157,8 @@ func TestProduceToSeveralPartitions(t *testing.T) {
 	}
 }
 
-// A request with acks=0 gets no response. An error closes the connection, so that the client looks for the leader.
+// A request with acks=0 gets no response. An error closes the connection, so that the client looks
+// for the leader.
 func TestAcksZeroGetsNoResponse(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)
@@ -212,7 +213,8 @@ func TestIdempotentProducerSequencesAreChecked(t *testing.T) {
 	req.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: "t", Partitions: []int32{0, 1}}}
 	resp := kit.Do[*kmsg.DescribeProducersResponse](c.Conn, req)
 	p := resp.Topics[0].Partitions[0]
-	if p.ErrorCode != 0 || len(p.ActiveProducers) != 1 || p.ActiveProducers[0].ProducerID != 7 || p.ActiveProducers[0].ProducerEpoch != 2 || p.ActiveProducers[0].LastSequence != 1 {
+	if p.ErrorCode != 0 || len(p.ActiveProducers) != 1 || p.ActiveProducers[0].ProducerID != 7 ||
+		p.ActiveProducers[0].ProducerEpoch != 2 || p.ActiveProducers[0].LastSequence != 1 {
 		t.Errorf("producers: %+v", p)
 	}
 	if got := resp.Topics[0].Partitions[1].ErrorCode; got != kerr.UnknownTopicOrPartition.Code {
@@ -280,13 +282,21 @@ func TestInvalidFetchesAreRefused(t *testing.T) {
 		{"at the end", 12, "t", func(r *kmsg.FetchRequest) { r.Topics[0].Partitions[0].FetchOffset = 2 }, nil},
 		{"no such topic", 12, "nope", nil, kerr.UnknownTopicOrPartition},
 		{"no such id", 13, "nope", nil, kerr.UnknownTopicID},
-		{"no such partition", 13, "t", func(r *kmsg.FetchRequest) { r.Topics[0].Partitions[0].Partition = 9 }, kerr.UnknownTopicOrPartition},
+		{"no such partition", 13, "t", func(r *kmsg.FetchRequest) {
+			r.Topics[0].Partitions[0].Partition = 9
+		}, kerr.UnknownTopicOrPartition},
 		{"other leader", 16, "elsewhere", nil, kerr.NotLeaderForPartition},
-		{"older leader epoch", 12, "t", func(r *kmsg.FetchRequest) { r.Topics[0].Partitions[0].CurrentLeaderEpoch = 2 }, kerr.FencedLeaderEpoch},
-		{"newer leader epoch", 12, "t", func(r *kmsg.FetchRequest) { r.Topics[0].Partitions[0].CurrentLeaderEpoch = 4 }, kerr.UnknownLeaderEpoch},
+		{"older leader epoch", 12, "t", func(r *kmsg.FetchRequest) {
+			r.Topics[0].Partitions[0].CurrentLeaderEpoch = 2
+		}, kerr.FencedLeaderEpoch},
+		{"newer leader epoch", 12, "t", func(r *kmsg.FetchRequest) {
+			r.Topics[0].Partitions[0].CurrentLeaderEpoch = 4
+		}, kerr.UnknownLeaderEpoch},
 		{"right leader epoch", 12, "t", func(r *kmsg.FetchRequest) { r.Topics[0].Partitions[0].CurrentLeaderEpoch = 3 }, nil},
 		{"a replica", 12, "t", func(r *kmsg.FetchRequest) { r.ReplicaID = 2 }, kerr.NotLeaderForPartition},
-		{"a replica of today", 17, "t", func(r *kmsg.FetchRequest) { r.ReplicaState.ID, r.ReplicaState.Epoch = 2, 9 }, kerr.NotLeaderForPartition},
+		{"a replica of today", 17, "t", func(r *kmsg.FetchRequest) {
+			r.ReplicaState.ID, r.ReplicaState.Epoch = 2, 9
+		}, kerr.NotLeaderForPartition},
 		{"a topic of zstd before version 10", 9, "zstd", nil, nil},
 	} {
 		req := fetchRequest(tc.version, tc.topic, 0)
@@ -300,7 +310,8 @@ func TestInvalidFetchesAreRefused(t *testing.T) {
 			want = tc.want.Code
 		}
 		if p.ErrorCode != want || (want != 0 && (len(p.RecordBatches) > 0 || p.HighWatermark != -1)) {
-			t.Errorf("%s: error %v with %d bytes and high watermark %d, want %v", tc.name, kerr.ErrorForCode(p.ErrorCode), len(p.RecordBatches), p.HighWatermark, tc.want)
+			t.Errorf("%s: error %v with %d bytes and high watermark %d, want %v",
+				tc.name, kerr.ErrorForCode(p.ErrorCode), len(p.RecordBatches), p.HighWatermark, tc.want)
 		}
 		if tc.name == "other leader" && (p.CurrentLeader.LeaderID != 2 || p.CurrentLeader.LeaderEpoch != 4) {
 			t.Errorf("other leader: %+v", p.CurrentLeader)
@@ -346,7 +357,8 @@ func TestLongPollEndsWithEnoughBytesOrAtItsDeadline(t *testing.T) {
 	req = fetchRequest(12, "t", 1)
 	req.MaxWaitMillis = 50
 	began = time.Now()
-	if p := kit.Do[*kmsg.FetchResponse](consumer.Conn, req).Topics[0].Partitions[0]; p.ErrorCode != 0 || len(p.RecordBatches) != 0 || p.HighWatermark != 1 {
+	if p := kit.Do[*kmsg.FetchResponse](consumer.Conn, req).Topics[0].Partitions[0]; p.ErrorCode != 0 ||
+		len(p.RecordBatches) != 0 || p.HighWatermark != 1 {
 		t.Fatalf("%+v", p)
 	}
 	if took := time.Since(began); took < 50*time.Millisecond {
@@ -358,13 +370,15 @@ func TestLongPollEndsWithEnoughBytesOrAtItsDeadline(t *testing.T) {
 	consumer.Send(req)
 	began = time.Now()
 	tb.publish(&metadata.RemoveTopicRecord{TopicID: topicID("t")})
-	if p := consumer.Receive(req, consumer.Corr).(*kmsg.FetchResponse).Topics[0].Partitions[0]; p.ErrorCode != kerr.UnknownTopicOrPartition.Code {
+	if p := consumer.Receive(req,
+		consumer.Corr).(*kmsg.FetchResponse).Topics[0].Partitions[0]; p.ErrorCode != kerr.UnknownTopicOrPartition.Code {
 		t.Fatalf("%+v after %v", p, time.Since(began))
 	}
 	kit.AtMost(t, "the long poll", time.Since(began), 10*time.Second)
 }
 
-// A long poll may time out while it is still being added to its partitions. It must leave no waiter there.
+// A long poll may time out while it is still being added to its partitions. It must leave no waiter
+// there.
 func TestLongPollsLeaveNoWaiters(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)
@@ -406,7 +420,8 @@ func TestListOffsetsFindsOffsetsByTimestamp(t *testing.T) {
 		timestamp int64
 		want      string
 	}{
-		{11, -1, "3 at -1 epoch 3"}, {1, -1, "3 at -1 epoch -1"}, {11, -2, "0 at -1 epoch 3"}, {7, -3, "2 at 1002 epoch 3"}, {6, -3, "UNSUPPORTED_VERSION"},
+		{11, -1, "3 at -1 epoch 3"}, {1, -1, "3 at -1 epoch -1"}, {11, -2, "0 at -1 epoch 3"},
+		{7, -3, "2 at 1002 epoch 3"}, {6, -3, "UNSUPPORTED_VERSION"},
 		{8, -4, "0 at -1 epoch 3"}, {7, -4, "UNSUPPORTED_VERSION"}, {9, -5, "-1 at -1 epoch -1"}, {8, -5, "UNSUPPORTED_VERSION"},
 		{11, -6, "-1 at -1 epoch -1"}, {10, -6, "UNSUPPORTED_VERSION"}, {11, -7, "UNSUPPORTED_VERSION"},
 		{11, 0, "0 at 1000 epoch 3"}, {11, 1001, "1 at 1001 epoch 3"}, {4, 1002, "2 at 1002 epoch 3"}, {11, 1003, "-1 at -1 epoch -1"},
@@ -420,9 +435,13 @@ func TestListOffsetsFindsOffsetsByTimestamp(t *testing.T) {
 	req.Version = 8
 	p := kmsg.NewListOffsetsRequestTopicPartition()
 	p.Timestamp = -1
-	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{p, p}}, {Topic: "nope", Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
+	req.Topics = []kmsg.ListOffsetsRequestTopic{
+		{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{p, p}},
+		{Topic: "nope", Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}},
+	}
 	resp := kit.Do[*kmsg.ListOffsetsResponse](c.Conn, req)
-	if a, b := resp.Topics[0].Partitions, resp.Topics[1].Partitions; len(a) != 1 || a[0].ErrorCode != kerr.InvalidRequest.Code || b[0].ErrorCode != kerr.UnknownTopicOrPartition.Code {
+	if a, b := resp.Topics[0].Partitions, resp.Topics[1].Partitions; len(a) != 1 ||
+		a[0].ErrorCode != kerr.InvalidRequest.Code || b[0].ErrorCode != kerr.UnknownTopicOrPartition.Code {
 		t.Errorf("answers %+v and %+v", a, b)
 	}
 }
@@ -452,10 +471,12 @@ func TestDeleteRecordsAndLeaderEpochs(t *testing.T) {
 		err    int16
 	}{
 		{"t", 3, 3, 0}, {"t", 9, -1, kerr.OffsetOutOfRange.Code}, {"t", -2, -1, kerr.OffsetOutOfRange.Code}, {"t", 1, 3, 0},
-		{"nope", 0, -1, kerr.UnknownTopicOrPartition.Code}, {"compacted", 0, -1, kerr.PolicyViolation.Code}, {"__consumer_offsets", 0, -1, kerr.InvalidTopicException.Code},
+		{"nope", 0, -1, kerr.UnknownTopicOrPartition.Code}, {"compacted", 0, -1, kerr.PolicyViolation.Code},
+		{"__consumer_offsets", 0, -1, kerr.InvalidTopicException.Code},
 	} {
 		if low, err := remove(tc.topic, tc.offset); low != tc.low || err != tc.err {
-			t.Errorf("delete %s up to %d: low watermark %d, error %v; want %d, %v", tc.topic, tc.offset, low, kerr.ErrorForCode(err), tc.low, kerr.ErrorForCode(tc.err))
+			t.Errorf("delete %s up to %d: low watermark %d, error %v; want %d, %v",
+				tc.topic, tc.offset, low, kerr.ErrorForCode(err), tc.low, kerr.ErrorForCode(tc.err))
 		}
 	}
 	if got := c.fetch(12, "t", 2)[0]; got.ErrorCode != kerr.OffsetOutOfRange.Code {
@@ -481,8 +502,10 @@ func TestDeleteRecordsAndLeaderEpochs(t *testing.T) {
 		asked, current int32
 		want           string
 	}{
-		{3, -1, "error 0 epoch 3 end 8"}, {4, -1, "error 0 epoch 4 end 9"}, {4, 4, "error 0 epoch 4 end 9"}, {5, -1, "error 0 epoch -1 end -1"}, {2, -1, "error 0 epoch 2 end 3"},
-		{3, 3, fmt.Sprintf("error %d epoch -1 end -1", kerr.FencedLeaderEpoch.Code)}, {3, 5, fmt.Sprintf("error %d epoch -1 end -1", kerr.UnknownLeaderEpoch.Code)},
+		{3, -1, "error 0 epoch 3 end 8"}, {4, -1, "error 0 epoch 4 end 9"}, {4, 4, "error 0 epoch 4 end 9"},
+		{5, -1, "error 0 epoch -1 end -1"}, {2, -1, "error 0 epoch 2 end 3"},
+		{3, 3, fmt.Sprintf("error %d epoch -1 end -1", kerr.FencedLeaderEpoch.Code)},
+		{3, 5, fmt.Sprintf("error %d epoch -1 end -1", kerr.UnknownLeaderEpoch.Code)},
 	} {
 		if got := ends(tc.asked, tc.current); got != tc.want {
 			t.Errorf("end of epoch %d (current %d): %q, want %q", tc.asked, tc.current, got, tc.want)
@@ -490,7 +513,8 @@ func TestDeleteRecordsAndLeaderEpochs(t *testing.T) {
 	}
 	req := fetchRequest(12, "t", 9)
 	req.Topics[0].Partitions[0].LastFetchedEpoch = 3
-	if p := kit.Do[*kmsg.FetchResponse](c.Conn, req).Topics[0].Partitions[0]; p.DivergingEpoch.Epoch != 3 || p.DivergingEpoch.EndOffset != 8 {
+	if p := kit.Do[*kmsg.FetchResponse](c.Conn, req).Topics[0].Partitions[0]; p.DivergingEpoch.Epoch != 3 ||
+		p.DivergingEpoch.EndOffset != 8 {
 		t.Errorf("a reader at 9 with epoch 3: %+v", p.DivergingEpoch)
 	}
 }

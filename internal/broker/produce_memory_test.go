@@ -73,8 +73,8 @@ func roundTripRaw(t testing.TB, conn net.Conn, frame, answer []byte) {
 	}
 }
 
-// A Produce request allocates nothing from the socket to the file and back. The best request counts, because pools drop
-// objects at random under the race detector.
+// A Produce request allocates nothing from the socket to the file and back. The best request
+// counts, because pools drop objects at random under the race detector.
 func TestProduceAllocatesNothing(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)
@@ -104,7 +104,8 @@ func TestReusedRequestsKeepNoOldState(t *testing.T) {
 		if p := c.produce(9, "t", 1, -1, nil); p.ErrorCode == 0 || p.ErrorMessage == nil {
 			t.Fatalf("%+v", p)
 		}
-		if p := c.produce(9, "t", 0, 1, batch("x")); p.ErrorCode != 0 || p.ErrorMessage != nil || len(p.ErrorRecords) > 0 || p.BaseOffset < 0 {
+		if p := c.produce(9, "t", 0, 1, batch("x")); p.ErrorCode != 0 ||
+			p.ErrorMessage != nil || len(p.ErrorRecords) > 0 || p.BaseOffset < 0 {
 			t.Fatalf("%+v", p)
 		}
 	}

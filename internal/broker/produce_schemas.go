@@ -16,7 +16,8 @@ type Validator interface {
 	// Check validates a batch against the schemas that this broker already knows. If final is
 	// false, the error may only mean that a new schema has not reached this broker yet.
 	Check(rules *metadata.Validation, batch record.Batch) (final bool, err error)
-	// CatchUp waits, for a few seconds at most, until Check knows every schema that was registered before the call.
+	// CatchUp waits, for a few seconds at most, until Check knows every schema that was registered
+	// before the call.
 	CatchUp(ctx context.Context) error
 }
 

@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// testValidator refuses the value "garbage" at once, "unknown" after a catch-up, and "fresh" only before the first. The test ends each
-// catch-up.
+// testValidator refuses the value "garbage" at once, "unknown" after a catch-up, and "fresh" only
+// before the first. The test ends each catch-up.
 type testValidator struct {
 	checks   atomic.Int64
 	caughtUp atomic.Bool
@@ -55,7 +55,9 @@ func (v *testValidator) next(t *testing.T) chan<- error {
 func (tb *testBroker) validateTopic() *testValidator {
 	v := &testValidator{catchUps: make(chan chan error, 10)}
 	tb.b.validator = v
-	tb.publish(&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: metadata.ValueValidationKey, Value: new("true")})
+	tb.publish(&metadata.ConfigRecord{
+		ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: metadata.ValueValidationKey, Value: new("true"),
+	})
 	return v
 }
 

@@ -82,8 +82,10 @@ func TestTogetherNeedsEachPermission(t *testing.T) {
 	tb.createTopic("closed", 1)
 	d := metadata.NewDelta(metadata.NewImage("cluster"))
 	id := ident.NewUUID()
-	err := d.Apply(&metadata.AccessControlEntryRecord{ID: id, ResourceType: int8(topics), ResourceName: "open", Principal: "User:*", Host: "*",
-		PatternType: int8(kmsg.ACLResourcePatternTypeLiteral), Operation: int8(toWrite), PermissionType: int8(kmsg.ACLPermissionTypeAllow)})
+	err := d.Apply(&metadata.AccessControlEntryRecord{
+		ID: id, ResourceType: int8(topics), ResourceName: "open", Principal: "User:*", Host: "*",
+		PatternType: int8(kmsg.ACLResourcePatternTypeLiteral), Operation: int8(toWrite), PermissionType: int8(kmsg.ACLPermissionTypeAllow),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,8 @@ type coordinatorRequest struct {
 	answer func([]error)
 }
 
-// startTransactional starts a broker whose requests to the transaction coordinator are answered by the test.
+// startTransactional starts a broker whose requests to the transaction coordinator are answered by
+// the test.
 func startTransactional(t *testing.T) (*testBroker, chan coordinatorRequest) {
 	questions := make(chan coordinatorRequest, 10)
 	tb := startNode(t, testNode, nil, func(o *replica.Options) {
@@ -32,7 +33,9 @@ func startTransactional(t *testing.T) (*testBroker, chan coordinatorRequest) {
 }
 
 func txnProduce(version int16, producer int64, epoch int16, sequence int32, values ...string) *kmsg.ProduceRequest {
-	b := record.NewBuilder(record.BuilderOptions{Transactional: true, Producer: &record.Producer{ID: producer, Epoch: epoch, BaseSequence: sequence}})
+	b := record.NewBuilder(record.BuilderOptions{
+		Transactional: true, Producer: &record.Producer{ID: producer, Epoch: epoch, BaseSequence: sequence},
+	})
 	for _, v := range values {
 		b.Append(1000, nil, []byte(v))
 	}
@@ -58,7 +61,8 @@ func TestTransactionalProduceWaitsForItsCoordinator(t *testing.T) {
 	first, second := txnProduce(9, 7, 0, 0, "a"), txnProduce(12, 7, 0, 1, "b")
 	c.Send(first, second) // the pipelined second batch waits behind the first, without a request of its own
 	q := <-questions
-	if q.TransactionalID != "tx" || q.ProducerID != 7 || q.Add || len(q.Partitions) != 1 || q.Partitions[0] != (ident.TopicPartition{Topic: "t"}) {
+	if q.TransactionalID != "tx" || q.ProducerID != 7 || q.Add ||
+		len(q.Partitions) != 1 || q.Partitions[0] != (ident.TopicPartition{Topic: "t"}) {
 		t.Fatalf("%+v", q.Verification)
 	}
 	// Other connections are served while the batch waits.
@@ -151,8 +155,8 @@ func TestClientDisconnectsWhileItsBatchIsVerified(t *testing.T) {
 	kit.Until(t, "the batch is written", func() bool { return p.Log().EndOffset() == 1 })
 }
 
-// A read_committed consumer sees only finished transactions, gets a list of the aborted ones, and is woken by the
-// marker.
+// A read_committed consumer sees only finished transactions, gets a list of the aborted ones, and
+// is woken by the marker.
 func TestReadCommittedSeesOnlyFinishedTransactions(t *testing.T) {
 	tb, questions := startTransactional(t)
 	c := tb.dial()
@@ -188,7 +192,8 @@ func TestReadCommittedSeesOnlyFinishedTransactions(t *testing.T) {
 		return kit.Do[*kmsg.ListOffsetsResponse](c.Conn, list).Topics[0].Partitions[0].Offset
 	}
 	got := fetch()
-	if got.HighWatermark != 3 || got.LastStableOffset != 1 || len(got.AbortedTransactions) != 1 || got.AbortedTransactions[0].FirstOffset != 0 || len(values(t, got.RecordBatches)) != 1 {
+	if got.HighWatermark != 3 || got.LastStableOffset != 1 || len(got.AbortedTransactions) != 1 ||
+		got.AbortedTransactions[0].FirstOffset != 0 || len(values(t, got.RecordBatches)) != 1 {
 		t.Fatalf("%+v", got)
 	}
 	for _, tc := range []struct {

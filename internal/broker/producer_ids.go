@@ -12,8 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// producerIDs assigns producer ids from blocks that the controller allocates to this broker. It requests the next block
-// when a tenth of the current one is left, so that clients do not have to wait.
+// producerIDs assigns producer ids from blocks that the controller allocates to this broker. It
+// requests the next block when a tenth of the current one is left, so that clients do not have to
+// wait.
 type producerIDs struct {
 	allocate func(ctx context.Context, done func(start int64, n int32, err error))
 
@@ -58,8 +59,8 @@ func (p *producerIDs) fill(ctx context.Context) {
 	}
 }
 
-// PrepareProducerIDs requests a block of producer ids before the first client needs one. So producers can start while
-// the controller is unreachable. It does not wait for the block.
+// PrepareProducerIDs requests a block of producer ids before the first client needs one. So
+// producers can start while the controller is unreachable. It does not wait for the block.
 func (b *Broker) PrepareProducerIDs(ctx context.Context) { b.producerIDs.fill(ctx) }
 
 // SkipProducerIDsBelow makes this broker stop assigning producer ids below lowest, because restored
@@ -135,7 +136,8 @@ func (b *Broker) allocateProducerIDs(ctx context.Context, done func(start int64,
 			b.failures.Note(health.ControllerRefuses, "producer ids", kerr.ErrorForCode(resp.ErrorCode).Error())
 			done(0, 0, kerr.ErrorForCode(resp.ErrorCode))
 		case resp.ProducerIDLen <= 0 || resp.ProducerIDStart < 0:
-			done(0, 0, fmt.Errorf("controller allocated an invalid block of producer ids: %d from %d", resp.ProducerIDLen, resp.ProducerIDStart))
+			done(0, 0, fmt.Errorf("controller allocated an invalid block of producer ids: %d from %d",
+				resp.ProducerIDLen, resp.ProducerIDStart))
 		default:
 			b.failures.Clear(health.ControllerRefuses, "producer ids")
 			done(resp.ProducerIDStart, resp.ProducerIDLen, nil)

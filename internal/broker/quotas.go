@@ -137,8 +137,10 @@ func (q workQuota) Count(r *server.Request, took time.Duration) time.Duration {
 func isInternode(key kmsg.Key) bool {
 	switch key {
 	case kmsg.WriteTxnMarkers, kmsg.AlterPartition, kmsg.Envelope, kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.AllocateProducerIDs,
-		kmsg.AssignReplicasToDirs, kmsg.ControllerRegistration, kmsg.UpdateRaftVoter, kmsg.FetchSnapshot, kmsg.Vote, kmsg.BeginQuorumEpoch, kmsg.EndQuorumEpoch,
-		kmsg.InitializeShareGroupState, kmsg.ReadShareGroupState, kmsg.WriteShareGroupState, kmsg.DeleteShareGroupState, kmsg.ReadShareGroupStateSummary:
+		kmsg.AssignReplicasToDirs, kmsg.ControllerRegistration, kmsg.UpdateRaftVoter,
+		kmsg.FetchSnapshot, kmsg.Vote, kmsg.BeginQuorumEpoch, kmsg.EndQuorumEpoch,
+		kmsg.InitializeShareGroupState, kmsg.ReadShareGroupState, kmsg.WriteShareGroupState,
+		kmsg.DeleteShareGroupState, kmsg.ReadShareGroupStateSummary:
 		return true
 	}
 	return false

@@ -11,14 +11,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// shortWindow makes quotas easy to calculate: a client may use what its quota allows in a second, and then waits.
+// shortWindow makes quotas easy to calculate: a client may use what its quota allows in a second,
+// and then waits.
 var shortWindow = map[string]string{"quota.window.num": "2"}
 
 // quota sets a quota of all users; 0 removes it.
 func (tb *testBroker) quota(name string, limit float64) {
 	tb.t.Helper()
 	before := tb.b.image()
-	tb.publish(&metadata.ClientQuotaRecord{Entity: []metadata.QuotaEntity{{EntityType: "user"}}, Key: name, Value: limit, Remove: limit == 0})
+	tb.publish(&metadata.ClientQuotaRecord{
+		Entity: []metadata.QuotaEntity{{EntityType: "user"}}, Key: name, Value: limit, Remove: limit == 0,
+	})
 	tb.advanceClock(0) // throttle times must not depend on how fast the test runs
 	tb.b.SetQuotas(before, tb.b.image())
 }
@@ -31,7 +34,8 @@ func near(t *testing.T, what string, got int32, want time.Duration) {
 	}
 }
 
-// takesAtLeast checks that the next request of a client waits, counted from before the request that muted it.
+// takesAtLeast checks that the next request of a client waits, counted from before the request that
+// muted it.
 func takesAtLeast(t *testing.T, c *client, began time.Time, least time.Duration) {
 	t.Helper()
 	kit.Do[*kmsg.ApiVersionsResponse](c.Conn, kmsg.NewPtrApiVersionsRequest())
@@ -74,7 +78,8 @@ func TestProducerQuotaThrottlesProducers(t *testing.T) {
 	}
 }
 
-// A consumer above its quota gets no records, but the time to wait. Then it gets what it asked for, within its session too.
+// A consumer above its quota gets no records, but the time to wait. Then it gets what it asked for,
+// within its session too.
 func TestConsumerQuotaDelaysRecords(t *testing.T) {
 	t.Parallel()
 	tb := startBroker(t, shortWindow)
@@ -121,7 +126,8 @@ func TestConsumerQuotaDelaysRecords(t *testing.T) {
 	}
 }
 
-// A batch that is larger than a quota allows at any time is sent, and the consumer waits afterwards.
+// A batch that is larger than a quota allows at any time is sent, and the consumer waits
+// afterwards.
 func TestConsumerQuotaBelowBatch(t *testing.T) {
 	tb := startBroker(t, shortWindow)
 	tb.createTopic("t", 1)
@@ -135,7 +141,8 @@ func TestConsumerQuotaBelowBatch(t *testing.T) {
 	near(t, "one large batch", resp.ThrottleMillis, 500*time.Millisecond)
 }
 
-// A follower's Fetch is free, and so is a request between nodes. Other requests count by the time that they take.
+// A follower's Fetch is free, and so is a request between nodes. Other requests count by the time
+// that they take.
 func TestRequestQuotaExemptsOtherNodes(t *testing.T) {
 	t.Parallel()
 	tb := startBroker(t, shortWindow)

@@ -19,7 +19,8 @@ func TestProduceNamesBadRecords(t *testing.T) {
 		b.Append(1, nil, []byte("no key either"))
 	}
 	got := tb.dial().produce(12, "compacted", 0, -1, b.Build())
-	if got.ErrorCode != kerr.InvalidRecord.Code || len(got.ErrorRecords) != 4 || got.ErrorRecords[0].RelativeOffset != 1 || got.ErrorRecords[1].RelativeOffset != 2 ||
+	if got.ErrorCode != kerr.InvalidRecord.Code || len(got.ErrorRecords) != 4 ||
+		got.ErrorRecords[0].RelativeOffset != 1 || got.ErrorRecords[1].RelativeOffset != 2 ||
 		got.ErrorRecords[1].ErrorMessage == nil || got.ErrorMessage == nil {
 		t.Fatalf("%+v", got)
 	}
@@ -29,7 +30,8 @@ func TestProduceNamesBadRecords(t *testing.T) {
 		t.Errorf("a record's error: %s", *got.ErrorRecords[0].ErrorMessage)
 	}
 	want := "One or more records have been rejected due to 4 record errors in total, and only showing the first three errors at most: [" +
-		"RecordError(batchIndex=1, message='" + reason + "'), RecordError(batchIndex=2, message='" + reason + "'), RecordError(batchIndex=3, message='" + reason + "')]"
+		"RecordError(batchIndex=1, message='" + reason + "'), RecordError(batchIndex=2, message='" +
+		reason + "'), RecordError(batchIndex=3, message='" + reason + "')]"
 	if *got.ErrorMessage != want {
 		t.Errorf("the batch's error:\n%s\nwant\n%s", *got.ErrorMessage, want)
 	}

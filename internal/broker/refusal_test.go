@@ -34,7 +34,8 @@ var refusedWith = map[*kerr.Error][]kmsg.Key{
 	},
 }
 
-// needsOnCluster has the APIs that need an operation on the cluster. WriteTxnMarkers takes either of two.
+// needsOnCluster has the APIs that need an operation on the cluster. WriteTxnMarkers takes either
+// of two.
 var needsOnCluster = map[kmsg.ACLOperation][]kmsg.Key{
 	kmsg.ACLOperationAlter: {
 		kmsg.AlterReplicaLogDirs, kmsg.ElectLeaders, kmsg.AlterPartitionAssignments, kmsg.CreateACLs, kmsg.DeleteACLs,
@@ -47,14 +48,16 @@ var needsOnCluster = map[kmsg.ACLOperation][]kmsg.Key{
 	kmsg.ACLOperationAlterConfigs:    {kmsg.AlterClientQuotas},
 	kmsg.ACLOperationDescribeConfigs: {kmsg.ListConfigResources, kmsg.DescribeClientQuotas},
 	kmsg.ACLOperationClusterAction: {
-		kmsg.WriteTxnMarkers, kmsg.InitializeShareGroupState, kmsg.ReadShareGroupState, kmsg.WriteShareGroupState, kmsg.DeleteShareGroupState,
+		kmsg.WriteTxnMarkers, kmsg.InitializeShareGroupState, kmsg.ReadShareGroupState,
+		kmsg.WriteShareGroupState, kmsg.DeleteShareGroupState,
 		kmsg.ReadShareGroupStateSummary, kmsg.AlterPartition, kmsg.Envelope, kmsg.BrokerRegistration, kmsg.BrokerHeartbeat,
 		kmsg.AllocateProducerIDs, kmsg.AssignReplicasToDirs, kmsg.Vote, kmsg.BeginQuorumEpoch, kmsg.EndQuorumEpoch, kmsg.FetchSnapshot,
 		kmsg.ControllerRegistration, kmsg.UpdateRaftVoter,
 	},
 }
 
-// notRefusedByRule has the APIs whose rules let the request of every client through, with the reason.
+// notRefusedByRule has the APIs whose rules let the request of every client through, with the
+// reason.
 var notRefusedByRule = map[kmsg.Key]string{
 	kmsg.ApiVersions:               "it comes before the login",
 	kmsg.SASLHandshake:             "it is the login",
@@ -114,7 +117,8 @@ func servedVersions() []servedVersion {
 	return all
 }
 
-// clusterOperations returns the operations on the cluster of which the API needs one; nil if it is about something else.
+// clusterOperations returns the operations on the cluster of which the API needs one; nil if it is
+// about something else.
 func (s servedVersion) clusterOperations() []kmsg.ACLOperation {
 	if s.Key == kmsg.Fetch && s.controller || s.Key == kmsg.AddPartitionsToTxn && s.version >= 4 {
 		return []kmsg.ACLOperation{kmsg.ACLOperationClusterAction}
@@ -144,13 +148,14 @@ func (s servedVersion) denial() *kerr.Error {
 	return nil
 }
 
-// refusedWithoutCode reports whether the refusal is an empty response, because the version has no error code for the whole
-// request.
+// refusedWithoutCode reports whether the refusal is an empty response, because the version has no
+// error code for the whole request.
 func (s servedVersion) refusedWithoutCode() bool {
 	return s.Key == kmsg.DescribeLogDirs && s.version < 3
 }
 
-// filledRequest returns a request as a server reads it, with two items in each list and guardedName in each text.
+// filledRequest returns a request as a server reads it, with two items in each list and guardedName
+// in each text.
 func filledRequest(t *testing.T, key kmsg.Key, version int16) kmsg.Request {
 	t.Helper()
 	req, read := key.Request(), key.Request()
@@ -190,7 +195,8 @@ func fillFields(v reflect.Value) {
 	}
 }
 
-// refusesAll reports whether a response, or an item of it, has the error: either itself, or in each of its items.
+// refusesAll reports whether a response, or an item of it, has the error: either itself, or in each
+// of its items.
 func refusesAll(v reflect.Value, want *kerr.Error) bool {
 	v = reflect.Indirect(v)
 	if code := v.FieldByName("ErrorCode"); code.IsValid() && code.Int() != 0 {
@@ -232,7 +238,8 @@ func addACLs(t *testing.T, a *acl.Authorizer, acls ...*metadata.AccessControlEnt
 	a.Publish(d, d.Image(0, 0))
 }
 
-// startGuardedBroker starts a broker that has an authorizer without ACLs, and the topic guardedName with two partitions.
+// startGuardedBroker starts a broker that has an authorizer without ACLs, and the topic guardedName
+// with two partitions.
 func startGuardedBroker(t *testing.T) *testBroker {
 	t.Helper()
 	tb := startBroker(t, map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"})
@@ -244,8 +251,9 @@ func callerNamed(tb *testBroker, principal string, key kmsg.Key) *caller {
 	return new(tb.b.callerAt(principal, "/10.0.0.1", int16(key)))
 }
 
-// Whatever a client without any permission asks for, nothing of it reaches the handler, and the client reads the
-// authorization error of the API for all of it. The exceptions are notRefusedByRule and refusedWithoutCode.
+// Whatever a client without any permission asks for, nothing of it reaches the handler, and the
+// client reads the authorization error of the API for all of it. The exceptions are
+// notRefusedByRule and refusedWithoutCode.
 func TestRefusalHasErrors(t *testing.T) {
 	tb := startGuardedBroker(t)
 	for _, s := range servedVersions() {
@@ -283,7 +291,8 @@ func TestRefusalHasErrors(t *testing.T) {
 	}
 }
 
-// An API that needs an operation on the cluster is served with that operation or one that implies it, and with no other.
+// An API that needs an operation on the cluster is served with that operation or one that implies
+// it, and with no other.
 func TestClusterAPIsNeedTheirOperation(t *testing.T) {
 	implies := map[kmsg.ACLOperation]kmsg.ACLOperation{
 		toRead: toDescribe, toWrite: toDescribe, toDelete: toDescribe, toAlter: toDescribe, toAlterConfigs: toDescribeConfigs,
@@ -324,7 +333,8 @@ func TestPrivateRowsNeedClusterAction(t *testing.T) {
 	}
 }
 
-// The handlers that authorize by themselves refuse each topic and partition of a client without permissions, in every version.
+// The handlers that authorize by themselves refuse each topic and partition of a client without
+// permissions, in every version.
 func TestHandlersRefuseTopics(t *testing.T) {
 	tb := startGuardedBroker(t)
 	c := tb.dial()

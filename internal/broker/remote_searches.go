@@ -108,7 +108,8 @@ func (q *searchQueue) next() (*searchingRequest, remoteSearch) {
 	return r, search
 }
 
-// store puts an answer into the response, unless it comes too late. It reports whether the response is complete.
+// store puts an answer into the response, unless it comes too late. It reports whether the response
+// is complete.
 func (q *searchQueue) store(r *searchingRequest, search remoteSearch, answer offsetAnswer) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -143,7 +144,8 @@ func (b *Broker) searchLimits() (workers, requests int) {
 	return values.Int("remote.log.reader.threads"), values.Int("remote.log.reader.max.pending.tasks")
 }
 
-// RemoteExpired returns how many Fetch requests, and how many partitions of ListOffsets requests, the remote tier has not served in time.
+// RemoteExpired returns how many Fetch requests, and how many partitions of ListOffsets requests,
+// the remote tier has not served in time.
 func (b *Broker) RemoteExpired() (fetches, searches int64) {
 	return b.fetches.RemoteExpired(), b.searches.expired.Load()
 }

@@ -53,7 +53,8 @@ func searchFor(q *searchQueue, partitions int, timeout time.Duration) <-chan sea
 	return done
 }
 
-// Two workers serve two requests in turns, and refuse a third. A request that times out keeps what was found.
+// Two workers serve two requests in turns, and refuse a third. A request that times out keeps what
+// was found.
 func TestSearchQueueIsFairAndBounded(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		q := &searchQueue{limits: func() (int, int) { return 2, 2 }}
@@ -76,7 +77,8 @@ func TestSearchQueueIsFairAndBounded(t *testing.T) {
 		expect("a later request", searchFor(q, 4, time.Minute), searchResult{found: 4, took: 2 * time.Second})
 		synctest.Wait()
 		if q.workers != 0 || q.requests != 0 || q.expired.Load() != 993 {
-			t.Errorf("%d workers and %d requests are left, and %d searches expired; want 0, 0 and 993", q.workers, q.requests, q.expired.Load())
+			t.Errorf("%d workers and %d requests are left, and %d searches expired; want 0, 0 and 993",
+				q.workers, q.requests, q.expired.Load())
 		}
 	})
 }
@@ -116,13 +118,16 @@ func listByTime(version int16, timeoutMs int32, partitions ...int32) *kmsg.ListO
 	req.TimeoutMillis = timeoutMs
 	topic := kmsg.ListOffsetsRequestTopic{Topic: "t"}
 	for _, p := range partitions {
-		topic.Partitions = append(topic.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: p, Timestamp: 5, CurrentLeaderEpoch: -1})
+		topic.Partitions = append(topic.Partitions, kmsg.ListOffsetsRequestTopicPartition{
+			Partition: p, Timestamp: 5, CurrentLeaderEpoch: -1,
+		})
 	}
 	req.Topics = []kmsg.ListOffsetsRequestTopic{topic}
 	return req
 }
 
-// startTiered starts a broker with the topic "t". Its partitions 0 to 2 have 100 remote records, and 3 is empty.
+// startTiered starts a broker with the topic "t". Its partitions 0 to 2 have 100 remote records,
+// and 3 is empty.
 func startTiered(t *testing.T, tier replica.Tier, props map[string]string) *testBroker {
 	tb := startNode(t, testNode, props, func(o *replica.Options) { o.Tier = tier })
 	tb.publish(tb.registration)
@@ -165,7 +170,8 @@ func TestListOffsetsInTheRemoteTier(t *testing.T) {
 	}
 	const hour = 3_600_000
 
-	// The requests behind a search on its connection are processed meanwhile, and the end of the connection ends the search.
+	// The requests behind a search on its connection are processed meanwhile, and the end of the
+	// connection ends the search.
 	other := tb.dial()
 	other.Send(listByTime(10, hour, 2))
 	<-tier.hangs
@@ -185,7 +191,8 @@ func TestListOffsetsInTheRemoteTier(t *testing.T) {
 	expect(listByTime(9, hour, 2, 3), "REQUEST_TIMED_OUT 0")
 }
 
-// A search that hangs takes the only worker and the only place in the queue, and its request has most of the memory for requests.
+// A search that hangs takes the only worker and the only place in the queue, and its request has
+// most of the memory for requests.
 func TestASearchThatHangsDelaysNoUseOfLocalRecords(t *testing.T) {
 	tier := searchedTier{hangs: make(chan struct{}, 1)}
 	tb := startTiered(t, tier, map[string]string{

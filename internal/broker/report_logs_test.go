@@ -27,7 +27,8 @@ func TestReportLogsIsOffered(t *testing.T) {
 	}
 }
 
-// The controller is told if another process of a registering broker is still connected, or is the controller's own.
+// The controller is told if another process of a registering broker is still connected, or is the
+// controller's own.
 func TestRegistrationBesideALiveProcess(t *testing.T) {
 	h := startController(t)
 	h.register(1)

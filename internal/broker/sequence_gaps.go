@@ -12,17 +12,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// sequenceGaps remembers, for one connection, which batches of idempotent producers were refused and will be sent
-// again.
+// sequenceGaps remembers, for one connection, which batches of idempotent producers were refused
+// and will be sent again.
 //
-// A producer has up to five requests in flight. If the first one is refused with a retriable error, for example because
-// the disk is full, the next ones must be refused too. Kafka answers them with OUT_OF_ORDER_SEQUENCE_NUMBER. If it does
-// not know the producer, Kafka even writes them, and then the first batch can never be written. librdkafka treats that
-// error as a broken sequence: it starts a new producer epoch and sends again what other brokers have already written.
-// So all batches after a refused one get the same error until the refused batch is sent again. The producer then
-// retries all of them in order.
+// A producer has up to five requests in flight. If the first one is refused with a retriable error,
+// for example because the disk is full, the next ones must be refused too. Kafka answers them with
+// OUT_OF_ORDER_SEQUENCE_NUMBER. If it does not know the producer, Kafka even writes them, and then
+// the first batch can never be written. librdkafka treats that error as a broken sequence: it
+// starts a new producer epoch and sends again what other brokers have already written. So all
+// batches after a refused one get the same error until the refused batch is sent again. The
+// producer then retries all of them in order.
 //
-// One connection is the right scope: a producer uses one connection per broker, and retries in order on a new one.
+// One connection is the right scope: a producer uses one connection per broker, and retries in
+// order on a new one.
 type sequenceGaps struct {
 	open atomic.Int32 // number of gaps; usually 0, and then no lock is needed
 
@@ -40,7 +42,8 @@ type producerPartition struct {
 	producerID int64
 }
 
-// sequenceGap is a range of refused records of one producer. Their sequence numbers are missing in the log.
+// sequenceGap is a range of refused records of one producer. Their sequence numbers are missing in
+// the log.
 type sequenceGap struct {
 	epoch int16
 	next  int32 // first missing sequence number: its batch must be written before the others
@@ -51,11 +54,12 @@ type sequenceGap struct {
 	err  error
 }
 
-// maxSequenceGaps limits the memory per connection. A producer has at most one gap in each partition.
+// maxSequenceGaps limits the memory per connection. A producer has at most one gap in each
+// partition.
 const maxSequenceGaps = 10_000
 
-// sequenceAfter reports whether sequence number a comes after b. Sequence numbers run from 0 to 2^31-1 and then start at 0
-// again.
+// sequenceAfter reports whether sequence number a comes after b. Sequence numbers run from 0 to
+// 2^31-1 and then start at 0 again.
 func sequenceAfter(a, b int32) bool {
 	distance := (a - b) & math.MaxInt32
 	return distance > 0 && distance < 1<<30

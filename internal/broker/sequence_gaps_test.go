@@ -44,13 +44,18 @@ func TestBatchAfterARefusedOneGetsTheSameError(t *testing.T) {
 		{"the next batch", sequenced(0, 5, "a", "b"), log.ErrNoSpace, nil, part, sequenced(0, 7, "c"), true, true},
 		{"the same batch", sequenced(0, 5, "a", "b"), log.ErrNoSpace, nil, part, sequenced(0, 5, "a", "b"), false, true},
 		{"a retried batch before it", sequenced(0, 5, "a", "b"), log.ErrNoSpace, nil, part, sequenced(0, 4, "x"), false, true},
-		{"it was retried and written", sequenced(0, 5, "a", "b"), log.ErrNoSpace, sequenced(0, 5, "a", "b"), part, sequenced(0, 7, "c"), false, false},
-		{"a batch before it was written", sequenced(0, 5, "a", "b"), log.ErrNoSpace, sequenced(0, 4, "x"), part, sequenced(0, 7, "c"), true, true},
+		{"it was retried and written", sequenced(0, 5, "a", "b"), log.ErrNoSpace,
+			sequenced(0, 5, "a", "b"), part, sequenced(0, 7, "c"), false, false},
+		{"a batch before it was written",
+			sequenced(0, 5, "a", "b"), log.ErrNoSpace, sequenced(0, 4, "x"), part, sequenced(0, 7, "c"), true, true},
 		{"another partition", sequenced(0, 5, "a"), log.ErrNoSpace, nil, other, sequenced(0, 6, "c"), false, true},
 		{"the next producer epoch", sequenced(0, 5, "a"), log.ErrNoSpace, nil, part, sequenced(1, 6, "c"), false, true},
-		{"a batch of the next producer epoch was written", sequenced(0, 5, "a"), log.ErrNoSpace, sequenced(1, 0, "a"), part, sequenced(1, 1, "c"), false, false},
-		{"sequence numbers start at 0 again", sequenced(0, math.MaxInt32, "a"), replica.ErrNotLeader, nil, part, sequenced(0, 0, "c"), true, true},
-		{"it was written, and its sequence numbers start at 0 again", sequenced(0, math.MaxInt32, "a", "b"), replica.ErrNotLeader, sequenced(0, math.MaxInt32, "a", "b"), part, sequenced(0, 1, "c"), false, false},
+		{"a batch of the next producer epoch was written",
+			sequenced(0, 5, "a"), log.ErrNoSpace, sequenced(1, 0, "a"), part, sequenced(1, 1, "c"), false, false},
+		{"sequence numbers start at 0 again",
+			sequenced(0, math.MaxInt32, "a"), replica.ErrNotLeader, nil, part, sequenced(0, 0, "c"), true, true},
+		{"it was written, and its sequence numbers start at 0 again", sequenced(0, math.MaxInt32, "a", "b"),
+			replica.ErrNotLeader, sequenced(0, math.MaxInt32, "a", "b"), part, sequenced(0, 1, "c"), false, false},
 		{"an error that is not retriable", sequenced(0, 5, "a"), log.ErrTooLarge, nil, part, sequenced(0, 6, "c"), false, false},
 		{"a producer that is not idempotent", batch("a"), log.ErrNoSpace, nil, part, batch("c"), false, false},
 	} {
@@ -70,7 +75,8 @@ func TestBatchAfterARefusedOneGetsTheSameError(t *testing.T) {
 	}
 }
 
-// If the retry of a refused batch fails with an error that is not retriable, the log checks the next batches.
+// If the retry of a refused batch fails with an error that is not retriable, the log checks the
+// next batches.
 func TestGapEndsWithoutRetry(t *testing.T) {
 	var gaps sequenceGaps
 	gaps.noteRefused(ident.PartitionKey{}, sequenced(0, 0, "a"), log.ErrNoSpace)
@@ -80,8 +86,8 @@ func TestGapEndsWithoutRetry(t *testing.T) {
 	}
 }
 
-// If a producer retries later batches but not the first refused one, it has given up that batch, and the log checks the
-// others. Until then they get the same error as the first one.
+// If a producer retries later batches but not the first refused one, it has given up that batch,
+// and the log checks the others. Until then they get the same error as the first one.
 func TestProducerGivesUpABatch(t *testing.T) {
 	var gaps sequenceGaps
 	part := ident.PartitionKey{Topic: "t"}
@@ -97,7 +103,8 @@ func TestProducerGivesUpABatch(t *testing.T) {
 	gaps.noteRefused(part, sequenced(0, 1, "x"), log.ErrNoSpace)
 	send(2, log.ErrNoSpace)
 	send(3, log.ErrNoSpace)
-	gaps.noteRefused(part, sequenced(0, 1, "x"), log.ErrTooManyFiles) // the producer retries all batches, and the first one is refused again
+	// The producer retries all batches, and the first one is refused again.
+	gaps.noteRefused(part, sequenced(0, 1, "x"), log.ErrTooManyFiles)
 	send(2, log.ErrTooManyFiles)
 	send(3, log.ErrTooManyFiles)
 	gaps.noteWritten(part, sequenced(0, 1, "x"))
@@ -118,7 +125,8 @@ func TestGapsAreBounded(t *testing.T) {
 	}
 }
 
-// pipeline is an idempotent producer with up to five batches in flight. The leader refuses some of them.
+// pipeline is an idempotent producer with up to five batches in flight. The leader refuses some of
+// them.
 type pipeline struct {
 	t      *testing.T
 	rnd    *rand.Rand
@@ -160,7 +168,8 @@ func (p *pipeline) serve() (sequence int32, err error) {
 	return sequence, err
 }
 
-// drains retries like librdkafka: it waits until no batch is in flight, then sends all refused ones again.
+// drains retries like librdkafka: it waits until no batch is in flight, then sends all refused ones
+// again.
 func (p *pipeline) drains() {
 	if len(p.again) == 0 {
 		p.wire = append(p.wire, p.next)
@@ -170,7 +179,8 @@ func (p *pipeline) drains() {
 	}
 }
 
-// oneByOne retries like the Java client: it sends one refused batch at a time, while others are in flight.
+// oneByOne retries like the Java client: it sends one refused batch at a time, while others are in
+// flight.
 func (p *pipeline) oneByOne() {
 	switch {
 	case len(p.again) == 0:
@@ -181,13 +191,15 @@ func (p *pipeline) oneByOne() {
 	}
 }
 
-// Whatever is refused in a pipeline, every batch is written once and in order, and the producer never gets
-// OUT_OF_ORDER_SEQUENCE_NUMBER.
+// Whatever is refused in a pipeline, every batch is written once and in order, and the producer
+// never gets OUT_OF_ORDER_SEQUENCE_NUMBER.
 func TestPipelinedProducersWriteEachBatchOnce(t *testing.T) {
 	for name, send := range map[string]func(*pipeline){"librdkafka": (*pipeline).drains, "java": (*pipeline).oneByOne} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range kit.Seeds(kit.Size(25, 200)) {
-				dirs, err := logdirs.Open(logdirs.Options{Paths: []string{"/d"}, ClusterID: "c", NodeID: 1, FS: vfstest.NewMem(nil), Stepped: true})
+				dirs, err := logdirs.Open(logdirs.Options{
+					Paths: []string{"/d"}, ClusterID: "c", NodeID: 1, FS: vfstest.NewMem(nil), Stepped: true,
+				})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -217,8 +229,8 @@ func TestPipelinedProducersWriteEachBatchOnce(t *testing.T) {
 	}
 }
 
-// A producer starts to write to a partition that the broker does not know yet, with two batches in flight. If the
-// broker wrote the second batch, it could never write the first one.
+// A producer starts to write to a partition that the broker does not know yet, with two batches in
+// flight. If the broker wrote the second batch, it could never write the first one.
 func TestProducerStartsBeforeThePartitionExists(t *testing.T) {
 	tb := startBroker(t, nil)
 	c := tb.dial()
@@ -236,8 +248,8 @@ func TestProducerStartsBeforeThePartitionExists(t *testing.T) {
 	}
 }
 
-// The coordinator cannot confirm the first batch of a transaction yet, so the batch is refused. It confirms the second
-// batch, which must still wait until the first one is written.
+// The coordinator cannot confirm the first batch of a transaction yet, so the batch is refused. It
+// confirms the second batch, which must still wait until the first one is written.
 func TestTransactionalBatchWaitsForARefusedOne(t *testing.T) {
 	tb, questions := startTransactional(t)
 	c := tb.dial()

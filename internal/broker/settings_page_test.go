@@ -7,8 +7,8 @@ import (
 	"gregor/internal/config"
 )
 
-// settingsSection returns the part of docs/compatibility.md that is generated from internal/config/facts. It lists the
-// settings of Apache Kafka that do not work as they do there.
+// settingsSection returns the part of docs/compatibility.md that is generated from
+// internal/config/facts. It lists the settings of Apache Kafka that do not work as they do there.
 func settingsSection() string {
 	var keys []*config.Key
 	for _, scope := range []config.Scope{config.ScopeBroker, config.ScopeTopic, config.ScopeGroup, config.ScopeClientMetrics} {
@@ -16,7 +16,8 @@ func settingsSection() string {
 	}
 	return "\n## Settings\n\nEvery setting of Apache Kafka 4.4.0 works, unless it is listed below. The broker warns of names that it does not know.\n" +
 		"\n### Refused\n\nThe broker starts only if these settings have their default values.\n" + settingsTable(keys, config.Refused) +
-		"\n### No meaning here\n\nThese settings are accepted without a warning, and have no effect.\n" + settingsTable(keys, config.Irrelevant) +
+		"\n### No meaning here\n\nThese settings are accepted without a warning, and have no effect.\n" +
+		settingsTable(keys, config.Irrelevant) +
 		"\n### Later\n\nThese settings are accepted with a warning, and have no effect yet.\n" + settingsTable(keys, config.Later)
 }
 

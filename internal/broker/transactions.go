@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// txnErrorCode returns the code of a transaction coordinator's error. Older clients do not know PRODUCER_FENCED, and
-// get INVALID_PRODUCER_EPOCH instead (KIP-588).
+// txnErrorCode returns the code of a transaction coordinator's error. Older clients do not know
+// PRODUCER_FENCED, and get INVALID_PRODUCER_EPOCH instead (KIP-588).
 func txnErrorCode(err *kerr.Error, older bool) int16 {
 	switch {
 	case err == nil:

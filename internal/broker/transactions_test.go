@@ -23,7 +23,8 @@ func (c oneBroker) WriteMarkers(_ int32, req *kmsg.WriteTxnMarkersRequest, done 
 	c.tb.b.WriteTxnMarkers(req, func(resp *kmsg.WriteTxnMarkersResponse) { done(resp, nil) })
 }
 
-// transactional starts a broker that coordinates transactions and has topic t. Transactional id "app" gets a producer.
+// transactional starts a broker that coordinates transactions and has topic t. Transactional id
+// "app" gets a producer.
 func transactional(t *testing.T, partitions int) (*testBroker, *client, *kmsg.InitProducerIDResponse) {
 	t.Helper()
 	tb := startBroker(t, nil)

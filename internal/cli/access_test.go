@@ -53,7 +53,8 @@ func TestProducersAndConsumersReportAWrongPassword(t *testing.T) {
 	}
 }
 
-// A listener without TLS closes the connection during the handshake, but so does a broker that stops.
+// A listener without TLS closes the connection during the handshake, but so does a broker that
+// stops.
 func TestVerifiableToolsWarnAndWaitWhenConnectionsAreClosed(t *testing.T) {
 	t.Parallel()
 	addr := startBrokerWithGroups(t)

@@ -60,7 +60,8 @@ func TestMessagesNameOnlyInstalledFiles(t *testing.T) {
 			if text, ok := n.(*ast.BasicLit); ok && namesFileOfClone(text.Value) {
 				texts++
 				if never.MatchString(text.Value) || !allFitted && !slices.ContainsFunc(parents, fits) {
-					t.Errorf("%s: %s names a file that may not be installed; use tool.Advice, and name no page", files.Position(n.Pos()), text.Value)
+					t.Errorf("%s: %s names a file that may not be installed; use tool.Advice, and name no page",
+						files.Position(n.Pos()), text.Value)
 				}
 			}
 			return true

@@ -63,7 +63,8 @@ func joinStreamsGroup(t *testing.T, broker *kgo.Broker, group string) {
 	subtopologies := []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"in"}}}
 	req := &kmsg.StreamsGroupHeartbeatRequest{
 		Group: group, MemberID: "m", InstanceID: new("instance"), RebalanceTimeoutMillis: 600_000, ProcessID: new("p"),
-		ActiveTasks: none, StandbyTasks: none, WarmupTasks: none, Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: subtopologies},
+		ActiveTasks: none, StandbyTasks: none, WarmupTasks: none,
+		Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: subtopologies},
 	}
 	resp, err := req.RequestWith(t.Context(), broker)
 	if err == nil {

@@ -10,7 +10,8 @@ import (
 
 var updateScripts = flag.Bool("update-scripts", false, "write the scripts of bin/ and bin/windows/ from the command table")
 
-// shellScript follows links to itself one by one, because older versions of macOS have no readlink -f.
+// shellScript follows links to itself one by one, because older versions of macOS have no readlink
+// -f.
 const shellScript = `#!/bin/sh
 self=$0
 while target=$(readlink -- "$self"); do
@@ -22,7 +23,8 @@ exec "$(dirname -- "$self")/gregor" %s "$@"
 // batchScript does not use call, which would expand % and ^ in the arguments a second time.
 const batchScript = "@\"%%~dp0gregor.bat\" %s %%*\r\n"
 
-// Each of Kafka's tools has a script in bin/, with and without .sh, and a batch file in bin/windows/, and no other batch file is there.
+// Each of Kafka's tools has a script in bin/, with and without .sh, and a batch file in
+// bin/windows/, and no other batch file is there.
 func TestScriptsAreCurrent(t *testing.T) {
 	tools := 0
 	for _, c := range append(ServerCommands(nil), Commands()...) {

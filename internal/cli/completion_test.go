@@ -9,24 +9,31 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// TestServerOptionsAreCompletedAfterADash: the options of the commands that run a server are offered once a dash is typed; before that a file
-// may be meant.
+// TestServerOptionsAreCompletedAfterADash: the options of the commands that run a server are
+// offered once a dash is typed; before that a file may be meant.
 func TestServerOptionsAreCompletedAfterADash(t *testing.T) {
 	for _, c := range []struct {
 		command, word string
 		want          []string
 	}{
-		{"up", "--", []string{"--help", "--version", "--data", "--port", "--brokers", "--secure", "--tiered", "--registry-port", "--log-level"}},
+		{"up", "--", []string{
+			"--help", "--version", "--data", "--port", "--brokers", "--secure", "--tiered", "--registry-port", "--log-level",
+		}},
 		{"up", "", nil},
-		{"server-start", "-", []string{"-daemon", "--override", "--log-level", "--log-format", "--log-file-max-bytes", "--log-old-files", "--version"}},
+		{"server-start", "-", []string{
+			"-daemon", "--override", "--log-level", "--log-format", "--log-file-max-bytes", "--log-old-files", "--version",
+		}},
 		{"kafka-server-start.sh", "--o", []string{"--override"}},
 		{"server-start", "", nil},
 		{"server-stop", "--", []string{"--node-id", "--process-role", "--config", "--data", "--all", "--wait", "--signal"}},
-		{"zookeeper-server-start", "-", []string{"-daemon", "--log-level", "--log-format", "--log-file-max-bytes", "--log-old-files", "--version"}},
+		{"zookeeper-server-start", "-", []string{
+			"-daemon", "--log-level", "--log-format", "--log-file-max-bytes", "--log-old-files", "--version",
+		}},
 		{"zookeeper-server-stop", "--p", []string{"--port"}},
 	} {
 		var out, errs bytes.Buffer
-		code := Execute(t.Context(), []string{"gregor", "__complete", c.command, c.word}, tool.IO{In: strings.NewReader(""), Out: &out, Err: &errs}, ServerCommands(func() {}))
+		code := Execute(t.Context(), []string{"gregor", "__complete", c.command, c.word},
+			tool.IO{In: strings.NewReader(""), Out: &out, Err: &errs}, ServerCommands(func() {}))
 		var got []string
 		for line := range strings.Lines(out.String()) {
 			if !strings.HasPrefix(line, ":") {

@@ -7,7 +7,9 @@ import (
 )
 
 // connectScripts are Kafka's scripts that run connectors, which are Java classes.
-var connectScripts = []string{"connect-standalone", "connect-distributed", "connect-mirror-maker", "connect-plugin-path", "connect-internal-topics"}
+var connectScripts = []string{
+	"connect-standalone", "connect-distributed", "connect-mirror-maker", "connect-plugin-path", "connect-internal-topics",
+}
 
 // whereIs returns advice on where to get a Java program that gregor does not include, such as Kafka
 // Connect. It returns "" if word names no such program.

@@ -22,7 +22,8 @@ import (
 
 func allCommands() []tool.Command { return append(cli.ServerCommands(nil), cli.Commands()...) }
 
-// withoutAction returns a command that reads its arguments like c, and only reports whether it would run for real.
+// withoutAction returns a command that reads its arguments like c, and only reports whether it
+// would run for real.
 func withoutAction(c tool.Command, runsForReal *bool) tool.Command {
 	if c.Build == nil {
 		c.Run = func(context.Context, []string, tool.IO) int {
@@ -42,8 +43,8 @@ func withoutAction(c tool.Command, runsForReal *bool) tool.Command {
 	return c
 }
 
-// TestNoToolOverlooksDryRun checks that each command either refuses the option or knows that it is in a dry run, however the option
-// is spelled and whichever option lacks its value before it.
+// TestNoToolOverlooksDryRun checks that each command either refuses the option or knows that it is
+// in a dry run, however the option is spelled and whichever option lacks its value before it.
 func TestNoToolOverlooksDryRun(t *testing.T) {
 	for _, c := range allCommands() {
 		var required []string
@@ -74,8 +75,9 @@ func TestNoToolOverlooksDryRun(t *testing.T) {
 	}
 }
 
-// dryRuns has a command line for each action that changes something, in each tool that has --dry-run. The value is a part of what
-// the tool prints with that option: its preview, or why it refuses.
+// dryRuns has a command line for each action that changes something, in each tool that has
+// --dry-run. The value is a part of what the tool prints with that option: its preview, or why it
+// refuses.
 var dryRuns = map[string]map[string]string{
 	"consumer-groups": {
 		"--delete --group consumers":                                     "only --reset-offsets has a dry run",
@@ -108,7 +110,8 @@ var dryRuns = map[string]map[string]string{
 	},
 }
 
-// TestDryRunChangesNothing runs each line of dryRuns on a broker, alone and with each other switch of its tool.
+// TestDryRunChangesNothing runs each line of dryRuns on a broker, alone and with each other switch
+// of its tool.
 func TestDryRunChangesNothing(t *testing.T) {
 	t.Parallel()
 	addr := startBrokerWithGroups(t)
@@ -152,11 +155,13 @@ func writeControllerSettings(t *testing.T) (file string) {
 	dir := tooltest.WriteFiles(t, map[string]string{
 		"meta.properties": "version=1\nnode.id=4\ncluster.id=AAAAAAAAAAAAAAAAAAAAAQ\ndirectory.id=uAMS2SRlQjCkWXKLpYgsXA\n",
 	})
-	settings := "node.id=4\nprocess.roles=controller\ncontroller.listener.names=C\nlisteners=C://localhost:1\nlog.dirs=" + filepath.ToSlash(dir)
+	settings := "node.id=4\nprocess.roles=controller\ncontroller.listener.names=C\nlisteners=C://localhost:1\nlog.dirs=" +
+		filepath.ToSlash(dir)
 	return filepath.Join(tooltest.WriteFiles(t, map[string]string{"properties": settings}), "properties")
 }
 
-// startBrokerWithGroups starts a broker with the topic "in", and a group of each tool that has an offset of it and no member.
+// startBrokerWithGroups starts a broker with the topic "in", and a group of each tool that has an
+// offset of it and no member.
 func startBrokerWithGroups(t *testing.T) (addr string) {
 	b, err := gregor.Start(t.Context(), gregor.Config{Dir: t.TempDir(), Properties: map[string]string{
 		"offsets.topic.num.partitions":                 "1",
@@ -204,7 +209,8 @@ func startBrokerWithGroups(t *testing.T) (addr string) {
 		"streams-groups":  "--group app --input-topic in",
 	} {
 		c, _ := tool.Lookup(cli.Commands(), name)
-		code, out, errs := tooltest.Run(t, c, "", strings.Fields(line+" --reset-offsets --to-earliest --execute --bootstrap-server "+addr)...)
+		code, out, errs := tooltest.Run(t, c, "",
+			strings.Fields(line+" --reset-offsets --to-earliest --execute --bootstrap-server "+addr)...)
 		if code != 0 || !strings.Contains(out, "NEW-OFFSET") {
 			t.Fatalf("%s %s: exit code %d\n%s%s", name, line, code, out, errs)
 		}
@@ -212,7 +218,8 @@ func startBrokerWithGroups(t *testing.T) (addr string) {
 	return addr
 }
 
-// clusterState describes the features, and the end of each topic. A change of a group moves the end of an internal topic.
+// clusterState describes the features, and the end of each topic. A change of a group moves the end
+// of an internal topic.
 func clusterState(t *testing.T, client *kgo.Client) string {
 	t.Helper()
 	admin := kadm.NewClient(client)

@@ -83,8 +83,8 @@ func newRoot(io tool.IO, commands []tool.Command) *cobra.Command {
 	return root
 }
 
-// showSwitchesWithoutValues makes the usage of root and its commands say "--help", where pflag would write
-// "--help[=true|false]".
+// showSwitchesWithoutValues makes the usage of root and its commands say "--help", where pflag
+// would write "--help[=true|false]".
 func showSwitchesWithoutValues(root *cobra.Command) {
 	usage := root.UsageFunc()
 	root.SetUsageFunc(func(c *cobra.Command) error {

@@ -57,7 +57,8 @@ func warnOfUncleanEnd(io tool.IO, limit time.Duration) {
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
-		fmt.Fprintf(io.Err, "The tool was still blocked %v after the interruption, and ends without cleaning up. Its output may be incomplete.\n", limit)
+		fmt.Fprintf(io.Err,
+			"The tool was still blocked %v after the interruption, and ends without cleaning up. Its output may be incomplete.\n", limit)
 	}()
 	select {
 	case <-written:

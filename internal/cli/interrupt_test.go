@@ -10,7 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A tool ends although it ignores its context and nobody reads its output. A server gets the time that it needs.
+// A tool ends although it ignores its context and nobody reads its output. A server gets the time
+// that it needs.
 func TestBlockedToolEnds(t *testing.T) {
 	for name, want := range map[string]struct {
 		code   int

@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestMain lets the test binary play the tools, so that a script runs them as processes: with their exit codes, and
-// ended by signals.
+// TestMain lets the test binary play the tools, so that a script runs them as processes: with their
+// exit codes, and ended by signals.
 func TestMain(m *testing.M) {
 	tools := map[string]func(){}
 	for _, c := range cli.Commands() {
@@ -68,11 +68,13 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// exitAtOnce takes away the second that the race detector has every process sleep before it exits: the stories run
-// hundreds of tools. A race that it finds in one still makes that tool's exit code 66.
+// exitAtOnce takes away the second that the race detector has every process sleep before it exits:
+// the stories run hundreds of tools. A race that it finds in one still makes that tool's exit
+// code 66.
 func exitAtOnce(env *testscript.Env) { env.Setenv("GORACE", "atexit_sleep_ms=0") }
 
-// until runs a command again and again until its standard output matches: until PATTERN COMMAND ARGS...
+// until runs a command again and again until its standard output matches: until PATTERN COMMAND
+// ARGS...
 func until(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: until pattern command [args...]")
@@ -88,14 +90,16 @@ func until(ts *testscript.TestScript, neg bool, args []string) {
 	}))
 }
 
-// begin begins a transaction and leaves it open, with a record in each partition 0: begin TRANSACTIONALID TOPICS...
+// begin begins a transaction and leaves it open, with a record in each partition 0: begin
+// TRANSACTIONALID TOPICS...
 func begin(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: begin id topic...")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 	defer cancel()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(ts.Getenv("BROKER")), kgo.TransactionalID(args[0]), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(ts.Getenv("BROKER")),
+		kgo.TransactionalID(args[0]), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	ts.Check(err)
 	ts.Defer(cl.Close)
 	ts.Check(cl.BeginTransaction())

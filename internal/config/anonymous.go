@@ -56,8 +56,10 @@ func (v *Values) anonymousWarnings() (list []Warning) {
 		return text
 	}
 	for _, l := range OpenListeners(setting) {
-		list = append(list, Warning{superUsersKey, fmt.Sprintf("User:ANONYMOUS is a super user, so everybody who reaches listener %s may do everything, "+
-			"whatever the ACLs say; give the nodes a certificate or a login, and name those users instead", l)})
+		list = append(list, Warning{
+			superUsersKey, fmt.Sprintf("User:ANONYMOUS is a super user, so everybody who reaches listener %s may do everything, "+
+				"whatever the ACLs say; give the nodes a certificate or a login, and name those users instead", l),
+		})
 	}
 	return list
 }

@@ -18,13 +18,18 @@ func TestWarningWhereEverybodyIsASuperUser(t *testing.T) {
 		{"loopback of IPv6", map[string]string{"listeners": "PLAINTEXT://[::1]:9092"}, ""},
 		{"other super users", map[string]string{"listeners": "PLAINTEXT://:9092", "super.users": "User:admin"}, ""},
 		{"logins", map[string]string{"listeners": "SASL_SSL://:9092", "inter.broker.listener.name": "SASL_SSL"}, ""},
-		{"TLS alone", map[string]string{"listeners": "SSL://:9092", "inter.broker.listener.name": "SSL", "ssl.client.auth": "requested"}, "SSL://:9092"},
-		{"certificates", map[string]string{"listeners": "SSL://:9092", "inter.broker.listener.name": "SSL", "ssl.client.auth": "required"}, ""},
+		{"TLS alone", map[string]string{"listeners": "SSL://:9092", "inter.broker.listener.name": "SSL", "ssl.client.auth": "requested"},
+			"SSL://:9092"},
+		{"certificates", map[string]string{
+			"listeners": "SSL://:9092", "inter.broker.listener.name": "SSL", "ssl.client.auth": "required",
+		}, ""},
 		{"a listener that needs no certificate", map[string]string{
-			"listeners": "SSL://:9092", "inter.broker.listener.name": "SSL", "ssl.client.auth": "required", "listener.name.ssl.ssl.client.auth": "none",
+			"listeners": "SSL://:9092", "inter.broker.listener.name": "SSL",
+			"ssl.client.auth": "required", "listener.name.ssl.ssl.client.auth": "none",
 		}, "SSL://:9092"},
 		{"the controller's listener", map[string]string{
-			"process.roles": "controller", "controller.quorum.voters": "1@localhost:9093", "controller.listener.names": "CONTROLLER", "listeners": "CONTROLLER://:9093",
+			"process.roles": "controller", "controller.quorum.voters": "1@localhost:9093",
+			"controller.listener.names": "CONTROLLER", "listeners": "CONTROLLER://:9093",
 		}, "CONTROLLER://:9093"},
 	} {
 		t.Run(test.name, func(t *testing.T) {

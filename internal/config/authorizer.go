@@ -31,15 +31,18 @@ func splitPrincipals(text string) (users []string) {
 
 func checkAuthorizer(v *Values) error {
 	if class := v.String(authorizerKey); class != "" && class != standardAuthorizer && (class != zooKeeperAuthorizer || !v.OnZooKeeper()) {
-		return verbatimError(authorizerKey, "%s=%s is not supported: use %s, or remove the setting to let every client do everything", authorizerKey, class, standardAuthorizer)
+		return verbatimError(authorizerKey, "%s=%s is not supported: use %s, or remove the setting to let every client do everything",
+			authorizerKey, class, standardAuthorizer)
 	}
 	for _, user := range v.SuperUsers() {
 		if kind, _, ok := strings.Cut(user, ":"); !ok || kind == "" {
-			return verbatimError(superUsersKey, "%s: %s has no type. Write User:%s, and a semicolon between users", superUsersKey, user, user)
+			return verbatimError(superUsersKey, "%s: %s has no type. Write User:%s, and a semicolon between users",
+				superUsersKey, user, user)
 		}
 	}
 	if !v.HasAuthorizer() && len(v.SuperUsers()) > 0 {
-		return verbatimError(superUsersKey, "%s is set, but without an authorizer every client is a super user: add %s=%s, or remove %s", superUsersKey, authorizerKey, standardAuthorizer, superUsersKey)
+		return verbatimError(superUsersKey, "%s is set, but without an authorizer every client is a super user: add %s=%s, or remove %s",
+			superUsersKey, authorizerKey, standardAuthorizer, superUsersKey)
 	}
 	return nil
 }

@@ -15,7 +15,8 @@ func TestAuthorizerSettingsAreParsedAndChecked(t *testing.T) {
 	if v := parse(t, map[string]string{"authorizer.class.name": "", "super.users": ""}); v.HasAuthorizer() || len(v.SuperUsers()) > 0 {
 		t.Error("there is an authorizer")
 	}
-	if v := parse(t, map[string]string{"authorizer.class.name": zooKeeperAuthorizer, "zookeeper.connect": "localhost:2181"}); !v.HasAuthorizer() {
+	if v := parse(t,
+		map[string]string{"authorizer.class.name": zooKeeperAuthorizer, "zookeeper.connect": "localhost:2181"}); !v.HasAuthorizer() {
 		t.Error("there is no authorizer on ZooKeeper")
 	}
 	for _, c := range []struct{ class, users, want string }{
@@ -24,7 +25,8 @@ func TestAuthorizerSettingsAreParsedAndChecked(t *testing.T) {
 		{class, ":bob", "has no type"},
 		{"", "User:bob", "every client is a super user"},
 	} {
-		if _, _, err := ParseBroker(map[string]string{"authorizer.class.name": c.class, "super.users": c.users}); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, _, err := ParseBroker(map[string]string{"authorizer.class.name": c.class, "super.users": c.users}); err == nil ||
+			!strings.Contains(err.Error(), c.want) {
 			t.Errorf("authorizer %q, super users %q: %v", c.class, c.users, err)
 		}
 	}

@@ -23,12 +23,14 @@ var ErrBackslashes = errors.New("a single backslash is an escape character in a 
 
 const backslashAdvice = `write paths with slashes (C:/kafka/logs), or double each backslash (C:\\kafka\\logs)`
 
-// pathKeys matches the keys of brokers, ZooKeeper, clients and plugins whose values are paths, with any prefix.
+// pathKeys matches the keys of brokers, ZooKeeper, clients and plugins whose values are paths, with
+// any prefix.
 var pathKeys = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(?i)(dirs?|directory|location|files?|paths?|keytab|keystore|truststore|\.(conf|login\.config|root|cmd))$`)
 })
 
-// innerPaths matches the paths within other values: in a reference to a config provider, in a file URL, and in a JAAS entry.
+// innerPaths matches the paths within other values: in a reference to a config provider, in a file
+// URL, and in a JAAS entry.
 var innerPaths = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`\$\{\w+\\?:([^}]+):[^:}]*\}|^file\\?:(.+)|(?:keyTab|ticketCache|\.location)\s*\\?=\s*\\?"(.*?)\\?"`)
 })
@@ -63,7 +65,10 @@ func checkBackslashes(data []byte, props, overrides map[string]string) (warnings
 			err := fmt.Errorf("line %d: %s: %s, because %w; %s", written[key].Line, key, path.problem, ErrBackslashes, backslashAdvice)
 			switch {
 			case hasContent(path.readAs):
-				warnings = append(warnings, Warning{Key: key, Message: err.Error() + ". The path is used as it is read, because it has data: move that when you correct it"})
+				warnings = append(warnings, Warning{
+					Key:     key,
+					Message: err.Error() + ". The path is used as it is read, because it has data: move that when you correct it",
+				})
 			case !placesData && serverHasData(props):
 				warnings = append(warnings, Warning{Key: key, Message: err.Error()})
 			default:

@@ -27,7 +27,8 @@ func TestPathThatLosesBackslashesIsRefused(t *testing.T) {
 		`sasl.jaas.config=M required password="secret" keyTab="C:\a.keytab";`, `sasl.jaas.config=M required keyTab="C:\\a.keytab";`,
 	} {
 		_, err := readSettingsText(t, text)
-		if err == nil || !strings.Contains(err.Error(), "backslash") || !strings.Contains(err.Error(), "line 2") || strings.Contains(err.Error(), "secret") {
+		if err == nil || !strings.Contains(err.Error(), "backslash") ||
+			!strings.Contains(err.Error(), "line 2") || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: got %v, want an error about the backslashes in line 2, without the password", text, err)
 		}
 	}

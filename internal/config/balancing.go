@@ -18,7 +18,9 @@ func (v *Values) BalancingForBrokers() string {
 		return ""
 	}
 	var entries []string
-	for _, name := range []string{"balance.auto.enable", "balance.auto.dead.broker.ms", "balance.auto.interval.ms", "balance.auto.throttle"} {
+	for _, name := range []string{
+		"balance.auto.enable", "balance.auto.dead.broker.ms", "balance.auto.interval.ms", "balance.auto.throttle",
+	} {
 		if v.Source(name) == SourceStatic && v.Has(name) {
 			entries = append(entries, fmt.Sprintf("%s=%v", name, v.value(name, TypeBoolean, TypeInt, TypeLong)))
 		}

@@ -16,8 +16,8 @@ var ErrUnknownKey = errors.New("unknown configuration key")
 // ErrNotYet is wrapped for a configuration that Kafka supports and this version does not.
 var ErrNotYet = errors.New("is not supported in this version")
 
-// ParseBroker parses the properties of a broker and fills in values from config.providers. The warnings name keys
-// without effect. If a value is invalid, the error is an [*Error].
+// ParseBroker parses the properties of a broker and fills in values from config.providers. The
+// warnings name keys without effect. If a value is invalid, the error is an [*Error].
 func ParseBroker(props map[string]string) (*Values, []Warning, error) {
 	resolved, unresolved, err := resolve(props)
 	if err != nil {
@@ -25,7 +25,9 @@ func ParseBroker(props map[string]string) (*Values, []Warning, error) {
 	}
 	for _, name := range unresolved {
 		if name == "log.dirs" || name == "log.dir" || name == "metadata.log.dir" {
-			return nil, nil, verbatimError(name, "%s=%s: the provider in config.providers has no such value; define it where the broker starts, or write the path itself", name, props[name])
+			return nil, nil, verbatimError(name,
+				"%s=%s: the provider in config.providers has no such value; define it where the broker starts, or write the path itself",
+				name, props[name])
 		}
 	}
 	v, list, err := parseBroker(resolved)
@@ -33,10 +35,14 @@ func ParseBroker(props map[string]string) (*Values, []Warning, error) {
 		return nil, nil, err
 	}
 	if len(props) == 0 {
-		list = append(list, Warning{"(none)", "no property is set: the broker uses defaults and stores its data in " + strings.Join(v.LogDirs(), ",")})
+		list = append(list, Warning{
+			"(none)", "no property is set: the broker uses defaults and stores its data in " + strings.Join(v.LogDirs(), ","),
+		})
 	}
 	for _, name := range unresolved {
-		list = append(list, Warning{name, "${...} in the value is not replaced, because its provider in config.providers has no such value"})
+		list = append(list, Warning{
+			name, "${...} in the value is not replaced, because its provider in config.providers has no such value",
+		})
 	}
 	return v, list, nil
 }
@@ -78,7 +84,8 @@ func parseBroker(props map[string]string) (_ *Values, _ []Warning, err error) {
 	return v, warnings(v, props), nil
 }
 
-// withNodeID copies the properties. node.id and broker.id are the new and the old name of the same setting.
+// withNodeID copies the properties. node.id and broker.id are the new and the old name of the same
+// setting.
 func withNodeID(props map[string]string) (map[string]string, error) {
 	static := maps.Clone(props)
 	if static == nil {
@@ -93,7 +100,11 @@ func withNodeID(props map[string]string) (map[string]string, error) {
 	switch {
 	case hasNode && hasBroker:
 		if strings.TrimSpace(nodeID) != strings.TrimSpace(brokerID) {
-			return nil, &Error{Key: "node.id", Value: &nodeID, Reason: "broker.id=" + brokerID + " is different; both names mean the same setting, remove one"}
+			return nil, &Error{
+				Key:    "node.id",
+				Value:  &nodeID,
+				Reason: "broker.id=" + brokerID + " is different; both names mean the same setting, remove one",
+			}
 		}
 	case hasNode:
 		static["broker.id"] = nodeID
@@ -129,7 +140,8 @@ func (v *Values) CordonedLogDirs() []string {
 	return v.LogDirs()
 }
 
-// CordonKey is the broker setting that lists the log directories that get no new replicas (KIP-1066).
+// CordonKey is the broker setting that lists the log directories that get no new replicas
+// (KIP-1066).
 const CordonKey = "cordoned.log.dirs"
 
 // CordonMarkPrefix starts the name of a dynamic broker setting which records that gregor
@@ -138,7 +150,8 @@ const CordonKey = "cordoned.log.dirs"
 // hide the values of unknown settings.
 const CordonMarkPrefix = "decommission.cordon."
 
-// CheckCordoned checks cordoned.log.dirs, with the changes in props, against the log directories of this node.
+// CheckCordoned checks cordoned.log.dirs, with the changes in props, against the log directories of
+// this node.
 func (v *Values) CheckCordoned(props map[string]string) error {
 	cordoned := v.List(CordonKey)
 	if text, ok := props[CordonKey]; ok {
@@ -152,7 +165,8 @@ func (v *Values) CheckCordoned(props map[string]string) error {
 	}
 	for _, dir := range cordoned {
 		if !slices.Contains(v.LogDirs(), DecodeDir(dir)) {
-			return verbatimError(CordonKey, "All entries in %s must be present in log.dirs or log.dir. Missing entries : %s", CordonKey, dir)
+			return verbatimError(CordonKey, "All entries in %s must be present in log.dirs or log.dir. Missing entries : %s",
+				CordonKey, dir)
 		}
 	}
 	return nil
@@ -209,7 +223,9 @@ func warnings(v *Values, props map[string]string) []Warning {
 			list = append(list, Warning{"(none)", "a line without a name before = is ignored"})
 		case IsProviderKey(name):
 		case k == nil && mayBeSecret(name, props[name]):
-			list = append(list, Warning{"(hidden)", "a line without a setting is ignored; if it belongs to the value above it, end the line above with a backslash"})
+			list = append(list, Warning{
+				"(hidden)", "a line without a setting is ignored; if it belongs to the value above it, end the line above with a backslash",
+			})
 		case IsJava(name):
 		case k == nil && v.isPluginKey(name):
 		case k == nil && listenerOverride(name) == nil:
@@ -246,10 +262,18 @@ func (v *Values) doubts() []Warning {
 		}
 	}
 	if beat, session := v.Int64("broker.heartbeat.interval.ms"), v.Int64("broker.session.timeout.ms"); beat*2 > session {
-		list = append(list, Warning{"broker.heartbeat.interval.ms", fmt.Sprintf("%d ms is more than half of broker.session.timeout.ms=%d: the controller fences the broker when one heartbeat is late; set at most %d", beat, session, session/2)})
+		list = append(list, Warning{
+			"broker.heartbeat.interval.ms",
+			fmt.Sprintf(
+				"%d ms is more than half of broker.session.timeout.ms=%d: the controller fences the broker when one heartbeat is late; set at most %d",
+				beat, session, session/2),
+		})
 	}
 	if _, ok := v.staticProps()["sasl.jaas.config"]; ok {
-		list = append(list, Warning{"sasl.jaas.config", "a broker does not use it: put listener.name.NAME.MECHANISM. in front, such as listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config"})
+		list = append(list, Warning{
+			"sasl.jaas.config",
+			"a broker does not use it: put listener.name.NAME.MECHANISM. in front, such as listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config",
+		})
 	}
 	list = append(list, prefixWarnings(v)...)
 	if roles := v.Roles(); !roles.Broker {
@@ -305,7 +329,9 @@ func checkBroker(v *Values) error {
 func checkDirs(v *Values) error {
 	for _, dir := range append(slices.Clone(v.logDirsAsWritten()), v.String("metadata.log.dir")) {
 		if strings.Contains(dir, "${") {
-			return verbatimError("log.dirs", "%s is not a directory: ${...} in a properties file is replaced only by a provider. Write the path, or use ${env:NAME} with config.providers=env and config.providers.env.class=%sEnvVarConfigProvider", dir, kafkaProvider)
+			return verbatimError("log.dirs",
+				"%s is not a directory: ${...} in a properties file is replaced only by a provider. Write the path, or use ${env:NAME} with config.providers=env and config.providers.env.class=%sEnvVarConfigProvider",
+				dir, kafkaProvider)
 		}
 	}
 	for _, key := range []string{"log.dirs", "log.dir"} {

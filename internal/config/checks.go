@@ -32,7 +32,8 @@ func checkLog(v *Values) error {
 		return conflictError(v, "log.roll.jitter.ms", "must be at least 0")
 	}
 	if threads := v.Int64("log.cleaner.threads"); threads > 0 && v.Int64("log.cleaner.dedupe.buffer.size")/threads <= 1<<20 {
-		return conflictError(v, "log.cleaner.dedupe.buffer.size", "must be more than 1048576 for each of the %d log.cleaner.threads", threads)
+		return conflictError(v, "log.cleaner.dedupe.buffer.size",
+			"must be more than 1048576 for each of the %d log.cleaner.threads", threads)
 	}
 	defaults, err := Topic(v, nil) // the values that topics inherit must be consistent
 	if err != nil || !v.HasTiering() {
@@ -47,7 +48,8 @@ func checkRequests(v *Values) error {
 		return conflictError(v, "replica.socket.timeout.ms", "must be at least replica.fetch.wait.max.ms=%d", wait)
 	}
 	if limit := v.Int64("replica.lag.time.max.ms"); wait > limit {
-		return conflictError(v, "replica.lag.time.max.ms", "must be at least replica.fetch.wait.max.ms=%d, otherwise replicas repeatedly leave the ISR", wait)
+		return conflictError(v, "replica.lag.time.max.ms",
+			"must be at least replica.fetch.wait.max.ms=%d, otherwise replicas repeatedly leave the ISR", wait)
 	}
 	if queued, largest := v.Int64("queued.max.request.bytes"), v.Int64("socket.request.max.bytes"); queued > 0 && queued < largest {
 		return conflictError(v, "queued.max.request.bytes", "must be at least socket.request.max.bytes=%d, or -1 for no limit", largest)

@@ -150,7 +150,8 @@ var missingFeatures = map[string]string{
 	"metrics": "JMX and Java reporters of metrics (web.listener serves Prometheus)",
 }
 
-// Inherit names a broker key. Its value, multiplied by Factor, is the default of a topic or group key.
+// Inherit names a broker key. Its value, multiplied by Factor, is the default of a topic or group
+// key.
 type Inherit struct {
 	Name   string
 	Factor int64
@@ -170,7 +171,8 @@ type Error struct {
 	long  bool // long means that the message also lists the valid values.
 }
 
-// Error returns the message of Apache Kafka's broker and tools. [ParseBroker] adds the valid values.
+// Error returns the message of Apache Kafka's broker and tools. [ParseBroker] adds the valid
+// values.
 func (e *Error) Error() string {
 	value := "null"
 	if e.Value != nil {
@@ -201,8 +203,8 @@ func (k *Key) fail(value string, reason string) *Error {
 	return &Error{Key: k.Name, Value: &value, Reason: reason, Valid: k.ValidText}
 }
 
-// Parse checks text against the type and the valid values of the key. It returns a bool, string, int64 (INT, SHORT,
-// LONG), float64 or []string. The error is an [*Error].
+// Parse checks text against the type and the valid values of the key. It returns a bool, string,
+// int64 (INT, SHORT, LONG), float64 or []string. The error is an [*Error].
 func (k *Key) Parse(text string) (any, error) {
 	v, err := k.parseType(text)
 	if err != nil {
@@ -259,7 +261,8 @@ func withoutDuplicates(list []string) []string {
 	return kept
 }
 
-// splitList splits at commas and removes blanks around the elements. An empty text is an empty list.
+// splitList splits at commas and removes blanks around the elements. An empty text is an empty
+// list.
 func splitList(text string) []string {
 	text = strings.TrimSpace(text)
 	if text == "" {

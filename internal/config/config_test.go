@@ -189,11 +189,13 @@ func TestTopicsInheritTheBrokersValues(t *testing.T) {
 			t.Errorf("%v: %s comes from %s", c.broker, c.key, got)
 		}
 	}
-	v, err := Topic(parse(t, map[string]string{"log.retention.ms": "7"}), map[string]string{"retention.ms": "-1", "cleanup.policy": "compact, delete"})
+	v, err := Topic(parse(t, map[string]string{"log.retention.ms": "7"}),
+		map[string]string{"retention.ms": "-1", "cleanup.policy": "compact, delete"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if v.Int64("retention.ms") != -1 || v.Source("retention.ms") != SourceTopic || !slices.Equal(v.List("cleanup.policy"), []string{"compact", "delete"}) {
+	if v.Int64("retention.ms") != -1 || v.Source("retention.ms") != SourceTopic ||
+		!slices.Equal(v.List("cleanup.policy"), []string{"compact", "delete"}) {
 		t.Errorf("the overrides do not win: %v", v.Describe())
 	}
 	if d := v.Millis("flush.ms"); d != maxDuration {
@@ -230,7 +232,8 @@ func TestOnlyValidTopicOverridesAreAccepted(t *testing.T) {
 			t.Errorf("%v: %v", props, err)
 		}
 	}
-	if err := ValidateTopic(broker, map[string]string{"x": "1"}); !errors.Is(err, ErrUnknownKey) || err.Error() != "unknown configuration key: Unknown topic config name: x" {
+	if err := ValidateTopic(broker, map[string]string{"x": "1"}); !errors.Is(err, ErrUnknownKey) ||
+		err.Error() != "unknown configuration key: Unknown topic config name: x" {
 		t.Error(err)
 	}
 }

@@ -42,7 +42,8 @@ func checkBrokerProtection(props map[string]string) error {
 		meant := strings.TrimPrefix(name, "log.")
 		switch {
 		case strings.HasPrefix(meant, DeletionProtectionKey) && !strings.EqualFold(trim(props[name]), "false"):
-			return verbatimError(name, "%s protects nothing as a setting of a broker. Remove it, and set %s=true for each topic", name, DeletionProtectionKey)
+			return verbatimError(name, "%s protects nothing as a setting of a broker. Remove it, and set %s=true for each topic",
+				name, DeletionProtectionKey)
 		case strings.HasPrefix(meant, "deleted.topic.retention") && Lookup(ScopeBroker, name) == nil:
 			return verbatimError(name, "%s is unknown, and would keep no deleted topic. Replace it with deleted.topic.retention.ms", name)
 		}
@@ -63,7 +64,8 @@ func ShortestCleanup() Cleanup {
 // with the command that lifts the protection. reason completes the sentence "Topic T has
 // deletion.protection=true, ...".
 func ProtectionRefusal(topic, reason string) string {
-	lift := words.Command("kafka-configs", "--bootstrap-server", "HOST:PORT", "--alter", "--topic", topic, "--add-config", DeletionProtectionKey+"=false")
+	lift := words.Command("kafka-configs", "--bootstrap-server", "HOST:PORT",
+		"--alter", "--topic", topic, "--add-config", DeletionProtectionKey+"=false")
 	return fmt.Sprintf("Topic %s has %s=true, %s. To lift the protection, run: %s", topic, DeletionProtectionKey, reason, lift)
 }
 
@@ -83,7 +85,9 @@ func DeleteRecordsRefusal(topic string) string {
 func Pins(before, after []Cleanup) (pins map[string]string, undecided string) {
 	// A broker never compacts a tiered topic, even if compact is its default policy. So ignore the
 	// entries that combine tiering with compaction.
-	before = slices.DeleteFunc(slices.Clone(before), func(c Cleanup) bool { return isTrue(c.text(TieredKey)) && c.hasPolicy("compact", false) })
+	before = slices.DeleteFunc(slices.Clone(before), func(c Cleanup) bool {
+		return isTrue(c.text(TieredKey)) && c.hasPolicy("compact", false)
+	})
 	pins = map[string]string{}
 	// cleanupKeys starts with cleanup.policy, because the policy determines which of the other
 	// settings apply.
@@ -96,7 +100,9 @@ func Pins(before, after []Cleanup) (pins map[string]string, undecided string) {
 		}
 		best := slices.IndexFunc(before, func(b Cleanup) bool {
 			pin := map[string]string{name: b.text(name)}
-			return b.value(name) != nil && !slices.ContainsFunc(slices.Concat(before, after), func(c Cleanup) bool { return keepsLess(c.With(pin)) })
+			return b.value(name) != nil && !slices.ContainsFunc(slices.Concat(before, after), func(c Cleanup) bool {
+				return keepsLess(c.With(pin))
+			})
 		})
 		if best < 0 {
 			undecided = name

@@ -126,7 +126,8 @@ func (v *Values) Describe() []Entry {
 	return entries
 }
 
-// dynamicOnly reports whether a key exists only at run time, not in properties files: the replication throttles.
+// dynamicOnly reports whether a key exists only at run time, not in properties files: the
+// replication throttles.
 func (k *Key) dynamicOnly() bool {
 	return strings.HasSuffix(k.Name, "replication.throttled.rate") || k.Name == "replica.alter.log.dirs.io.max.bytes.per.second"
 }
@@ -140,7 +141,8 @@ func (k *Key) entry(v *Values) Entry {
 	return e
 }
 
-// groupsOfSynonyms are broker keys for the same setting in different units. The first one that is set wins.
+// groupsOfSynonyms are broker keys for the same setting in different units. The first one that is
+// set wins.
 var groupsOfSynonyms = [][]string{
 	{"log.roll.ms", "log.roll.hours"},
 	{"log.roll.jitter.ms", "log.roll.jitter.hours"},

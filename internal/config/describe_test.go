@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// The files in testdata are the output of kafka-configs --describe --all of Apache Kafka 4.4 for one broker, for a
-// topic with retention.ms=1000 and for a group.
+// The files in testdata are the output of kafka-configs --describe --all of Apache Kafka 4.4 for
+// one broker, for a topic with retention.ms=1000 and for a group.
 
 func lines(entries []Entry) string {
 	null := func(s *string) string {

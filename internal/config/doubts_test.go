@@ -9,8 +9,10 @@ import (
 
 // Apache Kafka starts with these settings and warns about them.
 func TestDoubtfulSettingsCauseWarnings(t *testing.T) {
-	controller := map[string]string{"process.roles": "controller", "node.id": "1", "controller.quorum.voters": "1@c1:9093", "controller.listener.names": "CONTROLLER",
-		"listeners": "CONTROLLER://:9093", "advertised.listeners": "PLAINTEXT://b1:9092,CONTROLLER://c1:9093"}
+	controller := map[string]string{
+		"process.roles": "controller", "node.id": "1", "controller.quorum.voters": "1@c1:9093", "controller.listener.names": "CONTROLLER",
+		"listeners": "CONTROLLER://:9093", "advertised.listeners": "PLAINTEXT://b1:9092,CONTROLLER://c1:9093",
+	}
 	for _, c := range []struct {
 		props     map[string]string
 		key, want string
@@ -18,7 +20,8 @@ func TestDoubtfulSettingsCauseWarnings(t *testing.T) {
 		{map[string]string{"log.dirs": "/a, /a,/b"}, "log.dirs", "the second one is ignored"},
 		{nil, "(none)", "no property is set: the broker uses defaults and stores its data in /tmp/kafka-logs"},
 		{map[string]string{"log.cleanup.policy": "delete,delete"}, "log.cleanup.policy", "the second one is ignored"},
-		{map[string]string{"process.roles": "broker,controller,broker", "node.id": "1", "controller.quorum.voters": "1@c1:9093", "controller.listener.names": "CONTROLLER",
+		{map[string]string{"process.roles": "broker,controller,broker", "node.id": "1",
+			"controller.quorum.voters": "1@c1:9093", "controller.listener.names": "CONTROLLER",
 			"listeners": "PLAINTEXT://:9092,CONTROLLER://:9093"}, "process.roles", "the second one is ignored"},
 		{map[string]string{"broker.heartbeat.interval.ms": "8000"}, "broker.heartbeat.interval.ms", "set at most 4500"},
 		{controller, "advertised.listeners", "does not advertise PLAINTEXT"},

@@ -26,7 +26,8 @@ func checkGroups(v *Values) error {
 			}
 		}
 		if beat, session := v.Int64("group."+kind+".heartbeat.interval.ms"), v.Int64("group."+kind+".session.timeout.ms"); beat >= session {
-			return conflictError(v, "group."+kind+".heartbeat.interval.ms", "must be less than group.%s.session.timeout.ms=%d", kind, session)
+			return conflictError(v, "group."+kind+".heartbeat.interval.ms",
+				"must be less than group.%s.session.timeout.ms=%d", kind, session)
 		}
 	}
 	return nil
@@ -93,7 +94,9 @@ func EffectiveGroup(broker *Values, overrides map[string]string) (*Values, []War
 		beat, session := kind+".heartbeat.interval.ms", kind+".session.timeout.ms"
 		if timeoutMs := bounded.Int64(session); bounded.Int64(beat) >= timeoutMs {
 			valid[beat] = strconv.FormatInt(max(timeoutMs/3, 1), 10)
-			warnings = append(warnings, Warning{beat, fmt.Sprintf("it must be less than %s=%d, so %s applies", session, timeoutMs, valid[beat])})
+			warnings = append(warnings, Warning{
+				beat, fmt.Sprintf("it must be less than %s=%d, so %s applies", session, timeoutMs, valid[beat]),
+			})
 		}
 	}
 	effective, _ := Group(broker, valid)
@@ -116,7 +119,8 @@ func checkGroup(v *Values) error {
 	}
 	for _, kind := range []string{"consumer", "share", "streams"} {
 		if beat, session := v.Int64(kind+".heartbeat.interval.ms"), v.Int64(kind+".session.timeout.ms"); beat >= session {
-			return verbatimError(kind+".session.timeout.ms", "%[1]s.session.timeout.ms must be greater than %[1]s.heartbeat.interval.ms", kind)
+			return verbatimError(kind+".session.timeout.ms",
+				"%[1]s.session.timeout.ms must be greater than %[1]s.heartbeat.interval.ms", kind)
 		}
 	}
 	if key := "streams.assignor.name"; v.Source(key) == SourceGroup && v.String(key) != "sticky" {
@@ -159,10 +163,13 @@ func (v *Values) splitAssignors(key string) (known, unknown []string) {
 func groupWarnings(v *Values) (all []Warning) {
 	for _, key := range []string{"group.consumer.assignors", "group.share.assignors", "group.streams.assignors"} {
 		if known, unknown := v.splitAssignors(key); unknown != nil {
-			all = append(all, Warning{key, fmt.Sprintf("this broker cannot run the Java class %s; groups can use %s", unknown[0], strings.Join(known, ", "))})
+			all = append(all, Warning{
+				key, fmt.Sprintf("this broker cannot run the Java class %s; groups can use %s", unknown[0], strings.Join(known, ", ")),
+			})
 		}
 	}
-	const key, builtIn = "group.streams.topology.description.plugin.class", "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"
+	const key, builtIn = "group.streams.topology.description.plugin.class",
+		"org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"
 	if class := v.String(key); class != "" && class != builtIn {
 		all = append(all, Warning{key, "this broker cannot run the Java class " + class + "; it keeps topology descriptions in memory"})
 	}

@@ -17,7 +17,9 @@ func IsAboutSecurity(name string) bool {
 	})
 }
 
-var securityWords = []string{"ssl", "tls", "sasl", "jaas", "oauth", "kerberos", "ldap", "acl", "acls", "security", "super", "principal", "keystore", "truststore"}
+var securityWords = []string{
+	"ssl", "tls", "sasl", "jaas", "oauth", "kerberos", "ldap", "acl", "acls", "security", "super", "principal", "keystore", "truststore",
+}
 
 // unknownWarning returns the warning for an unknown setting, and suggests a similar known name if
 // there is one.
@@ -95,7 +97,8 @@ func keyWarning(l Listener, rest string) string {
 		return ignored + "only settings of SASL have a mechanism after the listener"
 	case mechanism != "" && !slices.Contains([]string{"plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "gssapi"}, mechanism):
 		return ignored + "the mechanism must be plain, scram-sha-256, scram-sha-512, oauthbearer or gssapi, in lower case"
-	case strings.HasPrefix(key, "ssl.") && !strings.HasSuffix(l.Protocol, "SSL"), strings.HasPrefix(key, "sasl.") && !strings.HasPrefix(l.Protocol, "SASL_"):
+	case strings.HasPrefix(key, "ssl.") && !strings.HasSuffix(l.Protocol, "SSL"),
+		strings.HasPrefix(key, "sasl.") && !strings.HasPrefix(l.Protocol, "SASL_"):
 		return ignored + "listener " + l.Name + " has the protocol " + l.Protocol + "; change it in listener.security.protocol.map"
 	}
 	return ""
@@ -115,10 +118,15 @@ func (v *Values) openDoubts() (list []Warning) {
 		return l.Protocol == "SSL" || own
 	}
 	if strings.EqualFold(v.String("ssl.client.auth"), "required") && !slices.ContainsFunc(all, asksForCertificates) {
-		list = append(list, Warning{"ssl.client.auth", "no client needs a certificate: the setting counts only for listeners with the protocol SSL; for SASL_SSL write listener.name.NAME.ssl.client.auth"})
+		list = append(list, Warning{
+			"ssl.client.auth",
+			"no client needs a certificate: the setting counts only for listeners with the protocol SSL; for SASL_SSL write listener.name.NAME.ssl.client.auth",
+		})
 	}
 	if isSet("sasl.enabled.mechanisms") && !v.usesSASL() && !strings.HasPrefix(v.ControllerListener().Protocol, "SASL_") {
-		list = append(list, Warning{"sasl.enabled.mechanisms", "no client has to log in: give a listener the protocol SASL_SSL or SASL_PLAINTEXT"})
+		list = append(list, Warning{
+			"sasl.enabled.mechanisms", "no client has to log in: give a listener the protocol SASL_SSL or SASL_PLAINTEXT",
+		})
 	}
 	const everyone = "allow.everyone.if.no.acl.found"
 	if isSet(everyone) && !v.Bool(everyone) && !v.HasAuthorizer() {
@@ -127,7 +135,8 @@ func (v *Values) openDoubts() (list []Warning) {
 	return list
 }
 
-// confluentProtections are settings of Confluent Server that turn a protection on, with the value that turns it off.
+// confluentProtections are settings of Confluent Server that turn a protection on, with the value
+// that turns it off.
 var confluentProtections = []struct{ key, off, instead string }{
 	{"confluent.authorizer.access.rule.providers", "", "there are no roles; grant ACLs with " + authorizerKey + "=" + standardAuthorizer},
 	{"confluent.metadata.server.authentication.method", "NONE", "there is no metadata service; log in with SASL and grant ACLs"},

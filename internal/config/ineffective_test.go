@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestIneffectiveSecuritySettingsCauseWarnings: Apache Kafka starts with these settings and ignores them. Each gets one warning that says what to do.
+// TestIneffectiveSecuritySettingsCauseWarnings: Apache Kafka starts with these settings and ignores
+// them. Each gets one warning that says what to do.
 func TestIneffectiveSecuritySettingsCauseWarnings(t *testing.T) {
 	for _, c := range []struct{ protocol, line, want string }{
 		{"PLAINTEXT", "authoriser.class.name=x", "protects nothing (is authorizer.class.name meant?)"},
@@ -14,7 +15,8 @@ func TestIneffectiveSecuritySettingsCauseWarnings(t *testing.T) {
 		{"SSL", "listener.name.ssl.ssl.clientauth=required", "is listener.name.ssl.ssl.client.auth meant?"},
 		{"SSL", "listener.name.external.ssl.client.auth=required", "no such listener"},
 		{"SASL_SSL", "listener.name.sasl.ssl.ssl.client.auth=required", "write listener.name.sasl_ssl.ssl.client.auth"},
-		{"SASL_SSL", "listener.name.sasl.ssl.scram.sha.256.sasl.jaas.config=x", "write listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config"},
+		{"SASL_SSL", "listener.name.sasl.ssl.scram.sha.256.sasl.jaas.config=x",
+			"write listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config"},
 		{"SASL_SSL", "listener.name.sasl_ssl.scram.sasl.jaas.config=x", "the mechanism must be"},
 		{"SASL_SSL", "listener.name.sasl_ssl.plain.ssl.client.auth=required", "only settings of SASL have a mechanism"},
 		{"SSL", "listener.name.ssl.super.users=User:a", "only for all listeners"},

@@ -37,18 +37,21 @@ func (v *Values) InternalTopics() map[string]InternalTopic {
 			"segment.bytes":                  number("transaction.state.log.segment.bytes"),
 			"unclean.leader.election.enable": "false",
 		}},
-		ident.ShareStateTopic: {"share.coordinator.state.topic.num.partitions", "share.coordinator.state.topic.replication.factor", map[string]string{
-			"compression.type":    "producer",
-			"cleanup.policy":      "delete",
-			"retention.ms":        "-1", // only the coordinator knows what can be deleted
-			"retention.bytes":     "-1",
-			"min.insync.replicas": number("share.coordinator.state.topic.min.isr"),
-			"segment.bytes":       number("share.coordinator.state.topic.segment.bytes"),
-		}},
+		ident.ShareStateTopic: {
+			"share.coordinator.state.topic.num.partitions", "share.coordinator.state.topic.replication.factor", map[string]string{
+				"compression.type":    "producer",
+				"cleanup.policy":      "delete",
+				"retention.ms":        "-1", // only the coordinator knows what can be deleted
+				"retention.bytes":     "-1",
+				"min.insync.replicas": number("share.coordinator.state.topic.min.isr"),
+				"segment.bytes":       number("share.coordinator.state.topic.segment.bytes"),
+			},
+		},
 	}
 }
 
-// SchemasReplicationFactor returns the replication factor with which the topic of the schema registry is created.
+// SchemasReplicationFactor returns the replication factor with which the topic of the schema
+// registry is created.
 func (v *Values) SchemasReplicationFactor() int16 {
 	if v.Has("schema.registry.topic.replication.factor") {
 		return int16(v.Int("schema.registry.topic.replication.factor"))

@@ -250,7 +250,9 @@ func isProcessWide(name string) bool { return IsJava(name) || javaForListener(na
 func checkJavaUpdate(props map[string]string) error {
 	for _, name := range sortedKeys(props) {
 		if isProcessWide(name) && Lookup(ScopeBroker, name) == nil {
-			return fmt.Errorf("%w: Cannot update these configs dynamically: [%s]. A property of Java counts for the whole process; set it where the broker starts", ErrNotDynamic, name)
+			return fmt.Errorf(
+				"%w: Cannot update these configs dynamically: [%s]. A property of Java counts for the whole process; set it where the broker starts",
+				ErrNotDynamic, name)
 		}
 	}
 	return nil

@@ -12,7 +12,8 @@ import (
 	"gregor/internal/config/jvm"
 )
 
-// withJava returns the properties of a broker whose only listener has this protocol, with KAFKA_OPTS and further lines.
+// withJava returns the properties of a broker whose only listener has this protocol, with
+// KAFKA_OPTS and further lines.
 func withJava(protocol, options string, lines ...string) map[string]string {
 	props := map[string]string{"listeners": protocol + "://localhost:9092", "security.inter.broker.protocol": protocol}
 	for _, line := range lines {
@@ -31,7 +32,8 @@ func securityFile(t *testing.T, text string) (option string) {
 	return "-Djava.security.properties=" + path
 }
 
-// TestUnsupportedJavaProtectionsAreRefused: what asks for a protection that is not given refuses the start, and the error has no value.
+// TestUnsupportedJavaProtectionsAreRefused: what asks for a protection that is not given refuses
+// the start, and the error has no value.
 func TestUnsupportedJavaProtectionsAreRefused(t *testing.T) {
 	const oauth = "sasl.enabled.mechanisms=OAUTHBEARER"
 	for _, c := range []struct {
@@ -45,16 +47,19 @@ func TestUnsupportedJavaProtectionsAreRefused(t *testing.T) {
 		{withJava("SSL", "-Djavax.net.ssl.truststorePassword=SECRET"), "javax.net.ssl.truststorePassword in KAFKA_OPTS"},
 		{withJava("SSL", "-Djava.net.ssl.trustStore=SECRET"), "is javax.net.ssl.trustStore meant?"},
 		{withJava("SSL", "–Djavax.net.ssl.trustStore=SECRET"), "write -Djavax.net.ssl.trustStore=VALUE"},
-		{withJava("SASL_SSL", securityFile(t, "jdk.sasl.disabledMechanisms=CRAM-MD5, PLAIN"), "sasl.enabled.mechanisms=GSSAPI,PLAIN"), "forbids PLAIN"},
+		{withJava("SASL_SSL", securityFile(t, "jdk.sasl.disabledMechanisms=CRAM-MD5, PLAIN"), "sasl.enabled.mechanisms=GSSAPI,PLAIN"),
+			"forbids PLAIN"},
 		{withJava("SSL", "", "jdk.tls.new=SECRET"), "jdk.tls.new is not supported"},
 		{withJava("SSL", "-Djava.security.properties=/missing/file"), "/missing/file"},
-		{withJava("SSL", securityFile(t, "security.provider.1=org.bouncycastle.jcajce.provider.BouncyCastleFipsProvider")), "java.security (from KAFKA_OPTS)"},
+		{withJava("SSL", securityFile(t, "security.provider.1=org.bouncycastle.jcajce.provider.BouncyCastleFipsProvider")),
+			"java.security (from KAFKA_OPTS)"},
 		{withJava("SASL_PLAINTEXT", securityFile(t, "new.protection=SECRET")), "new.protection in "},
 		{withJava("SASL_PLAINTEXT", "-Dsun.security.krb5.new=SECRET"), "sun.security.krb5.new"},
 		{withJava("PLAINTEXT", "-Dcom.redhat.fips=true", "web.listener=https://localhost:8092"), "com.redhat.fips"},
 		{withJava("PLAINTEXT", "-Dcom.redhat.fips=true", "web.console.listener=https://localhost:8092"), "com.redhat.fips"},
 		{withJava("PLAINTEXT", "", "web.console.listener=HTTPS://localhost:8092", "ssl.provider=BCJSSE"), "ssl.provider"},
-		{withJava("SASL_SSL", "-D"+allowedURLsKey+"=SECRET", oauth, allowedURLsKey+"=*"), "one value in KAFKA_OPTS and another in the properties"},
+		{withJava("SASL_SSL", "-D"+allowedURLsKey+"=SECRET", oauth, allowedURLsKey+"=*"),
+			"one value in KAFKA_OPTS and another in the properties"},
 		{withJava("SASL_SSL", "-D"+allowedURLsKey+"=* "+securityFile(t, allowedURLsKey+"=SECRET"), oauth), "another in KAFKA_OPTS"},
 		{withJava("SASL_SSL", "", oauth, "listener.name.sasl_ssl.oauthbearer."+allowedURLsKey+"=SECRET"), "not for one listener"},
 		{withJava("SSL", "", "listener.name.ssl.javax.net.ssl.trustStore=SECRET"), "not for one listener"},
@@ -72,9 +77,10 @@ func TestHarmlessJavaOptionsAreAccepted(t *testing.T) {
 		props map[string]string
 		want  []string
 	}{
-		{withJava("SASL_SSL", "-Xmx1g -XX:+UseG1GC -Djava.security.egd=file:/dev/./urandom -Djava.net.preferIPv4Stack=true -Dlog4j.configuration=x "+
-			"-Dcom.sun.management.jmxremote.authenticate=true -Djava.security.manager=allow -Dcom.redhat.fips=FALSE -Dadmin.password=x "+
-			"-Djdk.tls.rejectClientInitiatedRenegotiation=true -Djdk.tls.ephemeralDHKeySize=2048 -Dhttps.nonProxyHosts=x"), nil},
+		{withJava("SASL_SSL",
+			"-Xmx1g -XX:+UseG1GC -Djava.security.egd=file:/dev/./urandom -Djava.net.preferIPv4Stack=true -Dlog4j.configuration=x "+
+				"-Dcom.sun.management.jmxremote.authenticate=true -Djava.security.manager=allow -Dcom.redhat.fips=FALSE -Dadmin.password=x "+
+				"-Djdk.tls.rejectClientInitiatedRenegotiation=true -Djdk.tls.ephemeralDHKeySize=2048 -Dhttps.nonProxyHosts=x"), nil},
 		{withJava("SSL", "-javaagent:/a/agent.jar=7071 -Dcom.sun.management.jmxremote.port=9999 -Djavax.net.debug=ssl"),
 			[]string{"agent.jar", "com.sun.management.jmxremote.port", "javax.net.debug"}},
 		{withJava("SASL_SSL", "-Djavax.net.ssl.debug=all -Djava.security.krb5.debug=true -Dcom.ibm.jsse2.overrideDefaultTLS=true"),
@@ -83,11 +89,14 @@ func TestHarmlessJavaOptionsAreAccepted(t *testing.T) {
 		{withJava("PLAINTEXT", "-Dcom.redhat.fips=true -Djdk.tls.new=1 -Dsun.security.krb5.new=1"), nil},
 		{withJava("PLAINTEXT", "-Djava.security.properties=/missing/file"), []string{"java.security.properties"}},
 		{withJava("SASL_SSL", "-Dsun.security.krb5.new=1", "sasl.enabled.mechanisms=PLAIN"), nil},
-		{withJava("SSL", "-Djdk.tls.new=1 -Dcom.redhat.fips=true -Dgregor.java.ignore=jdk.tls.new", "gregor.java.ignore=com.redhat.fips"), nil},
+		{withJava("SSL", "-Djdk.tls.new=1 -Dcom.redhat.fips=true -Dgregor.java.ignore=jdk.tls.new",
+			"gregor.java.ignore=com.redhat.fips"), nil},
 		{withJava("SSL", securityFile(t, "a=b")+" -Dgregor.java.ignore=java.security.properties"), nil},
-		{withJava("SSL", securityFile(t, "security.provider.1=SUN\nkeystore.type=pkcs12\njdk.tls.keyLimits=AES/GCM/NoPadding KeyUpdate 2^37, \\\n"+
-			"  ChaCha20-Poly1305 KeyUpdate 2^37\nsecurerandom.drbg.config=\ncrypto.policy=unlimited")), nil},
-		{withJava("SASL_SSL", securityFile(t, "jdk.sasl.disabledMechanisms=DIGEST-MD5, PLAIN"), "sasl.enabled.mechanisms=SCRAM-SHA-512"), nil},
+		{withJava("SSL",
+			securityFile(t, "security.provider.1=SUN\nkeystore.type=pkcs12\njdk.tls.keyLimits=AES/GCM/NoPadding KeyUpdate 2^37, \\\n"+
+				"  ChaCha20-Poly1305 KeyUpdate 2^37\nsecurerandom.drbg.config=\ncrypto.policy=unlimited")), nil},
+		{withJava("SASL_SSL", securityFile(t, "jdk.sasl.disabledMechanisms=DIGEST-MD5, PLAIN"), "sasl.enabled.mechanisms=SCRAM-SHA-512"),
+			nil},
 		{withJava("SSL", "", "listener.name.ssl.ssl.keystore.type=PEM"), nil},
 	} {
 		_, warnings, err := ParseBroker(c.props)
@@ -101,10 +110,12 @@ func TestHarmlessJavaOptionsAreAccepted(t *testing.T) {
 	}
 }
 
-// TestJavaOptionsAreSettings: a property counts as -D and in a security file, unless Java would ignore it and it only weakens.
+// TestJavaOptionsAreSettings: a property counts as -D and in a security file, unless Java would
+// ignore it and it only weakens.
 func TestJavaOptionsAreSettings(t *testing.T) {
 	const weakening = "com.sun.security.onlyCheckRevocationOfEECert"
-	v := parse(t, withJava("PLAINTEXT", "-Docsp.enable=true -Dmine=x -D"+weakening+"=true "+securityFile(t, "com.sun.security.enableCRLDP=true")))
+	v := parse(t, withJava("PLAINTEXT",
+		"-Docsp.enable=true -Dmine=x -D"+weakening+"=true "+securityFile(t, "com.sun.security.enableCRLDP=true")))
 	for name, want := range map[string]string{"ocsp.enable": "true", "com.sun.security.enableCRLDP": "true", weakening: "", "mine": ""} {
 		if got, _ := v.Text(name); got != want {
 			t.Errorf("%s is %q, want %q", name, got, want)
@@ -131,7 +142,8 @@ func TestJavaOptionsAreNotDescribed(t *testing.T) {
 	}
 }
 
-// TestJavaPropertiesAreNotDynamic: a change is refused, and one that an older version has stored does not count.
+// TestJavaPropertiesAreNotDynamic: a change is refused, and one that an older version has stored
+// does not count.
 func TestJavaPropertiesAreNotDynamic(t *testing.T) {
 	static := parse(t, withJava("PLAINTEXT", "-Docsp.enable=true"))
 	for _, name := range []string{"ocsp.enable", "listener.name.a.ocsp.enable", "listener.name.a." + allowedURLsKey,
@@ -148,7 +160,8 @@ func TestJavaPropertiesAreNotDynamic(t *testing.T) {
 	}
 }
 
-// TestNewListenerMeetsJavaOptions: an option that had nothing to decide at the start is judged when a listener needs it.
+// TestNewListenerMeetsJavaOptions: an option that had nothing to decide at the start is judged when
+// a listener needs it.
 func TestNewListenerMeetsJavaOptions(t *testing.T) {
 	static := parse(t, withJava("PLAINTEXT", "-Dcom.redhat.fips=true"))
 	err := ValidateBrokerUpdate(static, map[string]string{"listeners": "PLAINTEXT://localhost:9092,SSL://localhost:9093"}, true)
@@ -173,10 +186,13 @@ func TestTheJavaTableIsConsistent(t *testing.T) {
 	}
 }
 
-// TestDigestCountsOnlyWithALoginAtZooKeeper: the login configuration of a broker on ZooKeeper may be for its listeners alone.
+// TestDigestCountsOnlyWithALoginAtZooKeeper: the login configuration of a broker on ZooKeeper may
+// be for its listeners alone.
 func TestDigestCountsOnlyWithALoginAtZooKeeper(t *testing.T) {
 	for login, refused := range map[string]bool{"true": true, "false": false} {
-		props := map[string]string{loginConfigKey: "/jaas.conf", "jdk.sasl.disabledMechanisms": "DIGEST-MD5", "zookeeper.sasl.client": login}
+		props := map[string]string{
+			loginConfigKey: "/jaas.conf", "jdk.sasl.disabledMechanisms": "DIGEST-MD5", "zookeeper.sasl.client": login,
+		}
 		if _, err := CheckJava(props, ZooKeeperUses(props)); (err != nil) != refused {
 			t.Errorf("zookeeper.sasl.client=%s: %v", login, err)
 		}

@@ -30,13 +30,15 @@ const (
 
 // mechanismUses maps each SASL mechanism to its flag. Only ZooKeeper uses DIGEST-MD5.
 var mechanismUses = map[string]Uses{
-	"GSSAPI": UsesKerberos, "OAUTHBEARER": UsesOAuth, "PLAIN": usesPlain, "SCRAM-SHA-256": usesScram256, "SCRAM-SHA-512": usesScram512, "DIGEST-MD5": usesDigest,
+	"GSSAPI": UsesKerberos, "OAUTHBEARER": UsesOAuth, "PLAIN": usesPlain,
+	"SCRAM-SHA-256": usesScram256, "SCRAM-SHA-512": usesScram512, "DIGEST-MD5": usesDigest,
 }
 
 // subjects maps the values of the column "subject" in facts/java.tsv to flags. TLS properties also
 // affect OAuth, because the identity provider is contacted over HTTPS.
 var subjects = map[string]Uses{
-	"tls": UsesTLS | UsesOAuth, "sasl": UsesSASL, "kerberos": UsesKerberos, "oauth": UsesOAuth, "zookeeper": UsesZooKeeper, "server": UsesServer,
+	"tls": UsesTLS | UsesOAuth, "sasl": UsesSASL, "kerberos": UsesKerberos,
+	"oauth": UsesOAuth, "zookeeper": UsesZooKeeper, "server": UsesServer,
 }
 
 // IgnoreJavaKey is the setting that lists JVM options which gregor treats as if they were not
@@ -64,7 +66,8 @@ func CheckJava(props map[string]string, uses Uses) ([]Warning, error) {
 	ignored := ignoredOptions(props, options)
 	for _, name := range sortedKeys(props) {
 		if base := javaForListener(name); base != "" && LookupJava(base).Subject&uses != 0 {
-			return nil, verbatimError(name, "%s: a property of Java counts for the whole process, not for one listener; write %s", name, base)
+			return nil, verbatimError(name, "%s: a property of Java counts for the whole process, not for one listener; write %s",
+				name, base)
 		}
 		isOption := slices.ContainsFunc(options, func(o jvm.Option) bool { return o.Name == name && settingValue(o) == props[name] })
 		if k := LookupJava(name); k != nil && IsJava(name) && !isOption && !ignored(name) {
@@ -85,7 +88,8 @@ func checkMechanisms(props map[string]string, uses Uses) error {
 	}
 	for _, mechanism := range splitList(strings.ToUpper(props[key])) {
 		if mechanismUses[mechanism]&uses != 0 {
-			return verbatimError(key, "%s forbids %s, but the settings use it: choose another mechanism, or remove it from that list", key, mechanism)
+			return verbatimError(key, "%s forbids %s, but the settings use it: choose another mechanism, or remove it from that list",
+				key, mechanism)
 		}
 	}
 	return nil
@@ -153,7 +157,8 @@ func (k *JavaKey) harmless(value string) bool {
 // possible to tell which value is safer.
 func (c *javaCheck) conflict(k *JavaKey, o jvm.Option) error {
 	inForce, set := c.props[o.Name]
-	if !set || !IsJava(o.Name) || k.Status != Used || k.Subject&c.uses == 0 || o.Name == IgnoreJavaKey || trim(inForce) == trim(settingValue(o)) {
+	if !set || !IsJava(o.Name) || k.Status != Used || k.Subject&c.uses == 0 ||
+		o.Name == IgnoreJavaKey || trim(inForce) == trim(settingValue(o)) {
 		return nil
 	}
 	other := "the properties"
@@ -196,7 +201,8 @@ func (c *javaCheck) agent(o jvm.Option) error {
 	if c.uses&UsesServer == 0 {
 		return nil
 	}
-	if regexp.MustCompile(`(?i)secur|protect|rasp|contrast|waratek|imperva|fips|crypt|auth|ranger|tls|ssl|spiffe|firewall`).MatchString(o.Name) {
+	if regexp.MustCompile(`(?i)secur|protect|rasp|contrast|waratek|imperva|fips|crypt|auth|ranger|tls|ssl|spiffe|firewall`).
+		MatchString(o.Name) {
 		return refuseJava(o, "is an agent that seems to protect the server, and this program cannot load agents")
 	}
 	c.warnings = append(c.warnings, Warning{o.Name, withoutEffect})
@@ -223,7 +229,8 @@ func (c *javaCheck) misplaced(o jvm.Option) error {
 		return nil
 	}
 	for _, k := range JavaKeys() {
-		// Other programs have names for proxies that differ from Java's in one letter, such as https.nonProxyHosts.
+		// Other programs have names for proxies that differ from Java's in one letter, such as
+		// https.nonProxyHosts.
 		if k.Status == Irrelevant || k.Subject&c.uses == 0 || strings.Contains(strings.ToLower(k.Name), "proxy") {
 			continue
 		}
@@ -232,12 +239,15 @@ func (c *javaCheck) misplaced(o jvm.Option) error {
 		}
 	}
 	if k := Lookup(ScopeBroker, o.Name); k != nil && c.uses&UsesServer != 0 && IsAboutSecurity(o.Name) && c.props[o.Name] != o.Value {
-		c.warnings = append(c.warnings, Warning{o.Name, "as in Apache Kafka, this setting has no effect in " + o.Source + "; write it into the properties"})
+		c.warnings = append(c.warnings, Warning{
+			o.Name, "as in Apache Kafka, this setting has no effect in " + o.Source + "; write it into the properties",
+		})
 	}
 	return nil
 }
 
-// isMisspelled reports whether name differs from a long known name only in case and in at most two letters.
+// isMisspelled reports whether name differs from a long known name only in case and in at most two
+// letters.
 func isMisspelled(name, known string) bool {
 	name, known = strings.ToLower(name), strings.ToLower(known)
 	allowed := min(len(known)/10, 2)
@@ -293,7 +303,8 @@ func ClientUses(props map[string]string) Uses {
 // first.
 func ZooKeeperUses(props map[string]string) Uses {
 	uses := UsesZooKeeper
-	if strings.EqualFold(trim(props["zookeeper.ssl.client.enable"]), "true") || strings.EqualFold(props["zookeeper.client.secure"], "true") {
+	if strings.EqualFold(trim(props["zookeeper.ssl.client.enable"]), "true") ||
+		strings.EqualFold(props["zookeeper.client.secure"], "true") {
 		uses |= UsesTLS
 	}
 	hasLogin := props[loginConfigKey] != "" || props["zookeeper.sasl.jaas.config"] != ""

@@ -33,8 +33,8 @@ type Listeners struct {
 	Advertised []Listener
 	// InterBroker names the listener for other brokers. It is empty if this node is not a broker.
 	InterBroker string
-	// ControlPlane is the listener where the active controller answers other brokers, if the metadata is in
-	// ZooKeeper. Usually it is InterBroker.
+	// ControlPlane is the listener where the active controller answers other brokers, if the
+	// metadata is in ZooKeeper. Usually it is InterBroker.
 	ControlPlane string
 
 	// AdvertisedController contains the advertised addresses of the controller listeners, in the
@@ -93,7 +93,8 @@ func parseListener(key, text string) (Listener, error) {
 	return Listener{Name: strings.ToUpper(name), Host: host, Port: int(port)}, nil
 }
 
-// protocolMap parses listener.security.protocol.map. If it is not set, controller listeners use PLAINTEXT.
+// protocolMap parses listener.security.protocol.map. If it is not set, controller listeners use
+// PLAINTEXT.
 func (v *Values) protocolMap() (map[string]string, error) {
 	const key = "listener.security.protocol.map"
 	m := map[string]string{}
@@ -122,8 +123,8 @@ func (v *Values) protocolMap() (map[string]string, error) {
 	return m, nil
 }
 
-// ControllerListener is the name and protocol of the listener by which this node reaches the active controller. On ZooKeeper that is one
-// of the brokers' listeners.
+// ControllerListener is the name and protocol of the listener by which this node reaches the active
+// controller. On ZooKeeper that is one of the brokers' listeners.
 func (v *Values) ControllerListener() Listener {
 	protocols, err := v.protocolMap()
 	if err != nil {
@@ -150,15 +151,20 @@ func (v *Values) parseListeners(key string, protocols map[string]string) ([]List
 		}
 		l.Protocol = protocols[l.Name]
 		if l.Protocol == "" {
-			return nil, &Error{Key: key, Value: &text, Reason: fmt.Sprintf("no security protocol for listener %s; add %s:PLAINTEXT to listener.security.protocol.map", l.Name, l.Name)}
+			return nil, &Error{
+				Key:   key,
+				Value: &text,
+				Reason: fmt.Sprintf("no security protocol for listener %s; add %s:PLAINTEXT to listener.security.protocol.map",
+					l.Name, l.Name),
+			}
 		}
 		list = append(list, l)
 	}
 	return list, nil
 }
 
-// Listeners parses the listener settings and checks that they are consistent. It does not resolve names or open
-// ports.
+// Listeners parses the listener settings and checks that they are consistent. It does not resolve
+// names or open ports.
 func (v *Values) Listeners() (*Listeners, error) {
 	protocols, err := v.protocolMap()
 	if err != nil {
@@ -175,10 +181,18 @@ func (v *Values) Listeners() (*Listeners, error) {
 	for i, l := range all {
 		for _, other := range all[:i] {
 			if l.Name == other.Name && !bothFamilies(l, other) {
-				return nil, &Error{Key: "listeners", Value: &text, Reason: "listener " + l.Name + " is listed twice; each listener needs its own name"}
+				return nil, &Error{
+					Key:    "listeners",
+					Value:  &text,
+					Reason: "listener " + l.Name + " is listed twice; each listener needs its own name",
+				}
 			}
 			if l.Port != 0 && l.Port == other.Port && overlap(l.Host, other.Host) {
-				return nil, &Error{Key: "listeners", Value: &text, Reason: fmt.Sprintf("%s and %s have the same port %d", other.Name, l.Name, l.Port)}
+				return nil, &Error{
+					Key:    "listeners",
+					Value:  &text,
+					Reason: fmt.Sprintf("%s and %s have the same port %d", other.Name, l.Name, l.Port),
+				}
 			}
 		}
 	}
@@ -199,7 +213,11 @@ func (v *Values) Listeners() (*Listeners, error) {
 		return nil, err
 	}
 	if len(ls.Broker) == 0 && v.Roles().Broker {
-		return nil, &Error{Key: "listeners", Value: &text, Reason: "all listeners are in controller.listener.names; a broker also needs one for clients"}
+		return nil, &Error{
+			Key:    "listeners",
+			Value:  &text,
+			Reason: "all listeners are in controller.listener.names; a broker also needs one for clients",
+		}
 	}
 	if err := v.advertised(ls, protocols, isController); err != nil {
 		return nil, err
@@ -216,7 +234,8 @@ func (v *Values) Listeners() (*Listeners, error) {
 	return ls, nil
 }
 
-// InterBrokerListener returns the name of the listener for other brokers, or "" if this node is not a broker.
+// InterBrokerListener returns the name of the listener for other brokers, or "" if this node is not
+// a broker.
 func (v *Values) InterBrokerListener() string {
 	if ls, err := v.Listeners(); err == nil {
 		return ls.InterBroker
@@ -291,9 +310,19 @@ func advertise(key, text string, given, listeners []Listener) (list []Listener, 
 		}
 		if l.Host == "0.0.0.0" || l.Host == "::" {
 			if text != "" {
-				return nil, &Error{Key: key, Value: &text, Reason: l.Host + " is not an address that a client can connect to; use a host name or address of this machine"}
+				return nil, &Error{
+					Key:    key,
+					Value:  &text,
+					Reason: l.Host + " is not an address that a client can connect to; use a host name or address of this machine",
+				}
 			}
-			return nil, &Error{Key: "listeners", Value: new(l.String()), Reason: "clients cannot connect to " + l.Host + "; set advertised.listeners to a host name or address of this machine, such as " + l.Name + "://" + hostname() + ":" + strconv.Itoa(l.Port)}
+			return nil, &Error{
+				Key:   "listeners",
+				Value: new(l.String()),
+				Reason: "clients cannot connect to " + l.Host +
+					"; set advertised.listeners to a host name or address of this machine, such as " +
+					l.Name + "://" + hostname() + ":" + strconv.Itoa(l.Port),
+			}
 		}
 		if l.Host == "" {
 			l.Host = hostname()
@@ -329,7 +358,11 @@ func (v *Values) interBroker(ls *Listeners) (string, error) {
 	if len(ls.Advertised) == 1 && v.Source(protocolKey) == SourceDefault {
 		return ls.Advertised[0].Name, nil
 	}
-	return "", &Error{Key: protocolKey, Value: &protocol, Reason: "no advertised listener has this name; set " + nameKey + " to one of " + names(ls.Advertised)}
+	return "", &Error{
+		Key:    protocolKey,
+		Value:  &protocol,
+		Reason: "no advertised listener has this name; set " + nameKey + " to one of " + names(ls.Advertised),
+	}
 }
 
 func names(ls []Listener) string {
@@ -340,8 +373,8 @@ func names(ls []Listener) string {
 	return strings.Join(s, ", ")
 }
 
-// bothFamilies reports whether one listener is for IPv4 and the other for IPv6. These may share a name or a port
-// (KIP-797).
+// bothFamilies reports whether one listener is for IPv4 and the other for IPv6. These may share a
+// name or a port (KIP-797).
 func bothFamilies(a, b Listener) bool {
 	x, y := net.ParseIP(a.Host), net.ParseIP(b.Host)
 	return a.Port == b.Port && x != nil && y != nil && (x.To4() == nil) != (y.To4() == nil)

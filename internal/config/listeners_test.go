@@ -14,11 +14,18 @@ func TestValidListenersAreParsed(t *testing.T) {
 	}{
 		{nil, "PLAINTEXT://:9092", "", "PLAINTEXT://" + host + ":9092", "PLAINTEXT"},
 		{map[string]string{"listeners": "PLAINTEXT://localhost:0"}, "PLAINTEXT://localhost:0", "", "PLAINTEXT://localhost:0", "PLAINTEXT"},
-		{map[string]string{"listeners": "PLAINTEXT://:9092,CONTROLLER://:9093", "controller.listener.names": "CONTROLLER", "advertised.listeners": "PLAINTEXT://kafka.example:9000"},
+		{map[string]string{
+			"listeners": "PLAINTEXT://:9092,CONTROLLER://:9093", "controller.listener.names": "CONTROLLER",
+			"advertised.listeners": "PLAINTEXT://kafka.example:9000",
+		},
 			"PLAINTEXT://:9092", "CONTROLLER://:9093", "PLAINTEXT://kafka.example:9000", "PLAINTEXT"},
-		{map[string]string{"listeners": "in://[::1]:1, out://127.0.0.1:2", "listener.security.protocol.map": "IN:PLAINTEXT,out:plaintext", "inter.broker.listener.name": "in"},
+		{map[string]string{
+			"listeners":                      "in://[::1]:1, out://127.0.0.1:2",
+			"listener.security.protocol.map": "IN:PLAINTEXT,out:plaintext", "inter.broker.listener.name": "in",
+		},
 			"IN://[::1]:1 OUT://127.0.0.1:2", "", "IN://[::1]:1 OUT://127.0.0.1:2", "IN"},
-		{map[string]string{"listeners": "PLAINTEXT://127.0.0.1:1,PLAINTEXT://[::1]:1"}, "PLAINTEXT://127.0.0.1:1 PLAINTEXT://[::1]:1", "", "PLAINTEXT://127.0.0.1:1", "PLAINTEXT"},
+		{map[string]string{"listeners": "PLAINTEXT://127.0.0.1:1,PLAINTEXT://[::1]:1"},
+			"PLAINTEXT://127.0.0.1:1 PLAINTEXT://[::1]:1", "", "PLAINTEXT://127.0.0.1:1", "PLAINTEXT"},
 	} {
 		v, _, err := ParseBroker(c.props)
 		if err != nil {
@@ -37,7 +44,8 @@ func TestValidListenersAreParsed(t *testing.T) {
 			}
 			return strings.Join(s, " ")
 		}
-		if text(ls.Broker) != c.broker || text(ls.Controller) != c.controller || text(ls.Advertised) != c.advert || ls.InterBroker != c.ibl {
+		if text(ls.Broker) != c.broker || text(ls.Controller) != c.controller ||
+			text(ls.Advertised) != c.advert || ls.InterBroker != c.ibl {
 			t.Errorf("%v: %+v", c.props, ls)
 		}
 	}
@@ -77,7 +85,9 @@ func TestInvalidListenersAreRefused(t *testing.T) {
 
 // FuzzListener: a valid listener is the same after formatting and parsing it again.
 func FuzzListener(f *testing.F) {
-	for _, s := range []string{"PLAINTEXT://localhost:9092", "a://[::1]:1", "SSL://:0", "x://[fe80::1%eth0]:5", "://", "a://b", "PLAINTEXT://::1:9092"} {
+	for _, s := range []string{
+		"PLAINTEXT://localhost:9092", "a://[::1]:1", "SSL://:0", "x://[fe80::1%eth0]:5", "://", "a://b", "PLAINTEXT://::1:9092",
+	} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 )
 
-// Live is the configuration of a running broker: its properties, overridden by changes at run time for the cluster
-// and for this broker.
+// Live is the configuration of a running broker: its properties, overridden by changes at run time
+// for the cluster and for this broker.
 type Live struct {
 	current atomic.Pointer[Values]
 	blocked atomic.Pointer[[]string] // blocked holds the result of BlockedListeners.
@@ -39,8 +39,9 @@ func (l *Live) SetStatic(static *Values) {
 // Load returns the current values. It does not block.
 func (l *Live) Load() *Values { return l.current.Load() }
 
-// Subscribe calls f after each change with the old and the new values, one call at a time. f must return quickly and
-// must not call Update or Subscribe. The caller ends the subscription with cancel.
+// Subscribe calls f after each change with the old and the new values, one call at a time. f must
+// return quickly and must not call Update or Subscribe. The caller ends the subscription with
+// cancel.
 func (l *Live) Subscribe(f func(old, new *Values)) (cancel func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

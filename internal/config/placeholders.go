@@ -55,7 +55,8 @@ func placeholderIn(static map[string]string, name, text string) error {
 	if !found {
 		return nil
 	}
-	return fmt.Errorf("%s is not replaced: %s. If the text is meant literally, add the setting's name to %s", shown, whyUnreplaced(static, shown), literalKeysKey)
+	return fmt.Errorf("%s is not replaced: %s. If the text is meant literally, add the setting's name to %s",
+		shown, whyUnreplaced(static, shown), literalKeysKey)
 }
 
 func findPlaceholder(static map[string]string, k *Key, text string) (shown string, found bool) {
@@ -83,7 +84,8 @@ func findPlaceholder(static map[string]string, k *Key, text string) (shown strin
 func whyUnreplaced(static map[string]string, placeholder string) string {
 	m := variable.FindStringSubmatch(placeholder)
 	if m == nil {
-		return "only providers fill in values, such as ${env:NAME} with config.providers=env and " + providerClassKey("env") + "=" + kafkaProvider + "EnvVarConfigProvider"
+		return "only providers fill in values, such as ${env:NAME} with config.providers=env and " +
+			providerClassKey("env") + "=" + kafkaProvider + "EnvVarConfigProvider"
 	}
 	_, hasClass := static[providerClassKey(m[1])]
 	switch {
@@ -111,7 +113,9 @@ func CheckScramPassword(props map[string]string, mechanism, password string) err
 	if !found || slices.Contains(splitList(props[literalKeysKey]), mechanism) {
 		return nil
 	}
-	return fmt.Errorf("the password for %s has %s, which nothing has replaced; a shell does not do so between single quotes. If the text is meant literally, add %[1]s to %[3]s in the properties file", mechanism, shown, literalKeysKey)
+	return fmt.Errorf(
+		"the password for %s has %s, which nothing has replaced; a shell does not do so between single quotes. If the text is meant literally, add %[1]s to %[3]s in the properties file",
+		mechanism, shown, literalKeysKey)
 }
 
 // CheckTemplate validates a security setting that is meant for another node, whose providers are

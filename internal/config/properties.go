@@ -11,8 +11,8 @@ import (
 	"gregor/internal/config/jvm"
 )
 
-// ReadProperties reads a properties file as Java does (see [properties.Parse]). Blanks at the end of a value are part
-// of it. A path that loses its backslashes is refused with [ErrBackslashes].
+// ReadProperties reads a properties file as Java does (see [properties.Parse]). Blanks at the end
+// of a value are part of it. A path that loses its backslashes is refused with [ErrBackslashes].
 func ReadProperties(path string) (map[string]string, error) {
 	props, _, err := ReadServerProperties(path, nil)
 	return props, err
@@ -42,8 +42,9 @@ func ReadServerProperties(path string, pairs []string) (map[string]string, []War
 	return props, warnings, nil
 }
 
-// ReadClientProperties reads the settings of a consumer, a producer or a tool. Blanks around a value are removed, as
-// Kafka does for all typed settings, and values may come from config.providers.
+// ReadClientProperties reads the settings of a consumer, a producer or a tool. Blanks around a
+// value are removed, as Kafka does for all typed settings, and values may come from
+// config.providers.
 func ReadClientProperties(path string, java jvm.Options) (map[string]string, error) {
 	props, err := ReadProperties(path)
 	if err != nil {

@@ -18,7 +18,9 @@ func TestPropertiesFilesAreReadAsInJava(t *testing.T) {
 		t.Fatal(err)
 	}
 	got, err := ReadProperties(path)
-	want := map[string]string{"log.dirs": "/a,/b  ", "node.id": "4", "broker.rack": "${HOME}", "empty": "", "\u00fc": "\u00e4", "win": "C:\\data"}
+	want := map[string]string{
+		"log.dirs": "/a,/b  ", "node.id": "4", "broker.rack": "${HOME}", "empty": "", "\u00fc": "\u00e4", "win": "C:\\data",
+	}
 	if err != nil || !maps.Equal(got, want) {
 		t.Errorf("%v, %v", got, err)
 	}
@@ -29,8 +31,11 @@ func TestPropertiesFilesAreReadAsInJava(t *testing.T) {
 
 // Blanks around a value are part of it in the file, but not in the value of a typed key.
 func TestTypedValuesAreTrimmed(t *testing.T) {
-	v := parse(t, map[string]string{"log.dirs": " /a , /b\t", "broker.rack": "r1 ", "num.partitions": "3 \f", "compression.type": "zstd  ", "plugin.separator": ", "})
-	if !slices.Equal(v.LogDirs(), []string{"/a", "/b"}) || v.String("broker.rack") != "r1" || v.Int("num.partitions") != 3 || v.String("compression.type") != "zstd" {
+	v := parse(t, map[string]string{
+		"log.dirs": " /a , /b\t", "broker.rack": "r1 ", "num.partitions": "3 \f", "compression.type": "zstd  ", "plugin.separator": ", ",
+	})
+	if !slices.Equal(v.LogDirs(), []string{"/a", "/b"}) || v.String("broker.rack") != "r1" ||
+		v.Int("num.partitions") != 3 || v.String("compression.type") != "zstd" {
 		t.Errorf("%q %q %d %q", v.LogDirs(), v.String("broker.rack"), v.Int("num.partitions"), v.String("compression.type"))
 	}
 	if text, _ := v.Text("plugin.separator"); text != ", " {
@@ -40,11 +45,13 @@ func TestTypedValuesAreTrimmed(t *testing.T) {
 
 func TestClientPropertiesAreTrimmed(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "client.properties")
-	if err := os.WriteFile(path, []byte("security.protocol=SSL \r\nsasl.jaas.config=Login required \\\r\n  password=\"p\xe4\";\r\n"), 0o600); err != nil {
+	if err := os.WriteFile(path,
+		[]byte("security.protocol=SSL \r\nsasl.jaas.config=Login required \\\r\n  password=\"p\xe4\";\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	got, err := ReadClientProperties(path, nil)
-	if want := map[string]string{"security.protocol": "SSL", "sasl.jaas.config": "Login required password=\"p\u00e4\";"}; err != nil || !maps.Equal(got, want) {
+	if want := map[string]string{"security.protocol": "SSL", "sasl.jaas.config": "Login required password=\"p\u00e4\";"}; err != nil ||
+		!maps.Equal(got, want) {
 		t.Errorf("%q, %v", got, err)
 	}
 }

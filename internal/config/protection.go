@@ -16,7 +16,8 @@ var builtIn = map[string][]string{
 	"ssl.keymanager.algorithm":   {"SunX509", "NewSunX509", "PKIX", "IbmX509", "NewIbmX509"},
 	"ssl.trustmanager.algorithm": {"PKIX", "SunPKIX", "SunX509", "X509", "X.509", "IbmPKIX", "IbmX509"},
 	"sasl.login.class": {
-		kafkaSecurity + "authenticator.DefaultLogin", kafkaSecurity + "kerberos.KerberosLogin", kafkaSecurity + "oauthbearer.internals.OAuthBearerRefreshingLogin",
+		kafkaSecurity + "authenticator.DefaultLogin", kafkaSecurity + "kerberos.KerberosLogin",
+		kafkaSecurity + "oauthbearer.internals.OAuthBearerRefreshingLogin",
 	},
 	"sasl.client.callback.handler.class": {
 		kafkaSecurity + "authenticator.SaslClientCallbackHandler", kafkaSecurity + "kerberos.KerberosClientCallbackHandler",
@@ -34,13 +35,16 @@ func (k *Key) IsBuiltIn(text string) bool {
 	return slices.ContainsFunc(builtIn[k.Name], func(own string) bool { return strings.EqualFold(own, trim(text)) })
 }
 
-// CheckImplementation refuses a setting of a broker or a client that asks for another implementation of TLS.
+// CheckImplementation refuses a setting of a broker or a client that asks for another
+// implementation of TLS.
 func CheckImplementation(name, text string) error {
 	k := keyOf(name)
-	if k == nil || k.Status != Used || !strings.HasPrefix(k.Name, "ssl.") || builtIn[k.Name] == nil || trim(text) == "" || k.IsBuiltIn(text) {
+	if k == nil || k.Status != Used || !strings.HasPrefix(k.Name, "ssl.") ||
+		builtIn[k.Name] == nil || trim(text) == "" || k.IsBuiltIn(text) {
 		return nil
 	}
-	return verbatimError(name, "%s=%s is not supported: Java classes cannot be loaded; remove it to use the TLS that is built in", name, trim(text))
+	return verbatimError(name, "%s=%s is not supported: Java classes cannot be loaded; remove it to use the TLS that is built in",
+		name, trim(text))
 }
 
 // checkProtection refuses settings that ask for protection and would have no effect.
@@ -89,7 +93,10 @@ func prefixWarnings(v *Values) []Warning {
 	for _, name := range sortedKeys(v.extra) {
 		m := listenerPrefix.FindStringSubmatch(name)
 		if m != nil && m[2] == "sasl.jaas.config" {
-			list = append(list, Warning{name, "a broker does not use it: put the mechanism after the listener's name, such as listener.name." + m[1] + ".plain.sasl.jaas.config"})
+			list = append(list, Warning{
+				name, "a broker does not use it: put the mechanism after the listener's name, such as listener.name." +
+					m[1] + ".plain.sasl.jaas.config",
+			})
 		} else if meant := v.overlooked(name); meant != "" {
 			list = append(list, Warning{name, "it has no effect: write it as " + meant})
 		} else if why := v.listenerWarning(name); why != "" && listenerOverride(name) != nil {

@@ -144,7 +144,12 @@ func providersOf(props map[string]string, files *providerFiles) (providers, erro
 		class = trim(class)
 		open := providerClasses[class]
 		if open == nil {
-			return nil, &Error{Key: key, Value: &class, Reason: "this program cannot load Java classes; use EnvVarConfigProvider, FileConfigProvider or DirectoryConfigProvider of " + strings.TrimSuffix(kafkaProvider, ".")}
+			return nil, &Error{
+				Key:   key,
+				Value: &class,
+				Reason: "this program cannot load Java classes; use EnvVarConfigProvider, FileConfigProvider or DirectoryConfigProvider of " +
+					strings.TrimSuffix(kafkaProvider, "."),
+			}
 		}
 		params := map[string]string{}
 		for k, v := range props {
@@ -226,7 +231,8 @@ func directoryProvider(params map[string]string, files *providerFiles) (provider
 	}, nil
 }
 
-// allowedPaths parses allowed.paths, a list of directories and files. Everything else must not be read.
+// allowedPaths parses allowed.paths, a list of directories and files. Everything else must not be
+// read.
 func allowedPaths(params map[string]string) (func(path string) bool, error) {
 	if params[allowedPathsKey] == "" {
 		return func(string) bool { return true }, nil

@@ -72,15 +72,23 @@ func TestInvalidProvidersAreRefused(t *testing.T) {
 		props map[string]string
 		want  string
 	}{
-		"another class": {map[string]string{"config.providers": "vault", "config.providers.vault.class": "com.example.Vault"}, "Java class"},
-		"a file that is not there": {map[string]string{"config.providers": "f", "config.providers.f.class": kafkaProvider + "FileConfigProvider",
-			"broker.rack": "${f:/no/such/file:x}"}, "/no/such/file"},
-		"a path in the environment": {map[string]string{"config.providers": "e", "config.providers.e.class": kafkaProvider + "EnvVarConfigProvider",
-			"broker.rack": "${e:a:b}"}, "no path"},
+		"another class": {
+			map[string]string{"config.providers": "vault", "config.providers.vault.class": "com.example.Vault"}, "Java class",
+		},
+		"a file that is not there": {
+			map[string]string{"config.providers": "f", "config.providers.f.class": kafkaProvider + "FileConfigProvider",
+				"broker.rack": "${f:/no/such/file:x}"}, "/no/such/file",
+		},
+		"a path in the environment": {
+			map[string]string{"config.providers": "e", "config.providers.e.class": kafkaProvider + "EnvVarConfigProvider",
+				"broker.rack": "${e:a:b}"}, "no path",
+		},
 		"a directory without a provider": {map[string]string{"log.dirs": "${env:DATA}"}, "config.providers=env"},
 		"a directory of a shell":         {map[string]string{"log.dirs": "/a,${HOME}/data"}, "${HOME}/data is not a directory"},
-		"a directory without a value": {map[string]string{"config.providers": "e", "config.providers.e.class": kafkaProvider + "EnvVarConfigProvider",
-			"log.dirs": "${e:GREGOR_TEST_MISSING}"}, "${e:GREGOR_TEST_MISSING}: the provider in config.providers has no such value"},
+		"a directory without a value": {
+			map[string]string{"config.providers": "e", "config.providers.e.class": kafkaProvider + "EnvVarConfigProvider",
+				"log.dirs": "${e:GREGOR_TEST_MISSING}"}, "${e:GREGOR_TEST_MISSING}: the provider in config.providers has no such value",
+		},
 	} {
 		if _, _, err := ParseBroker(c.props); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v", name, err)
@@ -90,7 +98,8 @@ func TestInvalidProvidersAreRefused(t *testing.T) {
 
 func TestClientsCanUseProviders(t *testing.T) {
 	t.Setenv("GREGOR_TEST_PASSWORD", "p=1 2")
-	path := write(t, "client.properties", "config.providers=env\nconfig.providers.env.class="+kafkaProvider+"EnvVarConfigProvider\nssl.key.password=${env:GREGOR_TEST_PASSWORD}\n")
+	path := write(t, "client.properties", "config.providers=env\nconfig.providers.env.class="+
+		kafkaProvider+"EnvVarConfigProvider\nssl.key.password=${env:GREGOR_TEST_PASSWORD}\n")
 	props, err := ReadClientProperties(path, nil)
 	if err != nil || props["ssl.key.password"] != "p=1 2" {
 		t.Errorf("%q, %v", props, err)
@@ -100,11 +109,13 @@ func TestClientsCanUseProviders(t *testing.T) {
 // TestAllowedPathIsThePathThatIsRead: .. after a link does not lead out of allowed.paths.
 func TestAllowedPathIsThePathThatIsRead(t *testing.T) {
 	allowed, outside := filepath.Dir(write(t, "secrets", "key=inside")), filepath.Dir(write(t, "secrets", "key=outside"))
-	if err := errors.Join(os.Mkdir(filepath.Join(outside, "below"), 0o700), os.Symlink(filepath.Join(outside, "below"), filepath.Join(allowed, "link"))); err != nil {
+	if err := errors.Join(os.Mkdir(filepath.Join(outside, "below"), 0o700),
+		os.Symlink(filepath.Join(outside, "below"), filepath.Join(allowed, "link"))); err != nil {
 		t.Fatal(err)
 	}
 	props, _, err := resolve(map[string]string{
-		providersKey: "file", providerClassKey("file"): kafkaProvider + "FileConfigProvider", providersKey + ".file.param.allowed.paths": allowed,
+		providersKey: "file", providerClassKey("file"): kafkaProvider + "FileConfigProvider",
+		providersKey + ".file.param.allowed.paths": allowed,
 		"broker.rack": "${file:" + allowed + "/link/../secrets:key}",
 	})
 	if err != nil || props["broker.rack"] != "inside" {

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// Roles are the roles of a process (process.roles). A configuration without roles is a single node, which has both.
+// Roles are the roles of a process (process.roles). A configuration without roles is a single node,
+// which has both.
 type Roles struct {
 	Broker, Controller bool
 }
@@ -43,7 +44,8 @@ type Quorum struct {
 	Bootstrap []string // controller.quorum.bootstrap.servers, host:port
 }
 
-// Roles returns process.roles. With ZooKeeper every node is a broker and can become the active controller.
+// Roles returns process.roles. With ZooKeeper every node is a broker and can become the active
+// controller.
 func (v *Values) Roles() Roles {
 	if !v.Has("process.roles") {
 		return Roles{Broker: true, Controller: true}
@@ -64,8 +66,8 @@ func (v *Values) IsAlone() bool {
 	if len(q.Voters) > 0 {
 		return len(q.Voters) == 1
 	}
-	// A single bootstrap server may be this node, or a member of a quorum that this node should join. Without
-	// process.roles it can only be this node.
+	// A single bootstrap server may be this node, or a member of a quorum that this node should
+	// join. Without process.roles it can only be this node.
 	return len(q.Bootstrap) == 0 || !v.Has("process.roles")
 }
 
@@ -101,10 +103,18 @@ func ParseVoters(entries []string) (voters []Voter, err error) {
 		}
 		for _, other := range voters {
 			if other.ID == int32(n) {
-				return voters, &Error{Key: votersKey, Value: &text, Reason: fmt.Sprintf("voter %d is listed twice; each node needs its own id", n)}
+				return voters, &Error{
+					Key:    votersKey,
+					Value:  &text,
+					Reason: fmt.Sprintf("voter %d is listed twice; each node needs its own id", n),
+				}
 			}
 			if other.Host == host && other.Port == port {
-				return voters, &Error{Key: votersKey, Value: &text, Reason: fmt.Sprintf("voters %d and %d have the same address", other.ID, n)}
+				return voters, &Error{
+					Key:    votersKey,
+					Value:  &text,
+					Reason: fmt.Sprintf("voters %d and %d have the same address", other.ID, n),
+				}
 			}
 		}
 		voters = append(voters, Voter{ID: int32(n), Host: host, Port: port})
@@ -162,11 +172,24 @@ func checkRoles(v *Values) error {
 	roles := v.Roles()
 	switch {
 	case !v.Has(rolesKey) && len(q.Voters) > 1:
-		return &Error{Key: votersKey, Value: &votersText, Reason: "with several voters process.roles must be set; use process.roles=broker,controller, controller or broker"}
+		return &Error{
+			Key:    votersKey,
+			Value:  &votersText,
+			Reason: "with several voters process.roles must be set; use process.roles=broker,controller, controller or broker",
+		}
 	case !v.Has(rolesKey) && len(q.Bootstrap) > 1:
-		return &Error{Key: serversKey, Value: &serversText, Reason: "with several controllers process.roles must be set; use process.roles=broker,controller, controller or broker"}
+		return &Error{
+			Key:    serversKey,
+			Value:  &serversText,
+			Reason: "with several controllers process.roles must be set; use process.roles=broker,controller, controller or broker",
+		}
 	case !roles.Controller && len(q.Voters) == 0 && len(q.Bootstrap) == 0:
-		return &Error{Key: rolesKey, Value: &rolesText, Reason: "a node that is only a broker must know the controllers; set " + serversKey + " to their addresses (host:port, ...), or " + votersKey + " to all of them (id@host:port, ...)"}
+		return &Error{
+			Key:   rolesKey,
+			Value: &rolesText,
+			Reason: "a node that is only a broker must know the controllers; set " + serversKey +
+				" to their addresses (host:port, ...), or " + votersKey + " to all of them (id@host:port, ...)",
+		}
 	}
 	own, known := v.NodeID()
 	if !known || len(q.Voters) == 0 {
@@ -175,16 +198,33 @@ func checkRoles(v *Values) error {
 	votes := slices.ContainsFunc(q.Voters, func(o Voter) bool { return o.ID == own })
 	switch {
 	case roles.Controller && !votes && len(q.Voters) == 1:
-		return &Error{Key: votersKey, Value: &votersText, Reason: fmt.Sprintf("the only voter must be this node, node.id=%d; name the others too if there are several", own)}
+		return &Error{
+			Key:    votersKey,
+			Value:  &votersText,
+			Reason: fmt.Sprintf("the only voter must be this node, node.id=%d; name the others too if there are several", own),
+		}
 	case roles.Controller && !votes:
-		return &Error{Key: votersKey, Value: &votersText, Reason: fmt.Sprintf("this node, node.id=%d, has the role controller and must be one of the voters; add it to the list of every node, or set process.roles=broker", own)}
+		return &Error{
+			Key:   votersKey,
+			Value: &votersText,
+			Reason: fmt.Sprintf(
+				"this node, node.id=%d, has the role controller and must be one of the voters; add it to the list of every node, or set process.roles=broker",
+				own),
+		}
 	case !roles.Controller && votes:
-		return &Error{Key: votersKey, Value: &votersText, Reason: fmt.Sprintf("this node, node.id=%d, has only the role broker and must not be a voter; give it another node.id, or set process.roles=broker,controller", own)}
+		return &Error{
+			Key:   votersKey,
+			Value: &votersText,
+			Reason: fmt.Sprintf(
+				"this node, node.id=%d, has only the role broker and must not be a voter; give it another node.id, or set process.roles=broker,controller",
+				own),
+		}
 	}
 	return nil
 }
 
-// checkControllerListeners checks that a node has controller listeners if and only if it is a controller.
+// checkControllerListeners checks that a node has controller listeners if and only if it is a
+// controller.
 func (v *Values) checkControllerListeners(ls *Listeners) error {
 	const key = "controller.listener.names"
 	text, _ := v.Text(key)
@@ -194,17 +234,43 @@ func (v *Values) checkControllerListeners(ls *Listeners) error {
 	case v.OnZooKeeper():
 		return nil
 	case !roles.Controller && len(v.List(key)) == 0:
-		return &Error{Key: key, Value: &text, Reason: "a node that is only a broker needs the name of the controllers' listener, such as CONTROLLER"}
+		return &Error{
+			Key:    key,
+			Value:  &text,
+			Reason: "a node that is only a broker needs the name of the controllers' listener, such as CONTROLLER",
+		}
 	case !roles.Controller && len(ls.Controller) > 0:
-		return &Error{Key: "listeners", Value: &listeners, Reason: fmt.Sprintf("%s is a controller listener, but this node is only a broker; remove it, or set process.roles=broker,controller", ls.Controller[0].Name)}
+		return &Error{
+			Key:   "listeners",
+			Value: &listeners,
+			Reason: fmt.Sprintf(
+				"%s is a controller listener, but this node is only a broker; remove it, or set process.roles=broker,controller",
+				ls.Controller[0].Name),
+		}
 	case roles.Controller && !roles.Broker && len(ls.Broker) > 0:
-		return &Error{Key: "listeners", Value: &listeners, Reason: fmt.Sprintf("%s is not a controller listener, but this node is only a controller; list it in controller.listener.names, remove it, or set process.roles=broker,controller", ls.Broker[0].Name)}
+		return &Error{
+			Key:   "listeners",
+			Value: &listeners,
+			Reason: fmt.Sprintf(
+				"%s is not a controller listener, but this node is only a controller; list it in controller.listener.names, remove it, or set process.roles=broker,controller",
+				ls.Broker[0].Name),
+		}
 	case v.IsAlone() && roles.Broker:
 		return nil // no other node has to reach a single node
 	case roles.Controller && len(v.List(key)) == 0:
-		return &Error{Key: key, Value: &text, Reason: "a controller needs a listener for the other nodes: add CONTROLLER://:9093 to listeners and set controller.listener.names=CONTROLLER"}
+		return &Error{
+			Key:    key,
+			Value:  &text,
+			Reason: "a controller needs a listener for the other nodes: add CONTROLLER://:9093 to listeners and set controller.listener.names=CONTROLLER",
+		}
 	case roles.Controller && len(ls.Controller) == 0:
-		return &Error{Key: "listeners", Value: &listeners, Reason: fmt.Sprintf("a controller needs a listener for the other nodes: add %[1]s://:9093, because controller.listener.names=%[1]s", strings.ToUpper(v.List(key)[0]))}
+		return &Error{
+			Key:   "listeners",
+			Value: &listeners,
+			Reason: fmt.Sprintf(
+				"a controller needs a listener for the other nodes: add %[1]s://:9093, because controller.listener.names=%[1]s",
+				strings.ToUpper(v.List(key)[0])),
+		}
 	}
 	return nil
 }

@@ -47,8 +47,10 @@ func TestValidQuorumSettingsAreParsed(t *testing.T) {
 		{"controller", controller, "controller", false, "[1@a:9093 2@b:9093 3@[::1]:9093] []"},
 		{"controller alone", with(controller, "controller.quorum.voters=1@a:9093"), "controller", true, "[1@a:9093] []"},
 		{"broker", broker, "broker", false, "[1@a:9093 2@b:9093 3@[::1]:9093] []"},
-		{"broker, servers", with(broker, "controller.quorum.voters=-", "controller.quorum.bootstrap.servers=a:1, b:2,a:1"), "broker", false, "[] [a:1 b:2]"},
-		{"one of many", with(combined, "controller.quorum.voters=-", "controller.quorum.bootstrap.servers=a:1"), "broker,controller", false, "[] [a:1]"},
+		{"broker, servers", with(broker, "controller.quorum.voters=-", "controller.quorum.bootstrap.servers=a:1, b:2,a:1"),
+			"broker", false, "[] [a:1 b:2]"},
+		{"one of many", with(combined, "controller.quorum.voters=-", "controller.quorum.bootstrap.servers=a:1"),
+			"broker,controller", false, "[] [a:1]"},
 	} {
 		v, _, err := ParseBroker(c.props)
 		if err != nil {
@@ -56,7 +58,8 @@ func TestValidQuorumSettingsAreParsed(t *testing.T) {
 			continue
 		}
 		q, err := v.Quorum()
-		if got := fmt.Sprint(q.Voters, " ", q.Bootstrap); err != nil || got != c.want || v.Roles().String() != c.roles || v.IsAlone() != c.alone {
+		if got := fmt.Sprint(q.Voters, " ", q.Bootstrap); err != nil ||
+			got != c.want || v.Roles().String() != c.roles || v.IsAlone() != c.alone {
 			t.Errorf("%s: roles %s, alone %v, %s, %v", c.name, v.Roles(), v.IsAlone(), got, err)
 		}
 	}
@@ -71,7 +74,8 @@ func TestInvalidQuorumSettingsAreRefused(t *testing.T) {
 		want  []string
 	}{
 		{"no roles", with(combined, "process.roles=-"), []string{"controller.quorum.voters", "use process.roles="}},
-		{"no roles, servers", with(nil, "controller.quorum.bootstrap.servers=a:1,b:1"), []string{"controller.quorum.bootstrap.servers", "use process.roles="}},
+		{"no roles, servers", with(nil, "controller.quorum.bootstrap.servers=a:1,b:1"),
+			[]string{"controller.quorum.bootstrap.servers", "use process.roles="}},
 		{"unknown role", with(combined, "process.roles=zookeeper"), []string{"process.roles", "broker, controller"}},
 		{"no role", with(combined, "process.roles="), []string{"process.roles", "at least one role"}},
 		{"not a voter", with(combined, "node.id=9"), []string{"node.id=9", "must be one of the voters"}},
@@ -84,14 +88,19 @@ func TestInvalidQuorumSettingsAreRefused(t *testing.T) {
 		{"no port", with(combined, "controller.quorum.voters=1@a:0,2@b:1"), []string{"id@host:port"}},
 		{"any address", with(combined, "controller.quorum.voters=1@0.0.0.0:1,2@b:1"), []string{"id@host:port"}},
 		{"bad server", with(broker, "controller.quorum.bootstrap.servers=a"), []string{"controller.quorum.bootstrap.servers", "host:port"}},
-		{"any server", with(broker, "controller.quorum.bootstrap.servers=0.0.0.0:9093"), []string{"0.0.0.0 is not an address that other nodes can connect to"}},
+		{"any server", with(broker, "controller.quorum.bootstrap.servers=0.0.0.0:9093"),
+			[]string{"0.0.0.0 is not an address that other nodes can connect to"}},
 		{"no listener", with(combined, "listeners=PLAINTEXT://:9092"), []string{"listeners", "add CONTROLLER://:9093"}},
-		{"no listener names", with(combined, "controller.listener.names=-", "listeners=PLAINTEXT://:9092"), []string{"controller.listener.names", "add CONTROLLER://:9093"}},
+		{"no listener names", with(combined, "controller.listener.names=-", "listeners=PLAINTEXT://:9092"),
+			[]string{"controller.listener.names", "add CONTROLLER://:9093"}},
 		{"broker without names", with(broker, "controller.listener.names=-"), []string{"controller.listener.names", "such as CONTROLLER"}},
-		{"broker listens for controllers", with(broker, "listeners=PLAINTEXT://:9092,CONTROLLER://:9093"), []string{"listeners", "only a broker"}},
-		{"controller listens for clients", with(controller, "listeners=PLAINTEXT://:9092,CONTROLLER://:9093"), []string{"listeners", "only a controller"}},
+		{"broker listens for controllers",
+			with(broker, "listeners=PLAINTEXT://:9092,CONTROLLER://:9093"), []string{"listeners", "only a broker"}},
+		{"controller listens for clients",
+			with(controller, "listeners=PLAINTEXT://:9092,CONTROLLER://:9093"), []string{"listeners", "only a controller"}},
 		{"combined without clients", with(combined, "listeners=CONTROLLER://:9093"), []string{"a broker also needs one for clients"}},
-		{"advertised at any address", with(controller, "advertised.listeners=CONTROLLER://0.0.0.0:9093"), []string{"advertised.listeners", "0.0.0.0"}},
+		{"advertised at any address", with(controller, "advertised.listeners=CONTROLLER://0.0.0.0:9093"),
+			[]string{"advertised.listeners", "0.0.0.0"}},
 	} {
 		_, _, err := ParseBroker(c.props)
 		if err == nil {
@@ -118,8 +127,10 @@ func TestControllerListenersGetAdvertisedAddresses(t *testing.T) {
 		{with(combined, "advertised.listeners=PLAINTEXT://x:1"), "[PLAINTEXT://x:1]", "[CONTROLLER://a:9093]"},
 		{controller, "[]", "[CONTROLLER://a:9093]"},
 		{with(controller, "advertised.listeners=CONTROLLER://y:2"), "[]", "[CONTROLLER://y:2]"},
-		{with(controller, "controller.quorum.voters=", "controller.quorum.bootstrap.servers=a:9093"), "[]", "[CONTROLLER://" + hostname() + ":9093]"},
-		{with(controller, "listeners=ADMIN://x:1,CONTROLLER://x:2", "controller.listener.names=CONTROLLER,ADMIN"), "[]", "[CONTROLLER://x:2 ADMIN://x:1]"},
+		{with(controller, "controller.quorum.voters=", "controller.quorum.bootstrap.servers=a:9093"),
+			"[]", "[CONTROLLER://" + hostname() + ":9093]"},
+		{with(controller, "listeners=ADMIN://x:1,CONTROLLER://x:2", "controller.listener.names=CONTROLLER,ADMIN"),
+			"[]", "[CONTROLLER://x:2 ADMIN://x:1]"},
 	} {
 		v, _, err := ParseBroker(c.props)
 		if err != nil {

@@ -17,10 +17,12 @@ const (
 	keyStorePath = "listener.name.clients.ssl.keystore.location"
 )
 
-// secured returns the properties of a broker whose listener CLIENTS has TLS and PLAIN, with more lines.
+// secured returns the properties of a broker whose listener CLIENTS has TLS and PLAIN, with more
+// lines.
 func secured(lines ...string) map[string]string {
 	props := map[string]string{
-		"listeners": "CLIENTS://:9092,OPEN://:9094", "listener.security.protocol.map": "CLIENTS:SASL_SSL,OPEN:PLAINTEXT", "inter.broker.listener.name": "OPEN",
+		"listeners":                      "CLIENTS://:9092,OPEN://:9094",
+		"listener.security.protocol.map": "CLIENTS:SASL_SSL,OPEN:PLAINTEXT", "inter.broker.listener.name": "OPEN",
 		"sasl.enabled.mechanisms": "PLAIN", authorizerKey: standardAuthorizer,
 		providersKey: "file,noclass", providerClassKey("file"): kafkaProvider + "FileConfigProvider",
 	}
@@ -94,7 +96,8 @@ func TestLineThatMayBeASecretIsNotShown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if shown := fmt.Sprint(warnings, NewLive(v).DescribeBroker()); strings.Contains(shown, "sesame") || !strings.Contains(shown, "a line without a setting") {
+	if shown := fmt.Sprint(warnings, NewLive(v).DescribeBroker()); strings.Contains(shown, "sesame") ||
+		!strings.Contains(shown, "a line without a setting") {
 		t.Errorf("warnings %v, or the description, show the line or say nothing of it", warnings)
 	}
 }
@@ -127,14 +130,17 @@ func TestReferenceAtRunTimeIsReadAgainAndKept(t *testing.T) {
 func TestUnresolvedSettingBlocksOnlyItsListener(t *testing.T) {
 	secrets := write(t, "secrets", "admin=real")
 	for name, own := range map[string]map[string]string{
-		"no file":          {clientsLogin: users("${file:/nothing/here:admin}")},
-		"no regular file":  {clientsLogin: users("${file:" + os.DevNull + ":admin}")},
-		"a huge file":      {clientsLogin: users("${file:" + write(t, "huge", "admin=real\n"+strings.Repeat("#", maxProvidedBytes)) + ":admin}")},
+		"no file":         {clientsLogin: users("${file:/nothing/here:admin}")},
+		"no regular file": {clientsLogin: users("${file:" + os.DevNull + ":admin}")},
+		"a huge file": {
+			clientsLogin: users("${file:" + write(t, "huge", "admin=real\n"+strings.Repeat("#", maxProvidedBytes)) + ":admin}"),
+		},
 		"a template":       {clientsLogin: users("${ADMIN_PASSWORD}")},
 		"another provider": {clientsLogin: users("${file:" + secrets + ":admin}"), "config.providers.file.param.allowed.paths": "/run"},
 		"a mechanism whose login has a placeholder": {"sasl.enabled.mechanisms": "SCRAM-SHA-512"},
 	} {
-		l := securedLive(t, clientsLogin+"="+users("old"), "listener.name.clients.scram-sha-512.sasl.jaas.config="+users("${ADMIN_PASSWORD}"))
+		l := securedLive(t, clientsLogin+"="+users("old"),
+			"listener.name.clients.scram-sha-512.sasl.jaas.config="+users("${ADMIN_PASSWORD}"))
 		calls := 0
 		l.Subscribe(func(_, _ *Values) {
 			calls++
@@ -158,7 +164,8 @@ func TestUnresolvedSettingBlocksOnlyItsListener(t *testing.T) {
 func TestValueOfAReferenceIsNotShown(t *testing.T) {
 	reference := "${file:" + write(t, "secrets", "root=open,sesame") + ":root}"
 	l := securedLive(t)
-	if err := l.Update(map[string]string{"metric.reporters": reference}, map[string]string{keyStorePath: reference, "sasl.kerberos.service.name": reference}); err != nil {
+	if err := l.Update(map[string]string{"metric.reporters": reference},
+		map[string]string{keyStorePath: reference, "sasl.kerberos.service.name": reference}); err != nil {
 		t.Fatal(err)
 	}
 	var shown []string
@@ -180,10 +187,13 @@ func TestValueOfAReferenceIsNotShown(t *testing.T) {
 
 func TestProviderCanOnlyBeRepeatedAtRunTime(t *testing.T) {
 	v := securedLive(t).Load()
-	if err := ValidateBrokerUpdate(v, map[string]string{providersKey: "file", providerClassKey("file"): kafkaProvider + "FileConfigProvider"}, true); err != nil {
+	if err := ValidateBrokerUpdate(v,
+		map[string]string{providersKey: "file", providerClassKey("file"): kafkaProvider + "FileConfigProvider"}, true); err != nil {
 		t.Error(err)
 	}
-	for name, text := range map[string]string{providersKey: "env", "config.providers.file.param.allowed.paths": "/", literalKeysKey: clientsLogin} {
+	for name, text := range map[string]string{
+		providersKey: "env", "config.providers.file.param.allowed.paths": "/", literalKeysKey: clientsLogin,
+	} {
 		if err := ValidateBrokerUpdate(v, map[string]string{name: text}, true); !errors.Is(err, ErrNotDynamic) {
 			t.Errorf("%s: %v, want ErrNotDynamic", name, err)
 		}
@@ -192,7 +202,9 @@ func TestProviderCanOnlyBeRepeatedAtRunTime(t *testing.T) {
 
 func TestOtherNodeGetsReferencesButNoTemplates(t *testing.T) {
 	v := securedLive(t).Load()
-	for password, accepted := range map[string]bool{"${vault:/kafka:admin}": true, "${ADMIN_PASSWORD}": false, "${ADMIN_PASSWORD:-admin}": false} {
+	for password, accepted := range map[string]bool{
+		"${vault:/kafka:admin}": true, "${ADMIN_PASSWORD}": false, "${ADMIN_PASSWORD:-admin}": false,
+	} {
 		if err := v.CheckTemplate(clientsLogin, users(password)); (err == nil) != accepted {
 			t.Errorf("%s: %v", password, err)
 		}

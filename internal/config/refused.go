@@ -20,8 +20,8 @@ func (k *Key) Effect() string {
 	return ""
 }
 
-// checkRefused refuses settings that this program does not support, if ignoring them would cost security, durability
-// or data.
+// checkRefused refuses settings that this program does not support, if ignoring them would cost
+// security, durability or data.
 func checkRefused(v *Values) error {
 	if _, err := CheckJava(v.staticProps(), v.javaUses()); err != nil {
 		return err
@@ -35,7 +35,8 @@ func checkRefused(v *Values) error {
 	usesSASL := v.usesSASL()
 	for _, name := range sortedKeys(v.texts()) {
 		k := keyOf(name)
-		if k == nil || k.Status != Refused || strings.HasPrefix(k.Name, "sasl.") && !usesSASL || k.Name == "password.encoder.secret" && !v.OnZooKeeper() {
+		if k == nil || k.Status != Refused || strings.HasPrefix(k.Name, "sasl.") && !usesSASL ||
+			k.Name == "password.encoder.secret" && !v.OnZooKeeper() {
 			continue
 		}
 		text, _ := v.Text(name)
@@ -57,7 +58,9 @@ func checkRefused(v *Values) error {
 // usesSASL reports whether any listener of this node uses SASL.
 func (v *Values) usesSASL() bool {
 	ls, err := v.Listeners()
-	return err == nil && slices.ContainsFunc(append(slices.Clone(ls.Broker), ls.Controller...), func(l Listener) bool { return strings.HasPrefix(l.Protocol, "SASL_") })
+	return err == nil && slices.ContainsFunc(append(slices.Clone(ls.Broker), ls.Controller...), func(l Listener) bool {
+		return strings.HasPrefix(l.Protocol, "SASL_")
+	})
 }
 
 // texts returns the unparsed values of all settings that are explicitly set, including unknown

@@ -24,8 +24,8 @@ var asking = map[string]string{
 	"transaction.two.phase.commit.enable":  "true",
 }
 
-// Each key with the status refused is refused with such a value. The error names the key and says what to do. The
-// default is accepted. A value for a single listener is refused too.
+// Each key with the status refused is refused with such a value. The error names the key and says
+// what to do. The default is accepted. A value for a single listener is refused too.
 func TestRefusedKeysAcceptOnlyTheirDefault(t *testing.T) {
 	const sasl = "SASL_PLAINTEXT://:9092" // without such a listener, settings of SASL have nothing to decide
 	n := 0
@@ -39,8 +39,11 @@ func TestRefusedKeysAcceptOnlyTheirDefault(t *testing.T) {
 			t.Errorf("the test has no value for %s", k.Name)
 			continue
 		}
-		_, _, err := ParseBroker(map[string]string{"listeners": sasl, "zookeeper.connect": "localhost:2181", "security.inter.broker.protocol": "SASL_PLAINTEXT", k.Name: value})
-		if err == nil || !strings.Contains(err.Error(), k.Name) || !strings.Contains(err.Error(), k.Why) || strings.Contains(err.Error(), "opensesame") {
+		_, _, err := ParseBroker(map[string]string{
+			"listeners": sasl, "zookeeper.connect": "localhost:2181", "security.inter.broker.protocol": "SASL_PLAINTEXT", k.Name: value,
+		})
+		if err == nil || !strings.Contains(err.Error(), k.Name) ||
+			!strings.Contains(err.Error(), k.Why) || strings.Contains(err.Error(), "opensesame") {
 			t.Errorf("%s=%s: %v", k.Name, value, err)
 		}
 		if k.Default != nil {
@@ -60,7 +63,8 @@ func TestRefusedKeysAcceptOnlyTheirDefault(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if err := ValidateBrokerUpdate(parse(t, nil), map[string]string{"listener.name.plaintext.ssl.engine.factory.class": "com.example.Engines"}, true); err == nil {
+	if err := ValidateBrokerUpdate(parse(t, nil),
+		map[string]string{"listener.name.plaintext.ssl.engine.factory.class": "com.example.Engines"}, true); err == nil {
 		t.Error("a Java class was accepted at run time")
 	}
 }

@@ -29,7 +29,8 @@ var (
 	// keyPairFile matches the settings for the files of encryption key pairs. Their names contain
 	// the id of the pair, so the table of keys cannot list them.
 	keyPairFile = regexp.MustCompile(`^rsm\.config\.encryption\.key\.pairs\..+\.(public|private)\.key\.file$`)
-	// metadataClient matches the settings of the clients with which Kafka reaches __remote_log_metadata.
+	// metadataClient matches the settings of the clients with which Kafka reaches
+	// __remote_log_metadata.
 	metadataClient = regexp.MustCompile(`^rlmm\.config\.remote\.log\.metadata\.(common\.client|producer|consumer|admin)\.`)
 	// aboutEncryption matches unknown keys of the plugin that seem to ask for encryption.
 	aboutEncryption = regexp.MustCompile(`(?i)^rsm\.config\.(.*[._-])?(encr[a-z]*|sse|kms)([._-]|$)`)
@@ -104,8 +105,9 @@ func CheckTieringClass(name, text string) error {
 		return verbatimError(name, "%s=%s is not supported: Java classes cannot be loaded, and only the objects of %s can be read. "+
 			"For a new store, remove the setting and set %s", name, class, AivenPlugin, StoreURLKey)
 	case name == "remote.log.metadata.manager.class.name" && class != topicManager:
-		return verbatimError(name, "%s=%s is not supported: Java classes cannot be loaded, and the metadata of remote segments is always in "+
-			"the topic __remote_log_metadata", name, class)
+		return verbatimError(name,
+			"%s=%s is not supported: Java classes cannot be loaded, and the metadata of remote segments is always in "+
+				"the topic __remote_log_metadata", name, class)
 	}
 	return nil
 }
@@ -122,7 +124,8 @@ func checkTiering(v *Values) error {
 		}
 	}
 	if !v.Has(StoreURLKey) && !v.Has("remote.log.storage.manager.class.name") {
-		return verbatimError(TieringKey, "%s=true needs a store: set %s to s3://BUCKET/PREFIX or to file:///DIRECTORY", TieringKey, StoreURLKey)
+		return verbatimError(TieringKey, "%s=true needs a store: set %s to s3://BUCKET/PREFIX or to file:///DIRECTORY",
+			TieringKey, StoreURLKey)
 	}
 	plugins, err := v.Plugins()
 	if err != nil {

@@ -33,9 +33,11 @@ func TestTieringThatCannotBeHonouredIsRefused(t *testing.T) {
 		"com.example.Metadata":    withStore(map[string]string{"remote.log.metadata.manager.class.name": "com.example.Metadata"}),
 		"encryption.enabld is un": withStore(map[string]string{"rsm.config.encryption.enabld": "true"}),
 		"s3.sse.type is unknown":  withStore(map[string]string{"rsm.config.storage.s3.sse.type": "kms"}),
-		"not Iceberg":             withStore(map[string]string{"remote.log.storage.manager.impl.prefix": "x.", "x.segment.format": "iceberg"}),
-		"at least 1":              withStore(map[string]string{"remote.log.storage.manager.impl.prefix": "x.", "x.chunk.size": "0"}),
-		"more than retention.ms":  withStore(map[string]string{"log.retention.ms": "5", "log.local.retention.ms": "6"}),
+		"not Iceberg": withStore(map[string]string{
+			"remote.log.storage.manager.impl.prefix": "x.", "x.segment.format": "iceberg",
+		}),
+		"at least 1":             withStore(map[string]string{"remote.log.storage.manager.impl.prefix": "x.", "x.chunk.size": "0"}),
+		"more than retention.ms": withStore(map[string]string{"log.retention.ms": "5", "log.local.retention.ms": "6"}),
 	} {
 		_, _, err := ParseBroker(props)
 		if err == nil || !strings.Contains(err.Error(), want) {

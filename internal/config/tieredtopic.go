@@ -14,7 +14,8 @@ const TieredKey = "remote.storage.enable"
 // so DescribeConfigs shows it only while it is set.
 const restoreKey = "remote.log.restore"
 
-// sameAsTotal is the value of local.retention.ms and local.retention.bytes that stands for retention.ms and retention.bytes.
+// sameAsTotal is the value of local.retention.ms and local.retention.bytes that stands for
+// retention.ms and retention.bytes.
 const sameAsTotal = -2
 
 // retentionUnits lists the suffixes of the retention settings, in the order in which Kafka
@@ -26,8 +27,9 @@ func IsTiered(overrides map[string]string) bool { return isTrue(overrides[Tiered
 
 func isTrue(text string) bool { return strings.EqualFold(trim(text), "true") }
 
-// LocalRetention returns how much of a topic's records stays on the local disks; -1 is no limit. unit is "ms" or "bytes". It is
-// never more than the total retention, which a default of the broker may have lowered since the topic's settings were checked.
+// LocalRetention returns how much of a topic's records stays on the local disks; -1 is no limit.
+// unit is "ms" or "bytes". It is never more than the total retention, which a default of the broker
+// may have lowered since the topic's settings were checked.
 func (v *Values) LocalRetention(unit string) int64 {
 	local := v.Int64("local.retention." + unit)
 	total := v.Int64("retention." + unit)
@@ -50,14 +52,17 @@ func (v *Values) CheckTierable() error {
 	case !v.Bool(TieredKey):
 		return nil
 	case !v.parent.HasTiering():
-		return verbatimError(TieredKey, "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")
+		return verbatimError(TieredKey,
+			"Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")
 	case slices.Contains(v.List("cleanup.policy"), "compact"):
-		return verbatimError("cleanup.policy", "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.")
+		return verbatimError("cleanup.policy",
+			"Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.")
 	}
 	return nil
 }
 
-// checkTieredTopic checks the settings for tiered storage before they are stored. The messages are Kafka's.
+// checkTieredTopic checks the settings for tiered storage before they are stored. The messages are
+// Kafka's.
 func checkTieredTopic(v *Values) error {
 	if err := v.CheckTierable(); err != nil {
 		return err
@@ -110,15 +115,17 @@ func checkLocalRetention(v *Values) error {
 	return nil
 }
 
-// checkCopyDisabled refuses a shorter local retention for a topic whose records are no longer copied (KIP-950).
+// checkCopyDisabled refuses a shorter local retention for a topic whose records are no longer
+// copied (KIP-950).
 func checkCopyDisabled(v *Values) error {
 	if !v.Bool("remote.log.copy.disable") {
 		return nil
 	}
 	for _, unit := range retentionUnits {
 		if v.LocalRetention(unit) != v.Int64("retention."+unit) {
-			return verbatimError("local.retention."+unit, "When `remote.log.copy.disable` is set to true, the `local.retention.%s` and `retention.%s` must be "+
-				"set to the identical value because there will be no more logs copied to the remote storage.", unit, unit)
+			return verbatimError("local.retention."+unit,
+				"When `remote.log.copy.disable` is set to true, the `local.retention.%s` and `retention.%s` must be "+
+					"set to the identical value because there will be no more logs copied to the remote storage.", unit, unit)
 		}
 	}
 	return nil

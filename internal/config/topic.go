@@ -11,8 +11,8 @@ import (
 	"gregor/internal/base/pattern"
 )
 
-// Topic returns the effective configuration of a topic: its overrides, and the broker's values for the rest. The
-// error is an [*Error].
+// Topic returns the effective configuration of a topic: its overrides, and the broker's values for
+// the rest. The error is an [*Error].
 func Topic(broker *Values, overrides map[string]string) (*Values, error) {
 	v, err := newValues(ScopeTopic, broker, layer{SourceTopic, overrides})
 	if err != nil {
@@ -36,8 +36,8 @@ func ValidateTopic(broker *Values, overrides map[string]string) error {
 	return checkTieredTopic(v)
 }
 
-// ValidateTopicChange checks changed overrides of a topic. Existing unknown names may stay, for example
-// message.format.version from releases before 4.0. They have no effect.
+// ValidateTopicChange checks changed overrides of a topic. Existing unknown names may stay, for
+// example message.format.version from releases before 4.0. They have no effect.
 func ValidateTopicChange(broker *Values, old, next map[string]string) error {
 	known := maps.Clone(next)
 	maps.DeleteFunc(known, func(name, value string) bool {
@@ -71,7 +71,9 @@ func ValidateGroup(broker *Values, overrides map[string]string) error {
 var ErrClientMetrics = errors.New("invalid client metrics subscription")
 
 // matchable are the client properties that a subscription can select.
-var matchable = []string{"client_instance_id", "client_id", "client_software_name", "client_software_version", "client_source_address", "client_source_port"}
+var matchable = []string{
+	"client_instance_id", "client_id", "client_software_name", "client_software_version", "client_source_address", "client_source_port",
+}
 
 // ValidateClientMetrics checks a client metrics subscription (KIP-714).
 func ValidateClientMetrics(props map[string]string) error {
@@ -91,7 +93,12 @@ func ValidateClientMetrics(props map[string]string) error {
 		name, expr, ok := strings.Cut(pair, "=")
 		_, err := pattern.Parse(strings.TrimSpace(expr))
 		if limit, isLimit := errors.AsType[*pattern.LimitError](err); isLimit {
-			return &Error{Key: "match", Value: &pair, whole: true, Reason: fmt.Sprintf("The client matching pattern %.200s is too costly: %v", pair, limit)}
+			return &Error{
+				Key:    "match",
+				Value:  &pair,
+				whole:  true,
+				Reason: fmt.Sprintf("The client matching pattern %.200s is too costly: %v", pair, limit),
+			}
 		}
 		if !ok || err != nil || !slices.Contains(matchable, strings.TrimSpace(name)) {
 			return &Error{Key: "match", Value: &pair, whole: true, Reason: "Illegal client matching pattern: " + pair}

@@ -11,7 +11,8 @@ import (
 // ErrNotDynamic is returned for a broker key that cannot be changed in this way at run time.
 var ErrNotDynamic = errors.New("not a dynamic configuration")
 
-// listenerPrefix matches a key for a single listener, such as listener.name.internal.ssl.keystore.location.
+// listenerPrefix matches a key for a single listener, such as
+// listener.name.internal.ssl.keystore.location.
 var listenerPrefix = regexp.MustCompile(`^listener\.name\.([^.]+)\.(.+)$`)
 
 // listenerOverride returns the key that name sets for one listener, or nil.
@@ -50,7 +51,8 @@ func ValidateBrokerUpdate(static *Values, props map[string]string, perBroker boo
 	for _, name := range sortedKeys(props) {
 		if IsProviderKey(name) {
 			if static == nil || !repeatsProvider(static.staticProps(), name, props[name]) {
-				return fmt.Errorf("%w: %s works only in properties files; define the provider there, and refer to it here", ErrNotDynamic, name)
+				return fmt.Errorf("%w: %s works only in properties files; define the provider there, and refer to it here",
+					ErrNotDynamic, name)
 			}
 			continue
 		}
@@ -79,9 +81,11 @@ func ValidateBrokerUpdate(static *Values, props map[string]string, perBroker boo
 	case len(readOnly) > 0:
 		return fmt.Errorf("%w: Cannot update these configs dynamically: [%s]", ErrNotDynamic, strings.Join(readOnly, ", "))
 	case len(onlyListener) > 0:
-		return fmt.Errorf("%w: These security configs can be dynamically updated only per-listener using the listener prefix: [%s]", ErrNotDynamic, strings.Join(onlyListener, ", "))
+		return fmt.Errorf("%w: These security configs can be dynamically updated only per-listener using the listener prefix: [%s]",
+			ErrNotDynamic, strings.Join(onlyListener, ", "))
 	case len(onlyBroker) > 0:
-		return fmt.Errorf("%w: Cannot update these configs at default cluster level, broker id must be specified: [%s]", ErrNotDynamic, strings.Join(onlyBroker, ", "))
+		return fmt.Errorf("%w: Cannot update these configs at default cluster level, broker id must be specified: [%s]",
+			ErrNotDynamic, strings.Join(onlyBroker, ", "))
 	}
 	source := SourceClusterDefault
 	if perBroker {
@@ -127,8 +131,8 @@ const (
 // version 4 cannot encode longer strings.
 const maxValue = 1<<15 - 1
 
-// Apply performs one operation on props. It does not change props if it returns an error. APPEND and SUBTRACT work on
-// lists. If the key is not set, they start with its default.
+// Apply performs one operation on props. It does not change props if it returns an error. APPEND
+// and SUBTRACT work on lists. If the key is not set, they start with its default.
 func Apply(scope Scope, props map[string]string, op Op, name, value string) error {
 	switch op {
 	case OpSet:
@@ -165,7 +169,8 @@ func Apply(scope Scope, props map[string]string, op Op, name, value string) erro
 		}
 		joined := strings.Join(list, ",")
 		if len(joined) > maxValue {
-			return verbatimError(name, "The value of %s would become %d bytes long, more than the %d that a reply can hold.", name, len(joined), maxValue)
+			return verbatimError(name, "The value of %s would become %d bytes long, more than the %d that a reply can hold.",
+				name, len(joined), maxValue)
 		}
 		props[name] = joined
 	default:

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// TestStatusIsTrue: the sources mention a key if and only if the table calls it used, so that warnings about settings
-// without effect are correct.
+// TestStatusIsTrue: the sources mention a key if and only if the table calls it used, so that
+// warnings about settings without effect are correct.
 func TestStatusIsTrue(t *testing.T) {
 	named := map[string]bool{}
 	literal := regexp.MustCompile(`"([a-zA-Z0-9.]+)"`)
@@ -24,7 +24,8 @@ func TestStatusIsTrue(t *testing.T) {
 			return fs.SkipDir // tools mention broker keys without using them
 		case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
 			return nil
-		case filepath.Dir(path) == filepath.Join("..", "config") && slices.Contains([]string{"checks.go", "describe.go", "update.go"}, base):
+		case filepath.Dir(path) == filepath.Join("..", "config") &&
+			slices.Contains([]string{"checks.go", "describe.go", "update.go"}, base):
 			return nil
 		}
 		text, err := os.ReadFile(path)
@@ -66,7 +67,8 @@ func TestStatusIsTrue(t *testing.T) {
 	}
 }
 
-// isComposed reports whether the sources have both ends of a name, as in "jdk.tls." + side + ".protocols".
+// isComposed reports whether the sources have both ends of a name, as in "jdk.tls." + side +
+// ".protocols".
 func isComposed(named map[string]bool, name string) bool {
 	hasStart, hasEnd := false, false
 	for i := 1; i < len(name); i++ {

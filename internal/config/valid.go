@@ -11,7 +11,8 @@ import (
 // it is not.
 type rule func(v any) string
 
-// parseRule parses valid values as written in Kafka's documentation, such as "[0,...,1]" or "[compact, delete]".
+// parseRule parses valid values as written in Kafka's documentation, such as "[0,...,1]" or
+// "[compact, delete]".
 func parseRule(text string, t Type) (rule, error) {
 	switch {
 	case text == "":
@@ -137,7 +138,8 @@ func isID(s string) bool {
 	return err == nil && n >= 0
 }
 
-// offsetReset allows latest, earliest, or by_duration: with an ISO 8601 duration that is not negative (KIP-1106).
+// offsetReset allows latest, earliest, or by_duration: with an ISO 8601 duration that is not
+// negative (KIP-1106).
 func offsetReset(v any) string {
 	s := v.(string)
 	if s == "latest" || s == "earliest" {

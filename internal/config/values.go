@@ -28,7 +28,14 @@ type layer struct {
 // newValues parses layers, which are in order of precedence. It keeps unknown keys in Values.extra.
 func newValues(scope Scope, parent *Values, layers ...layer) (*Values, error) {
 	layers = withoutJavaAtRunTime(scope, layers)
-	v := &Values{scope: scope, layers: layers, parent: parent, typed: map[string]any{}, source: map[string]Source{}, extra: map[string]string{}}
+	v := &Values{
+		scope:  scope,
+		layers: layers,
+		parent: parent,
+		typed:  map[string]any{},
+		source: map[string]Source{},
+		extra:  map[string]string{},
+	}
 	for _, l := range layers {
 		for _, name := range sortedKeys(l.props) {
 			key := Lookup(scope, name)
@@ -146,7 +153,8 @@ func (v *Values) String(name string) string {
 	return s
 }
 
-// List returns a LIST value, or nil for null or an empty list. The caller must not change the slice.
+// List returns a LIST value, or nil for null or an empty list. The caller must not change the
+// slice.
 func (v *Values) List(name string) []string {
 	l, _ := v.value(name, TypeList).([]string)
 	return l
@@ -187,8 +195,8 @@ func (v *Values) Text(name string) (string, bool) {
 	return s, ok
 }
 
-// Source says where a value comes from. For a topic or group key without an override it is the source of the
-// inherited broker key.
+// Source says where a value comes from. For a topic or group key without an override it is the
+// source of the inherited broker key.
 func (v *Values) Source(name string) Source {
 	k := Lookup(v.scope, name)
 	if k == nil {

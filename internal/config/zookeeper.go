@@ -42,11 +42,15 @@ func (v *Values) ZooKeeper() ZooKeeper {
 // defaultZooKeeperPort is used if zookeeper.connect has no port.
 const defaultZooKeeperPort = 2181
 
-// Servers parses Connect into addresses (host:port) and the path below which all data is stored. The path is "" for
-// the root.
+// Servers parses Connect into addresses (host:port) and the path below which all data is stored.
+// The path is "" for the root.
 func (z ZooKeeper) Servers() (addrs []string, chroot string, err error) {
 	bad := func(reason string) error {
-		return &Error{Key: "zookeeper.connect", Value: &z.Connect, Reason: reason + "; expected host:port, ... and an optional path, such as zk1:2181,zk2:2181,zk3:2181/kafka"}
+		return &Error{
+			Key:    "zookeeper.connect",
+			Value:  &z.Connect,
+			Reason: reason + "; expected host:port, ... and an optional path, such as zk1:2181,zk2:2181,zk3:2181/kafka",
+		}
 	}
 	hosts, path, _ := strings.Cut(z.Connect, "/")
 	path = strings.TrimRight(path, "/")
@@ -59,7 +63,8 @@ func (z ZooKeeper) Servers() (addrs []string, chroot string, err error) {
 	for text := range strings.SplitSeq(hosts, ",") {
 		text = strings.TrimSpace(text)
 		host, port := text, defaultZooKeeperPort
-		if colon := strings.LastIndexByte(text, ':'); colon >= 0 && (strings.HasSuffix(text[:colon], "]") || !strings.Contains(text[:colon], ":")) {
+		if colon := strings.LastIndexByte(text, ':'); colon >= 0 &&
+			(strings.HasSuffix(text[:colon], "]") || !strings.Contains(text[:colon], ":")) {
 			n, err := strconv.ParseUint(text[colon+1:], 10, 16)
 			if err != nil || n == 0 {
 				return nil, "", bad(fmt.Sprintf("port %q is not a number from 1 to 65535", text[colon+1:]))
@@ -86,15 +91,20 @@ func checkZooKeeper(v *Values) error {
 	z := v.ZooKeeper()
 	switch {
 	case v.Has("process.roles"):
-		return refuse("process.roles", "stores the metadata on controllers, but zookeeper.connect stores it in ZooKeeper; remove one of them")
+		return refuse("process.roles",
+			"stores the metadata on controllers, but zookeeper.connect stores it in ZooKeeper; remove one of them")
 	case v.Bool("zookeeper.metadata.migration.enable"):
-		return refuse("zookeeper.metadata.migration.enable", "migrating a running cluster away from ZooKeeper "+ErrNotYet.Error()+"; set it to false, and see gregor migrate to-controllers")
+		return refuse("zookeeper.metadata.migration.enable",
+			"migrating a running cluster away from ZooKeeper "+ErrNotYet.Error()+"; set it to false, and see gregor migrate to-controllers")
 	case len(v.List("controller.quorum.voters")) > 0:
-		return refuse("controller.quorum.voters", "a cluster on ZooKeeper has no controller quorum; remove this setting or zookeeper.connect")
+		return refuse("controller.quorum.voters",
+			"a cluster on ZooKeeper has no controller quorum; remove this setting or zookeeper.connect")
 	case len(v.List("controller.quorum.bootstrap.servers")) > 0:
-		return refuse("controller.quorum.bootstrap.servers", "a cluster on ZooKeeper has no controller quorum; remove this setting or zookeeper.connect")
+		return refuse("controller.quorum.bootstrap.servers",
+			"a cluster on ZooKeeper has no controller quorum; remove this setting or zookeeper.connect")
 	case len(v.List("controller.listener.names")) > 0:
-		return refuse("controller.listener.names", "on ZooKeeper one of the brokers is the controller and has no separate listener; remove this setting or zookeeper.connect")
+		return refuse("controller.listener.names",
+			"on ZooKeeper one of the brokers is the controller and has no separate listener; remove this setting or zookeeper.connect")
 	case z.SessionTimeout <= 0:
 		return refuse("zookeeper.session.timeout.ms", "must be at least 1")
 	case z.ConnectionTimeout <= 0:
@@ -108,8 +118,8 @@ func checkZooKeeper(v *Values) error {
 }
 
 // controlPlane returns the name of the listener where the active controller answers brokers:
-// control.plane.listener.name if it is set (KIP-291), otherwise the inter-broker listener. It is only for nodes on
-// ZooKeeper.
+// control.plane.listener.name if it is set (KIP-291), otherwise the inter-broker listener. It is
+// only for nodes on ZooKeeper.
 func (v *Values) controlPlane(ls *Listeners) (string, error) {
 	const key = "control.plane.listener.name"
 	name := strings.ToUpper(v.String(key))
@@ -121,7 +131,11 @@ func (v *Values) controlPlane(ls *Listeners) (string, error) {
 	case !slices.ContainsFunc(ls.Advertised, func(l Listener) bool { return l.Name == name }):
 		return "", &Error{Key: key, Value: &text, Reason: "must be the name of an advertised listener: " + names(ls.Advertised)}
 	case name == ls.InterBroker:
-		return "", &Error{Key: key, Value: &text, Reason: "must differ from the inter-broker listener; remove this setting, or set inter.broker.listener.name to another listener"}
+		return "", &Error{
+			Key:    key,
+			Value:  &text,
+			Reason: "must differ from the inter-broker listener; remove this setting, or set inter.broker.listener.name to another listener",
+		}
 	}
 	return name, nil
 }

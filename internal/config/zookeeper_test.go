@@ -38,7 +38,8 @@ func TestZooKeeperConnectIsSplitIntoServersAndPath(t *testing.T) {
 		}
 	}
 	for _, bad := range []string{"a:0", "a:x", ":2181", "a,,b", "a:1//b", "a:1/./b", "a:1/../b", "a@b:1", "a:1:2", "[::1", "/kafka"} {
-		if _, _, err := ParseBroker(zookeeper("zookeeper.connect=" + bad)); err == nil || !strings.Contains(err.Error(), "zookeeper.connect") {
+		if _, _, err := ParseBroker(zookeeper("zookeeper.connect=" + bad)); err == nil ||
+			!strings.Contains(err.Error(), "zookeeper.connect") {
 			t.Errorf("%s: %v", bad, err)
 		}
 	}
@@ -50,7 +51,8 @@ func TestZooKeeperSettingsAreParsed(t *testing.T) {
 		t.Errorf("%v %v", v.IsAlone(), v.Roles())
 	}
 	z := v.ZooKeeper()
-	if z.SessionTimeout != 18*time.Second || z.ConnectionTimeout != 18*time.Second || !z.GenerateBrokerID || z.ReservedMaxID != 1000 || z.MaxInFlight != 10 {
+	if z.SessionTimeout != 18*time.Second || z.ConnectionTimeout != 18*time.Second ||
+		!z.GenerateBrokerID || z.ReservedMaxID != 1000 || z.MaxInFlight != 10 {
 		t.Errorf("defaults: %+v", z)
 	}
 	z = parse(t, zookeeper("zookeeper.session.timeout.ms=4000", "zookeeper.connection.timeout.ms=9000")).ZooKeeper()
@@ -66,12 +68,14 @@ func TestSettingsThatConflictWithZooKeeperAreRefused(t *testing.T) {
 	for _, c := range []struct{ lines, want []string }{
 		{[]string{"process.roles=broker"}, []string{"process.roles", "remove one of them"}},
 		{[]string{"controller.quorum.voters=0@localhost:9093"}, []string{"controller.quorum.voters", "no controller quorum"}},
-		{[]string{"controller.quorum.bootstrap.servers=localhost:9093"}, []string{"controller.quorum.bootstrap.servers", "no controller quorum"}},
+		{[]string{"controller.quorum.bootstrap.servers=localhost:9093"},
+			[]string{"controller.quorum.bootstrap.servers", "no controller quorum"}},
 		{[]string{"controller.listener.names=CONTROLLER"}, []string{"controller.listener.names", "one of the brokers"}},
 		{[]string{"zookeeper.session.timeout.ms=0"}, []string{"zookeeper.session.timeout.ms", "at least 1"}},
 		{[]string{"broker.id=-1", "broker.id.generation.enable=false"}, []string{"broker.id must be set"}},
 		{[]string{"control.plane.listener.name=CONTROL"}, []string{"control.plane.listener.name", "PLAINTEXT"}},
-		{[]string{"control.plane.listener.name=PLAINTEXT"}, []string{"control.plane.listener.name", "must differ from the inter-broker listener"}},
+		{[]string{"control.plane.listener.name=PLAINTEXT"},
+			[]string{"control.plane.listener.name", "must differ from the inter-broker listener"}},
 	} {
 		_, _, err := ParseBroker(zookeeper(c.lines...))
 		for _, want := range c.want {
@@ -88,8 +92,12 @@ func TestTheControlPlaneListenerFollowsTheSettings(t *testing.T) {
 		want  string
 	}{
 		{nil, "PLAINTEXT"},
-		{[]string{"listeners=PLAINTEXT://localhost:9092,CONTROL://localhost:9090", "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROL:PLAINTEXT", "control.plane.listener.name=control"}, "CONTROL"},
-		{[]string{"listeners=A://localhost:9092,B://localhost:9090", "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT", "inter.broker.listener.name=B"}, "B"},
+		{[]string{"listeners=PLAINTEXT://localhost:9092,CONTROL://localhost:9090",
+			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROL:PLAINTEXT", "control.plane.listener.name=control"}, "CONTROL"},
+		{[]string{
+			"listeners=A://localhost:9092,B://localhost:9090",
+			"listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT", "inter.broker.listener.name=B",
+		}, "B"},
 	} {
 		ls, err := parse(t, zookeeper(c.lines...)).Listeners()
 		if err != nil || ls.ControlPlane != c.want {
@@ -98,7 +106,8 @@ func TestTheControlPlaneListenerFollowsTheSettings(t *testing.T) {
 	}
 }
 
-// TestTheTutorialsFilesDescribeOneCluster: the three properties files of the tutorial differ in three lines and share the fourth.
+// TestTheTutorialsFilesDescribeOneCluster: the three properties files of the tutorial differ in
+// three lines and share the fourth.
 func TestTheTutorialsFilesDescribeOneCluster(t *testing.T) {
 	for n := range 3 {
 		props, err := ReadProperties(filepath.Join("..", "..", "config", fmt.Sprintf("server%d.properties", n)))

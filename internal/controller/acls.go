@@ -29,8 +29,9 @@ func (m *machine) createACLs(e env, req *kmsg.CreateACLsRequest) decision {
 			continue
 		}
 		r := metadata.AccessControlEntryRecord{
-			ResourceType: int8(c.ResourceType), ResourceName: c.ResourceName, PatternType: int8(patternOf(req.Version, c.ResourcePatternType)),
-			Principal: c.Principal, Host: c.Host, Operation: int8(c.Operation), PermissionType: int8(c.PermissionType),
+			ResourceType: int8(c.ResourceType), ResourceName: c.ResourceName,
+			PatternType: int8(patternOf(req.Version, c.ResourcePatternType)),
+			Principal:   c.Principal, Host: c.Host, Operation: int8(c.Operation), PermissionType: int8(c.PermissionType),
 		}
 		if made[r] || m.hasACL(&r) {
 			continue
@@ -48,8 +49,10 @@ func (m *machine) createACLs(e env, req *kmsg.CreateACLsRequest) decision {
 // hasACL reports whether an ACL exists that equals r except for its id. r must be valid.
 func (m *machine) hasACL(r *metadata.AccessControlEntryRecord) bool {
 	same := acl.Filter{
-		ResourceType: kmsg.ACLResourceType(r.ResourceType), ResourceName: &r.ResourceName, PatternType: kmsg.ACLResourcePatternType(r.PatternType),
-		Principal: &r.Principal, Host: &r.Host, Operation: kmsg.ACLOperation(r.Operation), PermissionType: kmsg.ACLPermissionType(r.PermissionType),
+		ResourceType: kmsg.ACLResourceType(r.ResourceType), ResourceName: &r.ResourceName,
+		PatternType: kmsg.ACLResourcePatternType(r.PatternType),
+		Principal:   &r.Principal, Host: &r.Host, Operation: kmsg.ACLOperation(r.Operation),
+		PermissionType: kmsg.ACLPermissionType(r.PermissionType),
 	}
 	return len(m.hard.acls.Select(&same)) > 0
 }
@@ -78,7 +81,8 @@ func (m *machine) checkACL(c *kmsg.CreateACLsRequestCreation) *apiError {
 	case !isSpecific(c.PermissionType.String()):
 		return refuse(kerr.InvalidRequest, "Invalid permissionType %s", c.PermissionType.String())
 	case !strings.Contains(c.Principal, ":"):
-		return refuse(kerr.InvalidRequest, "Could not parse principal from `%s` (no colon is present separating the principal type from the principal name)", c.Principal)
+		return refuse(kerr.InvalidRequest,
+			"Could not parse principal from `%s` (no colon is present separating the principal type from the principal name)", c.Principal)
 	case c.Host == "":
 		return refuse(kerr.InvalidRequest, "Host pattern cannot be null or empty")
 	case !strings.Contains(c.Host, "/"):
@@ -125,7 +129,10 @@ func (m *machine) deleteACLs(e env, req *kmsg.DeleteACLsRequest) decision {
 			}
 		}
 		if len(records) > maxRecordsPerRequest {
-			return decision{reply: failAll(req, refuse(kerr.InvalidRequest, "Cannot remove more than %d acls in a single delete operation.", maxRecordsPerRequest))}
+			return decision{
+				reply: failAll(req,
+					refuse(kerr.InvalidRequest, "Cannot remove more than %d acls in a single delete operation.", maxRecordsPerRequest)),
+			}
 		}
 		resp.Results = append(resp.Results, result)
 	}
@@ -134,7 +141,9 @@ func (m *machine) deleteACLs(e env, req *kmsg.DeleteACLsRequest) decision {
 
 func matchingACL(r *metadata.AccessControlEntryRecord) kmsg.DeleteACLsResponseResultMatchingACL {
 	m := kmsg.NewDeleteACLsResponseResultMatchingACL()
-	m.ResourceType, m.ResourceName, m.ResourcePatternType = kmsg.ACLResourceType(r.ResourceType), r.ResourceName, kmsg.ACLResourcePatternType(r.PatternType)
-	m.Principal, m.Host, m.Operation, m.PermissionType = r.Principal, r.Host, kmsg.ACLOperation(r.Operation), kmsg.ACLPermissionType(r.PermissionType)
+	m.ResourceType, m.ResourceName, m.ResourcePatternType =
+		kmsg.ACLResourceType(r.ResourceType), r.ResourceName, kmsg.ACLResourcePatternType(r.PatternType)
+	m.Principal, m.Host, m.Operation, m.PermissionType =
+		r.Principal, r.Host, kmsg.ACLOperation(r.Operation), kmsg.ACLPermissionType(r.PermissionType)
 	return m
 }

@@ -39,7 +39,10 @@ func (m *machine) alterPartition(e env, req *kmsg.AlterPartitionRequest) decisio
 // alterISR handles one partition of an AlterPartition request. It may return both a record and an
 // error: if the change moves the leadership to another broker, the old leader gets
 // NEW_LEADER_ELECTED.
-func (m *machine) alterISR(e env, req *kmsg.AlterPartitionRequest, topic *metadata.Topic, want *kmsg.AlterPartitionRequestTopicPartition, answer *kmsg.AlterPartitionResponseTopicPartition) (metadata.Record, *apiError) {
+func (m *machine) alterISR(
+	e env, req *kmsg.AlterPartitionRequest, topic *metadata.Topic,
+	want *kmsg.AlterPartitionRequestTopicPartition, answer *kmsg.AlterPartitionResponseTopicPartition,
+) (metadata.Record, *apiError) {
 	if topic == nil {
 		return nil, standardError(kerr.UnknownTopicID)
 	}
@@ -69,7 +72,9 @@ func (m *machine) alterISR(e env, req *kmsg.AlterPartitionRequest, topic *metada
 	return record, nil
 }
 
-func (m *machine) checkISR(req *kmsg.AlterPartitionRequest, p *metadata.Partition, want *kmsg.AlterPartitionRequestTopicPartition) ([]int32, *apiError) {
+func (m *machine) checkISR(
+	req *kmsg.AlterPartitionRequest, p *metadata.Partition, want *kmsg.AlterPartitionRequestTopicPartition,
+) ([]int32, *apiError) {
 	members := want.NewEpochISR
 	if req.Version < 3 {
 		members = nil
@@ -116,7 +121,8 @@ func (m *machine) checkISR(req *kmsg.AlterPartitionRequest, p *metadata.Partitio
 		// view of its log is valid only for the same broker epoch (KIP-903). A fenced broker must
 		// not join either: fencing has just removed it from all ISRs, and nothing would remove it
 		// again.
-		if b == nil || b.Fenced || b.ShuttingDown || !b.IsOnlineDir(p.Dir(member.BrokerID)) || member.BrokerEpoch != -1 && member.BrokerEpoch != b.Epoch {
+		if b == nil || b.Fenced || b.ShuttingDown || !b.IsOnlineDir(p.Dir(member.BrokerID)) ||
+			member.BrokerEpoch != -1 && member.BrokerEpoch != b.Epoch {
 			return nil, standardError(kerr.IneligibleReplica)
 		}
 	}

@@ -35,8 +35,9 @@ func (e *apiError) put(code *int16, message **string) {
 	}
 }
 
-// maxText is the maximum length of a string in the protocol. Old versions store the length as int16, and clients
-// refuse longer strings in new versions too. An error that quotes the request can easily be longer.
+// maxText is the maximum length of a string in the protocol. Old versions store the length as
+// int16, and clients refuse longer strings in new versions too. An error that quotes the request
+// can easily be longer.
 const maxText = 1<<15 - 1
 
 // ClipText shortens a text that is too long for a response, without splitting a character.

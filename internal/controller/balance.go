@@ -6,8 +6,8 @@ import "gregor/internal/metadata"
 // controller serve requests between the batches.
 const maxElections = 1000
 
-// balanceState is the progress of one round of automatic elections. It is lost in a failover; the new controller
-// starts over.
+// balanceState is the progress of one round of automatic elections. It is lost in a failover; the
+// new controller starts over.
 type balanceState struct {
 	// dueMs is when the next round of elections starts, or 0 before the first round is scheduled.
 	dueMs int64
@@ -18,9 +18,9 @@ type balanceState struct {
 	from int32
 }
 
-// balance runs two kinds of automatic elections. It gives leadership back to preferred leaders that are in the ISR
-// again (auto.leader.rebalance.enable, leader.imbalance.check.interval.seconds). And it elects unclean leaders where
-// the topic now allows it (unclean.leader.election.interval.ms).
+// balance runs two kinds of automatic elections. It gives leadership back to preferred leaders that
+// are in the ISR again (auto.leader.rebalance.enable, leader.imbalance.check.interval.seconds). And
+// it elects unclean leaders where the topic now allows it (unclean.leader.election.interval.ms).
 func (m *machine) balance(e env) decision {
 	var d decision
 	if e.config.Bool("auto.leader.rebalance.enable") {
@@ -31,8 +31,9 @@ func (m *machine) balance(e env) decision {
 	return d
 }
 
-// uncleanElectionsNow starts the next round of unclean elections at once if a configuration change now allows them,
-// because the partition is unavailable until then. Apache Kafka waits for the next regular round.
+// uncleanElectionsNow starts the next round of unclean elections at once if a configuration change
+// now allows them, because the partition is unavailable until then. Apache Kafka waits for the next
+// regular round.
 func (m *machine) uncleanElectionsNow(e env, changes []metadata.Record) {
 	for _, r := range changes {
 		if c, ok := r.(*metadata.ConfigRecord); ok && c.Name == keyUnclean && c.Value != nil && isTrue(*c.Value) {

@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A round that changes more leaders than one decision allows continues later, so that requests can run in between.
+// A round that changes more leaders than one decision allows continues later, so that requests can
+// run in between.
 func TestLargeElectionRoundIsSplit(t *testing.T) {
 	s := newScenario(t, map[string]string{"leader.imbalance.check.interval.seconds": "1", "broker.session.timeout.ms": "1000000"})
 	s.withBroker(t)

@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// benchCluster has three brokers and one topic for every ten partitions. Broker 4 has ten partitions of its own.
+// benchCluster has three brokers and one topic for every ten partitions. Broker 4 has ten
+// partitions of its own.
 type benchCluster struct {
 	b testing.TB
 	m *machine
@@ -42,7 +43,9 @@ func newBenchCluster(b testing.TB, partitions int) *benchCluster {
 		topic := ident.NewUUID()
 		records := []metadata.Record{&metadata.TopicRecord{Name: fmt.Sprintf("topic-%06d", i), TopicID: topic}}
 		for id := range int32(10) {
-			p := &metadata.Partition{Replicas: replicas, ISR: replicas, Leader: replicas[0], Dirs: []metadata.UUID{dirID(1), dirID(2), dirID(3)}}
+			p := &metadata.Partition{
+				Replicas: replicas, ISR: replicas, Leader: replicas[0], Dirs: []metadata.UUID{dirID(1), dirID(2), dirID(3)},
+			}
 			records = append(records, p.Record(topic, id))
 		}
 		c.put(records...)
@@ -90,11 +93,14 @@ func BenchmarkMachine(b *testing.B) {
 			want := kmsg.NewAlterPartitionRequestTopicPartition()
 			want.Partition, want.LeaderEpoch, want.PartitionEpoch = int32(i%10), p.LeaderEpoch, p.PartitionEpoch
 			for _, id := range isr {
-				want.NewEpochISR = append(want.NewEpochISR, kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{BrokerID: id, BrokerEpoch: -1})
+				want.NewEpochISR = append(want.NewEpochISR,
+					kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{BrokerID: id, BrokerEpoch: -1})
 			}
 			req := kmsg.NewPtrAlterPartitionRequest()
 			req.Version, req.BrokerID, req.BrokerEpoch = 3, 1, 0
-			req.Topics = []kmsg.AlterPartitionRequestTopic{{TopicID: first.ID, Partitions: []kmsg.AlterPartitionRequestTopicPartition{want}}}
+			req.Topics = []kmsg.AlterPartitionRequestTopic{
+				{TopicID: first.ID, Partitions: []kmsg.AlterPartitionRequestTopicPartition{want}},
+			}
 			c.ask(req)
 			if c.m.hard.image.TopicByID(first.ID).Partitions[i%10].PartitionEpoch == p.PartitionEpoch {
 				b.Fatal("the ISR did not change")

@@ -27,8 +27,9 @@ func TestTextsFitIntoReplies(t *testing.T) {
 	}
 }
 
-// TestCreateTopicsStopsEarly names more topics than one request may create, with the default number of partitions.
-// The controller must not compute the partitions of the topics that exceed the limit.
+// TestCreateTopicsStopsEarly names more topics than one request may create, with the default number
+// of partitions. The controller must not compute the partitions of the topics that exceed the
+// limit.
 func TestCreateTopicsStopsEarly(t *testing.T) {
 	s := newScenario(t, nil)
 	s.withBroker(t)
@@ -51,8 +52,8 @@ func TestCreateTopicsStopsEarly(t *testing.T) {
 	}
 }
 
-// TestAlteringManyConfigsTakesLinearTime changes so many keys that the test only ends if the cost is linear. They are more than one request
-// may change.
+// TestAlteringManyConfigsTakesLinearTime changes so many keys that the test only ends if the cost
+// is linear. They are more than one request may change.
 func TestAlteringManyConfigsTakesLinearTime(t *testing.T) {
 	s := newScenario(t, nil)
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
@@ -67,7 +68,8 @@ func TestAlteringManyConfigsTakesLinearTime(t *testing.T) {
 	req.Resources = append(req.Resources, res)
 	began := time.Now()
 	d := s.m.incrementalAlterConfigs(s.e, req)
-	if got := d.reply.(*kmsg.IncrementalAlterConfigsResponse).Resources[0]; got.ErrorCode != kerr.PolicyViolation.Code || len(d.records) != 0 {
+	if got := d.reply.(*kmsg.IncrementalAlterConfigsResponse).Resources[0]; got.ErrorCode != kerr.PolicyViolation.Code ||
+		len(d.records) != 0 {
 		t.Errorf("%d records, error %d", len(d.records), got.ErrorCode)
 	}
 	kit.AtMost(t, "the request", time.Since(began), 20*time.Second)
@@ -81,7 +83,9 @@ func (s *scenario) withBroker(t *testing.T) {
 	reg.LogDirs = [][16]byte{{15: 200}}
 	reg.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "PLAINTEXT", Host: "localhost", Port: 9092}}
 	for name, r := range SupportedFeatures() {
-		reg.Features = append(reg.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max})
+		reg.Features = append(reg.Features, kmsg.BrokerRegistrationRequestFeature{
+			Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max,
+		})
 	}
 	s.decide(t, s.m.request(s.e, Caller{}, reg))
 	beat := kmsg.NewPtrBrokerHeartbeatRequest()

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A node that has fallen behind the start of the log gets a snapshot while it runs. Its publishers get the
-// difference, without the records of an unfinished transaction.
+// A node that has fallen behind the start of the log gets a snapshot while it runs. Its publishers
+// get the difference, without the records of an unfinished transaction.
 func TestSnapshotIsPublishedAsADelta(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
@@ -47,7 +47,8 @@ func TestSnapshotIsPublishedAsADelta(t *testing.T) {
 			}
 		}
 		j.mu.Lock()
-		j.commit(batchOf(base, j.next, &metadata.BeginTransactionRecord{}, &metadata.TopicRecord{Name: "never", TopicID: metadata.UUID{2, 15: 200}}))
+		j.commit(batchOf(base, j.next, &metadata.BeginTransactionRecord{},
+			&metadata.TopicRecord{Name: "never", TopicID: metadata.UUID{2, 15: 200}}))
 		j.mu.Unlock()
 		if err := j.h.Load(snapshotOf(ahead.Image(1000, 7), 0)); err != nil {
 			t.Fatal(err)
@@ -71,8 +72,8 @@ func TestSnapshotIsPublishedAsADelta(t *testing.T) {
 	})
 }
 
-// A leader that died during a transaction leaves it open. The next leader aborts it, and its records are never
-// published.
+// A leader that died during a transaction leaves it open. The next leader aborts it, and its
+// records are never published.
 func TestOpenTransactionIsAborted(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
@@ -83,7 +84,8 @@ func TestOpenTransactionIsAborted(t *testing.T) {
 		}
 		j.depose()
 		j.mu.Lock()
-		b := batchOf(c.Image(), j.next, &metadata.BeginTransactionRecord{}, &metadata.TopicRecord{Name: "never", TopicID: metadata.UUID{2, 15: 200}})
+		b := batchOf(c.Image(), j.next, &metadata.BeginTransactionRecord{},
+			&metadata.TopicRecord{Name: "never", TopicID: metadata.UUID{2, 15: 200}})
 		b.Epoch, j.next = j.epoch, b.LastOffset+1
 		j.commit(b)
 		j.mu.Unlock()
@@ -98,8 +100,9 @@ func TestOpenTransactionIsAborted(t *testing.T) {
 	})
 }
 
-// A broker whose process has ended is fenced at once, unless it has registered again. OnActive is called each time
-// this node becomes the active controller, so that the caller can check which brokers still run.
+// A broker whose process has ended is fenced at once, unless it has registered again. OnActive is
+// called each time this node becomes the active controller, so that the caller can check which
+// brokers still run.
 func TestDeadBrokerIsFencedAtOnce(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
@@ -173,7 +176,8 @@ func (j *quorumJournal) ChangeVoters(_ context.Context, c journal.VoterChange) e
 func TestUpdateFeaturesUpgradesTheQuorum(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		values, _, err := config.ParseBroker(map[string]string{
-			"node.id": "1", "process.roles": "controller", "listeners": "CONTROLLER://localhost:9093", "controller.listener.names": "CONTROLLER",
+			"node.id": "1", "process.roles": "controller",
+			"listeners": "CONTROLLER://localhost:9093", "controller.listener.names": "CONTROLLER",
 			"controller.quorum.voters": "1@localhost:9093",
 		})
 		if err != nil {
@@ -195,7 +199,9 @@ func TestUpdateFeaturesUpgradesTheQuorum(t *testing.T) {
 		update := func(level int16, kind int8, validate bool) error {
 			req := kmsg.NewPtrUpdateFeaturesRequest()
 			req.Version, req.ValidateOnly = 2, validate
-			req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: metadata.KRaftVersionFeature, MaxVersionLevel: level, UpgradeType: kind}}
+			req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{
+				{Feature: metadata.KRaftVersionFeature, MaxVersionLevel: level, UpgradeType: kind},
+			}
 			return kerr.ErrorForCode(do[*kmsg.UpdateFeaturesResponse](t, c, req).ErrorCode)
 		}
 		if err := update(1, upgrade, true); err != nil || len(j.changes) != 0 {
@@ -228,8 +234,9 @@ func TestQueuedHeartbeatsPrecedeTimeouts(t *testing.T) {
 			req.BrokerID, req.BrokerEpoch, req.CurrentMetadataOffset = 1, c.Image().Broker(1).Epoch, c.Image().Offset()
 			c.Do(t.Context(), Caller{}, req, func(kmsg.Response) {})
 		}
-		// The event loop is busy from before the first tick until after the session timeout, and a heartbeat arrives
-		// meanwhile. select chooses randomly between two ready channels, so try several times.
+		// The event loop is busy from before the first tick until after the session timeout, and a
+		// heartbeat arrives meanwhile. select chooses randomly between two ready channels, so try
+		// several times.
 		for range 20 {
 			beat()
 			synctest.Wait()

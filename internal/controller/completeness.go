@@ -314,7 +314,8 @@ func (c *partitionChange) lacksLiveReport() bool {
 	return slices.ContainsFunc(c.replicas, func(id int32) bool { return c.logOf(id).state == logNotReported && c.canLead(id) })
 }
 
-// electLive returns the leader of an unclean election: the most complete of the live replicas, or none.
+// electLive returns the leader of an unclean election: the most complete of the live replicas, or
+// none.
 func (c *partitionChange) electLive() int32 {
 	forced := c.election == electForced
 	if !forced && c.lacksLiveReport() {

@@ -14,8 +14,8 @@ func logOfEpochs(end int64, epochs ...logreport.EpochStart) logreport.Log {
 	return l
 }
 
-// Broker 4 leads last, in epoch 3, and may have committed its 13 records of epoch 0 without writing one of its own. A log with a
-// later epoch wins only if it may have these records too.
+// Broker 4 leads last, in epoch 3, and may have committed its 13 records of epoch 0 without writing
+// one of its own. A log with a later epoch wins only if it may have these records too.
 func TestLastLeaderOverrulesUncommittedRecordsOfALaterEpoch(t *testing.T) {
 	from := func(epoch int32, offset int64) logreport.EpochStart {
 		return logreport.EpochStart{Epoch: epoch, Offset: offset}
@@ -59,7 +59,8 @@ func TestLastLeaderOverrulesUncommittedRecordsOfALaterEpoch(t *testing.T) {
 	}
 }
 
-// The log of broker 3 begins its later epoch after the last leader's end. But it has epoch 0 where that leader has epoch 1.
+// The log of broker 3 begins its later epoch after the last leader's end. But it has epoch 0 where
+// that leader has epoch 1.
 func TestLastLeaderOverrulesALogThatDiffersInAnEarlierEpoch(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2, 3, 4)
@@ -71,7 +72,8 @@ func TestLastLeaderOverrulesALogThatDiffersInAnEarlierEpoch(t *testing.T) {
 	})
 }
 
-// With a replica that sends no reports, a last leader stays in the record although it has lost its last records.
+// With a replica that sends no reports, a last leader stays in the record although it has lost its
+// last records.
 func TestLastLeaderDoesNotOverruleALogThatStartsAfterItsEnd(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.silent = []int32{1}

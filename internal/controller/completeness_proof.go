@@ -6,9 +6,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// isProvenCompleteLeader reports whether an election may be marked with LeaderComplete, which asserts that the
-// new leader has all committed records. Followers then delete the records that this leader lacks,
-// instead of setting them aside (see metadata/history.go).
+// isProvenCompleteLeader reports whether an election may be marked with LeaderComplete, which
+// asserts that the new leader has all committed records. Followers then delete the records that
+// this leader lacks, instead of setting them aside (see metadata/history.go).
 //
 // Nothing can be asserted for a sole replica, or if a replica's broker sends no log reports. In
 // these cases Kafka's rules keep a replica in the ISR, or as the last leader, although it may have

@@ -34,7 +34,8 @@ type restart struct {
 
 const sessionMs = 9000 // the default of broker.session.timeout.ms
 
-// inEachCluster runs a test with eligible leader replicas, without them, and with the oldest metadata.version.
+// inEachCluster runs a test with eligible leader replicas, without them, and with the oldest
+// metadata.version.
 func inEachCluster(t *testing.T, test func(*logsWorld)) {
 	for name, levels := range map[string]map[string]int16{
 		"elr":    DefaultLevels(metadata.MaxMetadataVersion),
@@ -55,7 +56,8 @@ func (w *logsWorld) apply(d decision) kmsg.Response {
 	for _, warning := range append(d.warnings, w.m.electionWarnings(d.records)...) {
 		w.warnings = append(w.warnings, fmt.Sprint(warning.message, " ", warning.attrs))
 	}
-	// The records go through their encoding, which drops what the metadata.version has no field for.
+	// The records go through their encoding, which drops what the metadata.version has no field
+	// for.
 	for i, value := range encode(w.m.hard.image, d.records) {
 		r, err := metadata.Parse(value)
 		if err != nil {
@@ -96,7 +98,9 @@ func (w *logsWorld) tryRegister(id int32, how restart) error {
 		req.LogDirs = [][16]byte{dirID(id + 100)}
 	}
 	for name, r := range SupportedFeatures() {
-		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max})
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{
+			Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max,
+		})
 	}
 	intactSince := int64(-1)
 	if how.clean {
@@ -157,7 +161,8 @@ func (w *logsWorld) start(id int32, how restart, l logreport.Log) {
 	if !slices.Contains(w.silent, id) {
 		w.report(id, l)
 	}
-	// With an old metadata.version each change of the ISR begins a leader epoch, and the brokers report again.
+	// With an old metadata.version each change of the ISR begins a leader epoch, and the brokers
+	// report again.
 	for broker, r := range w.m.soft.reports.logs[ident.TopicIDPartition{TopicID: w.m.hard.image.Topic("t").ID, Partition: 0}] {
 		if r.LeaderEpoch != w.partition().LeaderEpoch {
 			w.report(broker, r.Log)
@@ -184,7 +189,9 @@ func (w *logsWorld) pass(ms int64) {
 func (w *logsWorld) failover() { w.scenario.start(w.t, w.m.hard.image) }
 
 func uncleanElection() *kmsg.ElectLeadersRequest {
-	return &kmsg.ElectLeadersRequest{Version: 2, ElectionType: electionUnclean, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: []int32{0}}}}
+	return &kmsg.ElectLeadersRequest{
+		Version: 2, ElectionType: electionUnclean, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: []int32{0}}},
+	}
 }
 
 func electionError(resp kmsg.Response) error {
@@ -194,15 +201,21 @@ func electionError(resp kmsg.Response) error {
 func (w *logsWorld) force() error { return electionError(w.ask(uncleanElection())) }
 
 func (w *logsWorld) configure(name, value string) {
-	w.apply(decision{records: []metadata.Record{&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: name, Value: &value}}})
+	w.apply(decision{
+		records: []metadata.Record{
+			&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: name, Value: &value},
+		},
+	})
 }
 
 func (w *logsWorld) assignDir(id int32, dir metadata.UUID) {
-	w.ask(&kmsg.AssignReplicasToDirsRequest{BrokerID: id, BrokerEpoch: w.epoch(id), Directories: []kmsg.AssignReplicasToDirsRequestDirectory{{
-		ID: dir, Topics: []kmsg.AssignReplicasToDirsRequestDirectoryTopic{{
-			TopicID: w.m.hard.image.Topic("t").ID, Partitions: make([]kmsg.AssignReplicasToDirsRequestDirectoryTopicPartition, 1),
+	w.ask(&kmsg.AssignReplicasToDirsRequest{
+		BrokerID: id, BrokerEpoch: w.epoch(id), Directories: []kmsg.AssignReplicasToDirsRequestDirectory{{
+			ID: dir, Topics: []kmsg.AssignReplicasToDirsRequestDirectoryTopic{{
+				TopicID: w.m.hard.image.Topic("t").ID, Partitions: make([]kmsg.AssignReplicasToDirsRequestDirectoryTopicPartition, 1),
+			}},
 		}},
-	}}})
+	})
 }
 
 func (w *logsWorld) wantLeader(want int32, when string) {
@@ -222,8 +235,8 @@ func (w *logsWorld) wantWarning(parts ...string) {
 	}
 }
 
-// After a power failure of all replicas the partition waits for all reports, however long. Then the highest epoch wins, and within an
-// epoch the highest offset.
+// After a power failure of all replicas the partition waits for all reports, however long. Then the
+// highest epoch wins, and within an epoch the highest offset.
 func TestMostCompleteReplicaWins(t *testing.T) {
 	for name, c := range map[string]struct {
 		logs [3]logreport.Log
@@ -256,8 +269,8 @@ func TestMostCompleteReplicaWins(t *testing.T) {
 	}
 }
 
-// A log that cannot be opened may be the most complete one, so the partition waits for it. It does not wait for a damaged log that its
-// broker has declared lost.
+// A log that cannot be opened may be the most complete one, so the partition waits for it. It does
+// not wait for a damaged log that its broker has declared lost.
 func TestUnreadableLogIsAwaited(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2)
@@ -275,7 +288,8 @@ func TestUnreadableLogIsAwaited(t *testing.T) {
 	})
 }
 
-// A report counts only for the process and the leader epoch that it was made in, and only at the controller that got it.
+// A report counts only for the process and the leader epoch that it was made in, and only at the
+// controller that got it.
 func TestOutdatedReportsDoNotCount(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2)
@@ -323,7 +337,8 @@ func TestCleanStopWithoutTheDirectory(t *testing.T) {
 	})
 }
 
-// If only the process of the last leader has ended, the best of the live replicas leads after the grace, also under a new controller.
+// If only the process of the last leader has ended, the best of the live replicas leads after the
+// grace, also under a new controller.
 func TestIntactLastLeaderEndsTheWait(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2, 3)
@@ -340,8 +355,8 @@ func TestIntactLastLeaderEndsTheWait(t *testing.T) {
 	})
 }
 
-// A log that may have lost records at one start is not intact at the next one. And an intact replica that is behind proves
-// nothing.
+// A log that may have lost records at one start is not intact at the next one. And an intact
+// replica that is behind proves nothing.
 func TestSecondRestartDoesNotMakeALogIntact(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2, 3)
@@ -374,8 +389,8 @@ func TestCleanStopAfterAnUncleanElection(t *testing.T) {
 	})
 }
 
-// A sole replica leads at once and without a report. If it has lost its log it does not, also under the next controller, until the log
-// is back.
+// A sole replica leads at once and without a report. If it has lost its log it does not, also under
+// the next controller, until the log is back.
 func TestSoleReplicaLeadsUnlessItsLogIsLost(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1)
@@ -401,7 +416,8 @@ func TestSoleReplicaLeadsUnlessItsLogIsLost(t *testing.T) {
 	})
 }
 
-// The operator can give up a partition whose logs are all lost. The new leader may use another directory.
+// The operator can give up a partition whose logs are all lost. The new leader may use another
+// directory.
 func TestOperatorCanGiveUpLostLogs(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2)
@@ -423,7 +439,8 @@ func TestOperatorCanGiveUpLostLogs(t *testing.T) {
 	})
 }
 
-// Both kinds of unclean elections take the most complete of the live replicas, after these have reported.
+// Both kinds of unclean elections take the most complete of the live replicas, after these have
+// reported.
 func TestUncleanElectionTakesTheMostComplete(t *testing.T) {
 	prepare := func(w *logsWorld) {
 		w.create(1, 2, 3, 4)
@@ -504,7 +521,8 @@ func TestUnfinishedCopyDoesNotWin(t *testing.T) {
 	})
 }
 
-// With brokers that send no reports the last leader is elected, as in Kafka, unless its directory was replaced.
+// With brokers that send no reports the last leader is elected, as in Kafka, unless its directory
+// was replaced.
 func TestLastLeaderIsElectedWithoutReports(t *testing.T) {
 	t.Run("the last leader", func(t *testing.T) {
 		inEachCluster(t, func(w *logsWorld) {
@@ -558,7 +576,8 @@ func TestLastLeaderIsElectedWithoutReports(t *testing.T) {
 	})
 }
 
-// A log with a later epoch than the metadata puts its partition into recovery, above that epoch, and raises the producer ids.
+// A log with a later epoch than the metadata puts its partition into recovery, above that epoch,
+// and raises the producer ids.
 func TestMetadataOlderThanALog(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2)
@@ -577,8 +596,8 @@ func TestMetadataOlderThanALog(t *testing.T) {
 	})
 }
 
-// Reported producer ids are skipped once. Absurd reports use up neither producer ids nor leader epochs, and reports about other
-// brokers' partitions change nothing.
+// Reported producer ids are skipped once. Absurd reports use up neither producer ids nor leader
+// epochs, and reports about other brokers' partitions change nothing.
 func TestReportedNumbersAreBounded(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1)

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// alterConfigs handles AlterConfigs, which resets all settings that the request does not name. Only old clients use
-// it.
+// alterConfigs handles AlterConfigs, which resets all settings that the request does not name. Only
+// old clients use it.
 func (m *machine) alterConfigs(e env, req *kmsg.AlterConfigsRequest) decision {
 	resp := req.ResponseKind().(*kmsg.AlterConfigsResponse)
 	var records []metadata.Record
@@ -86,8 +86,9 @@ func (m *machine) configsAltered(e env, req kmsg.Request, resp kmsg.Response, va
 	return decision{records: records, reply: resp}
 }
 
-// publishBalancingConfig publishes the balancing settings from the active controller's properties file to
-// the brokers, as [config.ControllerBalancingKey]. It returns no record if the value is unchanged.
+// publishBalancingConfig publishes the balancing settings from the active controller's properties
+// file to the brokers, as [config.ControllerBalancingKey]. It returns no record if the value is
+// unchanged.
 func (m *machine) publishBalancingConfig(e env) []metadata.Record {
 	want := e.config.BalancingForBrokers()
 	if want == m.hard.image.Config(metadata.BrokerConfig, "")[config.ControllerBalancingKey] {
@@ -108,7 +109,9 @@ func duplicate(seen map[metadata.ConfigResource]bool, resource metadata.ConfigRe
 	return nil
 }
 
-func (m *machine) alterResource(e env, pending pendingSettings, resource metadata.ConfigResource, ops []kmsg.IncrementalAlterConfigsRequestResourceConfig) ([]metadata.Record, *apiError) {
+func (m *machine) alterResource(
+	e env, pending pendingSettings, resource metadata.ConfigResource, ops []kmsg.IncrementalAlterConfigsRequestResourceConfig,
+) ([]metadata.Record, *apiError) {
 	scope, err := configScope(resource)
 	if err != nil {
 		return nil, err
@@ -138,7 +141,9 @@ func (m *machine) alterResource(e env, pending pendingSettings, resource metadat
 // changeConfig returns the records that change the configuration of a resource to next. named lists
 // the keys in the request. For a broker, these keys are written even if their values are unchanged,
 // so that the broker reloads the files that they point to (KAFKA-14136).
-func (m *machine) changeConfig(e env, pending pendingSettings, resource metadata.ConfigResource, next map[string]string, named []string) ([]metadata.Record, *apiError) {
+func (m *machine) changeConfig(
+	e env, pending pendingSettings, resource metadata.ConfigResource, next map[string]string, named []string,
+) ([]metadata.Record, *apiError) {
 	old := m.hard.image.Config(resource.Kind, resource.Name)
 	if resource.Kind == metadata.TopicConfig {
 		if err := keepRemoteName(old, next); err != nil {

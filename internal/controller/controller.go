@@ -38,8 +38,8 @@ func NodeCaller(asBroker bool) Caller {
 	return Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: asBroker}
 }
 
-// Options are the settings of a Controller. All fields except Bootstrap, Logger, Now, WallClock, Random, Stepped,
-// OnFail, OnActive and OnLeader are required.
+// Options are the settings of a Controller. All fields except Bootstrap, Logger, Now, WallClock,
+// Random, Stepped, OnFail, OnActive and OnLeader are required.
 type Options struct {
 	NodeID    int32
 	ClusterID string
@@ -56,20 +56,22 @@ type Options struct {
 	WallClock func() time.Time
 	// Random returns a number in [0, n). The default is rand.IntN.
 	Random func(n int) int
-	// Stepped disables the goroutines. The caller runs the controller with Step, StepLoader and Tick, as the
-	// simulation does.
+	// Stepped disables the goroutines. The caller runs the controller with Step, StepLoader and
+	// Tick, as the simulation does.
 	Stepped bool
 	// OnFail is called once if the metadata log has failed, because of the disk or of damaged data.
 	OnFail func(error)
-	// OnActive is called each time this node becomes the active controller, with the committed image. A new active
-	// controller does not know when each broker last sent a heartbeat. So the caller checks which brokers still run,
-	// and reports dead ones with Lost. OnActive must not block.
+	// OnActive is called each time this node becomes the active controller, with the committed
+	// image. A new active controller does not know when each broker last sent a heartbeat. So the
+	// caller checks which brokers still run, and reports dead ones with Lost. OnActive must not
+	// block.
 	OnActive func(*metadata.Image)
 	// OnLeader is called each time another node becomes the active controller. It must not block.
 	OnLeader func()
 }
 
-// Controller follows the metadata log. While its journal is the leader, it also decides what is written to it.
+// Controller follows the metadata log. While its journal is the leader, it also decides what is
+// written to it.
 type Controller struct {
 	o      Options
 	clock  clock.Clock
@@ -123,8 +125,8 @@ type pendingReply struct {
 	reply kmsg.Response
 }
 
-// Open starts the journal. If this node is the only voter it becomes leader at once. The controller is not active
-// until its journal leads, see WaitActive. The caller must call Close.
+// Open starts the journal. If this node is the only voter it becomes leader at once. The controller
+// is not active until its journal leads, see WaitActive. The caller must call Close.
 func Open(ctx context.Context, o Options) (*Controller, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -138,7 +140,15 @@ func Open(ctx context.Context, o Options) (*Controller, error) {
 	if o.Bootstrap == nil {
 		o.Bootstrap = func() ([]metadata.Versioned, error) { return BootstrapRecords(), nil }
 	}
-	c := &Controller{o: o, clock: clock.New(o.Now, o.WallClock), wake: make(chan struct{}, 1), done: make(chan struct{}), active: make(chan struct{}), committed: -1, tickAfter: -1}
+	c := &Controller{
+		o:         o,
+		clock:     clock.New(o.Now, o.WallClock),
+		wake:      make(chan struct{}, 1),
+		done:      make(chan struct{}),
+		active:    make(chan struct{}),
+		committed: -1,
+		tickAfter: -1,
+	}
 	c.leader.Store(-1)
 	c.loader = newLoader(o.ClusterID, o.Logger)
 	c.loader.stepped = o.Stepped
@@ -190,9 +200,10 @@ func (c *Controller) whyEnded() error {
 	return journal.ErrClosed
 }
 
-// Do sends a request to the active controller. done is called exactly once, in any goroutine, when the change is
-// committed; see also AfterPublished. done must not block. If this node is not the active controller,
-// the answer is NOT_CONTROLLER. The caller must not change req until done was called.
+// Do sends a request to the active controller. done is called exactly once, in any goroutine, when
+// the change is committed; see also AfterPublished. done must not block. If this node is not the
+// active controller, the answer is NOT_CONTROLLER. The caller must not change req until done was
+// called.
 func (c *Controller) Do(ctx context.Context, from Caller, req kmsg.Request, done func(kmsg.Response)) {
 	if c.handleQuorumRequest(ctx, req, done) {
 		return
@@ -271,9 +282,9 @@ func (c *Controller) Write(ctx context.Context, decide func(*metadata.Image) []m
 	}
 }
 
-// Lost reports that the process of a broker has ended: its port is closed. The broker is fenced at once instead of
-// after its session timeout, unless it has registered again. epoch is the broker epoch of the dead process. Lost does
-// nothing if this node is not the active controller.
+// Lost reports that the process of a broker has ended: its port is closed. The broker is fenced at
+// once instead of after its session timeout, unless it has registered again. epoch is the broker
+// epoch of the dead process. Lost does nothing if this node is not the active controller.
 func (c *Controller) Lost(broker int32, epoch int64) {
 	c.enqueue(event{do: func() {
 		if c.machine != nil {
@@ -286,7 +297,8 @@ func (c *Controller) Lost(broker int32, epoch int64) {
 // already have taken over.
 func (c *Controller) Active() bool { return c.leader.Load() == c.o.NodeID }
 
-// Committed returns the newest committed image that this node knows. Its broker may not have that image yet.
+// Committed returns the newest committed image that this node knows. Its broker may not have that
+// image yet.
 func (c *Controller) Committed() *metadata.Image { return c.loader.image.Load() }
 
 // AddControllerPublisher is like AddPublisher, but for a component that must stay current while the
@@ -303,8 +315,8 @@ func (c *Controller) Leader() int32 { return c.leader.Load() }
 // Status returns the state of the metadata log.
 func (c *Controller) Status() journal.Status { return c.o.Journal.Status() }
 
-// Close stops the controller and its journal. Pending requests are answered with NOT_CONTROLLER, although their
-// changes may have been committed.
+// Close stops the controller and its journal. Pending requests are answered with NOT_CONTROLLER,
+// although their changes may have been committed.
 func (c *Controller) Close() error {
 	c.mu.Lock()
 	c.closed = true

@@ -57,7 +57,9 @@ func registerOne(t *testing.T, c *Controller) int64 {
 	reg.LogDirs = [][16]byte{{15: 200}}
 	reg.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "PLAINTEXT", Host: "localhost", Port: 9092}}
 	for name, r := range SupportedFeatures() {
-		reg.Features = append(reg.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max})
+		reg.Features = append(reg.Features, kmsg.BrokerRegistrationRequestFeature{
+			Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max,
+		})
 	}
 	registered := do[*kmsg.BrokerRegistrationResponse](t, c, reg)
 	if registered.ErrorCode != 0 {

@@ -60,11 +60,13 @@ func (m *machine) addPartitions(e env, quota *mutationQuota, t *kmsg.CreateParti
 	case more == 0:
 		return nil, refuse(kerr.InvalidPartitions, "Topic already has %d partition(s).", have)
 	case more < 0:
-		return nil, refuse(kerr.InvalidPartitions, "The topic %s currently has %d partition(s); %d would not be an increase.", t.Topic, have, t.Count)
+		return nil, refuse(kerr.InvalidPartitions, "The topic %s currently has %d partition(s); %d would not be an increase.",
+			t.Topic, have, t.Count)
 	case more > maxRecordsPerRequest:
 		return nil, errTooManyRecords
 	case t.Assignment != nil && len(t.Assignment) != more:
-		return nil, refuse(kerr.InvalidReplicaAssignment, "Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", more, len(t.Assignment))
+		return nil, refuse(kerr.InvalidReplicaAssignment,
+			"Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", more, len(t.Assignment))
 	}
 	if err := quota.take(more); err != nil {
 		return nil, err
@@ -94,7 +96,8 @@ func (m *machine) addPartitions(e env, quota *mutationQuota, t *kmsg.CreateParti
 		if !ok && t.Assignment != nil {
 			return nil, allFenced(id)
 		} else if !ok {
-			return nil, refuse(kerr.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): All brokers are currently fenced or in controlled shutdown.", replicas)
+			return nil, refuse(kerr.InvalidReplicationFactor,
+				"Unable to replicate the partition %d time(s): All brokers are currently fenced or in controlled shutdown.", replicas)
 		}
 		if err := m.checkStores(kerr.InvalidReplicaAssignment, overrides, p); err != nil {
 			return nil, err

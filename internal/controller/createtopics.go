@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// createTopics handles CreateTopics (KIP-4, KIP-464 defaults, KIP-525 configurations in the response). All valid
-// topics are created in one batch.
+// createTopics handles CreateTopics (KIP-4, KIP-464 defaults, KIP-525 configurations in the
+// response). All valid topics are created in one batch.
 func (m *machine) createTopics(e env, quota *mutationQuota, req *kmsg.CreateTopicsRequest) decision {
 	total := 0
 	for _, t := range req.Topics {
@@ -35,7 +35,14 @@ func (m *machine) createTopics(e env, quota *mutationQuota, req *kmsg.CreateTopi
 	for _, t := range req.Topics {
 		times[t.Topic]++
 	}
-	b := topicBatch{machine: m, env: e, quota: quota, colliding: map[string]string{}, byLowerCase: map[string]string{}, placer: m.startPlacing(e)}
+	b := topicBatch{
+		machine:     m,
+		env:         e,
+		quota:       quota,
+		colliding:   map[string]string{},
+		byLowerCase: map[string]string{},
+		placer:      m.startPlacing(e),
+	}
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		if times[t.Topic] == 0 {
@@ -50,7 +57,8 @@ func (m *machine) createTopics(e env, quota *mutationQuota, req *kmsg.CreateTopi
 		} else {
 			err = b.create(t, &result)
 		}
-		// Check after each topic: the request may name a million topics with the default number of partitions.
+		// Check after each topic: the request may name a million topics with the default number of
+		// partitions.
 		if len(b.records) > maxRecordsPerRequest {
 			return decision{reply: failAll(req, errTooManyRecords)}
 		}
@@ -238,7 +246,8 @@ func (b *topicBatch) assign(t *kmsg.CreateTopicsRequestTopic, placer *placer) ([
 	for i := range made {
 		p, ok := b.newPartition(placer.place(replicas))
 		if !ok {
-			return nil, refuse(kerr.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): All brokers are currently fenced or in controlled shutdown.", replicas)
+			return nil, refuse(kerr.InvalidReplicationFactor,
+				"Unable to replicate the partition %d time(s): All brokers are currently fenced or in controlled shutdown.", replicas)
 		}
 		made[i] = p
 	}
@@ -273,7 +282,8 @@ func (b *topicBatch) assignManually(t *kmsg.CreateTopicsRequestTopic) ([]*metada
 }
 
 func allFenced(partition int32) *apiError {
-	return refuse(kerr.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", partition)
+	return refuse(kerr.InvalidReplicaAssignment,
+		"All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", partition)
 }
 
 // checkNewPartition is like checkManual, but also refuses cordoned brokers (KIP-1066).
@@ -289,7 +299,8 @@ func (m *machine) checkNewPartition(brokers []int32, replicas int) *apiError {
 func (m *machine) checkNotCordoned(brokers []int32) *apiError {
 	for _, id := range brokers {
 		if m.hard.image.Broker(id).IsCordoned() {
-			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but all its log directories are cordoned.", id)
+			return refuse(kerr.InvalidReplicaAssignment,
+				"The manual partition assignment includes broker %d, but all its log directories are cordoned.", id)
 		}
 	}
 	return nil
@@ -304,14 +315,17 @@ func (m *machine) checkManual(brokers []int32, replicas int) *apiError {
 	sorted := slices.Sorted(slices.Values(brokers))
 	for i, id := range sorted {
 		if m.hard.image.Broker(id) == nil {
-			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but no such broker is registered.", id)
+			return refuse(kerr.InvalidReplicaAssignment,
+				"The manual partition assignment includes broker %d, but no such broker is registered.", id)
 		}
 		if i > 0 && sorted[i-1] == id {
 			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once.", id)
 		}
 	}
 	if replicas >= 0 && len(brokers) != replicas {
-		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes a partition with %d replica(s), but this is not consistent with previous partitions, which have %d replica(s).", len(brokers), replicas)
+		return refuse(kerr.InvalidReplicaAssignment,
+			"The manual partition assignment includes a partition with %d replica(s), but this is not consistent with previous partitions, which have %d replica(s).",
+			len(brokers), replicas)
 	}
 	return nil
 }
@@ -319,7 +333,11 @@ func (m *machine) checkManual(brokers []int32, replicas int) *apiError {
 // newPartition returns a new partition whose ISR consists of the replicas on active brokers. It
 // returns false if there is no such replica.
 func (m *machine) newPartition(replicas []int32) (*metadata.Partition, bool) {
-	p := &metadata.Partition{Replicas: slices.Clone(replicas), ISR: make([]int32, 0, len(replicas)), Dirs: make([]metadata.UUID, 0, len(replicas))}
+	p := &metadata.Partition{
+		Replicas: slices.Clone(replicas),
+		ISR:      make([]int32, 0, len(replicas)),
+		Dirs:     make([]metadata.UUID, 0, len(replicas)),
+	}
 	for _, id := range replicas {
 		if m.hard.isActive(id) {
 			p.ISR = append(p.ISR, id)

@@ -8,7 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// deleteTopics handles DeleteTopics: by name up to version 5, by name or id from version 6 on (KIP-516).
+// deleteTopics handles DeleteTopics: by name up to version 5, by name or id from version 6 on
+// (KIP-516).
 func (m *machine) deleteTopics(e env, quota *mutationQuota, req *kmsg.DeleteTopicsRequest) decision {
 	if !e.config.Bool("delete.topic.enable") {
 		if req.Version < 3 {

@@ -109,7 +109,8 @@ func (c *partitionChange) departureOf(id int32) metadata.Departure {
 	return d
 }
 
-// mayCommitWithout reports whether the leader after the change may commit records that a replica lacks.
+// mayCommitWithout reports whether the leader after the change may commit records that a replica
+// lacks.
 func (c *partitionChange) mayCommitWithout(id, leader int32) bool {
 	switch {
 	case leader == metadata.NoLeader:
@@ -136,7 +137,8 @@ func (c *partitionChange) mayHaveCommittedWithout(d metadata.Departure) bool {
 	return d.HasEnd() && d.LeaderEpoch == c.old.LeaderEpoch && len(c.old.ISR) >= min(c.minISR, len(c.old.Replicas))
 }
 
-// reportsProgress reports whether a broker, as a leader, asks the controller before it commits records without a replica.
+// reportsProgress reports whether a broker, as a leader, asks the controller before it commits
+// records without a replica.
 func (c *partitionChange) reportsProgress(broker int32) bool {
 	b := c.image.Broker(broker)
 	return b != nil && b.Features[logreport.Feature].Max >= logreport.ProgressLevel

@@ -21,9 +21,11 @@ func (w *logsWorld) tellProgress(lastEpoch int32, end int64, isr ...int32) {
 	}
 	change := kmsg.AlterPartitionRequestTopicPartition{LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, NewISR: isr}
 	logreport.Progress{EndOffset: end, LastEpoch: lastEpoch, Commits: len(isr) >= w.m.rules(w.e, topic).minISR}.AddTo(&change)
-	resp := w.ask(&kmsg.AlterPartitionRequest{Version: 2, BrokerID: p.Leader, BrokerEpoch: w.epoch(p.Leader), Topics: []kmsg.AlterPartitionRequestTopic{{
-		TopicID: topic.ID, Partitions: []kmsg.AlterPartitionRequestTopicPartition{change},
-	}}})
+	resp := w.ask(&kmsg.AlterPartitionRequest{
+		Version: 2, BrokerID: p.Leader, BrokerEpoch: w.epoch(p.Leader), Topics: []kmsg.AlterPartitionRequestTopic{{
+			TopicID: topic.ID, Partitions: []kmsg.AlterPartitionRequestTopicPartition{change},
+		}},
+	})
 	if code := resp.(*kmsg.AlterPartitionResponse).Topics[0].Partitions[0].ErrorCode; code != 0 {
 		w.t.Fatalf("the leader's progress got error %d", code)
 	}
@@ -57,7 +59,8 @@ func permutations(steps []string) (all [][]string) {
 	return all
 }
 
-// All brokers are killed, and broker 3 never returns. The others serve, in whatever order the controllers learn of all that.
+// All brokers are killed, and broker 3 never returns. The others serve, in whatever order the
+// controllers learn of all that.
 func TestIntactReplicasServeWithoutTheSilentOne(t *testing.T) {
 	for i, order := range permutations([]string{"start 1", "start 2", "fence 3", "failover"}) {
 		for _, minISR := range []string{"1", "2"} {
@@ -92,7 +95,8 @@ func TestIntactReplicasServeWithoutTheSilentOne(t *testing.T) {
 	}
 }
 
-// Broker 1 returns, and broker 2, which has led last, does not. Broker 1 leads only if it provably has all committed records.
+// Broker 1 returns, and broker 2, which has led last, does not. Broker 1 leads only if it provably
+// has all committed records.
 func TestOnlyAProvenReplicaLeadsWithoutTheLastLeader(t *testing.T) {
 	intact := restart{intact: true}
 	for name, c := range map[string]struct {
@@ -238,7 +242,8 @@ func TestReplicaWithAllOfALostLogLeads(t *testing.T) {
 	}
 }
 
-// Broker 2 leads in epoch 1, and fails with uncommitted records. Broker 3 commits those of epoch 0 at the same offsets. Then all lose power.
+// Broker 2 leads in epoch 1, and fails with uncommitted records. Broker 3 commits those of epoch 0
+// at the same offsets. Then all lose power.
 func TestLaterEpochDoesNotBeatCommittedRecords(t *testing.T) {
 	for name, c := range map[string]struct {
 		leaderHad int32 // the last epoch of broker 3 when broker 2 left
@@ -265,13 +270,18 @@ func TestLaterEpochDoesNotBeatCommittedRecords(t *testing.T) {
 	}
 }
 
-// With unclean.leader.election.enable a partition whose logs are all lost begins again, wherever and whenever that is set.
+// With unclean.leader.election.enable a partition whose logs are all lost begins again, wherever
+// and whenever that is set.
 func TestUncleanSettingGivesUpLostLogs(t *testing.T) {
 	value := "True"
 	for name, set := range map[string]func(*logsWorld){
 		"topic": func(w *logsWorld) { w.configure(keyUnclean, value) },
 		"cluster": func(w *logsWorld) {
-			w.apply(decision{records: []metadata.Record{&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), Name: keyUnclean, Value: &value}}})
+			w.apply(decision{
+				records: []metadata.Record{
+					&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), Name: keyUnclean, Value: &value},
+				},
+			})
 		},
 	} {
 		t.Run(name+" before", func(t *testing.T) {

@@ -34,7 +34,8 @@ func (m *machine) dirsOffline(e env, b *metadata.Broker, offline [][16]byte) []m
 	return append(records, &metadata.BrokerRegistrationChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, LogDirs: online})
 }
 
-// withDir restricts canLead to brokers on which the log directory of this replica is online, and does not hang.
+// withDir restricts canLead to brokers on which the log directory of this replica is online, and
+// does not hang.
 func (m *machine) withDir(p *metadata.Partition, canLead func(broker int32) bool) func(broker int32) bool {
 	return func(id int32) bool {
 		return canLead(id) && m.hard.image.Broker(id).IsOnlineDir(p.Dir(id)) && !m.isHung(p, id)
@@ -57,7 +58,8 @@ func (m *machine) cordon(b *metadata.Broker, cordoned [][16]byte) []metadata.Rec
 	return []metadata.Record{&metadata.BrokerRegistrationChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, CordonedLogDirs: dirs}}
 }
 
-// assignReplicasToDirs handles AssignReplicasToDirs: a broker reports which directories hold its replicas (KIP-858).
+// assignReplicasToDirs handles AssignReplicasToDirs: a broker reports which directories hold its
+// replicas (KIP-858).
 func (m *machine) assignReplicasToDirs(e env, req *kmsg.AssignReplicasToDirsRequest) decision {
 	resp := req.ResponseKind().(*kmsg.AssignReplicasToDirsResponse)
 	b, err := m.checkEpoch(req.BrokerID, req.BrokerEpoch)
@@ -114,7 +116,8 @@ func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUI
 		c.canLead = func(id int32) bool { return canLead(id) || id == b.ID && m.hard.isActive(id) }
 	}
 	if old := at.p.Dir(b.ID); neverReports(b) && old != dir && !old.IsReserved() && !b.IsOnlineDir(old) {
-		// The directory is gone, and the broker has created the replica again. It sends no report that would show how many records are missing.
+		// The directory is gone, and the broker has created the replica again. It sends no report
+		// that would show how many records are missing.
 		c.notLast = b.ID
 	}
 	c.dir = func(id int32) metadata.UUID {

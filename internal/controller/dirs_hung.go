@@ -21,8 +21,8 @@ import (
 // full.
 type diskFaults struct{ hung, full, exhausted []metadata.UUID }
 
-// updateDiskFaults stores the hung and the full directories that a heartbeat reports. It returns true
-// if this heartbeat or the previous heartbeat reported any.
+// updateDiskFaults stores the hung and the full directories that a heartbeat reports. It returns
+// true if this heartbeat or the previous heartbeat reported any.
 func (m *machine) updateDiskFaults(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest, resp *kmsg.BrokerHeartbeatResponse) bool {
 	hung := logreport.HungDirs(&req.UnknownTags)
 	if len(b.Dirs) > 0 {

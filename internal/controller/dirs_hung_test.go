@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// diskHangs sends the heartbeat of a broker whose disk hangs, and reports whether the controller has confirmed that.
+// diskHangs sends the heartbeat of a broker whose disk hangs, and reports whether the controller
+// has confirmed that.
 func (w *logsWorld) diskHangs(id int32) bool {
 	req := &kmsg.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: w.epoch(id), CurrentMetadataOffset: w.m.hard.image.Offset()}
 	logreport.SetHungDirs(&req.UnknownTags, [][16]byte{dirID(id)})

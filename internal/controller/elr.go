@@ -24,7 +24,9 @@ func (m *machine) minISRRecords(e env) []metadata.Record {
 	}
 	for broker, values := range image.ConfigsOf(metadata.BrokerConfig) {
 		if _, ok := values[keyMinISR]; ok && broker != "" {
-			records = append(records, &metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: broker, Name: keyMinISR})
+			records = append(records, &metadata.ConfigRecord{
+				ResourceType: int8(metadata.BrokerConfig), ResourceName: broker, Name: keyMinISR,
+			})
 		}
 	}
 	return records

@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// failAll answers every item of a request with the same error, for example if the controller is not active.
+// failAll answers every item of a request with the same error, for example if the controller is not
+// active.
 func failAll(req kmsg.Request, err *apiError) kmsg.Response {
 	resp := req.ResponseKind()
 	switch resp := resp.(type) {

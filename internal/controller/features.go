@@ -25,7 +25,8 @@ func SupportedFeatures() map[string]metadata.VersionRange {
 	}
 }
 
-// BootstrapRecords returns the first records of a new cluster: the newest level of each feature (KIP-584).
+// BootstrapRecords returns the first records of a new cluster: the newest level of each feature
+// (KIP-584).
 func BootstrapRecords() []metadata.Versioned {
 	return FeatureRecords(DefaultLevels(metadata.MaxMetadataVersion))
 }
@@ -95,7 +96,8 @@ func adoptLevel(supported map[string]metadata.VersionRange, name string, level i
 		return level, nil
 	}
 	if name == metadata.MetadataVersionFeature {
-		return 0, fmt.Errorf("the metadata log has %s %d, but this program supports only %d to %d; use the program that wrote the log", name, level, r.Min, r.Max)
+		return 0, fmt.Errorf("the metadata log has %s %d, but this program supports only %d to %d; use the program that wrote the log",
+			name, level, r.Min, r.Max)
 	}
 	return r.Max, nil
 }
@@ -152,8 +154,8 @@ func (m *machine) updateFeatures(e env, req *kmsg.UpdateFeaturesRequest) decisio
 		case u.Feature == metadata.ELRVersionFeature && u.MaxVersionLevel > 0:
 			records = append(records, m.minISRRecords(e)...)
 		case u.Feature == metadata.ELRVersionFeature:
-			// From now on min.insync.replicas may change without clearing the eligible leader replicas. So clear them
-			// now: they must not be used when the feature is enabled again.
+			// From now on min.insync.replicas may change without clearing the eligible leader
+			// replicas. So clear them now: they must not be used when the feature is enabled again.
 			records = append(records, m.clearAllELR()...)
 		}
 	}
@@ -174,7 +176,9 @@ func (m *machine) updateFeatures(e env, req *kmsg.UpdateFeaturesRequest) decisio
 }
 
 // checkFeature checks one update. levels are the levels after all updates of the request.
-func (m *machine) checkFeature(e env, req *kmsg.UpdateFeaturesRequest, u kmsg.UpdateFeaturesRequestFeatureUpdate, levels map[string]int16) *apiError {
+func (m *machine) checkFeature(
+	e env, req *kmsg.UpdateFeaturesRequest, u kmsg.UpdateFeaturesRequestFeatureUpdate, levels map[string]int16,
+) *apiError {
 	kind := u.UpgradeType
 	if req.Version == 0 {
 		kind = upgrade // Kafka's controllers ignore AllowDowngrade
@@ -204,7 +208,8 @@ func (m *machine) checkFeature(e env, req *kmsg.UpdateFeaturesRequest, u kmsg.Up
 		return bad("Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.")
 	case level > current && kind != upgrade:
 		return bad("Can't downgrade to a newer version.")
-	case level > current && u.Feature == metadata.KRaftVersionFeature && (e.config.OnZooKeeper() || len(e.config.List("controller.listener.names")) == 0):
+	case level > current && u.Feature == metadata.KRaftVersionFeature &&
+		(e.config.OnZooKeeper() || len(e.config.List("controller.listener.names")) == 0):
 		return bad("Only a quorum of controllers has this feature. Name the others with --feature, in place of --release-version.")
 	case level < current && u.Feature == metadata.KRaftVersionFeature:
 		return bad("Can't downgrade the version of this feature.")
@@ -215,7 +220,8 @@ func (m *machine) checkFeature(e env, req *kmsg.UpdateFeaturesRequest, u kmsg.Up
 		}
 		return refuse(kerr.InvalidUpdateVersion, "Unsupported metadata.version downgrade from %d to %d. %s", current, level, why)
 	case u.Feature == metadata.ELRVersionFeature && level > 0 && levels[metadata.MetadataVersionFeature] < metadata.LevelELR:
-		return bad("%s could not be set to %d because it depends on %s level %d", u.Feature, level, metadata.MetadataVersionFeature, metadata.LevelELR)
+		return bad("%s could not be set to %d because it depends on %s level %d",
+			u.Feature, level, metadata.MetadataVersionFeature, metadata.LevelELR)
 	}
 	return nil
 }

@@ -29,7 +29,8 @@ func stateOf(b *metadata.Broker) brokerState {
 	return stateActive
 }
 
-// brokerHeartbeat handles BrokerHeartbeat. It renews the session of the broker, which may also ask for another state.
+// brokerHeartbeat handles BrokerHeartbeat. It renews the session of the broker, which may also ask
+// for another state.
 func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decision {
 	resp := req.ResponseKind().(*kmsg.BrokerHeartbeatResponse)
 	// A delayed heartbeat of an earlier process must neither renew the session of its successor nor
@@ -142,9 +143,9 @@ func (m *machine) leads(id int32) bool { return m.hard.leading[id] > 0 }
 // fence returns the records that remove a broker from all ISRs and leaderships, and mark it as
 // fenced.
 //
-// Safety does not depend on the broker being dead. A replaced leader that still runs can commit only
-// records that its successor has fetched. To commit without the successor it would have to shrink
-// the ISR, which checkISR refuses, because its leader epoch is stale.
+// Safety does not depend on the broker being dead. A replaced leader that still runs can commit
+// only records that its successor has fetched. To commit without the successor it would have to
+// shrink the ISR, which checkISR refuses, because its leader epoch is stale.
 //
 // The fencing record comes last, because the records may be committed in several batches. After a
 // failover in between, the broker is still unfenced, so the next controller lets its session expire
@@ -158,7 +159,8 @@ func fenceRecord(b *metadata.Broker) metadata.Record {
 }
 
 // unfence returns the records that unfence a broker, and that elect it for leaderless partitions
-// where it is eligible. failed lists the log directories that the same heartbeat reports as offline.
+// where it is eligible. failed lists the log directories that the same heartbeat reports as
+// offline.
 func (m *machine) unfence(e env, b *metadata.Broker, failed []metadata.UUID) []metadata.Record {
 	records := []metadata.Record{&metadata.BrokerRegistrationChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, Fenced: -1}}
 	m.soft.reports.unfencedMs[b.ID] = e.nowMs

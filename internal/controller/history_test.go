@@ -12,8 +12,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// history runs a machine together with simulated brokers that store records. For each replica it knows how many of
-// the acknowledged records it has.
+// history runs a machine together with simulated brokers that store records. For each replica it
+// knows how many of the acknowledged records it has.
 type history struct {
 	t       *rapid.T
 	m       *machine
@@ -21,8 +21,9 @@ type history struct {
 	uuids   byte
 	brokers map[int32]*historyBroker
 	parts   map[string]*historyPartition
-	// disksLose: a process that crashes may lose records that were not on disk yet. Only eligible leader replicas
-	// protect from that, so then they are always enabled. Otherwise they are enabled and disabled at random.
+	// disksLose: a process that crashes may lose records that were not on disk yet. Only eligible
+	// leader replicas protect from that, so then they are always enabled. Otherwise they are
+	// enabled and disabled at random.
 	disksLose bool
 }
 
@@ -39,9 +40,9 @@ type historyPartition struct {
 	has   map[int32]int // broker -> how many of them it has
 }
 
-// For any sequence of actions of brokers and operators: no acknowledged record is lost without an unclean election,
-// partitions stay valid, epochs grow, a partition has a leader if one is possible, and no record is written without a
-// change.
+// For any sequence of actions of brokers and operators: no acknowledged record is lost without an
+// unclean election, partitions stay valid, epochs grow, a partition has a leader if one is
+// possible, and no record is written without a change.
 func TestRandomHistoriesLoseNoAcknowledgedRecord(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := newHistory(t)
@@ -57,7 +58,9 @@ func newHistory(t *rapid.T) *history {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &history{t: t, brokers: map[int32]*historyBroker{}, parts: map[string]*historyPartition{}, disksLose: rapid.Bool().Draw(t, "disks lose")}
+	h := &history{
+		t: t, brokers: map[int32]*historyBroker{}, parts: map[string]*historyPartition{}, disksLose: rapid.Bool().Draw(t, "disks lose"),
+	}
 	h.e = env{nowMs: 1_000_000, config: values, random: func(int) int { return 0 }}
 	h.e.newUUID = func() metadata.UUID { h.uuids++; return metadata.UUID{0: h.uuids, 15: 100} }
 	if h.m, err = newMachine("C", metadata.NewImage("C"), h.e.nowMs); err != nil {
@@ -93,7 +96,9 @@ func (h *history) start(id int32) {
 	for _, name := range []string{metadata.MetadataVersionFeature, metadata.TransactionVersion, metadata.ELRVersionFeature,
 		metadata.GroupVersionFeature, metadata.ShareVersionFeature, metadata.StreamsVersionFeature} {
 		r := SupportedFeatures()[name]
-		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max})
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{
+			Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max,
+		})
 	}
 	if b.clean {
 		req.PreviousBrokerEpoch = b.epoch
@@ -151,7 +156,10 @@ func (h *history) partition() (*metadata.Topic, int32, *metadata.Partition) {
 func (h *history) step() {
 	id := int32(rapid.IntRange(0, 4).Draw(h.t, "broker"))
 	b := h.brokers[id]
-	kind := rapid.SampledFrom([]string{"broker", "broker", "broker", "write", "write", "isr", "isr", "isr", "reassign", "cancel", "elect", "config", "feature", "time", "failover"}).Draw(h.t, "step")
+	kind := rapid.SampledFrom([]string{
+		"broker", "broker", "broker", "write", "write", "isr", "isr", "isr",
+		"reassign", "cancel", "elect", "config", "feature", "time", "failover",
+	}).Draw(h.t, "step")
 	switch kind {
 	case "broker":
 		h.stepBroker(id, b)
@@ -176,7 +184,9 @@ func (h *history) step() {
 		req := kmsg.NewPtrUpdateFeaturesRequest()
 		req.Version = 2
 		level := int16(rapid.IntRange(0, 1).Draw(h.t, "level"))
-		req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: metadata.ELRVersionFeature, MaxVersionLevel: level, UpgradeType: safeDowngrade - int8(level)}}
+		req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{
+			{Feature: metadata.ELRVersionFeature, MaxVersionLevel: level, UpgradeType: safeDowngrade - int8(level)},
+		}
 		h.ask(req)
 	case "time":
 		for id, b := range h.brokers {
@@ -203,7 +213,9 @@ func (h *history) step() {
 }
 
 func (h *history) stepBroker(id int32, b *historyBroker) {
-	switch rapid.SampledFrom([]string{"kill", "kill and notice", "lost", "heartbeat", "heartbeat", "shutdown", "start", "start", "unregister"}).Draw(h.t, "broker's step") {
+	switch rapid.SampledFrom([]string{
+		"kill", "kill and notice", "lost", "heartbeat", "heartbeat", "shutdown", "start", "start", "unregister",
+	}).Draw(h.t, "broker's step") {
 	case "kill":
 		if b.up {
 			h.die(id)
@@ -244,8 +256,8 @@ func (h *history) stepBroker(id int32, b *historyBroker) {
 	}
 }
 
-// write acknowledges a record like a leader does: if it is running and enough replicas are in sync. All of these then
-// have it.
+// write acknowledges a record like a leader does: if it is running and enough replicas are in sync.
+// All of these then have it.
 func (h *history) write() {
 	topic, id, p := h.partition()
 	data := h.data(topic, id)
@@ -294,7 +306,9 @@ func (h *history) alterISR() {
 		if !stays {
 			continue
 		}
-		want.NewEpochISR = append(want.NewEpochISR, kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{BrokerID: member, BrokerEpoch: h.brokers[member].epoch})
+		want.NewEpochISR = append(want.NewEpochISR, kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{
+			BrokerID: member, BrokerEpoch: h.brokers[member].epoch,
+		})
 		if !p.InISR(member) {
 			data.has[member] = data.acked
 		}
@@ -311,7 +325,9 @@ func (h *history) reassign(cancel bool) {
 	if !cancel {
 		replicas = rapid.Permutation([]int32{0, 1, 2, 3, 4}).Draw(h.t, "to")[:rapid.IntRange(1, 3).Draw(h.t, "replicas")]
 	}
-	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic.Name, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: id, Replicas: replicas}}}}
+	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{
+		{Topic: topic.Name, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: id, Replicas: replicas}}},
+	}
 	h.ask(req)
 }
 
@@ -356,8 +372,8 @@ func (h *history) apply(d decision) {
 	}
 }
 
-// cleared reports whether eligible leader replicas were cleared. After that, those that are still valid are set
-// again.
+// cleared reports whether eligible leader replicas were cleared. After that, those that are still
+// valid are set again.
 func cleared(records []metadata.Record) bool {
 	return slices.ContainsFunc(records, func(r metadata.Record) bool { _, ok := r.(*metadata.ClearElrRecord); return ok })
 }
@@ -377,7 +393,8 @@ func (h *history) checkStep(topic *metadata.Topic, id int32, was, p *metadata.Pa
 	if len(p.ISR) > 0 || hasELR {
 		checkPartition(t, hasELR, h.minISR(topic, p), p)
 	}
-	if p.PartitionEpoch < was.PartitionEpoch || p.LeaderEpoch < was.LeaderEpoch || p.Leader != was.Leader && p.LeaderEpoch == was.LeaderEpoch {
+	if p.PartitionEpoch < was.PartitionEpoch || p.LeaderEpoch < was.LeaderEpoch ||
+		p.Leader != was.Leader && p.LeaderEpoch == was.LeaderEpoch {
 		t.Fatalf("%s: epochs decreased: %+v after %+v", name, p, was)
 	}
 	if p.Leader >= 0 && !h.m.hard.isActive(p.Leader) {
@@ -403,13 +420,15 @@ func (h *history) checkStep(topic *metadata.Topic, id int32, was, p *metadata.Pa
 	switch {
 	case p.LeaderEpoch == was.LeaderEpoch || p.Leader < 0:
 	case p.RecoveryState == metadata.LeaderRecovering:
-		data.acked = min(data.acked, data.has[p.Leader]) // the loss was accepted by an unclean election, or the last leader's disk lost records
+		// The loss was accepted by an unclean election, or the last leader's disk lost records.
+		data.acked = min(data.acked, data.has[p.Leader])
 		for member, has := range data.has {
 			data.has[member] = min(has, data.acked)
 		}
 	case !h.brokers[p.Leader].up: // a broker that is down serves nobody
 	case data.has[p.Leader] < data.acked:
-		t.Fatalf("%s: broker %d became leader with %d of %d acknowledged records: %+v after %+v", name, p.Leader, data.has[p.Leader], data.acked, p, was)
+		t.Fatalf("%s: broker %d became leader with %d of %d acknowledged records: %+v after %+v",
+			name, p.Leader, data.has[p.Leader], data.acked, p, was)
 	}
 	for _, member := range p.Replicas {
 		if !was.IsReplica(member) {

@@ -13,9 +13,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// loader turns committed batches into images, in one goroutine that touches no disk. If it falls behind,
-// it applies all waiting batches in one step. It is the journal's handler. It passes changes of leadership to the
-// controller, but only after the images up to that point.
+// loader turns committed batches into images, in one goroutine that touches no disk. If it falls
+// behind, it applies all waiting batches in one step. It is the journal's handler. It passes
+// changes of leadership to the controller, but only after the images up to that point.
 type loader struct {
 	log       *slog.Logger
 	clusterID string
@@ -51,7 +51,8 @@ func newLoader(clusterID string, log *slog.Logger) *loader {
 	return l
 }
 
-// Load implements journal.Handler. It reads the snapshot at once, because its values are only valid during the call.
+// Load implements journal.Handler. It reads the snapshot at once, because its values are only valid
+// during the call.
 func (l *loader) Load(s journal.Snapshot) error {
 	delta := metadata.NewDelta(metadata.NewImage(l.clusterID))
 	for value, err := range s.Values {

@@ -257,8 +257,8 @@ func (c *Controller) renewSessions(replies []pendingReply) {
 	}
 }
 
-// lead creates the machine when this node becomes the active controller. The image has everything before t.nextOffset,
-// except the records of an open transaction.
+// lead creates the machine when this node becomes the active controller. The image has everything
+// before t.nextOffset, except the records of an open transaction.
 func (c *Controller) lead(t tenure, image *metadata.Image, inTxn bool) {
 	c.drop()
 	// A machine that lacked committed records could reuse epochs and producer ids, or elect a
@@ -293,7 +293,10 @@ func (c *Controller) lead(t tenure, image *metadata.Image, inTxn bool) {
 		c.decide(event{}, decision{records: m.markMissedDepartures(c.env()), splittable: true})
 	}
 	if c.machine != nil {
-		c.waiting = append(c.waiting, pendingReply{offset: c.machine.hard.image.Offset(), event: event{done: func(kmsg.Response) { c.becameActive() }}})
+		c.waiting = append(c.waiting, pendingReply{
+			offset: c.machine.hard.image.Offset(),
+			event:  event{done: func(kmsg.Response) { c.becameActive() }},
+		})
 		c.releaseReplies(c.committed)
 	}
 }
@@ -321,7 +324,8 @@ func (c *Controller) firstRecords() ([]metadata.Record, error) {
 	if len(c.machine.hard.image.Features()) > 0 {
 		records, err := c.machine.adoptFeatures()
 		for _, r := range records {
-			c.o.Logger.Warn("this program does not support a finalized feature and lowers its level", "record", metadata.Versioned{Record: r}.JSON())
+			c.o.Logger.Warn("this program does not support a finalized feature and lowers its level",
+				"record", metadata.Versioned{Record: r}.JSON())
 		}
 		return records, err
 	}

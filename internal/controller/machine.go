@@ -54,8 +54,8 @@ func (e env) wallMs() int64 { return e.nowMs + e.wallAheadMs }
 // send.
 type decision struct {
 	records []metadata.Record
-	// splittable means that the records may be committed in several batches: each record is valid without the later
-	// ones.
+	// splittable means that the records may be committed in several batches: each record is valid
+	// without the later ones.
 	splittable bool
 	// changesNothing is true if the records do not change the metadata, so that no reply has to
 	// wait for their commit.
@@ -63,7 +63,8 @@ type decision struct {
 	// upgradeQuorum asks the journal to raise kraft.version to 1. The reply waits until the upgrade
 	// is committed.
 	upgradeQuorum bool
-	// awaitsReports means that nothing is decided yet. The request must be repeated when brokers have reported their logs.
+	// awaitsReports means that nothing is decided yet. The request must be repeated when brokers
+	// have reported their logs.
 	awaitsReports bool
 	warnings      []warning
 	reply         kmsg.Response // nil if there was no request
@@ -89,7 +90,13 @@ func newMachine(clusterID string, image *metadata.Image, nowMs int64) (*machine,
 	if err != nil {
 		return nil, err
 	}
-	return &machine{clusterID: clusterID, hard: hard, soft: newSoftState(image, nowMs), tokens: newTokenIndex(image), sharedAt: image.Offset()}, nil
+	return &machine{
+		clusterID: clusterID,
+		hard:      hard,
+		soft:      newSoftState(image, nowMs),
+		tokens:    newTokenIndex(image),
+		sharedAt:  image.Offset(),
+	}, nil
 }
 
 // nextOffset returns the offset of the next record.
@@ -181,8 +188,8 @@ func (m *machine) request(e env, from Caller, req kmsg.Request) decision {
 func (m *machine) tick(e env) (d decision, nextMs int64) {
 	sessionMs := max(e.config.Int64("broker.session.timeout.ms"), 0) // Kafka accepts negative values too
 	period := max(sessionMs/4, 1)
-	// If this process was paused, heartbeats of the brokers are still waiting to be read. So extend all sessions by
-	// the length of the pause.
+	// If this process was paused, heartbeats of the brokers are still waiting to be read. So extend
+	// all sessions by the length of the pause.
 	if gap := e.nowMs - m.soft.lastTickMs; gap > 2*period {
 		for _, it := range m.soft.sessions {
 			it.renewedMs = min(it.renewedMs+gap, e.nowMs)

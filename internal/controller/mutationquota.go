@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// mutationQuota limits the partitions that one request creates or deletes: the quota controller_mutation_rate (KIP-599). The zero value has
-// no limit.
+// mutationQuota limits the partitions that one request creates or deletes: the quota
+// controller_mutation_rate (KIP-599). The zero value has no limit.
 type mutationQuota struct {
 	buckets *quota.Buckets // nil if no client has a mutation quota
 	limits  quota.Limits
@@ -25,7 +25,8 @@ type mutationQuota struct {
 	wait time.Duration
 }
 
-// mutationQuota returns the quota for a request. strictSince is the first version whose clients know THROTTLING_QUOTA_EXCEEDED.
+// mutationQuota returns the quota for a request. strictSince is the first version whose clients
+// know THROTTLING_QUOTA_EXCEEDED.
 func (m *machine) mutationQuota(e env, from Caller, version, strictSince int16) *mutationQuota {
 	if len(m.hard.mutationLimits) == 0 {
 		return &mutationQuota{}
@@ -33,7 +34,10 @@ func (m *machine) mutationQuota(e env, from Caller, version, strictSince int16) 
 	_, user, _ := strings.Cut(from.Principal, ":")
 	return &mutationQuota{
 		buckets: &m.soft.mutations, limits: m.hard.mutationLimits,
-		window: quota.Window{Samples: e.config.Int("controller.quota.window.num"), Width: time.Duration(e.config.Int("controller.quota.window.size.seconds")) * time.Second},
+		window: quota.Window{
+			Samples: e.config.Int("controller.quota.window.num"),
+			Width:   time.Duration(e.config.Int("controller.quota.window.size.seconds")) * time.Second,
+		},
 		client: quota.Client{User: user, ID: from.ClientID}, strict: version >= strictSince, now: time.UnixMilli(e.nowMs),
 	}
 }

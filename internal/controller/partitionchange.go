@@ -10,11 +10,13 @@ import (
 type election int8
 
 const (
-	// electOnline keeps the leader while it can lead. Otherwise it elects another member of the ISR.
+	// electOnline keeps the leader while it can lead. Otherwise it elects another member of the
+	// ISR.
 	electOnline election = iota
 	// electPreferred elects the first replica if it is in the ISR.
 	electPreferred
-	// electUnclean elects the most complete live replica if none in the ISR can lead. This may lose records.
+	// electUnclean elects the most complete live replica if none in the ISR can lead. This may lose
+	// records.
 	electUnclean
 	// electForced is like electUnclean, but is requested by the operator, and does not wait for
 	// missing log reports.
@@ -80,7 +82,8 @@ func (m *machine) changeOf(e env, at partitionAt) *partitionChange {
 	image := m.hard.image
 	c := &partitionChange{
 		topic: at.topic.ID, id: at.id, old: at.p, image: image,
-		replicas: at.p.Replicas, adding: at.p.Adding, removing: at.p.Removing, isr: at.p.ISR, recovery: at.p.RecoveryState, unclean: none, notLast: none,
+		replicas: at.p.Replicas, adding: at.p.Adding, removing: at.p.Removing,
+		isr: at.p.ISR, recovery: at.p.RecoveryState, unclean: none, notLast: none,
 		logOf:  func(broker int32) replicaLog { return m.logOf(e, at, broker) },
 		isLive: m.hard.isActive, canLead: m.withDir(at.p, m.hard.isActive), defaultDir: m.defaultDir, minISR: at.minISR,
 		hasELR: image.HasELR(), hasDirs: image.HasDirectories(), bumpEpoch: image.HasISRShrinkEpoch(),
@@ -297,13 +300,14 @@ func (c *partitionChange) elect() (leader int32, unclean bool) {
 	return metadata.NoLeader, false
 }
 
-// isElectable reports whether a replica can lead without losing records: it is in the ISR or, if that is empty, an
-// eligible leader replica.
+// isElectable reports whether a replica can lead without losing records: it is in the ISR or, if
+// that is empty, an eligible leader replica.
 func (c *partitionChange) isElectable(id int32) bool {
 	return (slices.Contains(c.isr, id) || len(c.isr) == 0 && slices.Contains(c.elr, id)) && c.canLead(id)
 }
 
-// setLastKnown records the last leader when the ISR becomes empty, and clears it when there is a leader again.
+// setLastKnown records the last leader when the ISR becomes empty, and clears it when there is a
+// leader again.
 func (c *partitionChange) setLastKnown(r *metadata.PartitionChangeRecord, leader int32) {
 	last := c.old.Leader
 	if last == metadata.NoLeader && len(c.old.ISR) == 1 {

@@ -53,8 +53,8 @@ func (d drawnPartition) change() *partitionChange {
 	}
 }
 
-// The elected leader is the same as in a naive implementation of the rules, and each change results in a valid
-// partition.
+// The elected leader is the same as in a naive implementation of the rules, and each change results
+// in a valid partition.
 func TestPartitionChangeMatchesNaiveRules(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := drawPartition(t)
@@ -87,7 +87,8 @@ func TestPartitionChangeMatchesNaiveRules(t *testing.T) {
 		elr := naiveELR(p, isr, lost)
 		want, unclean := naiveLeader(p, isr, elr, kind)
 		if next.Leader != want {
-			t.Fatalf("leader %d, want %d: %+v, active %v, isr %v, elr %v, election %d", next.Leader, want, p.Partition, p.alive, isr, elr, kind)
+			t.Fatalf("leader %d, want %d: %+v, active %v, isr %v, elr %v, election %d",
+				next.Leader, want, p.Partition, p.alive, isr, elr, kind)
 		}
 		if (next.Leader != p.Leader || unclean) != (next.LeaderEpoch == p.LeaderEpoch+1) {
 			t.Fatalf("leader %d to %d, epoch %d to %d", p.Leader, next.Leader, p.LeaderEpoch, next.LeaderEpoch)

@@ -7,8 +7,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// partitionSet is a set of partitions. It uses one bit for each partition of a topic, up to the highest one in the
-// set.
+// partitionSet is a set of partitions. It uses one bit for each partition of a topic, up to the
+// highest one in the set.
 type partitionSet map[metadata.UUID]idSet
 
 func (s partitionSet) add(topic metadata.UUID, id int32) { s[topic] = s[topic].with(id) }

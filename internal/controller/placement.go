@@ -84,7 +84,8 @@ func (p *placer) forTopic(overrides map[string]string) *placer {
 	return p
 }
 
-const noStoreText = "A topic with " + config.TieredKey + "=true can have no replica on %s, where there is no store. Set " + config.StoreURLKey + " there."
+const noStoreText = "A topic with " + config.TieredKey +
+	"=true can have no replica on %s, where there is no store. Set " + config.StoreURLKey + " there."
 
 // checkStores refuses replicas of a tiered topic on a broker without a remote store. Such a broker
 // would fail at its next start.
@@ -109,7 +110,8 @@ func (p *placer) check(replicas int) *apiError {
 		return nil
 	}
 	if len(p.storeless) > 0 {
-		return refuse(kerr.InvalidReplicationFactor, "Too few brokers can take it. "+noStoreText, words.SomeNamed("broker", p.storeless, 10))
+		return refuse(kerr.InvalidReplicationFactor,
+			"Too few brokers can take it. "+noStoreText, words.SomeNamed("broker", p.storeless, 10))
 	}
 	if len(p.cordoned) == 0 || replicas <= 0 {
 		return refuse(kerr.InvalidReplicationFactor, "%s", err)
@@ -121,9 +123,11 @@ func (p *placer) check(replicas int) *apiError {
 	case errors.Is(err, placement.ErrAllFenced):
 		text = "All brokers are currently fenced, or have all their log directories cordoned."
 	}
-	return refuse(kerr.InvalidReplicationFactor, "%s All log directories of %s are cordoned. Remove cordoned.log.dirs there, or add a broker.",
+	return refuse(kerr.InvalidReplicationFactor,
+		"%s All log directories of %s are cordoned. Remove cordoned.log.dirs there, or add a broker.",
 		text, words.SomeNamed("broker", p.cordoned, 10))
 }
 
-// place returns the replicas of one partition, starting with the preferred leader. The caller must have called check.
+// place returns the replicas of one partition, starting with the preferred leader. The caller must
+// have called check.
 func (p *placer) place(replicas int) []int32 { return p.stripes.Place(replicas) }

@@ -31,7 +31,8 @@ func TestUncleanElectionWaitsForReports(t *testing.T) {
 				var want error
 				switch ending {
 				case "report":
-					c.Do(t.Context(), Caller{}, &logreport.Request{BrokerID: 1, Logs: []logreport.Log{{TopicID: metadata.OneUUID}}}, func(kmsg.Response) {})
+					c.Do(t.Context(), Caller{},
+						&logreport.Request{BrokerID: 1, Logs: []logreport.Log{{TopicID: metadata.OneUUID}}}, func(kmsg.Response) {})
 				case "failover":
 					j.depose()
 					want = kerr.NotController
@@ -47,7 +48,8 @@ func TestUncleanElectionWaitsForReports(t *testing.T) {
 	}
 }
 
-// A controller that begins again in the same epoch has forgotten the reports, so it must name another tenure.
+// A controller that begins again in the same epoch has forgotten the reports, so it must name
+// another tenure.
 func TestTenureChangesWithinAnEpoch(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shellOn(t, nil, journalInRecovery())

@@ -95,7 +95,9 @@ func (s pendingSettings) inheritedWith(broker int32, file map[string]string) con
 // acceptUnlessProtected adds a valid change to the pending settings, unless deletion.protection
 // forbids it. named lists the keys in the request. The protection is read from the state before the
 // request, so lifting it always takes a separate request.
-func (m *machine) acceptUnlessProtected(s pendingSettings, resource metadata.ConfigResource, next map[string]string, named []string) *apiError {
+func (m *machine) acceptUnlessProtected(
+	s pendingSettings, resource metadata.ConfigResource, next map[string]string, named []string,
+) *apiError {
 	var err *apiError
 	switch {
 	case resource.Kind == metadata.BrokerConfig:

@@ -64,7 +64,8 @@ func (s pendingSettings) lacksAllDefaultsOf(brokers []int32) bool {
 func (s pendingSettings) pins(topic string, overrides map[string]string, before, after []int32) (map[string]string, *apiError) {
 	for _, id := range difference(after, before) {
 		if b := s.image.Broker(id); b != nil && !b.HonoursProtection() {
-			return nil, refuseProtected(topic, fmt.Sprintf("which broker %d would ignore, because it runs Apache Kafka or an older release", id))
+			return nil, refuseProtected(topic,
+				fmt.Sprintf("which broker %d would ignore, because it runs Apache Kafka or an older release", id))
 		}
 	}
 	pins, undecided := config.Pins(s.cleanupsOn(before, overrides), s.cleanupsOn(after, overrides))
@@ -79,7 +80,9 @@ func (s pendingSettings) pins(topic string, overrides map[string]string, before,
 // the retention settings that keep any replica from deleting records sooner than the others.
 // candidates are the brokers on which the controller could have placed a new topic. Their defaults
 // count too, so that the retention does not depend on the random placement.
-func (m *machine) beginProtection(s pendingSettings, topic string, overrides map[string]string, partitions []*metadata.Partition, candidates []int32) *apiError {
+func (m *machine) beginProtection(
+	s pendingSettings, topic string, overrides map[string]string, partitions []*metadata.Partition, candidates []int32,
+) *apiError {
 	if !config.IsProtected(overrides) {
 		return nil
 	}
@@ -135,8 +138,10 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 		pins, _ := config.Pins(before, []config.Cleanup{next.With(overrides)})
 		if len(pins) > 0 {
 			records = append(records, topicConfigRecords(topic.Name, pins)...)
-			warnings = append(warnings, warning{"the file of a broker would remove records of a protected topic sooner; the topic now sets its former values itself",
-				[]any{"broker", r.BrokerID, "topic", topic.Name, "settings", pins}})
+			warnings = append(warnings, warning{
+				"the file of a broker would remove records of a protected topic sooner; the topic now sets its former values itself",
+				[]any{"broker", r.BrokerID, "topic", topic.Name, "settings", pins},
+			})
 		}
 	}
 	return records, warnings
@@ -204,8 +209,10 @@ func (m *machine) pinsForDefaults(changes []metadata.Record) (records []metadata
 		pins, _ := config.Pins(before.cleanupsOn(brokers, overrides), after.cleanupsOn(brokers, overrides))
 		if len(pins) > 0 {
 			records = append(records, topicConfigRecords(topic.Name, pins)...)
-			warnings = append(warnings, warning{"a default from kafka-configs --zookeeper would remove records of a protected topic sooner; the topic now sets its former values itself",
-				[]any{"topic", topic.Name, "settings", pins}})
+			warnings = append(warnings, warning{
+				"a default from kafka-configs --zookeeper would remove records of a protected topic sooner; the topic now sets its former values itself",
+				[]any{"topic", topic.Name, "settings", pins},
+			})
 		}
 	}
 	return records, warnings
@@ -213,7 +220,12 @@ func (m *machine) pinsForDefaults(changes []metadata.Record) (records []metadata
 
 func topicConfigRecords(topic string, settings map[string]string) (records []metadata.Record) {
 	for _, name := range sortedNames(settings) {
-		records = append(records, &metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: topic, Name: name, Value: new(settings[name])})
+		records = append(records, &metadata.ConfigRecord{
+			ResourceType: int8(metadata.TopicConfig),
+			ResourceName: topic,
+			Name:         name,
+			Value:        new(settings[name]),
+		})
 	}
 	return records
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// protectedWorld has the protected topic t. Its brokers 1 and 3 keep records for ever, and 2 for 3 seconds.
+// protectedWorld has the protected topic t. Its brokers 1 and 3 keep records for ever, and 2 for 3
+// seconds.
 func protectedWorld(t *testing.T, replicas ...int32) trashWorld {
 	w := newTrashWorld(t)
 	for id, ms := range []string{"-1", "3000", "-1"} {
@@ -26,7 +27,8 @@ func protectedWorld(t *testing.T, replicas ...int32) trashWorld {
 func (w trashWorld) set(name, value string, want error) {
 	w.t.Helper()
 	resp, _ := w.Request(w.t.Context(), &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "t", Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}},
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "t",
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}},
 	}}})
 	if err := kerr.ErrorForCode(resp.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode); err != want {
 		w.t.Fatalf("%s=%s gives %v, want %v", name, value, err, want)
@@ -114,7 +116,8 @@ func TestProtectedTopicOutlastsItsRegistrations(t *testing.T) {
 
 func TestTheControllersOwnDefaultCompactsNoTopic(t *testing.T) {
 	w := trashWorld{newScenario(t, map[string]string{"log.cleanup.policy": "compact"}), t, nil}
-	w.write(&metadata.TopicRecord{Name: "t", TopicID: trashedID}, &metadata.PartitionRecord{TopicID: trashedID, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1})
+	w.write(&metadata.TopicRecord{Name: "t", TopicID: trashedID},
+		&metadata.PartitionRecord{TopicID: trashedID, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1})
 	for policy, want := range map[string]int{"delete": 0, "compact": 1} {
 		w.register(1, false, metadata.NodeFeatures(map[string]string{"log.cleanup.policy": policy})...)
 		if got := w.m.keepSchemasCompacted(w.e, "t"); len(got) != want {
@@ -141,7 +144,8 @@ func TestTheControllersOwnDefaultsRefuseNoChangeOfATieredTopic(t *testing.T) {
 	} {
 		w := trashWorld{newScenario(t, file), t, nil}
 		w.register(1, false, metadata.ProtectionFeature, metadata.StoreFeaturePrefix+"{}")
-		w.write(&metadata.TopicRecord{Name: "t", TopicID: trashedID}, &metadata.PartitionRecord{TopicID: trashedID, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1})
+		w.write(&metadata.TopicRecord{Name: "t", TopicID: trashedID},
+			&metadata.PartitionRecord{TopicID: trashedID, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1})
 		w.set(config.TieredKey, "true", nil)
 		w.set("local.retention.ms", "1000", nil)
 		w.set("cleanup.policy", "compact", kerr.InvalidConfig)

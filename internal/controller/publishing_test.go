@@ -61,7 +61,8 @@ func TestControllerWorksWhileItsBrokerHangs(t *testing.T) {
 		time.Sleep(12 * time.Second)
 		synctest.Wait()
 		if fenced := c.Committed().Broker(1).Fenced; !fenced || len(j.saved) == 0 || c.Image().NumTopics() > 0 {
-			t.Errorf("got fenced=%t, %d snapshots and %d published topics, want true, some and none", fenced, len(j.saved), c.Image().NumTopics())
+			t.Errorf("got fenced=%t, %d snapshots and %d published topics, want true, some and none",
+				fenced, len(j.saved), c.Image().NumTopics())
 		}
 		close(p.resume)
 		synctest.Wait()
@@ -122,7 +123,9 @@ func TestBrokerSeesTheDeletionBeforeARestoreOfTheSameID(t *testing.T) {
 		var batches []journal.Batch
 		for i, r := range []metadata.Record{&metadata.RemoveTopicRecord{TopicID: id}, &metadata.TopicRecord{Name: "a", TopicID: id}} {
 			offset := image.Offset() + 1 + int64(i)
-			batches = append(batches, journal.Batch{Offset: offset, LastOffset: offset, Epoch: image.Epoch(), Values: encode(image, []metadata.Record{r})})
+			batches = append(batches, journal.Batch{
+				Offset: offset, LastOffset: offset, Epoch: image.Epoch(), Values: encode(image, []metadata.Record{r}),
+			})
 		}
 		c.loader.enqueue(batches)
 		synctest.Wait()

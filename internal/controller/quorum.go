@@ -16,7 +16,8 @@ import (
 // voterTimeout limits a change of the voters if the request has no timeout.
 const voterTimeout = 30 * time.Second
 
-// handleQuorumRequest answers requests about the metadata log itself. It returns false for all other requests.
+// handleQuorumRequest answers requests about the metadata log itself. It returns false for all
+// other requests.
 func (c *Controller) handleQuorumRequest(ctx context.Context, req kmsg.Request, done func(kmsg.Response)) bool {
 	var clusterID *string
 	switch r := req.(type) {
@@ -39,8 +40,9 @@ func (c *Controller) handleQuorumRequest(ctx context.Context, req kmsg.Request, 
 	case !c.Active():
 		done(Refusal(req, kerr.NotLeaderForPartition))
 	default:
-		// Each request has its own goroutine, because the journal may wait for the disk before it answers. Such
-		// requests are rare, and refused while another change is running. All of them end when the journal is closed.
+		// Each request has its own goroutine, because the journal may wait for the disk before it
+		// answers. Such requests are rare, and refused while another change is running. All of them
+		// end when the journal is closed.
 		c.inBackground(req, done, func() {
 			if r, ok := req.(*kmsg.DescribeQuorumRequest); ok {
 				done(describeQuorum(r, q))
@@ -163,8 +165,8 @@ func voterError(err error) *kerr.Error {
 	return kerr.UnknownServerError
 }
 
-// KRaftVersion returns the level of kraft.version: 1 if the voters are stored in the log, 0 if they are in the
-// configuration.
+// KRaftVersion returns the level of kraft.version: 1 if the voters are stored in the log, 0 if they
+// are in the configuration.
 func (c *Controller) KRaftVersion() int16 { return c.o.Journal.Status().KRaftVersion }
 
 // upgradeQuorum raises kraft.version for UpdateFeatures, and answers when that is committed.

@@ -20,8 +20,13 @@ const (
 // These maps list the valid quota keys. A value above 0 means that the quota must be a whole number
 // up to that value.
 var (
-	clientQuotaKeys = map[string]float64{"producer_byte_rate": math.MaxInt64, "consumer_byte_rate": math.MaxInt64, "request_percentage": 0, "controller_mutation_rate": 0}
-	ipQuotaKeys     = map[string]float64{"connection_creation_rate": math.MaxInt32}
+	clientQuotaKeys = map[string]float64{
+		"producer_byte_rate":       math.MaxInt64,
+		"consumer_byte_rate":       math.MaxInt64,
+		"request_percentage":       0,
+		"controller_mutation_rate": 0,
+	}
+	ipQuotaKeys = map[string]float64{"connection_creation_rate": math.MaxInt32}
 )
 
 // alterClientQuotas handles AlterClientQuotas (KIP-546).
@@ -79,7 +84,9 @@ func (m *machine) alterQuota(e env, entry kmsg.AlterClientQuotasRequestEntry) ([
 
 // quotaEntity validates the entity (user, client id or IP address) in a quota request. It returns
 // the entity, and the quota keys that are valid for it.
-func quotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity, hosts map[string]bool) ([]metadata.QuotaEntity, map[string]float64, *apiError) {
+func quotaEntity(
+	parts []kmsg.AlterClientQuotasRequestEntryEntity, hosts map[string]bool,
+) ([]metadata.QuotaEntity, map[string]float64, *apiError) {
 	if len(parts) == 0 {
 		return nil, nil, refuse(kerr.InvalidRequest, "Invalid empty client quota entity")
 	}
@@ -106,7 +113,8 @@ func quotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity, hosts map[str
 	switch {
 	case has[quotaIP] && len(parts) > 1:
 		// This is Kafka's text, including the typo.
-		return nil, nil, refuse(kerr.InvalidRequest, "Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId")
+		return nil, nil, refuse(kerr.InvalidRequest,
+			"Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId")
 	case has[quotaIP]:
 		return entity, ipQuotaKeys, nil
 	}

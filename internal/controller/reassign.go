@@ -48,7 +48,9 @@ func (m *machine) alterReassignments(e env, req *kmsg.AlterPartitionAssignmentsR
 	return decision{records: records, reply: resp}
 }
 
-func (m *machine) reassign(e env, name string, want *kmsg.AlterPartitionAssignmentsRequestTopicPartition, anyFactor bool) (*partitionChange, *apiError) {
+func (m *machine) reassign(
+	e env, name string, want *kmsg.AlterPartitionAssignmentsRequestTopicPartition, anyFactor bool,
+) (*partitionChange, *apiError) {
 	topic := m.hard.image.Topic(name)
 	if topic == nil {
 		return nil, refuse(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", name)
@@ -99,7 +101,8 @@ func (m *machine) cancelReassignment(e env, at partitionAt) (*partitionChange, *
 	// All in-sync and eligible replicas are among those that the cancellation removes, so it may
 	// lose records.
 	if !at.unclean {
-		return nil, refuse(kerr.InvalidReplicaAssignment, "Unable to revert partition assignment for %s:%d because it would require an unclean leader election.", at.topic.Name, at.id)
+		return nil, refuse(kerr.InvalidReplicaAssignment,
+			"Unable to revert partition assignment for %s:%d because it would require an unclean leader election.", at.topic.Name, at.id)
 	}
 	c.isr, c.recovery = c.replicas[:1], metadata.LeaderRecovering
 	return c, nil

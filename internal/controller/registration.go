@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// registerBroker handles BrokerRegistration (KIP-631, KIP-858). The epoch of a broker is the offset of its
-// registration. A newly registered broker is fenced. The same incarnation may register again to change its
-// registration.
+// registerBroker handles BrokerRegistration (KIP-631, KIP-858). The epoch of a broker is the offset
+// of its registration. A newly registered broker is fenced. The same incarnation may register again
+// to change its registration.
 func (m *machine) registerBroker(e env, from Caller, req *kmsg.BrokerRegistrationRequest) decision {
 	resp := req.ResponseKind().(*kmsg.BrokerRegistrationResponse)
 	record, err := m.registration(e, from, req)
@@ -46,7 +46,12 @@ func (m *machine) registerBroker(e env, from Caller, req *kmsg.BrokerRegistratio
 	}
 	resp.BrokerEpoch = record.BrokerEpoch
 	records = append(records, record)
-	return decision{records: append(records, m.keepSchemasCompacted(e, schemausage.ServedTopic(req))...), splittable: true, warnings: warnings, reply: resp}
+	return decision{
+		records:    append(records, m.keepSchemasCompacted(e, schemausage.ServedTopic(req))...),
+		splittable: true,
+		warnings:   warnings,
+		reply:      resp,
+	}
 }
 
 // brokerStart describes the state of a restarted broker's logs, according to its registration.
@@ -93,8 +98,10 @@ func (m *machine) registration(e env, from Caller, req *kmsg.BrokerRegistrationR
 	old := m.hard.image.Broker(req.BrokerID)
 	// Two processes with one id could each acknowledge records that the other lacks. So a new
 	// process is refused while the old session is alive, unless the old process is provably dead.
-	if old != nil && old.Incarnation != metadata.UUID(req.IncarnationID) && m.hasSession(e, req.BrokerID) && (from.IDInUse || !holdsDirs(old, req)) {
-		return nil, refuse(kerr.DuplicateBrokerRegistration, "Another broker is registered with that broker id. If the broker was recently restarted this should self-resolve once the heartbeat manager expires the broker's session.")
+	if old != nil && old.Incarnation != metadata.UUID(req.IncarnationID) &&
+		m.hasSession(e, req.BrokerID) && (from.IDInUse || !holdsDirs(old, req)) {
+		return nil, refuse(kerr.DuplicateBrokerRegistration,
+			"Another broker is registered with that broker id. If the broker was recently restarted this should self-resolve once the heartbeat manager expires the broker's session.")
 	}
 	if req.IsMigratingZkBroker {
 		return nil, refuse(kerr.BrokerIDNotRegistered, "Controller does not support registering ZK brokers.")
@@ -109,7 +116,9 @@ func (m *machine) registration(e env, from Caller, req *kmsg.BrokerRegistrationR
 	r := metadata.NewRegisterBrokerRecord()
 	r.BrokerID, r.IncarnationID, r.Rack, r.Features = req.BrokerID, req.IncarnationID, req.Rack, features
 	for _, l := range req.Listeners {
-		r.EndPoints = append(r.EndPoints, metadata.RecordEndpoint{Name: l.Name, Host: l.Host, Port: l.Port, SecurityProtocol: l.SecurityProtocol})
+		r.EndPoints = append(r.EndPoints, metadata.RecordEndpoint{
+			Name: l.Name, Host: l.Host, Port: l.Port, SecurityProtocol: l.SecurityProtocol,
+		})
 	}
 	if m.hard.image.HasDirectories() {
 		for _, dir := range req.LogDirs {
@@ -167,23 +176,30 @@ func (m *machine) registrationFeatures(req *kmsg.BrokerRegistrationRequest) ([]m
 	var features []metadata.RecordFeature
 	for _, f := range req.Features {
 		supported[f.Name] = metadata.VersionRange{Min: f.MinSupportedVersion, Max: f.MaxSupportedVersion}
-		features = append(features, metadata.RecordFeature{Name: f.Name, MinSupportedVersion: f.MinSupportedVersion, MaxSupportedVersion: f.MaxSupportedVersion})
+		features = append(features, metadata.RecordFeature{
+			Name:                f.Name,
+			MinSupportedVersion: f.MinSupportedVersion,
+			MaxSupportedVersion: f.MaxSupportedVersion,
+		})
 	}
 	for name, level := range m.hard.image.Features() {
 		if r := supported[name]; level < r.Min || level > r.Max {
-			return nil, refuse(kerr.UnsupportedVersion, "Unable to register because the broker does not support finalized version %d of %s. The broker wants a version between %d and %d, inclusive.", level, name, r.Min, r.Max)
+			return nil, refuse(kerr.UnsupportedVersion,
+				"Unable to register because the broker does not support finalized version %d of %s. The broker wants a version between %d and %d, inclusive.",
+				level, name, r.Min, r.Max)
 		}
 	}
 	return features, nil
 }
 
-// unregisterBroker handles UnregisterBroker (KIP-631). The broker is removed, but its replicas stay assigned to it. Elections
-// count their logs as lost.
+// unregisterBroker handles UnregisterBroker (KIP-631). The broker is removed, but its replicas stay
+// assigned to it. Elections count their logs as lost.
 func (m *machine) unregisterBroker(e env, req *kmsg.UnregisterBrokerRequest) decision {
 	resp := req.ResponseKind().(*kmsg.UnregisterBrokerResponse)
 	b := m.hard.image.Broker(req.BrokerID)
 	if b == nil {
-		refuse(kerr.BrokerIDNotRegistered, "Broker ID %d is not currently registered", req.BrokerID).put(&resp.ErrorCode, &resp.ErrorMessage)
+		refuse(kerr.BrokerIDNotRegistered, "Broker ID %d is not currently registered", req.BrokerID).put(&resp.ErrorCode,
+			&resp.ErrorMessage)
 		return decision{reply: resp}
 	}
 	delete(m.soft.sessions, b.ID)

@@ -23,10 +23,12 @@ const (
 	maxReportedProducerID = 1 << 62
 )
 
-// reports are the logs that brokers have reported. They are soft state: after a failover the brokers send them again.
+// reports are the logs that brokers have reported. They are soft state: after a failover the
+// brokers send them again.
 //
-// A report counts only for the broker epoch and the leader epoch in which it was made. In that time the log cannot change: the
-// process is the same, and there is no leader to append or to fetch from.
+// A report counts only for the broker epoch and the leader epoch in which it was made. In that time
+// the log cannot change: the process is the same, and there is no leader to append or to fetch
+// from.
 type reports struct {
 	partitions partitionSet // the keys of logs, to visit them in order
 	logs       map[ident.TopicIDPartition]map[int32]report

@@ -16,7 +16,8 @@ func (b *topicBatch) checkRestore(configs map[string]string) (*metadata.Restore,
 	}
 	r, err := metadata.ParseRestore(text)
 	if err != nil {
-		return nil, refuse(kerr.InvalidConfig, "Invalid value for configuration %s: %v. Only gregor tiered restore sets it.", metadata.RestoreKey, err)
+		return nil, refuse(kerr.InvalidConfig, "Invalid value for configuration %s: %v. Only gregor tiered restore sets it.",
+			metadata.RestoreKey, err)
 	}
 	if !config.IsTiered(configs) {
 		return nil, refuse(kerr.InvalidConfig, "%s needs %s=true.", metadata.RestoreKey, config.TieredKey)
@@ -35,9 +36,9 @@ func (b *topicBatch) checkRestore(configs map[string]string) (*metadata.Restore,
 	return &r, nil
 }
 
-// prepareRestore prepares a topic that is restored from tiered storage. It sets the first leader epoch
-// of the partitions, and reserves the producer ids and schema ids that the old records use. If a
-// new producer got such an id, its batches could be dropped as duplicates.
+// prepareRestore prepares a topic that is restored from tiered storage. It sets the first leader
+// epoch of the partitions, and reserves the producer ids and schema ids that the old records use.
+// If a new producer got such an id, its batches could be dropped as duplicates.
 func (b *topicBatch) prepareRestore(name string, r *metadata.Restore, partitions []*metadata.Partition, schemas []metadata.SchemaID) {
 	if b.restored == nil {
 		b.restored = map[metadata.UUID]string{}
@@ -58,7 +59,9 @@ func (b *topicBatch) prepareRestore(name string, r *metadata.Restore, partitions
 		// Every ProducerIdsRecord must raise the next producer id, even if it is written only for
 		// the schema ids.
 		b.nextProducerID = max(r.ProducerID, next+1)
-		b.records = append(b.records, &metadata.ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: b.nextProducerID, HighestSchemas: skipped})
+		b.records = append(b.records, &metadata.ProducerIdsRecord{
+			BrokerID: -1, BrokerEpoch: -1, NextProducerID: b.nextProducerID, HighestSchemas: skipped,
+		})
 	}
 }
 

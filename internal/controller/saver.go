@@ -16,9 +16,10 @@ import (
 	"gregor/internal/metadata"
 )
 
-// saver writes snapshots of the metadata through the journal: when enough was written since the last one, or enough
-// time has passed (metadata.log.max.record.bytes.between.snapshots, metadata.log.max.snapshot.interval.ms). It works
-// in parallel with the loader, because images never change.
+// saver writes snapshots of the metadata through the journal: when enough was written since the
+// last one, or enough time has passed (metadata.log.max.record.bytes.between.snapshots,
+// metadata.log.max.snapshot.interval.ms). It works in parallel with the loader, because images
+// never change.
 type saver struct {
 	journal journal.Journal
 	config  *config.Live
@@ -95,7 +96,8 @@ func (s *saver) save(image *metadata.Image, timestampMs int64) {
 	}
 	if err != nil && s.ctx.Err() == nil {
 		if before := s.failure.Swap(&err); before == nil {
-			s.log.Error("cannot write a metadata snapshot; the metadata log grows until one succeeds", "offset", image.Offset(), "error", err)
+			s.log.Error("cannot write a metadata snapshot; the metadata log grows until one succeeds",
+				"offset", image.Offset(), "error", err)
 		}
 	} else if err == nil {
 		s.failure.Store(nil)
@@ -106,7 +108,11 @@ func (s *saver) save(image *metadata.Image, timestampMs int64) {
 // ReportProblems reports that the last snapshot of the metadata could not be written.
 func (c *Controller) ReportProblems(report health.Report) {
 	if err := c.loader.saver.failure.Load(); err != nil {
-		report(health.Problem{Kind: health.MetadataFilesFailed, Subject: "snapshot", Detail: "cannot write a snapshot, so the metadata log grows: " + (*err).Error()})
+		report(health.Problem{
+			Kind:    health.MetadataFilesFailed,
+			Subject: "snapshot",
+			Detail:  "cannot write a snapshot, so the metadata log grows: " + (*err).Error(),
+		})
 	}
 }
 

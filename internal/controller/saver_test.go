@@ -36,7 +36,8 @@ func TestFailedSnapshotIsAProblemUntilOneIsWrittenOrAnotherNodeWritesThem(t *tes
 
 func TestFailedSnapshotIsRepeatedWithoutAFurtherChange(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		c, j := shellOn(t, map[string]string{"metadata.log.max.record.bytes.between.snapshots": "1"}, &memJournal{unsaved: errors.New("no space left")})
+		c, j := shellOn(t, map[string]string{"metadata.log.max.record.bytes.between.snapshots": "1"},
+			&memJournal{unsaved: errors.New("no space left")})
 		time.Sleep(time.Minute)
 		problems.Want(t, c.ReportProblems, "metadata_files_failed snapshot: no space left")
 		j.mu.Lock()

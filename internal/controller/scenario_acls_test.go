@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// aclRequest reads lines like "TOPIC orders LITERAL User:ann * READ ALLOW". A dash is a text that is not set, and a word that Kafka does
-// not know is UNKNOWN.
+// aclRequest reads lines like "TOPIC orders LITERAL User:ann * READ ALLOW". A dash is a text that
+// is not set, and a word that Kafka does not know is UNKNOWN.
 func aclRequest(d *datadriven.TestData) kmsg.Request {
 	create, remove := kmsg.NewPtrCreateACLsRequest(), kmsg.NewPtrDeleteACLsRequest()
 	create.Version, remove.Version = 3, 3
@@ -26,10 +26,12 @@ func aclRequest(d *datadriven.TestData) kmsg.Request {
 			}
 		}
 		create.Creations = append(create.Creations, kmsg.CreateACLsRequestCreation{
-			ResourceType: kind, ResourceName: plain[0], ResourcePatternType: pattern, Principal: plain[1], Host: plain[2], Operation: op, PermissionType: permission,
+			ResourceType: kind, ResourceName: plain[0], ResourcePatternType: pattern,
+			Principal: plain[1], Host: plain[2], Operation: op, PermissionType: permission,
 		})
 		remove.Filters = append(remove.Filters, kmsg.DeleteACLsRequestFilter{
-			ResourceType: kind, ResourceName: texts[0], ResourcePatternType: pattern, Principal: texts[1], Host: texts[2], Operation: op, PermissionType: permission,
+			ResourceType: kind, ResourceName: texts[0], ResourcePatternType: pattern,
+			Principal: texts[1], Host: texts[2], Operation: op, PermissionType: permission,
 		})
 	}
 	if d.Cmd == "create-acls" {

@@ -35,7 +35,9 @@ func (s *scenario) registration(d *datadriven.TestData) kmsg.Request {
 		if name == metadata.MetadataVersionFeature {
 			r.Max = int16(number(d, "max-metadata-version", int64(r.Max)))
 		}
-		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max})
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{
+			Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max,
+		})
 	}
 	if flagged(d, "schemas") || flagged(d, "protection") { // the lines are properties of the broker
 		broker, _, err := config.ParseBroker(pairs(d.Input))
@@ -81,8 +83,8 @@ func (s *scenario) heartbeat(d *datadriven.TestData) kmsg.Request {
 	return req
 }
 
-// createTopic reads name=, partitions=, replicas= and, in the lines, `0: 1,2` for an assignment and `k=v` for
-// configurations. A semicolon in name separates several topics.
+// createTopic reads name=, partitions=, replicas= and, in the lines, `0: 1,2` for an assignment and
+// `k=v` for configurations. A semicolon in name separates several topics.
 func (s *scenario) createTopic(d *datadriven.TestData) kmsg.Request {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version = 7
@@ -104,7 +106,8 @@ func (s *scenario) createTopic(d *datadriven.TestData) kmsg.Request {
 				continue
 			}
 			n, _ := strconv.Atoi(id)
-			topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(n), Replicas: brokerList(brokers)})
+			topic.ReplicaAssignment = append(topic.ReplicaAssignment,
+				kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(n), Replicas: brokerList(brokers)})
 		}
 		req.Topics = append(req.Topics, topic)
 	}
@@ -130,13 +133,16 @@ func createPartitionsOf(d *datadriven.TestData) kmsg.Request {
 	topic := kmsg.NewCreatePartitionsRequestTopic()
 	topic.Topic, topic.Count = text(d, "name", ""), int32(number(d, "count", 0))
 	for line := range strings.Lines(d.Input) {
-		topic.Assignment = append(topic.Assignment, kmsg.CreatePartitionsRequestTopicAssignment{Replicas: brokerList(strings.TrimSpace(line))})
+		topic.Assignment = append(topic.Assignment, kmsg.CreatePartitionsRequestTopicAssignment{
+			Replicas: brokerList(strings.TrimSpace(line)),
+		})
 	}
 	req.Topics = append(req.Topics, topic)
 	return req
 }
 
-// alterConfigOf reads lines `set k v`, `delete k`, `append k v`, `subtract k v`; with legacy, lines `k v`.
+// alterConfigOf reads lines `set k v`, `delete k`, `append k v`, `subtract k v`; with legacy, lines
+// `k v`.
 func alterConfigOf(d *datadriven.TestData) kmsg.Request {
 	kind, name := kmsg.ConfigResourceType(number(d, "kind", int64(metadata.TopicConfig))), text(d, "name", "")
 	if flagged(d, "legacy") {
@@ -216,7 +222,8 @@ func (s *scenario) assignDirOf(d *datadriven.TestData) kmsg.Request {
 	return req
 }
 
-// quotaOf reads user=, client=, ip= (default: "<default>") and lines `key value`, or `key` to remove a quota.
+// quotaOf reads user=, client=, ip= (default: "<default>") and lines `key value`, or `key` to
+// remove a quota.
 func quotaOf(d *datadriven.TestData) kmsg.Request {
 	req := kmsg.NewPtrAlterClientQuotasRequest()
 	req.Version = 1
@@ -252,7 +259,9 @@ func reassignOf(d *datadriven.TestData) kmsg.Request {
 	for line := range strings.Lines(d.Input) {
 		id, brokers, _ := strings.Cut(strings.TrimSpace(line), ":")
 		n, _ := strconv.Atoi(id)
-		topic.Partitions = append(topic.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: int32(n), Replicas: brokerList(brokers)})
+		topic.Partitions = append(topic.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{
+			Partition: int32(n), Replicas: brokerList(brokers),
+		})
 	}
 	req.Topics = append(req.Topics, topic)
 	return req

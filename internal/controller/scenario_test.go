@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Scenarios are the files of testdata/scenarios: each command is followed by the records and the reply of the
-// machine. Rewrite them with -rewrite and check the diff. `tick` advances the time; random numbers come from a
-// counter.
+// Scenarios are the files of testdata/scenarios: each command is followed by the records and the
+// reply of the machine. Rewrite them with -rewrite and check the diff. `tick` advances the time;
+// random numbers come from a counter.
 func TestScenarios(t *testing.T) {
 	datadriven.Walk(t, "testdata/scenarios", func(t *testing.T, path string) {
 		s := newScenario(t, nil)
@@ -95,7 +95,9 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return s.decide(t, decision{records: []metadata.Record{&metadata.FeatureLevelRecord{Name: metadata.MetadataVersionFeature, FeatureLevel: int16(level)}}})
+		return s.decide(t, decision{
+			records: []metadata.Record{&metadata.FeatureLevelRecord{Name: metadata.MetadataVersionFeature, FeatureLevel: int16(level)}},
+		})
 	case "failover":
 		s.start(t, s.m.hard.image)
 		return ""
@@ -154,7 +156,8 @@ func (s *scenario) decide(t *testing.T, d decision) string {
 	image := s.m.hard.image
 	for _, r := range d.records {
 		v := metadata.Versioned{Record: r, Version: image.VersionFor(r)}
-		fmt.Fprintln(&out, strings.NewReplacer(`{"type":`, "", `"version":`, "v", `,"data":`, " ", `"`, "").Replace(strings.TrimSuffix(v.JSON(), "}")))
+		fmt.Fprintln(&out,
+			strings.NewReplacer(`{"type":`, "", `"version":`, "v", `,"data":`, " ", `"`, "").Replace(strings.TrimSuffix(v.JSON(), "}")))
 	}
 	if len(d.records) > 0 {
 		if err := s.m.apply(d.records, s.m.nextOffset()+int64(len(d.records))-1, 1); err != nil {
@@ -220,7 +223,8 @@ func (s *scenario) state() string {
 	}
 	for topic := range image.Topics() {
 		for id, p := range topic.Partitions {
-			fmt.Fprintf(&out, "%s-%d leader %d epoch %d.%d replicas %v isr %v", topic.Name, id, p.Leader, p.LeaderEpoch, p.PartitionEpoch, p.Replicas, p.ISR)
+			fmt.Fprintf(&out, "%s-%d leader %d epoch %d.%d replicas %v isr %v",
+				topic.Name, id, p.Leader, p.LeaderEpoch, p.PartitionEpoch, p.Replicas, p.ISR)
 			for _, list := range []struct {
 				what string
 				ids  []int32
@@ -284,7 +288,10 @@ func sameIndexes(a, b *hardState) bool {
 	x.placer, y.placer = nil, nil
 	x.trashRules, y.trashRules = nil, nil
 	x.acls, y.acls = nil, nil
-	all := &acl.Filter{ResourceType: kmsg.ACLResourceTypeAny, PatternType: kmsg.ACLResourcePatternTypeAny, Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny}
+	all := &acl.Filter{
+		ResourceType: kmsg.ACLResourceTypeAny, PatternType: kmsg.ACLResourcePatternTypeAny,
+		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
+	}
 	return reflect.DeepEqual(x, y) && slices.Equal(a.acls.Select(all), b.acls.Select(all))
 }
 
@@ -391,8 +398,11 @@ func (s *scenario) request(t *testing.T, d *datadriven.TestData) kmsg.Request {
 		}
 		return req
 	case "register-controller":
-		return &kmsg.ControllerRegistrationRequest{ControllerID: int32(number(d, "id", 0)), Features: []kmsg.ControllerRegistrationRequestFeature{
-			{Name: metadata.MetadataVersionFeature, MinSupportedVersion: metadata.MinMetadataVersion, MaxSupportedVersion: int16(number(d, "max", 0))}}}
+		return &kmsg.ControllerRegistrationRequest{
+			ControllerID: int32(number(d, "id", 0)), Features: []kmsg.ControllerRegistrationRequestFeature{
+				{Name: metadata.MetadataVersionFeature, MinSupportedVersion: metadata.MinMetadataVersion,
+					MaxSupportedVersion: int16(number(d, "max", 0))}},
+		}
 	case "unregister-controller":
 		return &kmsg.UnregisterControllerRequest{ControllerID: int32(number(d, "id", 0))}
 	case "unregister":
@@ -409,7 +419,9 @@ func (s *scenario) request(t *testing.T, d *datadriven.TestData) kmsg.Request {
 	case "feature":
 		req := kmsg.NewPtrUpdateFeaturesRequest()
 		req.Version = 2
-		req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: text(d, "name", ""), MaxVersionLevel: int16(number(d, "level", 0)), UpgradeType: int8(number(d, "type", 1))}}
+		req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{
+			{Feature: text(d, "name", ""), MaxVersionLevel: int16(number(d, "level", 0)), UpgradeType: int8(number(d, "type", 1))},
+		}
 		return req
 	case "quota":
 		return quotaOf(d)

@@ -11,7 +11,8 @@ import (
 
 const tokenSecret = "secret" // delegation.token.secret.key in the scenarios
 
-// tokenRequest reads requests like "create-token from=User:ann owner=bob renewers=(User:carol)" and "renew-token from=User:ann id=ID".
+// tokenRequest reads requests like "create-token from=User:ann owner=bob renewers=(User:carol)" and
+// "renew-token from=User:ann id=ID".
 func tokenRequest(d *datadriven.TestData) kmsg.Request {
 	hmac := token.HMAC(tokenSecret, text(d, "id", ""))
 	switch d.Cmd {

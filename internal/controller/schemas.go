@@ -95,7 +95,8 @@ func (m *machine) checkValidation(broker *config.Values, topic string, old, next
 		return refuse(kerr.InvalidConfig, "Schema validation cannot be turned on: %v.", err)
 	}
 	if topic == source {
-		return refuse(kerr.InvalidConfig, "Topic %s cannot have schema validation: it has the schemas themselves. Set it on the topics that use them.", topic)
+		return refuse(kerr.InvalidConfig,
+			"Topic %s cannot have schema validation: it has the schemas themselves. Set it on the topics that use them.", topic)
 	}
 	return nil
 }

@@ -84,8 +84,8 @@ func checkIterations(n int32) *apiError {
 	return nil
 }
 
-// scramCredential returns what a server stores for a salted password (RFC 5802): enough to check a login, not enough
-// to log in.
+// scramCredential returns what a server stores for a salted password (RFC 5802): enough to check a
+// login, not enough to log in.
 func scramCredential(u kmsg.AlterUserSCRAMCredentialsRequestUpsertion) *metadata.UserScramCredentialRecord {
 	newHash := scramHashes[u.Mechanism]
 	mac := func(text string) []byte {

@@ -27,7 +27,9 @@ func TestScramCredentialMatchesRFC7677(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := scramCredential(kmsg.AlterUserSCRAMCredentialsRequestUpsertion{Name: "user", Mechanism: 1, Iterations: 4096, Salt: salt, SaltedPassword: salted})
+	c := scramCredential(kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
+		Name: "user", Mechanism: 1, Iterations: 4096, Salt: salt, SaltedPassword: salted,
+	})
 	sign := func(key []byte) []byte {
 		h := hmac.New(sha256.New, key)
 		h.Write([]byte(login))

@@ -67,7 +67,9 @@ func (j *memJournal) Append(epoch int32, offset, timestampMs int64, values [][]b
 	case offset != j.next:
 		return journal.ErrUnexpectedOffset
 	}
-	b := journal.Batch{Offset: offset, LastOffset: offset + int64(len(values)) - 1, Epoch: epoch, TimestampMs: timestampMs, Values: values, SizeBytes: 100}
+	b := journal.Batch{
+		Offset: offset, LastOffset: offset + int64(len(values)) - 1, Epoch: epoch, TimestampMs: timestampMs, Values: values, SizeBytes: 100,
+	}
 	j.next = b.LastOffset + 1
 	if j.held {
 		j.waiting = append(j.waiting, b)
@@ -186,8 +188,8 @@ func (p *publications) Publish(delta *metadata.Delta, image *metadata.Image) {
 	p.images = append(p.images, image)
 }
 
-// A reply is sent when its records are committed and the controller's publishers have them, and not before. The same applies to a
-// reply that only depends on them.
+// A reply is sent when its records are committed and the controller's publishers have them, and not
+// before. The same applies to a reply that only depends on them.
 func TestReplyWaitsForCommit(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
@@ -216,7 +218,8 @@ func TestReplyWaitsForCommit(t *testing.T) {
 	})
 }
 
-// Changes that are not committed when another node takes over are answered with NOT_CONTROLLER and dropped.
+// Changes that are not committed when another node takes over are answered with NOT_CONTROLLER and
+// dropped.
 func TestDeposedControllerDropsUncommittedChanges(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
@@ -279,7 +282,9 @@ func TestNegativeSessionTimeoutLetsTheControllerRest(t *testing.T) {
 // A snapshot is written when enough was committed since the last one. It has the whole image.
 func TestSnapshotIsWrittenAfterEnoughBytes(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		c, j := shell(t, map[string]string{"metadata.log.max.record.bytes.between.snapshots": "1000", "metadata.log.max.snapshot.interval.ms": "0"})
+		c, j := shell(t, map[string]string{
+			"metadata.log.max.record.bytes.between.snapshots": "1000", "metadata.log.max.snapshot.interval.ms": "0",
+		})
 		registerOne(t, c)
 		for i := range 25 {
 			if got := do[*kmsg.CreateTopicsResponse](t, c, createRequest(fmt.Sprint("t", i))); codeOf(got) != nil {
@@ -308,7 +313,8 @@ func TestSnapshotIsWrittenAfterEnoughBytes(t *testing.T) {
 	})
 }
 
-// Records between BeginTransaction and EndTransaction are published in one step, or not at all (KIP-868).
+// Records between BeginTransaction and EndTransaction are published in one step, or not at all
+// (KIP-868).
 func TestMetadataTransactionIsPublishedAtomically(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
@@ -351,7 +357,9 @@ func TestInconsistentLogIsFatal(t *testing.T) {
 		c, j := shell(t, nil)
 		c.o.OnFail = func(err error) { failed = err }
 		j.mu.Lock()
-		j.commit(journal.Batch{Offset: j.next, LastOffset: j.next, Epoch: j.epoch, Values: encode(c.Image(), []metadata.Record{&metadata.RemoveTopicRecord{}})})
+		j.commit(journal.Batch{
+			Offset: j.next, LastOffset: j.next, Epoch: j.epoch, Values: encode(c.Image(), []metadata.Record{&metadata.RemoveTopicRecord{}}),
+		})
 		j.mu.Unlock()
 		synctest.Wait()
 		if !errors.Is(failed, metadata.ErrInconsistent) {
@@ -363,8 +371,8 @@ func TestInconsistentLogIsFatal(t *testing.T) {
 	})
 }
 
-// A log written by Apache Kafka has features that this program does not support. Their levels are lowered, so that
-// brokers can register.
+// A log written by Apache Kafka has features that this program does not support. Their levels are
+// lowered, so that brokers can register.
 func TestUnsupportedFeatureLevelsAreLowered(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		log := []metadata.Record{
@@ -383,7 +391,9 @@ func TestUnsupportedFeatureLevelsAreLowered(t *testing.T) {
 // Without ticks no session would expire.
 func TestTicksGoOnWhenTheNodeLeadsAgainRightAfterAFailedTick(t *testing.T) {
 	j := &memJournal{}
-	c, err := Open(t.Context(), Options{NodeID: 1, ClusterID: "test", Journal: j, Config: config.NewLive(newBenchCluster(t, 0).e.config), Stepped: true})
+	c, err := Open(t.Context(), Options{
+		NodeID: 1, ClusterID: "test", Journal: j, Config: config.NewLive(newBenchCluster(t, 0).e.config), Stepped: true,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

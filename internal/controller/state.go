@@ -9,12 +9,13 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// hardState is the state that follows from the records in the log. It is the same on every node that replays the log.
+// hardState is the state that follows from the records in the log. It is the same on every node
+// that replays the log.
 type hardState struct {
 	image *metadata.Image
 
-	// The other fields are indexes over image. With them the cost of a decision depends on what it changes, not on
-	// the size of the cluster.
+	// The other fields are indexes over image. With them the cost of a decision depends on what it
+	// changes, not on the size of the cluster.
 
 	replicasOn  replicaIndex
 	leading     map[int32]int     // broker -> number of partitions that it leads
@@ -175,8 +176,8 @@ type session struct {
 	renewedMs int64 // time of the last heartbeat
 	// offset is the metadata offset that the broker has reached.
 	offset int64
-	// shutdownOffset is the end of the metadata log when leaderships were last moved away from a broker in controlled
-	// shutdown. The broker may stop when all others have reached this offset.
+	// shutdownOffset is the end of the metadata log when leaderships were last moved away from a
+	// broker in controlled shutdown. The broker may stop when all others have reached this offset.
 	shutdownOffset int64
 	// unreached are the leaders to which the broker cannot connect. See unreached.go.
 	unreached []int32

@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A change of the voters writes a batch between the two tenures. A transfer of the leadership that fails writes none.
+// A change of the voters writes a batch between the two tenures. A transfer of the leadership that
+// fails writes none.
 func TestControllerThatLeadsAnewInItsEpochWritesNothingFromBefore(t *testing.T) {
 	for _, changesVoters := range []bool{true, false} {
 		kit.Bubble(t, func(t *testing.T) {

@@ -34,7 +34,9 @@ func (m *machine) validateTopic(v *config.Values, name string, old, next map[str
 	if topic := m.hard.image.Topic(name); topic != nil {
 		brokers = brokersOf(topic.Partitions)
 	}
-	brokers = slices.DeleteFunc(brokers, func(id int32) bool { return m.hard.image.Broker(id) == nil || m.hard.image.Broker(id).LacksStore() })
+	brokers = slices.DeleteFunc(brokers, func(id int32) bool {
+		return m.hard.image.Broker(id) == nil || m.hard.image.Broker(id).LacksStore()
+	})
 	for _, cleanup := range m.newPendingSettings().cleanupsOn(brokers, next) {
 		effective := cleanup.Settings()
 		maps.Copy(effective, next)
@@ -52,8 +54,9 @@ func (m *machine) checkRemoteLogDeletion(topic string) *apiError {
 	}
 	for name, overrides := range m.hard.image.ConfigsOf(metadata.TopicConfig) {
 		if config.IsTiered(overrides) {
-			return refuse(kerr.PolicyViolation, "%s cannot be deleted: it lists the remote segments of topic %s, which could no longer be read. "+
-				"Delete the topics with tiered storage first.", topic, name)
+			return refuse(kerr.PolicyViolation,
+				"%s cannot be deleted: it lists the remote segments of topic %s, which could no longer be read. "+
+					"Delete the topics with tiered storage first.", topic, name)
 		}
 	}
 	for t := range m.hard.image.Trash() {
@@ -70,7 +73,8 @@ func checkRemoteLogGrowth(topic string) *apiError {
 	if topic != ident.RemoteLogTopic {
 		return nil
 	}
-	return refuse(kerr.InvalidPartitions, "%s cannot get more partitions: their number decides where brokers look for the remote segments of a topic.", topic)
+	return refuse(kerr.InvalidPartitions,
+		"%s cannot get more partitions: their number decides where brokers look for the remote segments of a topic.", topic)
 }
 
 // checkRemoteLogConfig refuses settings for __remote_log_metadata that would make a broker of
@@ -86,7 +90,8 @@ func checkRemoteLogConfig(topic string, old, next map[string]string) *apiError {
 		{config.TieredKey, "false"},
 	} {
 		if next[keep.key] != old[keep.key] && strings.TrimSpace(next[keep.key]) != keep.value {
-			return refuse(kerr.InvalidConfig, "%s must keep %s=%s: without its records, remote segments could no longer be read.", topic, keep.key, keep.value)
+			return refuse(kerr.InvalidConfig, "%s must keep %s=%s: without its records, remote segments could no longer be read.",
+				topic, keep.key, keep.value)
 		}
 	}
 	return nil

@@ -24,7 +24,8 @@ func (m *machine) checkTokens(e env) *apiError {
 	return nil
 }
 
-// createToken handles CreateDelegationToken (KIP-48, KIP-373). The broker has checked whether the client may have a token for this owner.
+// createToken handles CreateDelegationToken (KIP-48, KIP-373). The broker has checked whether the
+// client may have a token for this owner.
 func (m *machine) createToken(e env, from Caller, req *kmsg.CreateDelegationTokenRequest) decision {
 	owner := TokenOwner(from.Principal, req)
 	resp := req.ResponseKind().(*kmsg.CreateDelegationTokenResponse)
@@ -106,7 +107,8 @@ func (m *machine) renewToken(e env, from Caller, req *kmsg.RenewDelegationTokenR
 	return decision{records: []metadata.Record{expiringAt(r, resp.ExpiryTimestamp)}, reply: resp}
 }
 
-// expireToken handles ExpireDelegationToken. A negative period removes the token at once, even if it has expired.
+// expireToken handles ExpireDelegationToken. A negative period removes the token at once, even if
+// it has expired.
 func (m *machine) expireToken(e env, from Caller, req *kmsg.ExpireDelegationTokenRequest) decision {
 	resp := req.ResponseKind().(*kmsg.ExpireDelegationTokenResponse)
 	now := req.ExpiryPeriodMillis < 0
@@ -150,7 +152,8 @@ func expiringAt(r *metadata.DelegationTokenRecord, ms int64) *metadata.Delegatio
 	return &next
 }
 
-// removeExpiredTokens runs every delegation.token.expiry.check.interval.ms. It returns in how many milliseconds the next check is due.
+// removeExpiredTokens runs every delegation.token.expiry.check.interval.ms. It returns in how many
+// milliseconds the next check is due.
 func (m *machine) removeExpiredTokens(e env) (records []metadata.Record, nextMs int64) {
 	interval := e.config.Int64("delegation.token.expiry.check.interval.ms")
 	if m.soft.tokensDueMs == 0 {

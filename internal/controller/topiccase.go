@@ -14,7 +14,8 @@ import (
 // The feature is never finalized, so a controller that does not know it simply stores it.
 const ignoresCaseFeature = "gregor.log.dirs.ignore.case"
 
-// AnnounceCase adds to a broker's registration whether its file system ignores upper and lower case.
+// AnnounceCase adds to a broker's registration whether its file system ignores upper and lower
+// case.
 func AnnounceCase(req *kmsg.BrokerRegistrationRequest, ignoresCase bool) {
 	if ignoresCase {
 		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: ignoresCaseFeature, MaxSupportedVersion: 1})
@@ -51,8 +52,9 @@ func (b *topicBatch) checkCase(name string) *apiError {
 	}
 	for broker := range b.hard.image.Brokers() {
 		if broker.Features[ignoresCaseFeature].Max > 0 {
-			return refuse(kerr.InvalidTopicException, "Topic '%s' collides with existing topic: %s. The names differ only in upper and lower case, "+
-				"which the file system of broker %d ignores. Choose another name.", name, other, broker.ID)
+			return refuse(kerr.InvalidTopicException,
+				"Topic '%s' collides with existing topic: %s. The names differ only in upper and lower case, "+
+					"which the file system of broker %d ignores. Choose another name.", name, other, broker.ID)
 		}
 	}
 	return nil

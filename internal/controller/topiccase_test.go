@@ -11,13 +11,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Names that differ only in case are refused once a broker has said that its file system ignores case.
+// Names that differ only in case are refused once a broker has said that its file system ignores
+// case.
 func TestTopicsThatDifferInCase(t *testing.T) {
 	w := &logsWorld{scenario: newScenario(t, nil), t: t, running: map[int32]bool{}}
 	w.scenario.start(t, metadata.NewImage("C"))
 	w.scenario.decide(t, decision{records: recordsOf(BootstrapRecords())})
 	w.create(1)
-	// expect creates topics in one request. The last one must collide with other, unless that is "".
+	// expect creates topics in one request. The last one must collide with other, unless that is
+	// "".
 	expect := func(other string, names ...string) {
 		t.Helper()
 		req := createRequest(names[0])
@@ -35,7 +37,9 @@ func TestTopicsThatDifferInCase(t *testing.T) {
 	req := kmsg.NewPtrBrokerRegistrationRequest()
 	req.Version, req.BrokerID, req.ClusterID, req.LogDirs = 4, 2, "C", [][16]byte{dirID(2)}
 	for name, r := range SupportedFeatures() {
-		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max})
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{
+			Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max,
+		})
 	}
 	AnnounceCase(req, true)
 	w.ask(req)

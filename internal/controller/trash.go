@@ -26,8 +26,9 @@ func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRec
 		return nil, refuse(kerr.PolicyViolation, "%s", metadata.TrashRefusal("broker", b.ID))
 	}
 	if b := d.fencedBrokerWithoutTrash(topic); b != nil {
-		return nil, refuse(kerr.PolicyViolation, "The topic would not be safe in the trash: broker %d does not answer, and last ran Apache Kafka or an older "+
-			"release, which could remove the last copy of its records. Upgrade that broker, or unregister it if it is gone.", b.ID)
+		return nil, refuse(kerr.PolicyViolation,
+			"The topic would not be safe in the trash: broker %d does not answer, and last ran Apache Kafka or an older "+
+				"release, which could remove the last copy of its records. Upgrade that broker, or unregister it if it is gone.", b.ID)
 	}
 	for c := range d.hard.image.Controllers() {
 		// A standby controller without support for the trash may become active, with a snapshot
@@ -41,9 +42,9 @@ func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRec
 	return r, nil
 }
 
-// brokerWithoutTrash returns a running broker that does not support the trash, or nil. Such a broker
-// treats every deletion as final. It does harm even without a replica, because it removes remote
-// segments and the offsets of groups.
+// brokerWithoutTrash returns a running broker that does not support the trash, or nil. Such a
+// broker treats every deletion as final. It does harm even without a replica, because it removes
+// remote segments and the offsets of groups.
 func (m *machine) brokerWithoutTrash() *metadata.Broker {
 	for b := range m.hard.image.Brokers() {
 		if !b.Fenced && !metadata.HasTrash(b.Features) {
@@ -53,10 +54,10 @@ func (m *machine) brokerWithoutTrash() *metadata.Broker {
 	return nil
 }
 
-// fencedBrokerWithoutTrash returns a fenced broker that does not support the trash, and could destroy the
-// last copy of the topic's records, or nil. The broker may only be cut off, and would act on the
-// deletion when it returns. It does not block the deletion of other topics, because a dead broker
-// may stay registered forever.
+// fencedBrokerWithoutTrash returns a fenced broker that does not support the trash, and could
+// destroy the last copy of the topic's records, or nil. The broker may only be cut off, and would
+// act on the deletion when it returns. It does not block the deletion of other topics, because a
+// dead broker may stay registered forever.
 func (m *machine) fencedBrokerWithoutTrash(topic *metadata.Topic) *metadata.Broker {
 	isTiered := config.IsTiered(m.hard.image.Config(metadata.TopicConfig, topic.Name))
 	for b := range m.hard.image.Brokers() {
@@ -110,7 +111,8 @@ func (m *machine) retentionOfAbsentNodes() (longestMs int64) {
 
 func changesTrashRules(record metadata.Record) bool {
 	switch r := record.(type) {
-	case *metadata.RegisterBrokerRecord, *metadata.UnregisterBrokerRecord, *metadata.RegisterControllerRecord, *metadata.UnregisterControllerRecord:
+	case *metadata.RegisterBrokerRecord, *metadata.UnregisterBrokerRecord,
+		*metadata.RegisterControllerRecord, *metadata.UnregisterControllerRecord:
 		return true
 	case *metadata.ConfigRecord:
 		return r.Name == metadata.TrashRetentionKey

@@ -24,7 +24,9 @@ func transactionRecords(broker int32, news logreport.TrashNews) (records []metad
 	for i, l := range news.Logs {
 		if l.Fate == logreport.Listed {
 			lists := []metadata.TxnList{{BrokerID: broker, Open: open[int32(i)]}}
-			records = append(records, trashChange(metadata.TrashChange{TopicID: l.TopicID, PartitionID: l.Partition, ComebackEpoch: l.LeaderEpoch, TxnLists: lists}))
+			records = append(records, trashChange(metadata.TrashChange{
+				TopicID: l.TopicID, PartitionID: l.Partition, ComebackEpoch: l.LeaderEpoch, TxnLists: lists,
+			}))
 		}
 	}
 	for _, e := range news.TxnEnds {
@@ -32,7 +34,8 @@ func transactionRecords(broker int32, news logreport.TrashNews) (records []metad
 			ProducerID: e.ProducerID, ProducerEpoch: e.ProducerEpoch, TransactionVersion: e.TransactionVersion,
 			Commit: e.Outcome == logreport.Committed, InDoubt: e.Outcome == logreport.InDoubt,
 		}}
-		records = append(records, trashChange(metadata.TrashChange{TopicID: e.TopicID, PartitionID: e.Partition, ComebackEpoch: e.LeaderEpoch, TxnEnds: ends}))
+		records = append(records,
+			trashChange(metadata.TrashChange{TopicID: e.TopicID, PartitionID: e.Partition, ComebackEpoch: e.LeaderEpoch, TxnEnds: ends}))
 	}
 	return records
 }
@@ -51,7 +54,12 @@ func (m *machine) noteTrashNews(b *metadata.Broker, news logreport.TrashNews) []
 		}
 		old, _ := p.Departure(b.ID)
 		if next := departureAfter(old, b, l); next != old {
-			change := metadata.TrashChange{TopicID: l.TopicID, PartitionID: l.Partition, ComebackEpoch: l.LeaderEpoch, Departures: []metadata.Departure{next}}
+			change := metadata.TrashChange{
+				TopicID:       l.TopicID,
+				PartitionID:   l.Partition,
+				ComebackEpoch: l.LeaderEpoch,
+				Departures:    []metadata.Departure{next},
+			}
 			records = append(records, trashChange(change))
 		}
 		if l.Fate == logreport.GivenUp {
@@ -88,8 +96,8 @@ func departureAfter(d metadata.Departure, b *metadata.Broker, l logreport.Trashe
 	return d
 }
 
-// mayHaveRecords reports whether any records of a topic in the trash may still exist after a broker has
-// deleted the logs in givenUp.
+// mayHaveRecords reports whether any records of a topic in the trash may still exist after a broker
+// has deleted the logs in givenUp.
 func mayHaveRecords(t *metadata.TrashedTopic, broker int32, givenUp map[ident.TopicIDPartition]bool) bool {
 	for index, p := range t.Partitions {
 		for _, d := range p.Departures {

@@ -26,7 +26,12 @@ func (m *machine) restoreFromTrash(e env, req *kmsg.CreateTopicsRequest, id meta
 	} else if trash.EndsWait(t) {
 		for index, p := range done.Partitions {
 			if p.IsComingBack() {
-				change := metadata.TrashChange{TopicID: id, PartitionID: int32(index), ComebackEpoch: p.Comeback.LeaderEpoch, GivesUpTxns: true}
+				change := metadata.TrashChange{
+					TopicID:       id,
+					PartitionID:   int32(index),
+					ComebackEpoch: p.Comeback.LeaderEpoch,
+					GivesUpTxns:   true,
+				}
 				b.records = append(b.records, trashChange(change))
 			}
 		}
@@ -44,7 +49,8 @@ func (m *machine) restoreFromTrash(e env, req *kmsg.CreateTopicsRequest, id meta
 func (b *topicBatch) restoreTrashed(t *kmsg.CreateTopicsRequestTopic, id metadata.UUID) *apiError {
 	old := b.hard.image.Trashed(id)
 	if old == nil {
-		return refuse(kerr.UnknownTopicID, "The trash has no topic with the id %s. It has expired, or somebody has restored or removed it.", id)
+		return refuse(kerr.UnknownTopicID,
+			"The trash has no topic with the id %s. It has expired, or somebody has restored or removed it.", id)
 	}
 	if err := b.checkComeback(t, old); err != nil {
 		return err
@@ -86,16 +92,20 @@ func (b *topicBatch) checkComeback(t *kmsg.CreateTopicsRequestTopic, old *metada
 		return err
 	}
 	if broker := b.brokerWithoutTrash(); broker != nil {
-		return refuse(kerr.PolicyViolation, "Broker %d runs Apache Kafka or an older release, which cannot restore a topic. Upgrade or stop it.", broker.ID)
+		return refuse(kerr.PolicyViolation,
+			"Broker %d runs Apache Kafka or an older release, which cannot restore a topic. Upgrade or stop it.", broker.ID)
 	}
 	switch state := trash.Describe(b.hard.image, old); {
 	case trash.AcceptsLoss(t):
 	case len(state.Incomplete) > 0:
-		return refuse(kerr.PolicyViolation, "No broker has all records of %s any more: the logs were given up for space, or set aside without their topic id, "+
-			"or their disks or brokers are gone. Bring those back, or restore what is left with --accept-loss.", words.SomeNamed("partition", state.Incomplete, namedPartitions))
+		return refuse(kerr.PolicyViolation,
+			"No broker has all records of %s any more: the logs were given up for space, or set aside without their topic id, "+
+				"or their disks or brokers are gone. Bring those back, or restore what is left with --accept-loss.",
+			words.SomeNamed("partition", state.Incomplete, namedPartitions))
 	case len(state.Undecided) > 0:
 		return refuse(kerr.PolicyViolation, "Transactions were open in %s at the deletion, and their results are unknown. "+
-			"With --accept-loss they are aborted, which may hide committed records.", words.SomeNamed("partition", state.Undecided, namedPartitions))
+			"With --accept-loss they are aborted, which may hide committed records.",
+			words.SomeNamed("partition", state.Undecided, namedPartitions))
 	}
 	return nil
 }
@@ -178,7 +188,8 @@ func (m *machine) withRegisteredBrokers(p *metadata.Partition, spare []*metadata
 func keepRemoteName(old, next map[string]string) *apiError {
 	was := old[metadata.RemoteNameKey]
 	if name, has := next[metadata.RemoteNameKey]; has && name != was {
-		return refuse(kerr.InvalidConfig, "%s cannot be changed: the remote segments of the topic would no longer be found.", metadata.RemoteNameKey)
+		return refuse(kerr.InvalidConfig, "%s cannot be changed: the remote segments of the topic would no longer be found.",
+			metadata.RemoteNameKey)
 	}
 	if was != "" {
 		next[metadata.RemoteNameKey] = was

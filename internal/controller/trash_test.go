@@ -17,7 +17,8 @@ import (
 
 var trashedID = metadata.UUID{7}
 
-// trashWorld has topic t on the brokers 3, 2 and 1, of which 3 is behind. Only the brokers' files turn the trash on.
+// trashWorld has topic t on the brokers 3, 2 and 1, of which 3 is behind. Only the brokers' files
+// turn the trash on.
 type trashWorld struct {
 	*scenario
 	t    *testing.T
@@ -39,7 +40,9 @@ func (w trashWorld) write(records ...metadata.Record) { w.decide(w.t, decision{r
 // register begins a new process of a broker.
 func (w trashWorld) register(id int32, fenced bool, features ...string) {
 	r := &metadata.RegisterBrokerRecord{BrokerID: id, IncarnationID: w.e.newUUID(), Fenced: fenced}
-	for _, name := range slices.Concat([]string{metadata.TrashFeature, metadata.SettingFeaturePrefix + metadata.TrashRetentionKey + "=1000"}, features, []string{logreport.Feature}) {
+	for _, name := range slices.Concat([]string{
+		metadata.TrashFeature, metadata.SettingFeaturePrefix + metadata.TrashRetentionKey + "=1000",
+	}, features, []string{logreport.Feature}) {
 		r.Features = append(r.Features, metadata.RecordFeature{Name: name, MaxSupportedVersion: logreport.ProgressLevel})
 	}
 	w.write(r)
@@ -68,7 +71,9 @@ func (w trashWorld) restore(want error) {
 
 func (w trashWorld) tell(broker int32, fate logreport.Fate, end int64) {
 	news := logreport.TrashedLog{TopicID: trashedID, LeaderEpoch: 5, Fate: fate, LastEpoch: 4, EndOffset: end}
-	_, _ = w.Request(w.t.Context(), &logreport.Request{BrokerID: broker, Trash: logreport.TrashNews{Logs: []logreport.TrashedLog{news}, Open: w.open}})
+	_, _ = w.Request(w.t.Context(), &logreport.Request{
+		BrokerID: broker, Trash: logreport.TrashNews{Logs: []logreport.TrashedLog{news}, Open: w.open},
+	})
 }
 
 // report reports the log of a restored replica, which is lost if its end is -1.
@@ -179,7 +184,8 @@ func TestTheTrashExpiresByTheLatestRetentionThatANodeHasSet(t *testing.T) {
 	raised.Value = new("5000")
 	w.write(&raised)
 	w.tick(t, 2000)
-	w.write(&setting, &metadata.UnregisterBrokerRecord{BrokerID: 1}, &metadata.UnregisterBrokerRecord{BrokerID: 2}, &metadata.UnregisterBrokerRecord{BrokerID: 3})
+	w.write(&setting, &metadata.UnregisterBrokerRecord{BrokerID: 1},
+		&metadata.UnregisterBrokerRecord{BrokerID: 2}, &metadata.UnregisterBrokerRecord{BrokerID: 3})
 	w.tick(t, 2999)
 	if w.m.hard.image.Trashed(trashedID) == nil {
 		t.Fatal("the topic has expired before its time")
@@ -191,14 +197,18 @@ func TestTheTrashExpiresByTheLatestRetentionThatANodeHasSet(t *testing.T) {
 }
 
 func trashRetention(broker, ms string) metadata.Record {
-	return &metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: broker, Name: metadata.TrashRetentionKey, Value: &ms}
+	return &metadata.ConfigRecord{
+		ResourceType: int8(metadata.BrokerConfig), ResourceName: broker, Name: metadata.TrashRetentionKey, Value: &ms,
+	}
 }
 
 func TestTheTrashOutlastsTheNodeWithTheLongestRetention(t *testing.T) {
 	w := newTrashWorld(t)
 	w.write(trashRetention("3", "9000"))
 	w.delete("t", nil)
-	for _, r := range []metadata.Record{&metadata.UnregisterBrokerRecord{BrokerID: 3}, trashRetention("", "0"), trashRetention("3", "5000")} {
+	for _, r := range []metadata.Record{
+		&metadata.UnregisterBrokerRecord{BrokerID: 3}, trashRetention("", "0"), trashRetention("3", "5000"),
+	} {
 		if w.m.hard.image.Trashed(trashedID) == nil {
 			t.Fatalf("the topic has expired before %+v", r)
 		}
@@ -354,7 +364,9 @@ func TestACommitDoesNotCountForAShortLog(t *testing.T) {
 	w.report(1, -1, none)
 	w.report(2, -1, none)
 	w.report(3, 5, none)
-	_, _ = w.Request(t.Context(), &kmsg.ElectLeadersRequest{Version: 2, ElectionType: 1, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: []int32{0}}}})
+	_, _ = w.Request(t.Context(), &kmsg.ElectLeadersRequest{
+		Version: 2, ElectionType: 1, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: []int32{0}}},
+	})
 	if c := w.m.hard.image.Partition("t", 0).Comeback; c.Pending || c.Result(metadata.OpenTxn{ProducerID: 7}) != metadata.TxnUnknown {
 		t.Errorf("the partition has %+v, want a leader and an unknown result", c)
 	}

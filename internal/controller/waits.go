@@ -47,8 +47,10 @@ func (o *olderMetadata) warning(broker int32) warning {
 		return warning{"a broker knows producer ids that the metadata does not; skipping them, so that none is used twice",
 			[]any{"broker", broker, "next_producer_id", o.nextProducerID}}
 	}
-	return warning{"the metadata is older than the logs of a broker; raising leader epochs and producer ids, and electing the most complete replicas when all have reported",
-		append(o.partitions.attrs(), "broker", broker, "next_producer_id", o.nextProducerID)}
+	return warning{
+		"the metadata is older than the logs of a broker; raising leader epochs and producer ids, and electing the most complete replicas when all have reported",
+		append(o.partitions.attrs(), "broker", broker, "next_producer_id", o.nextProducerID),
+	}
 }
 
 // The first warning about leaderless partitions is delayed, because a short wait is normal when a

@@ -69,7 +69,8 @@ func (b *batch) appended(next int64) {
 	b.size = 0
 }
 
-// commit handles a new high watermark. It returns the last committed position, and whether that changed.
+// commit handles a new high watermark. It returns the last committed position, and whether that
+// changed.
 func (b *batch) commit(watermark int64) (position int64, moved bool) {
 	n := 0
 	for n < len(b.marks) && b.marks[n].next <= watermark {

@@ -142,7 +142,8 @@ func (l *memoryLog) appendCount() int {
 	return l.appends
 }
 
-// sum is a machine that adds numbers. Its log has the numbers. Its soft state has the requests that wait for a total.
+// sum is a machine that adds numbers. Its log has the numbers. Its soft state has the requests that
+// wait for a total.
 type sum struct {
 	total     int
 	committed int   // the total of the committed numbers

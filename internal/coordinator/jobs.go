@@ -26,8 +26,9 @@ const MaxShortJobCost = 100_000
 // work.
 const maxJobCost = 1 << 32
 
-// jobQueues runs the jobs of all shards of a runtime. Short jobs have their own queue, so they never wait for a long
-// one. Each queue uses at most half of the CPUs, so long jobs leave room for requests.
+// jobQueues runs the jobs of all shards of a runtime. Short jobs have their own queue, so they
+// never wait for a long one. Each queue uses at most half of the CPUs, so long jobs leave room for
+// requests.
 type jobQueues struct {
 	short jobQueue
 	long  jobQueue
@@ -53,10 +54,12 @@ func (q *jobQueues) wait() {
 	q.long.running.Wait()
 }
 
-// jobQueue runs cheap jobs before costly ones, and starves none. It has goroutines only while it has jobs.
+// jobQueue runs cheap jobs before costly ones, and starves none. It has goroutines only while it
+// has jobs.
 //
-// The queue counts the cost of all jobs that it has started. A new job's rank is that count plus its own cost, and the
-// lowest rank runs first. So a job is overtaken only until the queue has started as much work as the job itself costs.
+// The queue counts the cost of all jobs that it has started. A new job's rank is that count plus
+// its own cost, and the lowest rank runs first. So a job is overtaken only until the queue has
+// started as much work as the job itself costs.
 type jobQueue struct {
 	maxWorkers int
 	running    sync.WaitGroup

@@ -7,10 +7,11 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Log is the partition that stores the state of a shard. Apart from transaction markers, only the shard writes to it.
+// Log is the partition that stores the state of a shard. Apart from transaction markers, only the
+// shard writes to it.
 type Log interface {
-	// Append writes one or more record batches as the leader of leaderEpoch. It returns the offset of the last
-	// record.
+	// Append writes one or more record batches as the leader of leaderEpoch. It returns the offset
+	// of the last record.
 	Append(leaderEpoch int32, batch []byte) (lastOffset int64, err error)
 	// AppendTransactional appends a batch that belongs to a producer's transaction. guard is the
 	// partition's token which proves that the transaction coordinator has verified the transaction
@@ -25,8 +26,9 @@ type Log interface {
 	// function. A nil f unregisters it. f may be called from any goroutine and under locks, so it
 	// must not block.
 	OnCommitted(f func(offset int64))
-	// Read returns whole batches, starting with the one that contains from. It returns about maxBytes, or one batch
-	// if that is larger. It also returns records that are not committed yet, and nothing at the end of the log.
+	// Read returns whole batches, starting with the one that contains from. It returns about
+	// maxBytes, or one batch if that is larger. It also returns records that are not committed yet,
+	// and nothing at the end of the log.
 	Read(from int64, maxBytes int) ([]byte, error)
 	StartOffset() int64
 	EndOffset() int64
@@ -36,8 +38,8 @@ type Log interface {
 type Record struct {
 	Key, Value []byte
 	Headers    []record.Header
-	// ProducerID and ProducerEpoch identify the transaction of the record. ProducerID is NoProducer outside
-	// transactions.
+	// ProducerID and ProducerEpoch identify the transaction of the record. ProducerID is NoProducer
+	// outside transactions.
 	ProducerID    int64
 	ProducerEpoch int16
 }
@@ -162,6 +164,7 @@ var (
 	// ErrAppend means that the machine's records could not be appended to the log. The shard then
 	// reloads its state from the log.
 	ErrAppend = errors.New("coordinator: append failed")
-	// ErrTimeout means that the records were appended but not committed in time. They may be committed later.
+	// ErrTimeout means that the records were appended but not committed in time. They may be
+	// committed later.
 	ErrTimeout = errors.New("coordinator: not committed in time")
 )

@@ -12,12 +12,12 @@ import (
 type Options[E, R any] struct {
 	// New returns the empty machine of a partition.
 	New func(partition int32) Machine[E, R]
-	// MaxBatchBytes returns the maximum size of a record batch: max.message.bytes of the topic. Several decisions
-	// share a batch up to that size. A single decision must fit: otherwise it cannot be written, and the shard loads
-	// its state again.
+	// MaxBatchBytes returns the maximum size of a record batch: max.message.bytes of the topic.
+	// Several decisions share a batch up to that size. A single decision must fit: otherwise it
+	// cannot be written, and the shard loads its state again.
 	MaxBatchBytes func() int
-	// WriteTimeoutMs returns how long a reply waits for its records to be committed. After that the client gets
-	// ErrTimeout.
+	// WriteTimeoutMs returns how long a reply waits for its records to be committed. After that the
+	// client gets ErrTimeout.
 	WriteTimeoutMs func() int64
 	// Outbox receives the messages of Effects.Send. It is called in the event loop, and must not
 	// block. It may be nil if the machines send nothing.
@@ -58,8 +58,9 @@ func NewRuntime[E, R any](o Options[E, R]) *Runtime[E, R] {
 	}
 }
 
-// Elected starts a shard for a partition that this broker leads in leaderEpoch. Its log is loaded in the background.
-// Until then, requests get ErrLoading. Elected does nothing if the shard already has this epoch or a newer one.
+// Elected starts a shard for a partition that this broker leads in leaderEpoch. Its log is loaded
+// in the background. Until then, requests get ErrLoading. Elected does nothing if the shard already
+// has this epoch or a newer one.
 func (r *Runtime[E, R]) Elected(partition, leaderEpoch int32, log Log) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,8 +78,8 @@ func (r *Runtime[E, R]) Elected(partition, leaderEpoch int32, log Log) {
 	delete(r.former, partition)
 }
 
-// Resigned stops the shard of a partition, if its epoch is leaderEpoch or older. Pending requests get
-// ErrNotCoordinator.
+// Resigned stops the shard of a partition, if its epoch is leaderEpoch or older. Pending requests
+// get ErrNotCoordinator.
 func (r *Runtime[E, R]) Resigned(partition, leaderEpoch int32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -91,8 +92,8 @@ func (r *Runtime[E, R]) Resigned(partition, leaderEpoch int32) {
 	s.stop()
 }
 
-// Submit passes an event to the shard of partition. done is called exactly once, possibly before Submit returns, with
-// the machine's reply or an error of this package. It must not block.
+// Submit passes an event to the shard of partition. done is called exactly once, possibly before
+// Submit returns, with the machine's reply or an error of this package. It must not block.
 func (r *Runtime[E, R]) Submit(partition int32, event E, done func(R, error)) {
 	r.submit(partition, submission[E, R]{event: event, done: done})
 }
@@ -126,8 +127,9 @@ func (r *Runtime[E, R]) Broadcast(partitions []int32, event E, collect func(R, e
 	r.SubmitAll(partitions, same, func(_ int32, reply R, err error) { collect(reply, err) }, done)
 }
 
-// Mark writes a transaction marker to the log of partition and passes it to the machine. done is called exactly once:
-// when the marker is committed, or with a [Refused] or another error of this package.
+// Mark writes a transaction marker to the log of partition and passes it to the machine. done is
+// called exactly once: when the marker is committed, or with a [Refused] or another error of this
+// package.
 func (r *Runtime[E, R]) Mark(partition int32, m Marker, done func(error)) {
 	r.submit(partition, submission[E, R]{marker: &m, done: func(_ R, err error) { done(err) }})
 }

@@ -197,7 +197,8 @@ func (s *Shard[E, R]) run() {
 	}
 }
 
-// maxCommitWait is how long a loaded shard waits for its log to be committed before it serves requests anyway.
+// maxCommitWait is how long a loaded shard waits for its log to be committed before it serves
+// requests anyway.
 const maxCommitWait = 10 * time.Second
 
 // awaitCommitted waits until all loaded records are committed, for at most maxCommitWait.
@@ -215,7 +216,9 @@ func (s *Shard[E, R]) awaitCommitted() error {
 	var cancel func()
 	for max(s.watermark.Load(), s.log.Committed()) < end {
 		if !s.options.Clock.Now().Before(over) {
-			s.logger.Warn("the end of the coordinator's log is not committed, too few replicas are in sync; serving requests anyway, but new commits time out", "log_end", end, "committed", s.log.Committed())
+			s.logger.Warn(
+				"the end of the coordinator's log is not committed, too few replicas are in sync; serving requests anyway, but new commits time out",
+				"log_end", end, "committed", s.log.Committed())
 			break
 		}
 		if cancel == nil {
@@ -283,8 +286,9 @@ func (s *Shard[E, R]) serve() error {
 		case <-s.wake:
 		case <-s.stopped:
 		}
-		// Let other goroutines run first. If many connections have one request each, all of them are then in the
-		// inbox and share one batch. If no other goroutine is ready, this returns at once.
+		// Let other goroutines run first. If many connections have one request each, all of them
+		// are then in the inbox and share one batch. If no other goroutine is ready, this returns
+		// at once.
 		runtime.Gosched()
 	}
 }

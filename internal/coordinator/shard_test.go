@@ -26,8 +26,8 @@ type bench struct {
 	r *Runtime[ask, int]
 }
 
-// in runs a test in a synctest bubble with a fake clock. It also checks that no goroutine is left: otherwise the
-// bubble does not end.
+// in runs a test in a synctest bubble with a fake clock. It also checks that no goroutine is left:
+// otherwise the bubble does not end.
 func in(t *testing.T, f func(b *bench)) {
 	kit.Bubble(t, func(t *testing.T) {
 		b := &bench{t, NewRuntime(Options[ask, int]{
@@ -266,7 +266,9 @@ func TestLoadReadsWhatIsNotCommittedAndTransactions(t *testing.T) {
 			return p.Build()
 		}
 		end := func(producer int64, how record.ControlType) []byte {
-			p := record.NewBuilder(record.BuilderOptions{BaseOffset: at, Transactional: true, Control: true, Producer: &record.Producer{ID: producer}})
+			p := record.NewBuilder(record.BuilderOptions{
+				BaseOffset: at, Transactional: true, Control: true, Producer: &record.Producer{ID: producer},
+			})
 			p.Append(0, record.AppendControlKey(nil, how), make([]byte, 6))
 			return p.Build()
 		}

@@ -33,7 +33,12 @@ func (d *Delta) Apply(record Record) error {
 	case *BrokerRegistrationChangeRecord:
 		return d.editBroker(r.BrokerID, r.BrokerEpoch, func(b *Broker) { changeBroker(b, r) })
 	case *RegisterControllerRecord:
-		c := &Controller{ID: r.ControllerID, Incarnation: r.IncarnationID, Endpoints: endpointsOf(r.EndPoints), Features: featuresOf(r.Features)}
+		c := &Controller{
+			ID:          r.ControllerID,
+			Incarnation: r.IncarnationID,
+			Endpoints:   endpointsOf(r.EndPoints),
+			Features:    featuresOf(r.Features),
+		}
 		d.next.controllers.set(d.owner, intKey(c.ID), c)
 		d.noteOlderNode(c.Features)
 	case *UnregisterControllerRecord:

@@ -6,9 +6,10 @@ import (
 	"slices"
 )
 
-// DeltaBetween returns the delta from base to target, an image that was loaded from a snapshot. This is for a node
-// that has fallen behind the start of the log. The resulting image shares all equal parts with base. The cost is
-// proportional to the size of both images. No record may be applied to the delta, which shares parts of target.
+// DeltaBetween returns the delta from base to target, an image that was loaded from a snapshot.
+// This is for a node that has fallen behind the start of the log. The resulting image shares all
+// equal parts with base. The cost is proportional to the size of both images. No record may be
+// applied to the delta, which shares parts of target.
 func DeltaBetween(base, target *Image) *Delta {
 	d := NewDelta(base)
 	d.snapshot = true

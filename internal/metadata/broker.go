@@ -77,7 +77,8 @@ func (b *Broker) HasLost(dir UUID) bool {
 	return IsLostDir(dir)
 }
 
-// IsOnlineDir reports whether dir is online. It returns true if the directories of the broker are unknown.
+// IsOnlineDir reports whether dir is online. It returns true if the directories of the broker are
+// unknown.
 func (b *Broker) IsOnlineDir(dir UUID) bool {
 	if b.HasLost(dir) {
 		return false

@@ -73,7 +73,8 @@ func NewDelta(base *Image) *Delta {
 // Base returns the image that the delta starts from.
 func (d *Delta) Base() *Image { return d.base }
 
-// Image finishes the delta. It returns the image with all records applied, with the given offset and leader epoch.
+// Image finishes the delta. It returns the image with all records applied, with the given offset
+// and leader epoch.
 func (d *Delta) Image(offset int64, epoch int32) *Image {
 	for resource, values := range d.configs {
 		key := resource.key()
@@ -98,8 +99,8 @@ func (d *Delta) IsEmpty() bool {
 		!d.allTopicsNew && !d.quotas && !d.scram && !d.tokens && !d.deletions && !d.TrashChanged()
 }
 
-// Topics returns the changed topics: first the deleted ones, then the others, each sorted by name. So if a topic was
-// deleted and created again, the two changes come in that order.
+// Topics returns the changed topics: first the deleted ones, then the others, each sorted by name.
+// So if a topic was deleted and created again, the two changes come in that order.
 func (d *Delta) Topics() iter.Seq[*TopicDelta] {
 	switch {
 	case d.allTopicsNew:
@@ -174,8 +175,8 @@ func (d *Delta) ClientsChanged() bool { return d.quotas || d.scram }
 // TokensChanged reports whether a delegation token was created, renewed or removed.
 func (d *Delta) TokensChanged() bool { return d.tokens }
 
-// ACLs returns the changed access control entries, old and new. One of the two is nil if the entry was created or
-// removed.
+// ACLs returns the changed access control entries, old and new. One of the two is nil if the entry
+// was created or removed.
 func (d *Delta) ACLs() iter.Seq2[*AccessControlEntryRecord, *AccessControlEntryRecord] {
 	return func(yield func(old, now *AccessControlEntryRecord) bool) {
 		for id := range d.acls {
@@ -208,8 +209,8 @@ func (t *TopicDelta) any() *Topic {
 	return t.Old
 }
 
-// Changed returns the ids of new and changed partitions, sorted. It is empty for a deleted topic, whose partitions
-// are in Old.
+// Changed returns the ids of new and changed partitions, sorted. It is empty for a deleted topic,
+// whose partitions are in Old.
 func (t *TopicDelta) Changed() []int32 {
 	if t.New == nil {
 		return nil

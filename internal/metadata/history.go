@@ -33,7 +33,8 @@ func (p *Partition) CleanSince() int32 { return p.LeaderEpoch - p.history.cleanE
 // a last leader that returns with its log after a crash.
 func (p *Partition) UncleanEpoch() int32 { return p.history.uncleanEpoch }
 
-// RemovalEpoch returns the leader epoch that began with the latest removal of a broker's replica; 0 if none is known.
+// RemovalEpoch returns the leader epoch that began with the latest removal of a broker's replica; 0
+// if none is known.
 func (p *Partition) RemovalEpoch(broker int32) int32 {
 	for _, r := range slices.Backward(p.history.removals) {
 		if r.BrokerID == broker {

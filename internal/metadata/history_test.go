@@ -25,7 +25,8 @@ func TestOnlyProvenElectionsCountAsClean(t *testing.T) {
 	}
 	second := leads(2, LeaderRecovered, false)
 	nobody := leads(NoLeader, LeaderRecovered, false)
-	base := imageAfter(t, NewImage("c"), &TopicRecord{Name: "t", TopicID: id}, &PartitionRecord{TopicID: id, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}, Leader: 1})
+	base := imageAfter(t, NewImage("c"), &TopicRecord{Name: "t", TopicID: id},
+		&PartitionRecord{TopicID: id, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}, Leader: 1})
 	for name, c := range map[string]struct {
 		records []Record
 		want    int32
@@ -59,7 +60,8 @@ func TestTheLatestDeletionsAreRemembered(t *testing.T) {
 		}
 	}
 	image = imageAfter(t, image, &TopicRecord{Name: "back", TopicID: idOf(5)},
-		&TopicRecord{Name: "t", TopicID: idOf(6)}, &ConfigRecord{int8(TopicConfig), "t", RestoreKey, new("x")}, &RemoveTopicRecord{TopicID: idOf(6)})
+		&TopicRecord{Name: "t", TopicID: idOf(6)},
+		&ConfigRecord{int8(TopicConfig), "t", RestoreKey, new("x")}, &RemoveTopicRecord{TopicID: idOf(6)})
 	for n, want := range map[int]bool{0: false, 1: false, 2: true, 5: false, 6: false, MaxDeletedTopics + 1: true} {
 		if got := image.WasDeleted(idOf(n)); got != want {
 			t.Errorf("topic %d counts as deleted: %v, want %v", n, got, want)

@@ -2,8 +2,8 @@ package metadata
 
 import "iter"
 
-// Image is the metadata of the cluster at one offset of the metadata log. It is immutable. A Delta creates the next
-// image, which shares everything unchanged.
+// Image is the metadata of the cluster at one offset of the metadata log. It is immutable. A Delta
+// creates the next image, which shares everything unchanged.
 type Image struct {
 	clusterID string
 	offset    int64
@@ -162,7 +162,8 @@ func (i *Image) ConfigsOf(kind ConfigKind) iter.Seq2[string, map[string]string] 
 	}
 }
 
-// Features returns the finalized feature levels. Features at level 0 are missing. The caller must not change the map.
+// Features returns the finalized feature levels. Features at level 0 are missing. The caller must
+// not change the map.
 func (i *Image) Features() map[string]int16 { return i.features }
 
 // NextProducerID returns the first producer id that is not in an assigned block.

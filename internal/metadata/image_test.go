@@ -45,7 +45,10 @@ func (n *naive) String() string {
 }
 
 func naiveOf(i *Image) *naive {
-	n := &naive{topics: map[string]map[int32]string{}, configs: map[ConfigResource]map[string]string{}, brokers: map[int32]string{}, features: map[string]int16{}, quotas: map[string]float64{}}
+	n := &naive{
+		topics: map[string]map[int32]string{}, configs: map[ConfigResource]map[string]string{},
+		brokers: map[int32]string{}, features: map[string]int16{}, quotas: map[string]float64{},
+	}
 	for t := range i.Topics() {
 		n.topics[t.Name] = map[int32]string{}
 		for id, p := range t.Partitions {
@@ -72,8 +75,8 @@ func describe(leader, leaderEpoch, partitionEpoch int32) string {
 	return fmt.Sprintf("leader %d epoch %d.%d", leader, leaderEpoch, partitionEpoch)
 }
 
-// A random history, cut into deltas at random, gives what plain maps give; the images before it stay as they were; and
-// a snapshot of the result is the result.
+// A random history, cut into deltas at random, gives what plain maps give; the images before it
+// stay as they were; and a snapshot of the result is the result.
 func TestImageIsWhatItsRecordsAddUpTo(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := naiveOf(NewImage("c"))
@@ -296,7 +299,8 @@ func TestInconsistentRecordsAreRefused(t *testing.T) {
 	}
 }
 
-// A name that was deleted and made again within one delta is told of as two topics, the old one first.
+// A name that was deleted and made again within one delta is told of as two topics, the old one
+// first.
 func TestDeleteAndCreateAgain(t *testing.T) {
 	first := NewDelta(NewImage(""))
 	apply(t, first, &TopicRecord{Name: "t", TopicID: UUID{1, 15: 200}})

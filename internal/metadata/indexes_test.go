@@ -42,7 +42,8 @@ func TestIndexesFollowRecordsAndSnapshots(t *testing.T) {
 			if b := one.BrokerSupporting("f"); b != nil {
 				supporter = b.ID
 			}
-			if got := fmt.Sprintf("%d %q %d", supporter, one.ValidatedTopic(), len(maps.Collect(one.ConfigsOf(TopicConfig)))); got != step.want {
+			if got := fmt.Sprintf("%d %q %d", supporter, one.ValidatedTopic(),
+				len(maps.Collect(one.ConfigsOf(TopicConfig)))); got != step.want {
 				t.Errorf("step %d: got %s, want %s", i, got, step.want)
 			}
 		}

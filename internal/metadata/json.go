@@ -7,8 +7,8 @@ import (
 	"gregor/internal/base/javafloat"
 )
 
-// jsonWriter writes exactly the same JSON as Kafka's tools (Jackson's compact form): fields in the order of the
-// schema, and only the escapes that JSON requires.
+// jsonWriter writes exactly the same JSON as Kafka's tools (Jackson's compact form): fields in the
+// order of the schema, and only the escapes that JSON requires.
 type jsonWriter struct {
 	b     []byte
 	comma bool // comma is set if the next value needs a comma before it.

@@ -15,15 +15,18 @@ type Record interface {
 	TypeName() string
 	// MaxVersion returns the newest version of the type. Versions start at 0.
 	MaxVersion() int16
-	// AppendTo appends the record's body in a version. Fields that the version does not have are omitted.
+	// AppendTo appends the record's body in a version. Fields that the version does not have are
+	// omitted.
 	AppendTo(b []byte, version int16) []byte
-	// ReadFrom decodes a body into the record. It returns ErrBadRecord for invalid data and does not keep b.
+	// ReadFrom decodes a body into the record. It returns ErrBadRecord for invalid data and does
+	// not keep b.
 	ReadFrom(b []byte, version int16) error
 	// appendJSON writes the body like Kafka's JSON converters.
 	appendJSON(w *jsonWriter, version int16)
 }
 
-// Versioned is a record with the version in which it is or was written, like Kafka's ApiMessageAndVersion.
+// Versioned is a record with the version in which it is or was written, like Kafka's
+// ApiMessageAndVersion.
 type Versioned struct {
 	Record  Record
 	Version int16
@@ -35,8 +38,8 @@ var ErrBadRecord = codec.ErrBadRecord
 // frameVersion is the only version of the frame around a record (KIP-631).
 const frameVersion = 1
 
-// Append appends a record with its frame: frame version, type and version as varints, then the body. This is the
-// value of a record in a batch.
+// Append appends a record with its frame: frame version, type and version as varints, then the
+// body. This is the value of a record in a batch.
 func (v Versioned) Append(b []byte) []byte {
 	b = binary.AppendUvarint(b, frameVersion)
 	b = binary.AppendUvarint(b, uint64(v.Record.Type()))
@@ -44,8 +47,8 @@ func (v Versioned) Append(b []byte) []byte {
 	return v.Record.AppendTo(b, v.Version)
 }
 
-// Parse decodes the result of Append. An unknown type or version is an error: if this node skipped a record, its
-// state would differ from that of the others.
+// Parse decodes the result of Append. An unknown type or version is an error: if this node skipped
+// a record, its state would differ from that of the others.
 func Parse(value []byte) (Versioned, error) {
 	d := codec.Decoder{B: value}
 	frame, kind, version := d.Uvarint(), d.Uvarint(), d.Uvarint()
@@ -63,7 +66,8 @@ func Parse(value []byte) (Versioned, error) {
 		return Versioned{}, fmt.Errorf("%w: unknown record type %d", ErrBadRecord, kind)
 	}
 	if version > int(r.MaxVersion()) {
-		return Versioned{}, fmt.Errorf("%w: unsupported %s version %d, the newest supported one is %d", ErrBadRecord, r.TypeName(), version, r.MaxVersion())
+		return Versioned{}, fmt.Errorf("%w: unsupported %s version %d, the newest supported one is %d",
+			ErrBadRecord, r.TypeName(), version, r.MaxVersion())
 	}
 	if err := r.ReadFrom(d.B, int16(version)); err != nil {
 		return Versioned{}, fmt.Errorf("cannot decode %s version %d: %w", r.TypeName(), version, err)
@@ -71,7 +75,8 @@ func Parse(value []byte) (Versioned, error) {
 	return Versioned{r, int16(version)}, nil
 }
 
-// JSON formats a record like kafka-dump-log --cluster-metadata-decoder: {"type":...,"version":...,"data":...}.
+// JSON formats a record like kafka-dump-log --cluster-metadata-decoder:
+// {"type":...,"version":...,"data":...}.
 func (v Versioned) JSON() string {
 	var w jsonWriter
 	w.open('{')

@@ -16,7 +16,8 @@ import (
 // allTypes are the API keys that records can have.
 const allTypes = 64
 
-// Every record in every version is read back as it was written, and unknown tagged fields do no harm.
+// Every record in every version is read back as it was written, and unknown tagged fields do no
+// harm.
 func TestEveryRecordSurvivesEncoding(t *testing.T) {
 	t.Logf("seed %d", kit.Seed())
 	rnd := rand.New(rand.NewPCG(kit.Seed(), 2))
@@ -139,8 +140,8 @@ func TestUnknownTagsAreSkipped(t *testing.T) {
 	}
 }
 
-// Records are read, written back as the same bytes, and printed as Apache Kafka's own tool printed them: those that it
-// wrote itself, and some of every kind and version.
+// Records are read, written back as the same bytes, and printed as Apache Kafka's own tool printed
+// them: those that it wrote itself, and some of every kind and version.
 func TestRecordsAsKafkaHasThem(t *testing.T) {
 	for file, lines := range map[string]int{"kafka-4.3.0-records.txt": 34, "random-records.txt": 37} {
 		text, err := os.ReadFile("testdata/" + file)

@@ -16,7 +16,8 @@ import (
 // topic is created, and removed when the restore ends.
 const RestoreKey = "remote.log.restore"
 
-// The values to which a restore sets RestoreKey when it has ended. The controller then removes the setting.
+// The values to which a restore sets RestoreKey when it has ended. The controller then removes the
+// setting.
 const (
 	RestoreFinished = "finished-by-gregor-tiered-restore"
 	RestoreDone     = "done" // Release 0.3.0 understands only this value.

@@ -2,7 +2,8 @@ package metadata
 
 import "strings"
 
-// The settings with which a topic refuses records whose schema is not registered. The names are those of Confluent Server.
+// The settings with which a topic refuses records whose schema is not registered. The names are
+// those of Confluent Server.
 const (
 	KeyValidationKey   = "confluent.key.schema.validation"
 	ValueValidationKey = "confluent.value.schema.validation"
@@ -10,7 +11,8 @@ const (
 	ValueStrategyKey   = "confluent.value.subject.name.strategy"
 )
 
-// SubjectStrategy says under which subject a schema must be registered. It is the name of a Java class.
+// SubjectStrategy says under which subject a schema must be registered. It is the name of a Java
+// class.
 type SubjectStrategy string
 
 // The strategies. Metadata that Confluent Server has written may name others.

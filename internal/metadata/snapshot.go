@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Records returns the records that create the image, in the order of Kafka's snapshots: features first, because they
-// determine the versions of the other records.
+// Records returns the records that create the image, in the order of Kafka's snapshots: features
+// first, because they determine the versions of the other records.
 func (i *Image) Records() iter.Seq[Versioned] {
 	return func(yield func(Versioned) bool) {
 		i.eachRecord(func(r Record) bool { return yield(Versioned{r, i.VersionFor(r)}) })
@@ -23,7 +23,8 @@ func (i *Image) eachRecord(yield func(Record) bool) bool {
 		i.trashRecords(yield) &&
 		i.configRecords(yield) &&
 		i.quotaRecords(yield) &&
-		(i.nextProducerID == 0 || yield(&ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: i.nextProducerID, HighestSchemas: i.schemaIDs})) &&
+		(i.nextProducerID == 0 ||
+			yield(&ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: i.nextProducerID, HighestSchemas: i.schemaIDs})) &&
 		all(i.ACLs(), yield, func(r *AccessControlEntryRecord) Record { return r }) &&
 		all(i.ScramCredentials(), yield, func(r *UserScramCredentialRecord) Record { return r }) &&
 		all(i.DelegationTokens(), yield, func(r *DelegationTokenRecord) Record { return r })

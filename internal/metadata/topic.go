@@ -8,7 +8,8 @@ const NoLeader int32 = -1
 // LeaderRecoveryState says whether the leader was elected from the ISR (KIP-704).
 type LeaderRecoveryState int8
 
-// The recovery states. After an unclean election a leader is Recovering until its followers match its log.
+// The recovery states. After an unclean election a leader is Recovering until its followers match
+// its log.
 const (
 	LeaderRecovered  LeaderRecoveryState = 0
 	LeaderRecovering LeaderRecoveryState = 1
@@ -128,8 +129,8 @@ const NoLeaderChange int32 = -2
 // noRecoveryChange in PartitionChangeRecord.LeaderRecoveryState keeps the state.
 const noRecoveryChange int8 = -1
 
-// Merge returns the partition after a change. Each change increases the partition epoch. If the record has a leader,
-// even the same one, it also increases the leader epoch.
+// Merge returns the partition after a change. Each change increases the partition epoch. If the
+// record has a leader, even the same one, it also increases the leader epoch.
 func (p *Partition) Merge(r *PartitionChangeRecord) *Partition {
 	next := *p
 	next.PartitionEpoch++

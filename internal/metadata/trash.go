@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// TrashedTopic is a deleted topic that can still be restored (docs/decisions/0041). It is immutable.
+// TrashedTopic is a deleted topic that can still be restored (docs/decisions/0041). It is
+// immutable.
 type TrashedTopic struct {
 	Name      string
 	ID        UUID
@@ -74,7 +75,14 @@ func (d *Delta) putInTrash(topic *Topic, r *RemoveTopicRecord) {
 	if !changed {
 		settings = d.base.Config(TopicConfig, topic.Name)
 	}
-	t := &TrashedTopic{Name: topic.Name, ID: topic.ID, Restored: topic.Restored, DeletedMs: r.DeletedMs, ExpiresMs: r.ExpiresMs, Settings: settings}
+	t := &TrashedTopic{
+		Name:      topic.Name,
+		ID:        topic.ID,
+		Restored:  topic.Restored,
+		DeletedMs: r.DeletedMs,
+		ExpiresMs: r.ExpiresMs,
+		Settings:  settings,
+	}
 	if c := topic.Comeback; c != nil {
 		t.PauseLeftMs = max(c.RestoredMs+c.PauseMs-r.DeletedMs, 0)
 		t.EarlierNames = c.Names()

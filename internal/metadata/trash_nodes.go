@@ -35,15 +35,17 @@ func SkipsTrash(topic string) bool {
 // TrashRefusal returns the error message for a deletion that is refused because a node does not
 // support the trash, and would delete the topic permanently. role is "broker" or "controller".
 func TrashRefusal(role string, id int32) string {
-	return fmt.Sprintf("The topic would not go into the trash, because %s %d runs Apache Kafka or an older release. Upgrade or stop that node. "+
-		"To delete topics for good, set %s=0 as the default of the cluster, which also empties the trash.", role, id, TrashRetentionKey)
+	return fmt.Sprintf(
+		"The topic would not go into the trash, because %s %d runs Apache Kafka or an older release. Upgrade or stop that node. "+
+			"To delete topics for good, set %s=0 as the default of the cluster, which also empties the trash.", role, id, TrashRetentionKey)
 }
 
 // TrashRetentionMs returns the largest effective deleted.topic.retention.ms of all nodes. self and
 // file are the id and the static properties of the calling node, which may not be registered.
 func (i *Image) TrashRetentionMs(self int32, file map[string]string) (longest int64) {
 	consider := func(node int32, inFile string) {
-		text := cmp.Or(i.Config(BrokerConfig, strconv.Itoa(int(node)))[TrashRetentionKey], i.Config(BrokerConfig, "")[TrashRetentionKey], inFile)
+		text := cmp.Or(i.Config(BrokerConfig, strconv.Itoa(int(node)))[TrashRetentionKey],
+			i.Config(BrokerConfig, "")[TrashRetentionKey], inFile)
 		if ms, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64); err == nil {
 			longest = max(longest, ms)
 		}

@@ -7,8 +7,11 @@ import (
 )
 
 func imageWithTopic(t *testing.T, id UUID) *Image {
-	return imageAfter(t, NewImage("c"), &TopicRecord{Name: "t", TopicID: id}, &ConfigRecord{int8(TopicConfig), "t", "retention.ms", new("5")},
-		&PartitionRecord{TopicID: id, Replicas: []int32{1, 2, 3}, ISR: []int32{1}, EligibleLeaderReplicas: []int32{2}, Leader: 1, LeaderEpoch: 4})
+	return imageAfter(t, NewImage("c"), &TopicRecord{Name: "t", TopicID: id},
+		&ConfigRecord{int8(TopicConfig), "t", "retention.ms", new("5")},
+		&PartitionRecord{
+			TopicID: id, Replicas: []int32{1, 2, 3}, ISR: []int32{1}, EligibleLeaderReplicas: []int32{2}, Leader: 1, LeaderEpoch: 4,
+		})
 }
 
 func TestTheTrashOutlastsASnapshotAndEndsWithAPurge(t *testing.T) {
@@ -21,8 +24,10 @@ func TestTheTrashOutlastsASnapshotAndEndsWithAPurge(t *testing.T) {
 	for _, one := range []*Image{image, throughSnapshot(t, image)} {
 		trashed := one.Trashed(id)
 		p := trashed.Partition(0)
-		got := []any{len(slices.Collect(one.Trash())), one.WasDeleted(id), trashed.ExpiresMs, trashed.Settings["retention.ms"], p.LeaderEpoch,
-			p.Departures[1].Behind, p.Departures[2].Behind, p.Comeback.TxnEnds}
+		got := []any{
+			len(slices.Collect(one.Trash())), one.WasDeleted(id), trashed.ExpiresMs, trashed.Settings["retention.ms"], p.LeaderEpoch,
+			p.Departures[1].Behind, p.Departures[2].Behind, p.Comeback.TxnEnds,
+		}
 		if want := []any{2, false, int64(20), "5", int32(5), false, true, ends[:1]}; !reflect.DeepEqual(got, want) {
 			t.Errorf("the trash has %v, want %v", got, want)
 		}
@@ -57,7 +62,9 @@ func TestTheResultOfATransactionIsKnownOnlyIfNoEndCanBeMissing(t *testing.T) {
 		return &NoOpRecord{TrashChanges: []TrashChange{{TopicID: id, ComebackEpoch: 5, TxnEnds: ends}}}
 	}
 	list := func(broker int32, open ...OpenTxn) Record {
-		return &NoOpRecord{TrashChanges: []TrashChange{{TopicID: id, ComebackEpoch: 5, TxnLists: []TxnList{{BrokerID: broker, Open: open}}}}}
+		return &NoOpRecord{
+			TrashChanges: []TrashChange{{TopicID: id, ComebackEpoch: 5, TxnLists: []TxnList{{BrokerID: broker, Open: open}}}},
+		}
 	}
 	var many []TxnEnd
 	for producer := range int64(maxEarlyEnds) {
@@ -70,11 +77,15 @@ func TestTheResultOfATransactionIsKnownOnlyIfNoEndCanBeMissing(t *testing.T) {
 		history []Record
 		want    TxnResult
 	}{
-		"no end":                          {[]Record{list(1, open), list(2)}, TxnRunning},
-		"an end before the lists":         {[]Record{commit, list(1), list(2, open)}, TxnCommitted},
-		"a second end":                    {[]Record{list(1, open), abort, commit}, TxnAborted},
-		"an end of an earlier deletion":   {[]Record{&NoOpRecord{TrashChanges: []TrashChange{{TopicID: id, ComebackEpoch: 2, TxnEnds: []TxnEnd{committed}}}}}, TxnRunning},
-		"the end of the epoch before":     {[]Record{end(TxnEnd{ProducerID: 7, ProducerEpoch: 3, TransactionVersion: 2, Commit: true})}, TxnUnknown},
+		"no end":                  {[]Record{list(1, open), list(2)}, TxnRunning},
+		"an end before the lists": {[]Record{commit, list(1), list(2, open)}, TxnCommitted},
+		"a second end":            {[]Record{list(1, open), abort, commit}, TxnAborted},
+		"an end of an earlier deletion": {
+			[]Record{&NoOpRecord{TrashChanges: []TrashChange{{TopicID: id, ComebackEpoch: 2, TxnEnds: []TxnEnd{committed}}}}}, TxnRunning,
+		},
+		"the end of the epoch before": {
+			[]Record{end(TxnEnd{ProducerID: 7, ProducerEpoch: 3, TransactionVersion: 2, Commit: true})}, TxnUnknown,
+		},
 		"writes before the lists":         {[]Record{commit, doubt}, TxnUnknown},
 		"writes after the lists":          {[]Record{commit, list(1, open), list(2), doubt}, TxnCommitted},
 		"an unexpected list":              {[]Record{list(1), list(2), abort, list(3, open), commit}, TxnUnknown},
@@ -97,9 +108,13 @@ func TestTheResultOfATransactionIsKnownOnlyIfNoEndCanBeMissing(t *testing.T) {
 
 func TestASecondDeletionRemembersTheFirst(t *testing.T) {
 	id := UUID{1}
-	image := throughSnapshot(t, imageAfter(t, NewImage("c"), &TopicRecord{Name: "u", TopicID: id, FormerName: new("t"), RestoredMs: 2, PauseMs: 5},
-		&PartitionRecord{TopicID: id, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1, LeaderRecoveryState: int8(LeaderRecovering), WrittenAs: new("t"), TxnEnds: []TxnEnd{{}}},
-		&RemoveTopicRecord{TopicID: id, DeletedMs: 3, ExpiresMs: 9}))
+	image := throughSnapshot(t,
+		imageAfter(t, NewImage("c"), &TopicRecord{Name: "u", TopicID: id, FormerName: new("t"), RestoredMs: 2, PauseMs: 5},
+			&PartitionRecord{
+				TopicID: id, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1,
+				LeaderRecoveryState: int8(LeaderRecovering), WrittenAs: new("t"), TxnEnds: []TxnEnd{{}},
+			},
+			&RemoveTopicRecord{TopicID: id, DeletedMs: 3, ExpiresMs: 9}))
 	if got := image.Trashed(id); got.PauseLeftMs != 4 || !slices.Equal(got.EarlierNames, []string{"t"}) {
 		t.Errorf("the trash has %+v, want the first name and 4 ms of the pause", got)
 	}

@@ -2,8 +2,8 @@ package metadata
 
 import "iter"
 
-// tree is a map that is sorted by key and copied on write. The zero value is empty. The code of its nodes is not generic, because each
-// package that uses an Image would compile every instance again.
+// tree is a map that is sorted by key and copied on write. The zero value is empty. The code of its
+// nodes is not generic, because each package that uses an Image would compile every instance again.
 type tree[T any] struct {
 	root *node
 	size int
@@ -43,7 +43,8 @@ func (t tree[T]) valuesFrom(first string) iter.Seq[T] {
 
 func (t tree[T]) values() iter.Seq[T] { return t.valuesFrom("") }
 
-// changes returns the old and the new value of each key for which two trees have different pointers. It skips the nodes that they share.
+// changes returns the old and the new value of each key for which two trees have different
+// pointers. It skips the nodes that they share.
 func changes[T any](from, to tree[*T]) iter.Seq2[*T, *T] {
 	return func(yield func(old, now *T) bool) {
 		compareNodes(from.root, to.root, func(a, b any) bool {

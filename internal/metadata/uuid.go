@@ -5,7 +5,8 @@ import "gregor/internal/protocol/ident"
 // UUID is the type of the ids in metadata records.
 type UUID = ident.UUID
 
-// Reserved ids. Kafka never assigns the first hundred values (org.apache.kafka.common.Uuid, KIP-858).
+// Reserved ids. Kafka never assigns the first hundred values (org.apache.kafka.common.Uuid,
+// KIP-858).
 var (
 	ZeroUUID = UUID{}
 	// OneUUID is the id of the metadata topic `__cluster_metadata` (KIP-595).
@@ -14,7 +15,8 @@ var (
 	// MetadataTopicID is the id of `__cluster_metadata`.
 	MetadataTopicID = OneUUID
 
-	// DirUnassigned means that the log directory of a replica is not known yet (KIP-858). Kafka calls this id MIGRATING.
+	// DirUnassigned means that the log directory of a replica is not known yet (KIP-858). Kafka
+	// calls this id MIGRATING.
 	DirUnassigned = UUID{}
 	// DirLost means that the log directory of a replica has failed.
 	DirLost = UUID{15: 2}

@@ -18,7 +18,8 @@ func ValidateTopicName(name string) error {
 	case len(name) > MaxTopicNameLength:
 		return fmt.Errorf("Topic name is invalid: the length of '%s' is longer than the max allowed length %d", name, MaxTopicNameLength)
 	case strings.ContainsFunc(name, func(r rune) bool { return !isTopicRune(r) }):
-		return fmt.Errorf("Topic name is invalid: '%s' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'", name)
+		return fmt.Errorf("Topic name is invalid: '%s' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'",
+			name)
 	}
 	return nil
 }

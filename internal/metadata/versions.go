@@ -27,8 +27,8 @@ const (
 	levelISRShrinkEpoch int16 = 12 // below 3.6-IV0, removing a replica from the ISR increases the leader epoch
 )
 
-// LosesRecords reports whether a downgrade of metadata.version could make existing records unreadable, because a
-// level in between changed their format.
+// LosesRecords reports whether a downgrade of metadata.version could make existing records
+// unreadable, because a level in between changed their format.
 func LosesRecords(from, to int16) bool {
 	for level := from; level > to; level-- {
 		switch level {

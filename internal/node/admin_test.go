@@ -56,7 +56,8 @@ func TestMetadataIsServedInEachVersion(t *testing.T) {
 		if len(resp.Brokers) != 1 || resp.Brokers[0].NodeID != 1 || len(resp.Topics) != 3 {
 			t.Fatalf("version %d: %+v", version, resp)
 		}
-		if tt := resp.Topics[0]; tt.ErrorCode != 0 || len(tt.Partitions) != 3 || tt.Partitions[2].Leader != 1 || !slices.Equal(tt.Partitions[2].ISR, []int32{1}) {
+		if tt := resp.Topics[0]; tt.ErrorCode != 0 || len(tt.Partitions) != 3 ||
+			tt.Partitions[2].Leader != 1 || !slices.Equal(tt.Partitions[2].ISR, []int32{1}) {
 			t.Errorf("version %d: %+v", version, tt)
 		}
 		if version >= 1 && resp.ControllerID != 1 || version >= 2 && text(resp.ClusterID) != n.ClusterID() {
@@ -70,7 +71,8 @@ func TestMetadataIsServedInEachVersion(t *testing.T) {
 		}
 		// Before version 4 every request creates missing topics. Later versions have a flag for it.
 		missing := resp.Topics[1]
-		if version < 4 && (missing.ErrorCode != 0 || len(missing.Partitions) != 2) || version >= 4 && version < 5 && missing.ErrorCode != 0 && missing.ErrorCode != kerr.UnknownTopicOrPartition.Code {
+		if version < 4 && (missing.ErrorCode != 0 || len(missing.Partitions) != 2) ||
+			version >= 4 && version < 5 && missing.ErrorCode != 0 && missing.ErrorCode != kerr.UnknownTopicOrPartition.Code {
 			t.Errorf("version %d: %+v", version, missing)
 		}
 		if version < 4 {
@@ -115,7 +117,8 @@ func TestMetadataFindsTopicsByID(t *testing.T) {
 		req.Topics = append(req.Topics, rt)
 	}
 	resp := at[*kmsg.MetadataResponse](t, c, 13, req)
-	if len(resp.Topics) != 2 || text(resp.Topics[0].Topic) != "t" || resp.Topics[1].ErrorCode != kerr.UnknownTopicID.Code || resp.Topics[1].Topic != nil {
+	if len(resp.Topics) != 2 || text(resp.Topics[0].Topic) != "t" ||
+		resp.Topics[1].ErrorCode != kerr.UnknownTopicID.Code || resp.Topics[1].Topic != nil {
 		t.Errorf("%+v", resp.Topics)
 	}
 }
@@ -157,7 +160,8 @@ func TestAutoCreationFollowsTheSettings(t *testing.T) {
 
 func TestClientsGetTheAddressesOfTheirListener(t *testing.T) {
 	t.Parallel()
-	n := run(t, t.TempDir(), "listeners=INSIDE://127.0.0.1:0,OUTSIDE://127.0.0.1:0", "listener.security.protocol.map=INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT",
+	n := run(t, t.TempDir(), "listeners=INSIDE://127.0.0.1:0,OUTSIDE://127.0.0.1:0",
+		"listener.security.protocol.map=INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT",
 		"inter.broker.listener.name=INSIDE", "advertised.listeners=INSIDE://127.0.0.1:0")
 	c, err := kgo.NewClient(kgo.SeedBrokers(n.listeners.Broker()[1].Socket.Addr().String()))
 	if err != nil {
@@ -167,7 +171,8 @@ func TestClientsGetTheAddressesOfTheirListener(t *testing.T) {
 	if _, err := kadm.NewClient(kit.Client(t, n.Addr(""))).CreateTopic(kit.Context(t), 1, 1, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
-	// A client that connects to a listener that is not advertised is told that the leader has no address there.
+	// A client that connects to a listener that is not advertised is told that the leader has no
+	// address there.
 	resp, err := c.SeedBrokers()[0].Request(kit.Context(t), kmsg.NewPtrMetadataRequest())
 	if err != nil {
 		t.Fatal(err)
@@ -215,7 +220,8 @@ func TestTopicConfigsTakeEffect(t *testing.T) {
 	if r := get("max.message.bytes"); r.MaybeValue() != "100" || r.Source != kmsg.ConfigSourceDynamicTopicConfig {
 		t.Errorf("max.message.bytes is %s from %s", r.MaybeValue(), r.Source)
 	}
-	if err := c.ProduceSync(ctx, &kgo.Record{Topic: "t", Value: make([]byte, 5000)}).FirstErr(); err == nil || !strings.Contains(err.Error(), kerr.MessageTooLarge.Message) {
+	if err := c.ProduceSync(ctx, &kgo.Record{Topic: "t", Value: make([]byte, 5000)}).FirstErr(); err == nil ||
+		!strings.Contains(err.Error(), kerr.MessageTooLarge.Message) {
 		t.Errorf("produced 5000 bytes to a topic with max.message.bytes=100: %v", err)
 	}
 	for key, value := range map[string]string{"retention.ms": "soon", "no.such.key": "1", "min.compaction.lag.ms": "9223372036854775808"} {
@@ -240,7 +246,8 @@ func TestTopicConfigsTakeEffect(t *testing.T) {
 	if err != nil || rs[0].Err != nil {
 		t.Fatal(err, rs)
 	}
-	if err := c.ProduceSync(ctx, &kgo.Record{Topic: "inherits", Value: make([]byte, 5000)}).FirstErr(); err == nil || !strings.Contains(err.Error(), kerr.MessageTooLarge.Message) {
+	if err := c.ProduceSync(ctx, &kgo.Record{Topic: "inherits", Value: make([]byte, 5000)}).FirstErr(); err == nil ||
+		!strings.Contains(err.Error(), kerr.MessageTooLarge.Message) {
 		t.Errorf("produced 5000 bytes although the cluster-wide limit is 100: %v", err)
 	}
 	if got := n.Config().Int64("log.retention.ms"); got != 12345678 {
@@ -254,7 +261,9 @@ func TestAlteredBrokerSettingsSurviveARestart(t *testing.T) {
 	dir := t.TempDir()
 	n := run(t, dir)
 	c := kit.Client(t, n.Addr(""))
-	alter := func(kind kmsg.ConfigResourceType, name, key, value string, op kmsg.IncrementalAlterConfigOp) *kmsg.IncrementalAlterConfigsResponseResource {
+	alter := func(
+		kind kmsg.ConfigResourceType, name, key, value string, op kmsg.IncrementalAlterConfigOp,
+	) *kmsg.IncrementalAlterConfigsResponseResource {
 		t.Helper()
 		req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 		res := kmsg.NewIncrementalAlterConfigsRequestResource()
@@ -278,8 +287,10 @@ func TestAlteredBrokerSettingsSurviveARestart(t *testing.T) {
 		{kmsg.ConfigResourceTypeBroker, "1", "background.threads", "7", nil, ""},
 		{kmsg.ConfigResourceTypeBroker, "", "background.threads", "8", nil, ""},
 		{kmsg.ConfigResourceTypeBroker, "1", "node.id", "7", kerr.InvalidRequest, "Cannot update these configs dynamically: [node.id]"},
-		{kmsg.ConfigResourceTypeBroker, "1", "background.threads", "none", kerr.InvalidRequest, "Invalid value none for configuration background.threads: Not a number of type INT"},
-		{kmsg.ConfigResourceTypeBroker, "2", "background.threads", "7", kerr.InvalidRequest, "Unexpected broker id, expected 1, but received 2"},
+		{kmsg.ConfigResourceTypeBroker, "1", "background.threads", "none", kerr.InvalidRequest,
+			"Invalid value none for configuration background.threads: Not a number of type INT"},
+		{kmsg.ConfigResourceTypeBroker, "2", "background.threads", "7",
+			kerr.InvalidRequest, "Unexpected broker id, expected 1, but received 2"},
 		{kmsg.ConfigResourceTypeBroker, "one", "background.threads", "7", kerr.InvalidRequest, "must be an integer"},
 		{kmsg.ConfigResourceTypeTopic, "none", "retention.ms", "7", kerr.UnknownTopicOrPartition, ""},
 		{kmsg.ConfigResourceTypeBrokerLogger, "1", "broker", "DEBUG", nil, ""},
@@ -305,7 +316,8 @@ func TestAlteredBrokerSettingsSurviveARestart(t *testing.T) {
 	if got := n.logs.Levels()["broker"]; got != "DEBUG" {
 		t.Errorf("the broker's log level is %s", got)
 	}
-	if got := alter(kmsg.ConfigResourceTypeBroker, "1", "background.threads", "", kmsg.IncrementalAlterConfigOpDelete); got.ErrorCode != 0 || n.Config().Int("background.threads") != 8 {
+	if got := alter(kmsg.ConfigResourceTypeBroker, "1", "background.threads", "",
+		kmsg.IncrementalAlterConfigOpDelete); got.ErrorCode != 0 || n.Config().Int("background.threads") != 8 {
 		t.Errorf("after deleting the override, background.threads is %d, %+v", n.Config().Int("background.threads"), got)
 	}
 	stop(t, n)
@@ -343,7 +355,8 @@ func TestConfigsAreDescribed(t *testing.T) {
 		}
 	}
 	one := ask(4, kmsg.ConfigResourceTypeBroker, "1", "listeners", "no.such")
-	if len(one.Configs) != 1 || one.Configs[0].Source != kmsg.ConfigSourceStaticBrokerConfig || len(one.Configs[0].ConfigSynonyms) != 2 || one.Configs[0].ConfigType != kmsg.ConfigTypeList || text(one.Configs[0].Documentation) == "null" {
+	if len(one.Configs) != 1 || one.Configs[0].Source != kmsg.ConfigSourceStaticBrokerConfig || len(one.Configs[0].ConfigSynonyms) != 2 ||
+		one.Configs[0].ConfigType != kmsg.ConfigTypeList || text(one.Configs[0].Documentation) == "null" {
 		t.Errorf("%+v", one.Configs)
 	}
 	for _, r := range []struct {
@@ -362,7 +375,8 @@ func TestConfigsAreDescribed(t *testing.T) {
 			t.Errorf("%v %q: %v", r.kind, r.name, kerr.ErrorForCode(got.ErrorCode))
 		}
 	}
-	if got := ask(4, kmsg.ConfigResourceTypeBrokerLogger, "1"); got.ErrorCode != 0 || !slices.ContainsFunc(got.Configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool { return c.Name == "root" }) {
+	if got := ask(4, kmsg.ConfigResourceTypeBrokerLogger, "1"); got.ErrorCode != 0 ||
+		!slices.ContainsFunc(got.Configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool { return c.Name == "root" }) {
 		t.Errorf("loggers: %+v", got)
 	}
 }
@@ -426,7 +440,8 @@ func TestClusterAndDirsAreDescribed(t *testing.T) {
 		}
 	}
 	dirs := at[*kmsg.DescribeLogDirsResponse](t, c, 5, kmsg.NewPtrDescribeLogDirsRequest())
-	if len(dirs.Dirs) != 1 || dirs.Dirs[0].Dir != n.Config().LogDirs()[0] || len(dirs.Dirs[0].Topics) != 1 || len(dirs.Dirs[0].Topics[0].Partitions) != 2 || dirs.Dirs[0].TotalBytes <= 0 {
+	if len(dirs.Dirs) != 1 || dirs.Dirs[0].Dir != n.Config().LogDirs()[0] || len(dirs.Dirs[0].Topics) != 1 ||
+		len(dirs.Dirs[0].Topics[0].Partitions) != 2 || dirs.Dirs[0].TotalBytes <= 0 {
 		t.Errorf("%+v", dirs.Dirs)
 	}
 	list := at[*kmsg.ListConfigResourcesResponse](t, c, 1, kmsg.NewPtrListConfigResourcesRequest())
@@ -435,7 +450,8 @@ func TestClusterAndDirsAreDescribed(t *testing.T) {
 	}
 }
 
-// versionsWith returns all versions that the client knows, except that one request has only the given version.
+// versionsWith returns all versions that the client knows, except that one request has only the
+// given version.
 func versionsWith(key kmsg.Key, version int16) *kversion.Versions {
 	v := kversion.Stable()
 	v.SetMaxKeyVersion(int16(key), version)

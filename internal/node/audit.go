@@ -17,13 +17,16 @@ func (n *Node) newAudit(v *config.Values) error {
 		return err
 	}
 	if s.Topic != "" && !broker.IsOrdinaryTopic(s.Topic) {
-		return fmt.Errorf("audit.log.topic=%q must be the name of a topic, of letters, digits, '.', '_' and '-', and not one of Kafka's internal topics", s.Topic)
+		return fmt.Errorf(
+			"audit.log.topic=%q must be the name of a topic, of letters, digits, '.', '_' and '-', and not one of Kafka's internal topics",
+			s.Topic)
 	}
 	n.audit = audit.New(s, n.log)
 	return nil
 }
 
-// openAuditTopic begins to write the audit log to its topic. It does not wait for the topic, which may need brokers that start later.
+// openAuditTopic begins to write the audit log to its topic. It does not wait for the topic, which
+// may need brokers that start later.
 func (n *Node) openAuditTopic() {
 	name := n.audit.Topic()
 	if name == "" {

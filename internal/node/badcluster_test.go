@@ -45,13 +45,17 @@ func (c *cluster) refused(id int, extra []string, want ...string) {
 	}
 }
 
-// TestSecondProcessWithANodeIDIsRefused: a second process with the id of a running node is refused, and the first one continues.
+// TestSecondProcessWithANodeIDIsRefused: a second process with the id of a running node is refused,
+// and the first one continues.
 func TestSecondProcessWithANodeIDIsRefused(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.run()
 	elsewhere := func(name string) []string {
-		return []string{"log.dirs=" + filepath.Join(c.dir, name), fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d", kit.FreePort(t), kit.FreePort(t))}
+		return []string{
+			"log.dirs=" + filepath.Join(c.dir, name),
+			fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d", kit.FreePort(t), kit.FreePort(t)),
+		}
 	}
 	c.refused(2, elsewhere("a"), "node.id=2 belongs to another process", fmt.Sprintf("127.0.0.1:%d", c.ports[1]))
 	// A node that is only a broker is detected when it registers.
@@ -59,7 +63,8 @@ func TestSecondProcessWithANodeIDIsRefused(t *testing.T) {
 	for _, p := range c.ports {
 		servers = append(servers, fmt.Sprintf("127.0.0.1:%d", p))
 	}
-	broker := append(elsewhere("b"), "process.roles=broker", "controller.quorum.voters=", "controller.quorum.bootstrap.servers="+strings.Join(servers, ","))
+	broker := append(elsewhere("b"), "process.roles=broker", "controller.quorum.voters=",
+		"controller.quorum.bootstrap.servers="+strings.Join(servers, ","))
 	broker[1] = fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d", kit.FreePort(t))
 	for id := 1; id <= 3; id++ { // one of them is the active controller
 		broker[0] = "log.dirs=" + t.TempDir()
@@ -70,8 +75,8 @@ func TestSecondProcessWithANodeIDIsRefused(t *testing.T) {
 	}
 }
 
-// TestVoterOfAnotherClusterIsRefused: a node whose directories belong to another cluster is refused. The message has both cluster
-// ids.
+// TestVoterOfAnotherClusterIsRefused: a node whose directories belong to another cluster is
+// refused. The message has both cluster ids.
 func TestVoterOfAnotherClusterIsRefused(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
@@ -86,8 +91,8 @@ func TestVoterOfAnotherClusterIsRefused(t *testing.T) {
 	c.run()
 }
 
-// TestWipedVoterRejoinsWithoutLoss: a voter restarts with an empty disk. It copies everything from the others, no data is lost, and it
-// becomes a voter again.
+// TestWipedVoterRejoinsWithoutLoss: a voter restarts with an empty disk. It copies everything from
+// the others, no data is lost, and it becomes a voter again.
 func TestWipedVoterRejoinsWithoutLoss(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)
@@ -122,7 +127,8 @@ func TestWipedVoterRejoinsWithoutLoss(t *testing.T) {
 		kit.Until(t, "all replicas are in sync", func() bool {
 			topics, err := adm.ListTopics(ctx, "before")
 			partitions := topics["before"].Partitions.Sorted()
-			return err == nil && len(partitions) == 3 && !slices.ContainsFunc(partitions, func(p kadm.PartitionDetail) bool { return len(p.ISR) < 3 })
+			return err == nil && len(partitions) == 3 &&
+				!slices.ContainsFunc(partitions, func(p kadm.PartitionDetail) bool { return len(p.ISR) < 3 })
 		})
 	}
 	c.stop(3)
@@ -143,13 +149,15 @@ func TestWipedVoterRejoinsWithoutLoss(t *testing.T) {
 	}
 }
 
-// TestBrokerChecksItsAdvertisedAddress: the broker connects to its advertised address. It warns if nobody answers, and stops if
-// another broker answers.
+// TestBrokerChecksItsAdvertisedAddress: the broker connects to its advertised address. It warns if
+// nobody answers, and stops if another broker answers.
 func TestBrokerChecksItsAdvertisedAddress(t *testing.T) {
 	t.Parallel()
 	start := func(advertised string) (*Node, *kit.Buffer, error) {
 		out := &kit.Buffer{}
-		v := values(t, map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": t.TempDir(), "advertised.listeners": advertised})
+		v := values(t, map[string]string{
+			"listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": t.TempDir(), "advertised.listeners": advertised,
+		})
 		n, err := Start(kit.Context(t), Options{Config: v, Logs: logging.New(out, slog.LevelInfo)})
 		if err == nil {
 			t.Cleanup(func() { n.Close(context.Background()) })
@@ -175,12 +183,14 @@ func TestBrokerChecksItsAdvertisedAddress(t *testing.T) {
 		case <-kit.Context(t).Done():
 		}
 	}
-	if !errors.Is(err, membership.ErrIdentity) || !strings.Contains(err.Error(), "advertised.listeners") || !strings.Contains(err.Error(), "node 5") {
+	if !errors.Is(err, membership.ErrIdentity) || !strings.Contains(err.Error(), "advertised.listeners") ||
+		!strings.Contains(err.Error(), "node 5") {
 		t.Errorf("a broker that advertises the address of another one was not stopped: %v", err)
 	}
 }
 
-// TestNodeWithAWrongClockWorksAndWarns: a node whose clock is wrong by an hour works, and logs a warning.
+// TestNodeWithAWrongClockWorksAndWarns: a node whose clock is wrong by an hour works, and logs a
+// warning.
 func TestNodeWithAWrongClockWorksAndWarns(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
@@ -201,7 +211,9 @@ func TestNodeWithAWrongClockWorksAndWarns(t *testing.T) {
 	if err := config.Override(m, c.props(3)); err != nil {
 		t.Fatal(err)
 	}
-	n, err := Start(kit.Context(t), Options{Config: values(t, m), Logs: logging.New(out, slog.LevelInfo), Now: func() time.Time { return time.Now().Add(-time.Hour) }})
+	n, err := Start(kit.Context(t), Options{Config: values(t, m), Logs: logging.New(out, slog.LevelInfo), Now: func() time.Time {
+		return time.Now().Add(-time.Hour)
+	}})
 	wg.Wait()
 	if err != nil {
 		t.Fatal(err)

@@ -44,12 +44,13 @@ func (n *Node) connectBalancer() (balancerun.Client, func()) {
 	return client, links.Close
 }
 
-// logBalancerNode logs which node runs automatic balancing. An operator who has enabled balancing on
-// a dedicated controller would otherwise search that controller's log for the decisions.
+// logBalancerNode logs which node runs automatic balancing. An operator who has enabled balancing
+// on a dedicated controller would otherwise search that controller's log for the decisions.
 func (n *Node) logBalancerNode() {
 	v := n.live.Load()
 	if !v.Roles().Broker && v.Bool(auto.EnableKey) {
-		n.log.Info("automatic balancing is on; this node is only a controller, so the running broker with the lowest id acts for it, and logs the decisions")
+		n.log.Info(
+			"automatic balancing is on; this node is only a controller, so the running broker with the lowest id acts for it, and logs the decisions")
 	}
 }
 

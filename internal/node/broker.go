@@ -41,13 +41,19 @@ type brokerParts struct {
 
 // brokerDialer returns a dialer for the inter-broker listeners of the other brokers.
 func (n *Node) brokerDialer() interbroker.Dialer {
-	return interbroker.Dialer{NodeID: n.NodeID(), Listener: n.listeners.Configured.InterBroker, Image: n.Image, Dial: n.listeners.DialBrokers}
+	return interbroker.Dialer{
+		NodeID:   n.NodeID(),
+		Listener: n.listeners.Configured.InterBroker,
+		Image:    n.Image,
+		Dial:     n.listeners.DialBrokers,
+	}
 }
 
 // newRegistration prepares the registration of this broker, without sending anything yet.
 func (n *Node) newRegistration() {
 	n.broker.registration = n.member.NewRegistration(membership.RegistrationOptions{
-		To: n.plane.Forwarder(), Image: n.Image, Dirs: n.storage.dirs, BrokerAddr: n.brokerDialer().Addr, LostZooKeeper: n.plane.Disconnected,
+		To: n.plane.Forwarder(), Image: n.Image, Dirs: n.storage.dirs,
+		BrokerAddr: n.brokerDialer().Addr, LostZooKeeper: n.plane.Disconnected,
 		Obstacle: n.plane.Forwarder().Obstacle, Standing: n.standing(), WriteBarrier: n.plane.WriteBarrier,
 		Announced: watch.Features(n.live.Load().Static(), n.storeIdentity()),
 		UnreachedLeaders: func() []int32 {
@@ -93,13 +99,20 @@ func (n *Node) newBroker() {
 
 // monitoredParts returns the parts that the HTTP listener reports on.
 func (n *Node) monitoredParts() monitoring.Parts {
-	parts := monitoring.Parts{NodeID: n.NodeID(), Controller: n.plane.Controller(), Probes: n.plane.Probes(), Brokers: n.brokerDialer(), SetAside: n.storage.setAside.total}
+	parts := monitoring.Parts{
+		NodeID:     n.NodeID(),
+		Controller: n.plane.Controller(),
+		Probes:     n.plane.Probes(),
+		Brokers:    n.brokerDialer(),
+		SetAside:   n.storage.setAside.total,
+	}
 	parts.MetadataDisk = n.metadataDisk
 	parts.RegistrySocketURL = n.registry.SocketURL()
 	if b := &n.broker; b.server != nil {
 		parts.InService = b.registration.InService
 		parts.Broker = &collect.Broker{
-			Address: func() string { return n.Addr("") }, Server: b.server.Server(), Replicas: b.replicas, Dirs: n.storage.dirs, Syncs: &n.storage.syncs,
+			Address: func() string { return n.Addr("") }, Server: b.server.Server(),
+			Replicas: b.replicas, Dirs: n.storage.dirs, Syncs: &n.storage.syncs,
 			Groups: b.groups, Transactions: b.transactions.Service, Shares: b.shares.manager, Telemetry: b.server.Telemetry(),
 			Tiered: n.tieredStats, Schemas: b.schemas,
 		}
@@ -128,7 +141,8 @@ func (n *Node) metadataDisk() (disk collect.Disk, separate bool) {
 	return disk, err == nil
 }
 
-// sendToController sends a request to the active controller on behalf of this node, not of a client.
+// sendToController sends a request to the active controller on behalf of this node, not of a
+// client.
 func (n *Node) sendToController(ctx context.Context, req kmsg.Request, done func(kmsg.Response)) {
 	n.plane.Forwarder().Do(ctx, controller.NodeCaller(n.plane.Authorizer() != nil), req, done)
 }

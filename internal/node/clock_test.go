@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// After a step of the wall clock the broker, a member of a group and an open transaction go on, and new timestamps have the new time.
+// After a step of the wall clock the broker, a member of a group and an open transaction go on, and
+// new timestamps have the new time.
 func TestStepOfTheWallClockEndsNoSession(t *testing.T) {
 	t.Parallel()
 	var ahead atomic.Int64

@@ -122,8 +122,8 @@ func (p prefixed) Write(b []byte) (int, error) {
 	return len(b), err
 }
 
-// TestThreeEmptyNodesFormACluster starts a cluster with empty directories. The nodes agree on a cluster id, replicate records, and
-// continue without one of them.
+// TestThreeEmptyNodesFormACluster starts a cluster with empty directories. The nodes agree on a
+// cluster id, replicate records, and continue without one of them.
 func TestThreeEmptyNodesFormACluster(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)
@@ -163,7 +163,8 @@ func TestThreeEmptyNodesFormACluster(t *testing.T) {
 	}
 }
 
-// TestDedicatedBrokersSurviveTheStopOfEachController has three controllers and three brokers, which know only some of the controllers' addresses.
+// TestDedicatedBrokersSurviveTheStopOfEachController has three controllers and three brokers, which
+// know only some of the controllers' addresses.
 func TestDedicatedBrokersSurviveTheStopOfEachController(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)
@@ -176,9 +177,15 @@ func TestDedicatedBrokersSurviveTheStopOfEachController(t *testing.T) {
 	c.own = map[int][]string{}
 	for id := 1; id <= 6; id++ {
 		if id <= 3 {
-			c.own[id] = []string{"process.roles=controller", fmt.Sprintf("listeners=CONTROLLER://127.0.0.1:%d", c.ports[id-1]), "controller.quorum.voters=" + strings.Join(voters, ",")}
+			c.own[id] = []string{
+				"process.roles=controller", fmt.Sprintf("listeners=CONTROLLER://127.0.0.1:%d", c.ports[id-1]),
+				"controller.quorum.voters=" + strings.Join(voters, ","),
+			}
 		} else {
-			c.own[id] = []string{"process.roles=broker", fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d", c.clients[id-1]), "controller.quorum.bootstrap.servers=" + strings.Join(servers, ","), "controller.quorum.voters="}
+			c.own[id] = []string{
+				"process.roles=broker", fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d", c.clients[id-1]),
+				"controller.quorum.bootstrap.servers=" + strings.Join(servers, ","), "controller.quorum.voters=",
+			}
 		}
 	}
 	c.run()

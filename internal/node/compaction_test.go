@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestInternalTopicsStaySmall commits offsets and ends transactions repeatedly, with small segments. The internal
-// topics are compacted, survive a restart, and are compacted afterwards too.
+// TestInternalTopicsStaySmall commits offsets and ends transactions repeatedly, with small
+// segments. The internal topics are compacted, survive a restart, and are compacted afterwards too.
 func TestInternalTopicsStaySmall(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -52,7 +52,8 @@ func TestInternalTopicsStaySmall(t *testing.T) {
 		t.Helper()
 		size := "4096"
 		for _, topic := range []string{"__consumer_offsets", "__transaction_state"} {
-			altered, err := admin.AlterTopicConfigs(kit.Context(t), []kadm.AlterConfig{{Name: "internal.segment.bytes", Value: &size}}, topic)
+			altered, err := admin.AlterTopicConfigs(kit.Context(t),
+				[]kadm.AlterConfig{{Name: "internal.segment.bytes", Value: &size}}, topic)
 			if err == nil {
 				_, err = altered.On(topic, func(r *kadm.AlterConfigsResponse) error { return r.Err })
 			}

@@ -41,14 +41,16 @@ func createAssigned(t *testing.T, addr, name string, replicas ...int32) {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version = 7
 	req.Topics = []kmsg.CreateTopicsRequestTopic{{
-		Topic: name, NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
+		Topic: name, NumPartitions: -1, ReplicationFactor: -1,
+		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
 	}}
 	if code := kit.Do[*kmsg.CreateTopicsResponse](kit.Dial(t, addr), req).Topics[0].ErrorCode; code != 0 {
 		t.Fatalf("got error %d for the new topic %s", code, name)
 	}
 }
 
-// TestControllerListenerWaitsForItsBroker: a change is confirmed late, but it is confirmed, if the node's broker hangs.
+// TestControllerListenerWaitsForItsBroker: a change is confirmed late, but it is confirmed, if the
+// node's broker hangs.
 func TestControllerListenerWaitsForItsBroker(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)

@@ -14,8 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A cordoned directory keeps its replicas and gets no new ones, whether it was cordoned at the start or later. If all
-// directories are cordoned, the controller places no replicas on this broker (KIP-1066).
+// A cordoned directory keeps its replicas and gets no new ones, whether it was cordoned at the
+// start or later. If all directories are cordoned, the controller places no replicas on this broker
+// (KIP-1066).
 func TestCordonedDirectoriesGetNoNewReplicas(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)
@@ -62,8 +63,11 @@ func TestCordonedDirectoriesGetNoNewReplicas(t *testing.T) {
 	}
 
 	move := kmsg.NewPtrAlterReplicaLogDirsRequest()
-	move.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: b, Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: "second", Partitions: []int32{0}}}}}
-	if code := at[*kmsg.AlterReplicaLogDirsResponse](t, c, 2, move).Topics[0].Partitions[0].ErrorCode; code != kerr.InvalidReplicaAssignment.Code {
+	move.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{
+		{Dir: b, Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: "second", Partitions: []int32{0}}}},
+	}
+	if code := at[*kmsg.AlterReplicaLogDirsResponse](t, c, 2, move).
+		Topics[0].Partitions[0].ErrorCode; code != kerr.InvalidReplicaAssignment.Code {
 		t.Errorf("a move to a cordoned directory: %v", kerr.ErrorForCode(code))
 	}
 	for _, dir := range at[*kmsg.DescribeLogDirsResponse](t, c, 5, kmsg.NewPtrDescribeLogDirsRequest()).Dirs {

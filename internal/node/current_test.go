@@ -109,7 +109,8 @@ func TestBarrierInZooKeeperFollowsEachChange(t *testing.T) {
 
 func TestBarrierInAQuorumNeedsNoDescribeUnlikeTheCheckBeforeARestart(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true")
+	c := newCluster(t, 1, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"allow.everyone.if.no.acl.found=true")
 	c.run()
 	n := c.addObserver(2)
 	acls := kadm.NewACLs().Clusters().ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:*").Operations(kadm.OpClusterAction)

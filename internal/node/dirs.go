@@ -47,8 +47,8 @@ func (s *storage) close() error {
 	return errors.Join(errs...)
 }
 
-// lockDirs locks the directories. It creates only the metadata directory, and writes only lock files. If another process holds a
-// lock, the error names that process.
+// lockDirs locks the directories. It creates only the metadata directory, and writes only lock
+// files. If another process holds a lock, the error names that process.
 func (n *Node) lockDirs(v *config.Values) error {
 	// A dedicated controller has no partitions, so it does not use log.dirs.
 	if !v.Roles().Broker {
@@ -117,20 +117,24 @@ func (n *Node) lockMetadataDir(v *config.Values) error {
 	n.storage.metadata = lock
 	// The error can be ignored, because opening the journal reports an unreadable directory.
 	if directories, bytes, _ := logfile.SetAsideSize(n.disk, v.MetadataDir(), nil); directories > 0 {
-		n.log.Warn("set-aside data found; it is kept but not served", "dir", v.MetadataDir(), "bytes", bytes, "remove_with", logfile.RemoveSetAsideCommand)
+		n.log.Warn("set-aside data found; it is kept but not served",
+			"dir", v.MetadataDir(), "bytes", bytes, "remove_with", logfile.RemoveSetAsideCommand)
 	}
 	return nil
 }
 
-// openLogs formats the empty log directories, removes the markers of a clean shutdown, and recovers and loads the logs.
+// openLogs formats the empty log directories, removes the markers of a clean shutdown, and recovers
+// and loads the logs.
 func (n *Node) openLogs(plan membership.Plan) (err error) {
 	defer close(n.storage.opened)
-	n.storage.dirs, err = n.storage.locked.Open(logdirs.OpenOptions{DirectoryIDs: plan.DirectoryIDs, Unclean: plan.Unclean, DirMissing: plan.DirMissing})
+	n.storage.dirs, err = n.storage.locked.Open(logdirs.OpenOptions{
+		DirectoryIDs: plan.DirectoryIDs, Unclean: plan.Unclean, DirMissing: plan.DirMissing,
+	})
 	return membership.ExplainDir(err, "log.dirs")
 }
 
-// dirOffline is called when a log directory has failed. The node continues with the others. If the directory held the
-// metadata log, the controller stops the node.
+// dirOffline is called when a log directory has failed. The node continues with the others. If the
+// directory held the metadata log, the controller stops the node.
 func (n *Node) dirOffline(d logdirs.Dir, err error) {
 	<-n.storage.opened
 	n.log.Error("log directory is offline", "dir", d.Path, "error", err.Error())
@@ -152,8 +156,8 @@ func (n *Node) logFailed(string, int32, error) {
 	}
 }
 
-// watchDirs reports failed directories to the replicas and, with an immediate heartbeat, to the controller. Failures
-// from before this call are reported too.
+// watchDirs reports failed directories to the replicas and, with an immediate heartbeat, to the
+// controller. Failures from before this call are reported too.
 func (n *Node) watchDirs() {
 	report := func() {
 		n.broker.replicas.DirsFailed()

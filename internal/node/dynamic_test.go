@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// TestDynamicQuorumOutlivesItsFirstVoter extends a quorum of one controller that keeps its voters in the metadata log (KIP-853).
-// Controllers that were formatted without voters are observers until they are added. The quorum works on without the
-// first controller.
+// TestDynamicQuorumOutlivesItsFirstVoter extends a quorum of one controller that keeps its voters
+// in the metadata log (KIP-853). Controllers that were formatted without voters are observers until
+// they are added. The quorum works on without the first controller.
 func TestDynamicQuorumOutlivesItsFirstVoter(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)
@@ -45,7 +45,11 @@ func TestDynamicQuorumOutlivesItsFirstVoter(t *testing.T) {
 	}
 	for id := int32(2); id <= 3; id++ {
 		n := c.nodes[id-1]
-		voter := journal.Voter{ID: id, DirectoryID: n.member.DirectoryID(), Endpoints: []journal.Endpoint{{Name: "CONTROLLER", Host: "127.0.0.1", Port: uint16(c.ports[id-1])}}}
+		voter := journal.Voter{
+			ID: id, DirectoryID: n.member.DirectoryID(), Endpoints: []journal.Endpoint{
+				{Name: "CONTROLLER", Host: "127.0.0.1", Port: uint16(c.ports[id-1])},
+			},
+		}
 		if err := c.nodes[0].plane.Journal().(journal.Quorum).ChangeVoters(ctx, journal.VoterChange{Add: &voter}); err != nil {
 			t.Fatalf("adding %d: %v", id, err)
 		}
@@ -66,13 +70,16 @@ func TestDynamicQuorumOutlivesItsFirstVoter(t *testing.T) {
 	}
 }
 
-// TestOwnBootstrapAddressStartsACluster starts the configuration that comes with Apache Kafka, in an empty directory. It has only the
-// node itself as bootstrap server, so the node starts a new cluster. After a restart it is the same cluster.
+// TestOwnBootstrapAddressStartsACluster starts the configuration that comes with Apache Kafka, in
+// an empty directory. It has only the node itself as bootstrap server, so the node starts a new
+// cluster. After a restart it is the same cluster.
 func TestOwnBootstrapAddressStartsACluster(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)
 	c := newCluster(t, 1, "controller.quorum.voters=")
-	c.own = map[int][]string{1: {fmt.Sprintf("controller.quorum.bootstrap.servers=127.0.0.1:%d", c.ports[0]), "offsets.topic.replication.factor=1"}}
+	c.own = map[int][]string{
+		1: {fmt.Sprintf("controller.quorum.bootstrap.servers=127.0.0.1:%d", c.ports[0]), "offsets.topic.replication.factor=1"},
+	}
 	c.run()
 	id := c.nodes[0].ClusterID()
 	if s := c.nodes[0].plane.Journal().(journal.Quorum).Describe(); s.Leader != 1 || len(s.Voters) != 1 || s.KRaftVersion != 1 {

@@ -23,8 +23,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// twoDisksCluster has two brokers. The second has the disks /data/a and /data/b, which can be frozen. No session and no follower times
-// out, so only the watchdog can move a leader or shrink an ISR.
+// twoDisksCluster has two brokers. The second has the disks /data/a and /data/b, which can be
+// frozen. No session and no follower times out, so only the watchdog can move a leader or shrink an
+// ISR.
 type twoDisksCluster struct {
 	t             *testing.T
 	healthy, sick *Node
@@ -38,14 +39,16 @@ type twoDisksCluster struct {
 func newTwoDisksCluster(t *testing.T, onZooKeeper bool) *twoDisksCluster {
 	c := &twoDisksCluster{t: t, disk: vfstest.NewMem(nil)}
 	first := newCluster(t, 1).props(1)
-	second := append(slices.Clone(first), "node.id=2", "process.roles=broker", "listeners=PLAINTEXT://127.0.0.1:0", "metadata.log.dir=/metadata")
+	second := append(slices.Clone(first), "node.id=2", "process.roles=broker", "listeners=PLAINTEXT://127.0.0.1:0",
+		"metadata.log.dir=/metadata")
 	if onZooKeeper {
 		connect := startZooKeeper(t).connect()
 		first, second = []string{connect, "broker.id=1"}, []string{connect, "broker.id=2"}
 	}
 	c.healthy = c.start(vfstest.NewMem(nil), append(first, "log.dirs=/data"))
 	c.startSick = func() {
-		c.sick = c.start(&vfs.Fault{FS: fillable{c.disk, &c.used}, Hook: c.freezer.Hook}, append(second, "log.dirs=/data/a,/data/b", "log.dir.hang.timeout.ms=1000"))
+		c.sick = c.start(&vfs.Fault{FS: fillable{c.disk, &c.used}, Hook: c.freezer.Hook},
+			append(second, "log.dirs=/data/a,/data/b", "log.dir.hang.timeout.ms=1000"))
 	}
 	c.startSick()
 	t.Cleanup(c.freezer.Thaw)
@@ -104,7 +107,8 @@ func (c *twoDisksCluster) await(topic string, leader int32, inSync int) {
 	c.t.Helper()
 	kit.Eventually(c.t, func() error {
 		if p := c.healthy.Image().Partition(topic, 0); p.Leader != leader || len(p.ISR) != inSync && leader >= 0 {
-			return fmt.Errorf("%s has the leader %d and the ISR %v, want the leader %d and %d in sync", topic, p.Leader, p.ISR, leader, inSync)
+			return fmt.Errorf("%s has the leader %d and the ISR %v, want the leader %d and %d in sync",
+				topic, p.Leader, p.ISR, leader, inSync)
 		}
 		return nil
 	})
@@ -195,7 +199,8 @@ func TestBrokerWithAHungDiskRegistersAgain(t *testing.T) {
 	c.await("leads-b", 1, 2)
 }
 
-// The coordinators of a broker send its own markers one request at a time, so a request without an answer would stop them all.
+// The coordinators of a broker send its own markers one request at a time, so a request without an
+// answer would stop them all.
 func TestMarkerForAHungDiskGetsAnAnswer(t *testing.T) {
 	t.Parallel()
 	for _, topic := range []string{"leads-a", "__consumer_offsets"} {
@@ -249,7 +254,9 @@ func TestDiskThatStaysFullGivesWayAndStillServesReads(t *testing.T) {
 	kit.ReadPartition(t, c.healthy.Addr(""), "alone-a", 0, 1)
 	kit.Until(t, "the former leader sends its consumers away", func() bool {
 		p, _ := c.sick.broker.replicas.Partition("leads-a", 0)
-		_, err := p.Read(replica.ReadOptions{Client: &replica.ClientRead{}, LeaderEpoch: replica.NoEpoch, LastFetchedEpoch: replica.NoEpoch})
+		_, err := p.Read(replica.ReadOptions{
+			Client: &replica.ClientRead{}, LeaderEpoch: replica.NoEpoch, LastFetchedEpoch: replica.NoEpoch,
+		})
 		return errors.Is(err, replica.ErrNotLeader)
 	})
 	if p := c.healthy.Image().Partition("leads-a", 0); p.InISR(2) || p.LeaderEpoch != epoch {

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Listeners open and close while the broker runs. Clients can use the new ones, and they are open again after a
-// restart.
+// Listeners open and close while the broker runs. Clients can use the new ones, and they are open
+// again after a restart.
 func TestListenersOpenAndCloseAtRunTime(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)
@@ -66,7 +66,8 @@ func TestListenersOpenAndCloseAtRunTime(t *testing.T) {
 	}
 	defer busy.Close()
 	both := "PLAINTEXT://" + first + ",EXTRA://" + second
-	if err := alter("listener.security.protocol.map", protocols+",BUSY:PLAINTEXT", "listeners", both+",BUSY://"+busy.Addr().String()); err != nil {
+	if err := alter("listener.security.protocol.map",
+		protocols+",BUSY:PLAINTEXT", "listeners", both+",BUSY://"+busy.Addr().String()); err != nil {
 		t.Fatal(err)
 	}
 	kit.AwaitProblems(t, n.problems.ReportTo, "listener_unavailable listener BUSY")

@@ -24,7 +24,8 @@ import (
 
 const aliceAndBob = `org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="alice-secret" user_bob="bob-secret";`
 
-// runSASL starts a node on which clients of the first listener log in, and those of the second need not.
+// runSASL starts a node on which clients of the first listener log in, and those of the second need
+// not.
 func runSASL(t *testing.T, props ...string) *Node {
 	t.Helper()
 	return run(t, t.TempDir(), append([]string{
@@ -132,7 +133,8 @@ func TestNothingIsServedBeforeLogin(t *testing.T) {
 	unknown.Ended()
 	wrong := dialRaw(t, n)
 	wrong.handshake(1, "PLAIN")
-	if resp := wrong.authenticate("\x00alice\x00wrong"); resp.ErrorCode != kerr.SaslAuthenticationFailed.Code || *resp.ErrorMessage != "Authentication failed: Invalid username or password" {
+	if resp := wrong.authenticate("\x00alice\x00wrong"); resp.ErrorCode != kerr.SaslAuthenticationFailed.Code ||
+		*resp.ErrorMessage != "Authentication failed: Invalid username or password" {
 		t.Errorf("%+v", resp)
 	}
 	wrong.Ended()
@@ -162,7 +164,8 @@ func TestOldClientsLogin(t *testing.T) {
 	}
 }
 
-// A session ends after connections.max.reauth.ms, unless the client logs in again, as the same user (KIP-368).
+// A session ends after connections.max.reauth.ms, unless the client logs in again, as the same user
+// (KIP-368).
 func TestSessionEndsWithoutReauthentication(t *testing.T) {
 	t.Parallel()
 	n := runSASL(t, "connections.max.reauth.ms=3000", "connection.failed.authentication.delay.ms=1")
@@ -197,7 +200,8 @@ func TestWrongLoginSettingsStopTheStart(t *testing.T) {
 		"listener.name.sasl_plaintext.plain.sasl.jaas.config is not set": {"sasl.enabled.mechanisms=PLAIN"},
 		"sasl.enabled.mechanisms has GSSAPI":                             nil,
 	} {
-		if _, err := start(t, t.TempDir(), append([]string{"listeners=SASL_PLAINTEXT://127.0.0.1:0"}, props...)...); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := start(t, t.TempDir(), append([]string{"listeners=SASL_PLAINTEXT://127.0.0.1:0"}, props...)...); err == nil ||
+			!strings.Contains(err.Error(), want) {
 			t.Errorf("%v: %v, want %s", props, err, want)
 		}
 	}
@@ -215,10 +219,13 @@ func TestNodesLogIn(t *testing.T) {
 		{"OAUTHBEARER", "oauthbearer.OAuthBearerLoginModule", "SASL_SSL", "SASL_SSL"},
 	} {
 		t.Run(test.mechanism, func(t *testing.T) {
-			jaas := strings.ToLower(test.mechanism) + ".sasl.jaas.config=org.apache.kafka.common.security." + test.module + ` required username="node" password="node-secret" user_node="node-secret" unsecuredLoginStringClaim_sub="node";`
-			c := newCluster(t, 3, append(props, "ssl.client.auth=required", "listener.security.protocol.map=PLAINTEXT:"+test.brokers+",CONTROLLER:"+test.controllers, "sasl.enabled.mechanisms="+test.mechanism,
+			jaas := strings.ToLower(test.mechanism) + ".sasl.jaas.config=org.apache.kafka.common.security." + test.module +
+				` required username="node" password="node-secret" user_node="node-secret" unsecuredLoginStringClaim_sub="node";`
+			c := newCluster(t, 3, append(props, "ssl.client.auth=required", "listener.security.protocol.map=PLAINTEXT:"+
+				test.brokers+",CONTROLLER:"+test.controllers, "sasl.enabled.mechanisms="+test.mechanism,
 				"sasl.mechanism.controller.protocol="+test.mechanism, "sasl.mechanism.inter.broker.protocol="+test.mechanism,
-				"listener.name.controller."+jaas, "listener.name.plaintext."+jaas, "default.replication.factor=3", "min.insync.replicas=3")...)
+				"listener.name.controller."+jaas, "listener.name.plaintext."+jaas,
+				"default.replication.factor=3", "min.insync.replicas=3")...)
 			c.run()
 			opts := []kgo.Opt{kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("secured")}
 			if test.brokers != "PLAINTEXT" {
@@ -235,7 +242,8 @@ func TestNodesLogIn(t *testing.T) {
 	}
 }
 
-// TestUsersFromFormatCanLogIn: the users that a directory was formatted with can log in from the start, and still after it.
+// TestUsersFromFormatCanLogIn: the users that a directory was formatted with can log in from the
+// start, and still after it.
 func TestUsersFromFormatCanLogIn(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -243,7 +251,9 @@ func TestUsersFromFormatCanLogIn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	users := []*metadata.UserScramCredentialRecord{{Name: "admin", Mechanism: 2, Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: c.Iterations}}
+	users := []*metadata.UserScramCredentialRecord{
+		{Name: "admin", Mechanism: 2, Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: c.Iterations},
+	}
 	v := values(t, map[string]string{"log.dirs": dir})
 	first, err := format.FirstRecords(metadata.MaxMetadataVersion, nil, users)
 	if err != nil {
@@ -252,7 +262,10 @@ func TestUsersFromFormatCanLogIn(t *testing.T) {
 	if err := format.Directory(vfs.OS{}, v, dir, "formatted", 1, nil, first); err != nil {
 		t.Fatal(err)
 	}
-	props := []string{"node.id=1", "listeners=SASL_PLAINTEXT://127.0.0.1:0", "inter.broker.listener.name=SASL_PLAINTEXT", "sasl.enabled.mechanisms=SCRAM-SHA-512"}
+	props := []string{
+		"node.id=1", "listeners=SASL_PLAINTEXT://127.0.0.1:0",
+		"inter.broker.listener.name=SASL_PLAINTEXT", "sasl.enabled.mechanisms=SCRAM-SHA-512",
+	}
 	for range 2 {
 		n := run(t, dir, props...)
 		if err := produce(t, n, scram.Auth{User: "admin", Pass: "admin-secret"}.AsSha512Mechanism()); err != nil {

@@ -61,20 +61,23 @@ func stop(t *testing.T, n *Node) {
 	}
 }
 
-// TestRecordsAndOffsetsSurviveARestart: records can be consumed after a restart, and a group continues at its committed offset.
+// TestRecordsAndOffsetsSurviveARestart: records can be consumed after a restart, and a group
+// continues at its committed offset.
 func TestRecordsAndOffsetsSurviveARestart(t *testing.T) {
 	dir, ctx := t.TempDir(), kit.Context(t)
 	n := run(t, dir)
 	c := kit.Client(t, n.Addr(""))
-	if _, err := kadm.NewClient(c).CreateTopic(ctx, 3, 1, map[string]*string{"retention.ms": kadm.StringPtr("100000000")}, "t"); err != nil {
+	if _, err := kadm.NewClient(c).CreateTopic(ctx, 3,
+		1, map[string]*string{"retention.ms": kadm.StringPtr("100000000")}, "t"); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 100 {
-		c.Produce(ctx, &kgo.Record{Topic: "t", Key: fmt.Append(nil, i), Value: fmt.Appendf(nil, "value %d", i)}, func(_ *kgo.Record, err error) {
-			if err != nil {
-				t.Error(err)
-			}
-		})
+		c.Produce(ctx, &kgo.Record{Topic: "t", Key: fmt.Append(nil, i), Value: fmt.Appendf(nil, "value %d", i)},
+			func(_ *kgo.Record, err error) {
+				if err != nil {
+					t.Error(err)
+				}
+			})
 	}
 	if err := c.Flush(ctx); err != nil {
 		t.Fatal(err)
@@ -103,7 +106,8 @@ func TestRecordsAndOffsetsSurviveARestart(t *testing.T) {
 func readGroup(t *testing.T, n *Node, count int) []string {
 	t.Helper()
 	ctx := kit.Context(t)
-	c := kit.Client(t, n.Addr(""), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	c := kit.Client(t, n.Addr(""), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"),
+		kgo.DisableAutoCommit(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	defer c.Close()
 	var values []string
 	for len(values) < count {
@@ -147,13 +151,15 @@ func TestUnusableDirectoryNamesTheSetting(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, dir := range []string{file, filepath.Join(file, "below")} {
-		if _, err := start(t, dir); err == nil || !strings.Contains(err.Error(), file) || !strings.Contains(err.Error(), "use another directory in log.dirs") {
+		if _, err := start(t, dir); err == nil || !strings.Contains(err.Error(), file) ||
+			!strings.Contains(err.Error(), "use another directory in log.dirs") {
 			t.Errorf("%s: %v", dir, err)
 		}
 	}
 	held, other := t.TempDir(), t.TempDir()
 	run(t, t.TempDir(), "metadata.log.dir="+held)
-	if _, err := start(t, other, "metadata.log.dir="+held); err == nil || !strings.Contains(err.Error(), "use another directory in metadata.log.dir") {
+	if _, err := start(t, other, "metadata.log.dir="+held); err == nil ||
+		!strings.Contains(err.Error(), "use another directory in metadata.log.dir") {
 		t.Errorf("metadata directory is in use: %v", err)
 	}
 }
@@ -162,10 +168,12 @@ func TestOtherNodesDirectoryIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	stop(t, run(t, dir, "node.id=4"))
 	before := tree(t, dir)
-	if _, err := start(t, dir, "node.id=5"); !errors.Is(err, membership.ErrIdentity) || !strings.Contains(err.Error(), "node 4") || !strings.Contains(err.Error(), "node 5") {
+	if _, err := start(t, dir, "node.id=5"); !errors.Is(err, membership.ErrIdentity) ||
+		!strings.Contains(err.Error(), "node 4") || !strings.Contains(err.Error(), "node 5") {
 		t.Errorf("directory of another node: %v", err)
 	}
-	if _, err := start(t, dir, "cluster.id=elsewhere"); !errors.Is(err, membership.ErrIdentity) || !strings.Contains(err.Error(), "elsewhere") {
+	if _, err := start(t, dir, "cluster.id=elsewhere"); !errors.Is(err, membership.ErrIdentity) ||
+		!strings.Contains(err.Error(), "elsewhere") {
 		t.Errorf("directory of another cluster: %v", err)
 	}
 	if after := tree(t, dir); !slices.Equal(before, after) {
@@ -228,7 +236,8 @@ func TestBrokerUsesSeveralDirectories(t *testing.T) {
 	run(t, root, "log.dirs="+a+","+b, "metadata.log.dir="+m)
 }
 
-// After a kill, a broker leads nothing until it has registered again. It starts one leader epoch, not two.
+// After a kill, a broker leads nothing until it has registered again. It starts one leader epoch,
+// not two.
 func TestStartAfterAKillBeginsOneEpoch(t *testing.T) {
 	dir, killed := t.TempDir(), t.TempDir()
 	n := run(t, dir)
@@ -244,7 +253,9 @@ func TestStartAfterAKillBeginsOneEpoch(t *testing.T) {
 
 	var logged kit.Buffer
 	advertised := fmt.Sprintf("PLAINTEXT://localhost:%d", kit.FreePort(t)) // the node connects to it, so it stays on this machine
-	v, _, err := config.ParseBroker(map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0", "advertised.listeners": advertised, "log.dirs": killed})
+	v, _, err := config.ParseBroker(map[string]string{
+		"listeners": "PLAINTEXT://127.0.0.1:0", "advertised.listeners": advertised, "log.dirs": killed,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -262,7 +273,8 @@ func TestStartAfterAKillBeginsOneEpoch(t *testing.T) {
 		if strings.Contains(line, "coordinator loaded") {
 			loaded[regexp.MustCompile(`partition=\d+`).FindString(line)]++
 		}
-		if strings.Contains(line, "[node] started") && !strings.Contains(line, fmt.Sprintf("listening=[PLAINTEXT://127.0.0.1:%d] advertised=[%s]", listens, advertised)) {
+		if strings.Contains(line, "[node] started") &&
+			!strings.Contains(line, fmt.Sprintf("listening=[PLAINTEXT://127.0.0.1:%d] advertised=[%s]", listens, advertised)) {
 			t.Errorf("the log line lacks the listeners or the advertised addresses: %s", line)
 		}
 	}
@@ -271,8 +283,8 @@ func TestStartAfterAKillBeginsOneEpoch(t *testing.T) {
 	}
 }
 
-// copyLogs copies a data directory without the indexes, which are rebuilt at the start. It leaves out temporary
-// files, which a running broker may rename at any moment.
+// copyLogs copies a data directory without the indexes, which are rebuilt at the start. It leaves
+// out temporary files, which a running broker may rename at any moment.
 func copyLogs(t *testing.T, from, to string) {
 	t.Helper()
 	err := filepath.Walk(from, func(path string, info os.FileInfo, err error) error {

@@ -42,15 +42,18 @@ func TestOAuthLoginLastsUntilTheTokenExpires(t *testing.T) {
 		return c.authenticate("n,,\x01auth=Bearer " + unsignedToken(user, expires) + "\x01\x01")
 	}
 	c := dialRaw(t, n)
-	if resp := login(c, "alice", time.Now().Add(3*time.Second)); resp.ErrorCode != 0 || resp.SessionLifetimeMillis <= 0 || resp.SessionLifetimeMillis > 3000 {
+	if resp := login(c, "alice", time.Now().Add(3*time.Second)); resp.ErrorCode != 0 ||
+		resp.SessionLifetimeMillis <= 0 || resp.SessionLifetimeMillis > 3000 {
 		t.Errorf("%+v", resp)
 	}
 	kit.Until(t, "the token expires", func() bool { return !c.metadata() })
 	c = dialRaw(t, n)
-	if resp := login(c, "alice", time.Now().Add(-time.Second)); resp.ErrorCode != 0 || string(resp.SASLAuthBytes) != `{"status":"invalid_token"}` {
+	if resp := login(c, "alice", time.Now().Add(-time.Second)); resp.ErrorCode != 0 ||
+		string(resp.SASLAuthBytes) != `{"status":"invalid_token"}` {
 		t.Errorf("%+v", resp)
 	}
-	if resp := c.authenticate("\x01"); resp.ErrorCode != kerr.SaslAuthenticationFailed.Code || resp.ErrorMessage == nil || *resp.ErrorMessage != `{"status":"invalid_token"}` {
+	if resp := c.authenticate("\x01"); resp.ErrorCode != kerr.SaslAuthenticationFailed.Code ||
+		resp.ErrorMessage == nil || *resp.ErrorMessage != `{"status":"invalid_token"}` {
 		t.Errorf("%+v", resp)
 	}
 }

@@ -12,16 +12,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A member that subscribes with a regular expression is not assigned the topics that it may not describe.
+// A member that subscribes with a regular expression is not assigned the topics that it may not
+// describe.
 func TestPatternLeavesOutDeniedTopics(t *testing.T) {
-	n := run(t, t.TempDir(), "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true")
+	n := run(t, t.TempDir(), "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"allow.everyone.if.no.acl.found=true")
 	c, ctx := kit.Client(t, n.Addr("")), kit.Context(t)
 	admin := kadm.NewClient(c)
 	created, err := admin.CreateTopics(ctx, 1, 1, nil, "t-open", "t-secret")
 	if err != nil || created.Error() != nil {
 		t.Fatalf("cannot create the topics: %v, %v", err, created.Error())
 	}
-	deny := kadm.NewACLs().Topics("t-secret").ResourcePatternType(kadm.ACLPatternLiteral).Deny("User:*").DenyHosts("*").Operations(kadm.OpAll)
+	deny := kadm.NewACLs().Topics("t-secret").ResourcePatternType(kadm.ACLPatternLiteral).Deny("User:*").DenyHosts("*").
+		Operations(kadm.OpAll)
 	if results, err := admin.CreateACLs(ctx, deny); err != nil || results[0].Err != nil {
 		t.Fatalf("cannot create the ACL: %v, %+v", err, results)
 	}

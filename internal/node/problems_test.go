@@ -55,13 +55,15 @@ func TestCertificatesForZooKeeperAreWatched(t *testing.T) {
 	z := startSecureZooKeeper(t)
 	n := run(t, t.TempDir(), append(z.tls("kafka"), "broker.id=1")...)
 	for name, problems := range map[string][]health.Problem{"the broker": n.Problems(), "ZooKeeper": z.Problems().Problems()} {
-		if len(problems) != 2 || problems[0].Kind != health.CertificateExpiryImminent || problems[1].Kind != health.CertificateExpiryImminent {
+		if len(problems) != 2 || problems[0].Kind != health.CertificateExpiryImminent ||
+			problems[1].Kind != health.CertificateExpiryImminent {
 			t.Errorf("%s has %+v, want that its certificate and the authority expire within the hour", name, problems)
 		}
 	}
 }
 
-// The last node of a quorum has no leader and no answer to its heartbeats, until the others are back.
+// The last node of a quorum has no leader and no answer to its heartbeats, until the others are
+// back.
 func TestNodeWithoutAMajorityReportsProblems(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, "broker.heartbeat.interval.ms=50", "controller.quorum.election.timeout.ms=200")
@@ -90,11 +92,13 @@ func TestWrongClockOfAControllerIsAProblem(t *testing.T) {
 	kit.AwaitProblems(t, n.problems.ReportTo, "clock_skew "+controller)
 }
 
-// A broker that waits for a migration has opened none of Kafka's listeners, but its metrics say why.
+// A broker that waits for a migration has opened none of Kafka's listeners, but its metrics say
+// why.
 func TestStandbyServesMetrics(t *testing.T) {
 	t.Parallel()
 	dir, web := t.TempDir(), fmt.Sprintf("http://127.0.0.1:%d", kit.FreePort(t))
-	if err := os.WriteFile(filepath.Join(dir, "meta.properties"), []byte("version=0\nbroker.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\n"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "meta.properties"),
+		[]byte("version=0\nbroker.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	v := values(t, map[string]string{

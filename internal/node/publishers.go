@@ -78,7 +78,8 @@ func (p telemetryPublisher) Publish(delta *metadata.Delta, image *metadata.Image
 	for name, props := range image.ConfigsOf(metadata.ClientMetricsConfig) {
 		if s, err := telemetry.ParseSubscription(props); err != nil {
 			invalid = fmt.Errorf("%q is ignored: %w", name, err)
-			p.log.Error("ignoring an invalid subscription to client metrics; correct it with kafka-client-metrics", "name", name, "error", err.Error())
+			p.log.Error("ignoring an invalid subscription to client metrics; correct it with kafka-client-metrics",
+				"name", name, "error", err.Error())
 		} else {
 			all = append(all, s)
 		}
@@ -87,8 +88,8 @@ func (p telemetryPublisher) Publish(delta *metadata.Delta, image *metadata.Image
 	p.receiver.Subscribe(all)
 }
 
-// groupPublisher tells the group coordinator the number of partitions of __consumer_offsets, and which topics were
-// deleted.
+// groupPublisher tells the group coordinator the number of partitions of __consumer_offsets, and
+// which topics were deleted.
 type groupPublisher struct {
 	// groups is a *group.Service, except in tests.
 	groups interface {

@@ -19,8 +19,8 @@ func (g *topicEvents) OnTopicsDeleted(names []string, _ map[string]metadata.UUID
 	g.deleted = append(g.deleted, names...)
 }
 
-// A topic that is deleted and created again within one metadata change is a different topic. The groups' offsets of
-// the old topic are deleted.
+// A topic that is deleted and created again within one metadata change is a different topic. The
+// groups' offsets of the old topic are deleted.
 func TestGroupsForgetATopicThatIsMadeAgain(t *testing.T) {
 	first, again := ident.NewUUID(), ident.NewUUID()
 	step := func(base *metadata.Image, records ...metadata.Record) (*metadata.Delta, *metadata.Image) {
@@ -35,7 +35,8 @@ func TestGroupsForgetATopicThatIsMadeAgain(t *testing.T) {
 	}
 	groups := &topicEvents{}
 	p := &groupPublisher{groups: groups}
-	delta, image := step(metadata.NewImage("c"), &metadata.TopicRecord{Name: "orders", TopicID: first}, &metadata.TopicRecord{Name: "other", TopicID: ident.NewUUID()})
+	delta, image := step(metadata.NewImage("c"), &metadata.TopicRecord{Name: "orders", TopicID: first},
+		&metadata.TopicRecord{Name: "other", TopicID: ident.NewUUID()})
 	p.Publish(delta, image)
 	if len(groups.deleted) > 0 {
 		t.Fatalf("%v reported as deleted, but they were created", groups.deleted)

@@ -19,10 +19,13 @@ func (t *throttled) OnBrokerThrottle(_ kgo.BrokerMetadata, d time.Duration, _ bo
 	t.Store(max(t.Load(), int64(d)))
 }
 
-// The quota of a user who logs in holds as soon as it is set, for all clients of the user, and for nobody else.
+// The quota of a user who logs in holds as soon as it is set, for all clients of the user, and for
+// nobody else.
 func TestUserQuotaThrottlesOnlyThatUser(t *testing.T) {
 	t.Parallel()
-	for name, props := range map[string][]string{"controller": nil, "ZooKeeper": {startZooKeeper(t).connect(), "broker.id=1", "offsets.topic.replication.factor=1"}} {
+	for name, props := range map[string][]string{
+		"controller": nil, "ZooKeeper": {startZooKeeper(t).connect(), "broker.id=1", "offsets.topic.replication.factor=1"},
+	} {
 		t.Run(name, func(t *testing.T) {
 			n := runSASL(t, append(props, "quota.window.num=2")...)
 			admin := kit.Client(t, n.Addr("PLAINTEXT"))
@@ -38,7 +41,8 @@ func TestUserQuotaThrottlesOnlyThatUser(t *testing.T) {
 			}
 			waits := func(user string) time.Duration {
 				var told throttled
-				c := kit.Client(t, n.Addr(""), kgo.SASL(plain.Auth{User: user, Pass: user + "-secret"}.AsMechanism()), kgo.WithHooks(&told), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("t"),
+				c := kit.Client(t, n.Addr(""), kgo.SASL(plain.Auth{User: user, Pass: user + "-secret"}.AsMechanism()),
+					kgo.WithHooks(&told), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("t"),
 					kgo.ProducerBatchCompression(kgo.NoCompression()))
 				defer c.Close()
 				if err := c.ProduceSync(kit.Context(t), kgo.SliceRecord(make([]byte, 1500))).FirstErr(); err != nil {

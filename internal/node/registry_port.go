@@ -14,8 +14,9 @@ func (n *Node) configureRegistry() (err error) {
 	return err
 }
 
-// startRegistry serves the API, without waiting for the schemas to load. The broker must have caught up with the metadata, which has the
-// users, the ACLs, and the listeners that were added at run time.
+// startRegistry serves the API, without waiting for the schemas to load. The broker must have
+// caught up with the metadata, which has the users, the ACLs, and the listeners that were added at
+// run time.
 func (n *Node) startRegistry() {
 	if n.registry == nil {
 		return

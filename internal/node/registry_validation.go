@@ -29,6 +29,10 @@ func (n *Node) reportValidation(report health.Report) {
 		return
 	}
 	if _, err := schemausage.ValidationSource(image); err != nil {
-		report(health.Problem{Kind: health.SettingNotApplied, Subject: "schema validation", Detail: "topic " + topic + " has it, but " + err.Error()})
+		report(health.Problem{
+			Kind:    health.SettingNotApplied,
+			Subject: "schema validation",
+			Detail:  "topic " + topic + " has it, but " + err.Error(),
+		})
 	}
 }

@@ -102,7 +102,10 @@ func (n *Node) tellTrash(news logreport.TrashNews, done func(error)) {
 	})
 }
 
-// assignReplicasToDirs tells the active controller which log directories hold this broker's replicas.
-func (n *Node) assignReplicasToDirs(ctx context.Context, req *kmsg.AssignReplicasToDirsRequest, done func(*kmsg.AssignReplicasToDirsResponse, error)) {
+// assignReplicasToDirs tells the active controller which log directories hold this broker's
+// replicas.
+func (n *Node) assignReplicasToDirs(
+	ctx context.Context, req *kmsg.AssignReplicasToDirsRequest, done func(*kmsg.AssignReplicasToDirsResponse, error),
+) {
 	forward.Send(ctx, n.plane.Forwarder(), req, done)
 }

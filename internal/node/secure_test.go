@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// stores are the test certificates of internal/auth/tls: for localhost and 127.0.0.1. They are in PEM files, because
-// a store with a password is slow to open.
+// stores are the test certificates of internal/auth/tls: for localhost and 127.0.0.1. They are in
+// PEM files, because a store with a password is slow to open.
 func stores(t *testing.T) (props []string, client *tls.Config) {
 	t.Helper()
 	dir, err := filepath.Abs("../auth/tls/testdata")
@@ -62,7 +62,8 @@ func TestClusterReplicatesOverMutualTLS(t *testing.T) {
 // A missing certificate is reported before the port is opened.
 func TestListenerWithoutCertificateIsRefused(t *testing.T) {
 	t.Parallel()
-	_, err := start(t, t.TempDir(), "listeners=SAFE://127.0.0.1:0", "listener.security.protocol.map=SAFE:SSL", "inter.broker.listener.name=SAFE")
+	_, err := start(t, t.TempDir(), "listeners=SAFE://127.0.0.1:0", "listener.security.protocol.map=SAFE:SSL",
+		"inter.broker.listener.name=SAFE")
 	if err == nil || !strings.Contains(err.Error(), "ssl.keystore.location") {
 		t.Error(err)
 	}
@@ -83,7 +84,8 @@ func changeStore(t *testing.T, more ...string) {
 		"ssl.truststore.location=" + filepath.Join(dir, "trust.jks"), "ssl.truststore.password=secret",
 	}
 	props = append(props, more...)
-	n := run(t, t.TempDir(), append(props, "listeners=SAFE://127.0.0.1:0", "listener.security.protocol.map=SAFE:SSL", "inter.broker.listener.name=SAFE")...)
+	n := run(t, t.TempDir(), append(props, "listeners=SAFE://127.0.0.1:0", "listener.security.protocol.map=SAFE:SSL",
+		"inter.broker.listener.name=SAFE")...)
 	admin := kadm.NewClient(kit.Client(t, n.Addr(""), kgo.DialTLSConfig(secured)))
 	alter := func(configs map[string]string) error {
 		t.Helper()
@@ -111,7 +113,8 @@ func changeStore(t *testing.T, more ...string) {
 	if before := serial(); before != "1" {
 		t.Fatalf("certificate %s", before)
 	}
-	if err := alter(map[string]string{"ssl.keystore.location": filepath.Join(dir, "renewed.pem"), "ssl.keystore.type": "PEM"}); err != nil && err.Error() != "" {
+	if err := alter(map[string]string{"ssl.keystore.location": filepath.Join(dir, "renewed.pem"),
+		"ssl.keystore.type": "PEM"}); err != nil && err.Error() != "" {
 		t.Fatal(err)
 	}
 	kit.Until(t, "the new certificate is used", func() bool { return serial() == "2" })

@@ -67,7 +67,8 @@ func startOnSickDisks(t *testing.T, voters, observers int) (*cluster, *sickDisks
 }
 
 func (c *cluster) addObserver(id int) *Node {
-	n, err := c.start(1, "process.roles=broker", fmt.Sprint("node.id=", id), "listeners=PLAINTEXT://127.0.0.1:0", "log.dirs="+filepath.Join(c.dir, fmt.Sprint(id)))
+	n, err := c.start(1, "process.roles=broker", fmt.Sprint("node.id=", id), "listeners=PLAINTEXT://127.0.0.1:0",
+		"log.dirs="+filepath.Join(c.dir, fmt.Sprint(id)))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -97,7 +98,8 @@ func requestTopic(t *testing.T, via *Node, name string, on ...*Node) {
 		replicas = append(replicas, n.NodeID())
 	}
 	via.sendToController(t.Context(), &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{{
-		Topic: name, NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
+		Topic: name, NumPartitions: -1, ReplicationFactor: -1,
+		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
 	}}}, func(kmsg.Response) {})
 }
 
@@ -202,10 +204,16 @@ func TestNodeThatCannotWriteItsMetadataLogStepsBackAndReturns(t *testing.T) {
 			awaitNamedLeader(t, healthy, "orders", healthy)
 			awaitNamedLeader(t, sick, "orders", healthy)
 			if err := sick.Ready(false); err == nil || !reportsStall(sick) || sick.IsActiveController() {
-				t.Errorf("got readiness %v, the problems %v and active=%t, want an error, a stall and false", err, sick.Problems(), sick.IsActiveController())
+				t.Errorf("got readiness %v, the problems %v and active=%t, want an error, a stall and false",
+					err, sick.Problems(), sick.IsActiveController())
 			}
-			produce := &kmsg.ProduceRequest{Version: 7, Acks: 1, Topics: []kmsg.ProduceRequestTopic{{Topic: "orders", Partitions: make([]kmsg.ProduceRequestTopicPartition, 1)}}}
-			if got := kit.Do[*kmsg.ProduceResponse](kit.Dial(t, sick.Addr("")), produce).Topics[0].Partitions[0].ErrorCode; got != kerr.NotLeaderForPartition.Code {
+			produce := &kmsg.ProduceRequest{
+				Version: 7, Acks: 1, Topics: []kmsg.ProduceRequestTopic{
+					{Topic: "orders", Partitions: make([]kmsg.ProduceRequestTopicPartition, 1)},
+				},
+			}
+			if got := kit.Do[*kmsg.ProduceResponse](kit.Dial(t, sick.Addr("")), produce).
+				Topics[0].Partitions[0].ErrorCode; got != kerr.NotLeaderForPartition.Code {
 				t.Errorf("the fenced broker answers Produce with %v, want NOT_LEADER_FOR_PARTITION", kerr.ErrorForCode(got))
 			}
 			kit.Produce(t, kit.Client(t, sick.Addr("")), &kgo.Record{Topic: "orders"})
@@ -224,7 +232,9 @@ func TestOnlyNodeServesReadsWhileItsMetadataLogFindsNoSpace(t *testing.T) {
 	kit.Produce(t, c.client(), &kgo.Record{Topic: "orders"})
 	heal := disks.fill(t, metadataLogOf(n))
 	requestTopic(t, n, "another", n)
-	kit.Until(t, "the node reports the full disk, and a session has passed", func() bool { return reportsStall(n) && n.Ready(false) != nil })
+	kit.Until(t, "the node reports the full disk, and a session has passed", func() bool {
+		return reportsStall(n) && n.Ready(false) != nil
+	})
 	kit.ReadPartition(t, n.Addr(""), "orders", 0, 1)
 	heal()
 	awaitNamedLeader(t, n, "another", n)

@@ -16,9 +16,10 @@ import (
 	"gregor/internal/node/standby"
 )
 
-// Start starts a node and returns when it serves its listeners. In a quorum it may have to wait until a majority of
-// the voters is running. ctx limits only the start. Start checks the configuration before it writes anything. If it
-// returns an error, everything that it started has stopped.
+// Start starts a node and returns when it serves its listeners. In a quorum it may have to wait
+// until a majority of the voters is running. ctx limits only the start. Start checks the
+// configuration before it writes anything. If it returns an error, everything that it started has
+// stopped.
 func Start(ctx context.Context, o Options) (*Node, error) {
 	began := time.Now()
 	n := newNode(o)
@@ -28,8 +29,8 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	if err := n.configure(o); err != nil {
 		return nil, err
 	}
-	// Open the ports first: if the same node is started twice, the second start fails here and does not touch the
-	// directories of the first.
+	// Open the ports first: if the same node is started twice, the second start fails here and does
+	// not touch the directories of the first.
 	started, err := n.listen(ctx)
 	if err != nil {
 		return nil, err
@@ -60,7 +61,8 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		_ = n.Close(context.Background())
 		return nil, err
 	}
-	n.log.Info("started", "node_id", n.NodeID(), "roles", n.live.Load().Roles().String(), "cluster_id", n.ClusterID(), "listening", fmt.Sprint(n.listeners.Listening()),
+	n.log.Info("started", "node_id", n.NodeID(), "roles", n.live.Load().Roles().String(),
+		"cluster_id", n.ClusterID(), "listening", fmt.Sprint(n.listeners.Listening()),
 		"advertised", fmt.Sprint(n.listeners.Advertised()), "took", time.Since(began).Round(time.Millisecond),
 		"version", buildinfo.Version())
 	return n, nil
@@ -102,7 +104,15 @@ func (n *Node) configure(o Options) error {
 		Audit: n.audit, Publishers: n.settingsPublishers, Problems: &n.problems,
 	})
 	n.watchParts()
-	n.monitoring = monitoring.New(monitoring.Options{Live: n.live, Listeners: n.listeners, Health: n.Err, Problems: &n.problems, Audit: n.audit, Logs: n.logs, Logger: n.log})
+	n.monitoring = monitoring.New(monitoring.Options{
+		Live:      n.live,
+		Listeners: n.listeners,
+		Health:    n.Err,
+		Problems:  &n.problems,
+		Audit:     n.audit,
+		Logs:      n.logs,
+		Logger:    n.log,
+	})
 	return n.configureRegistry()
 }
 
@@ -120,7 +130,14 @@ func (n *Node) listen(ctx context.Context) (started func(), err error) {
 	}
 	zooKeeper.Logger = n.logs.Part("zookeeper")
 	zooKeeper.Problems = &n.problems
-	s, err := n.standBy(ctx, standby.Options{Config: v, Disk: n.disk, ID: n.member.ID(), Listeners: n.listeners, ZooKeeper: zooKeeper, Logger: n.log})
+	s, err := n.standBy(ctx, standby.Options{
+		Config:    v,
+		Disk:      n.disk,
+		ID:        n.member.ID(),
+		Listeners: n.listeners,
+		ZooKeeper: zooKeeper,
+		Logger:    n.log,
+	})
 	if err != nil {
 		n.monitoring.Close()
 		n.listeners.Wait()

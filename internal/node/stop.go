@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Close stops the node. It moves its leaderships to other brokers, stops accepting requests, answers the pending
-// ones, and closes its directories cleanly. It may take a little longer than ctx allows, and with a hung disk
-// up to log.dir.hang.timeout.ms longer.
+// Close stops the node. It moves its leaderships to other brokers, stops accepting requests,
+// answers the pending ones, and closes its directories cleanly. It may take a little longer than
+// ctx allows, and with a hung disk up to log.dir.hang.timeout.ms longer.
 func (n *Node) Close(ctx context.Context) error {
 	n.closed.Do(func() {
 		began := time.Now()
@@ -124,8 +124,8 @@ type failure struct {
 	err  error
 }
 
-// Failed returns a channel that is closed when the node cannot continue, for example because its disk failed. Err
-// then returns the reason, and the caller must call Close.
+// Failed returns a channel that is closed when the node cannot continue, for example because its
+// disk failed. Err then returns the reason, and the caller must call Close.
 func (n *Node) Failed() <-chan struct{} { return n.failure.done }
 
 // Err returns why the node failed, or nil if it did not.

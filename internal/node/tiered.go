@@ -29,7 +29,8 @@ import (
 
 // ErrTieringOff is returned by Start if tiered storage is off, although the broker has replicas of
 // tiered topics.
-var ErrTieringOff = errors.New("you have to delete all topics with the property remote.storage.enable=true before disabling tiered storage cluster-wide")
+var ErrTieringOff = errors.New(
+	"you have to delete all topics with the property remote.storage.enable=true before disabling tiered storage cluster-wide")
 
 // tiering is the tiered storage of a broker. It is created early during startup, so that the
 // replicas and the metadata publishers can refer to it. Its parts start last, because they are
@@ -102,11 +103,13 @@ func (n *Node) checkTiering() error {
 	if len(names) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w. This broker has no store, but replicas of %s, whose older records it could not read. Give it %s, or the settings "+
-		"of the store that the other brokers have", ErrTieringOff, words.SomeNamed("topic", names, 5), config.StoreURLKey)
+	return fmt.Errorf(
+		"%w. This broker has no store, but replicas of %s, whose older records it could not read. Give it %s, or the settings "+
+			"of the store that the other brokers have", ErrTieringOff, words.SomeNamed("topic", names, 5), config.StoreURLKey)
 }
 
-// startTiering starts the parts of tiered storage. It waits neither for the store nor for __remote_log_metadata.
+// startTiering starts the parts of tiered storage. It waits neither for the store nor for
+// __remote_log_metadata.
 func (n *Node) startTiering() error {
 	t := n.tiering
 	if t == nil {

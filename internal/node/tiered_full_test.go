@@ -48,7 +48,9 @@ func TestFullDisksFreeThemselvesWhenTheStoreIsBackAlsoAfterARestart(t *testing.T
 			return storetest.Fault{Err: storetest.ErrDown}
 		})
 		hooks := Hooks{Disk: func(vfs.FS) vfs.FS { return fillable{disk, &used} }}
-		n, err := Start(kit.Context(t), Options{Config: values(t, m), Hooks: hooks, Store: client, Logs: logging.New(&kit.Buffer{}, slog.LevelInfo)})
+		n, err := Start(kit.Context(t), Options{
+			Config: values(t, m), Hooks: hooks, Store: client, Logs: logging.New(&kit.Buffer{}, slog.LevelInfo),
+		})
 		must(err)
 		t.Cleanup(func() { _ = n.Close(context.Background()) })
 		return n
@@ -59,7 +61,9 @@ func TestFullDisksFreeThemselvesWhenTheStoreIsBackAlsoAfterARestart(t *testing.T
 	first := start(vfstest.NewMem(nil), firstProps)
 	second := start(secondDisk, secondProps)
 	client := kit.Client(t, first.Addr(""), kgo.ProducerBatchCompression(kgo.NoCompression()))
-	settings := map[string]*string{"remote.storage.enable": new("true"), "local.retention.bytes": new("1"), "internal.segment.bytes": new("8192")}
+	settings := map[string]*string{
+		"remote.storage.enable": new("true"), "local.retention.bytes": new("1"), "internal.segment.bytes": new("8192"),
+	}
 	_, err := kadm.NewClient(client).CreateTopic(kit.Context(t), 1, 2, settings, "events")
 	must(err)
 	for range 4 {
@@ -77,7 +81,9 @@ func TestFullDisksFreeThemselvesWhenTheStoreIsBackAlsoAfterARestart(t *testing.T
 	}
 	storeWorks.Store(true)
 	for _, n := range []*Node{first, second} {
-		kit.Until(t, "the copied segments have left the disk", func() bool { return n.storage.dirs.Get("events", 0).LocalStartOffset() == 3 })
+		kit.Until(t, "the copied segments have left the disk", func() bool {
+			return n.storage.dirs.Get("events", 0).LocalStartOffset() == 3
+		})
 	}
 	once := kit.Client(t, first.Addr(""), kgo.DisableIdempotentWrite(), kgo.RecordRetries(0), kgo.ClientID("ops"))
 	err = once.ProduceSync(kit.Context(t), &kgo.Record{Topic: ident.RemoteLogTopic}).FirstErr()

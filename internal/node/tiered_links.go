@@ -138,7 +138,9 @@ func (t *tiering) Publish(delta *metadata.Delta, image *metadata.Image) {
 	if p == nil {
 		return
 	}
-	p.tasks.TopicsDeleted(slices.DeleteFunc(deletedTopics(before, delta), func(id metadata.UUID) bool { return image.Trashed(id) != nil })...)
+	p.tasks.TopicsDeleted(slices.DeleteFunc(deletedTopics(before, delta), func(id metadata.UUID) bool {
+		return image.Trashed(id) != nil
+	})...)
 	for _, topic := range delta.Purged() {
 		p.tasks.TopicPurged(topic.ID, topic.DeletedMs)
 	}

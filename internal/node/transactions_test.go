@@ -41,7 +41,8 @@ func endWith(t *testing.T, cl *kgo.Client, topic string, commit bool, values ...
 		t.Fatal(err)
 	}
 	for i, v := range values {
-		if err := cl.ProduceSync(kit.Context(t), &kgo.Record{Topic: topic, Partition: int32(i % 2), Value: []byte(v)}).FirstErr(); err != nil {
+		if err := cl.ProduceSync(kit.Context(t), &kgo.Record{Topic: topic, Partition: int32(i % 2), Value: []byte(v)}).
+			FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -71,11 +72,13 @@ func TestOnlyCommittedTransactionsAreRead(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := run(t, t.TempDir())
 			makeTopic(t, kit.Client(t, n.Addr("")), 2, 1, "t")
-			p := kit.Client(t, n.Addr(""), append([]kgo.Opt{kgo.TransactionalID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner())}, opts...)...)
+			p := kit.Client(t, n.Addr(""),
+				append([]kgo.Opt{kgo.TransactionalID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner())}, opts...)...)
 			endWith(t, p, "t", true, "a", "b", "c")
 			endWith(t, p, "t", false, "not", "to", "be", "seen")
 			endWith(t, p, "t", true, "d", "e")
-			c := kit.Client(t, n.Addr(""), kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+			c := kit.Client(t, n.Addr(""), kgo.ConsumeTopics("t"),
+				kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 			if got := committed(t, c, 5); !slices.Equal(got, []string{"a", "b", "c", "d", "e"}) {
 				t.Errorf("read %q", got)
 			}
@@ -83,7 +86,8 @@ func TestOnlyCommittedTransactionsAreRead(t *testing.T) {
 	}
 }
 
-// A second producer with the same transactional id fences the first one, whose open transaction is aborted.
+// A second producer with the same transactional id fences the first one, whose open transaction is
+// aborted.
 func TestSecondProducerFencesTheFirst(t *testing.T) {
 	t.Parallel()
 	for name, opts := range transactionVersions {
@@ -103,7 +107,8 @@ func TestSecondProducerFencesTheFirst(t *testing.T) {
 			if !errors.Is(err, kerr.InvalidProducerEpoch) && !errors.Is(err, kerr.ProducerFenced) {
 				t.Errorf("the first producer got %v", err)
 			}
-			c := kit.Client(t, n.Addr(""), kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+			c := kit.Client(t, n.Addr(""), kgo.ConsumeTopics("t"),
+				kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 			if got := committed(t, c, 1); got[0] != "a" {
 				t.Errorf("read %q", got)
 			}
@@ -115,7 +120,8 @@ func TestTransactionThatTakesTooLongIsAborted(t *testing.T) {
 	t.Parallel()
 	n := run(t, t.TempDir(), "transaction.abort.timed.out.transaction.cleanup.interval.ms=50")
 	makeTopic(t, kit.Client(t, n.Addr("")), 2, 1, "t")
-	p := kit.Client(t, n.Addr(""), kgo.TransactionalID("app"), kgo.TransactionTimeout(2*time.Second), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	p := kit.Client(t, n.Addr(""), kgo.TransactionalID("app"),
+		kgo.TransactionTimeout(2*time.Second), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err := p.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}
@@ -157,7 +163,8 @@ func TestTransactionalOffsetsApplyOnlyOnCommit(t *testing.T) {
 			for round := 0; done < 100; round++ {
 				done += transformOnce(t, n, opts, round%2 == 1)
 			}
-			c := kit.Client(t, n.Addr(""), kgo.ConsumeTopics("out"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+			c := kit.Client(t, n.Addr(""), kgo.ConsumeTopics("out"),
+				kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 			got := committed(t, c, 100)
 			if len(slices.Compact(got)) != 100 {
 				t.Errorf("not exactly once: %q", got)
@@ -166,8 +173,8 @@ func TestTransactionalOffsetsApplyOnlyOnCommit(t *testing.T) {
 	}
 }
 
-// transformOnce copies the records of one poll in a transaction, with its own client. It returns how many records
-// were committed.
+// transformOnce copies the records of one poll in a transaction, with its own client. It returns
+// how many records were committed.
 func transformOnce(t *testing.T, n *Node, opts []kgo.Opt, abort bool) int {
 	t.Helper()
 	s, err := kgo.NewGroupTransactSession(append([]kgo.Opt{kgo.SeedBrokers(n.Addr(""))}, opts...)...)
@@ -197,11 +204,14 @@ func transformOnce(t *testing.T, n *Node, opts []kgo.Opt, abort bool) int {
 	return count
 }
 
-// TestTransactionsSurviveMoves runs a producer and consumers while the brokers are restarted one after the other.
+// TestTransactionsSurviveMoves runs a producer and consumers while the brokers are restarted one
+// after the other.
 func TestTransactionsSurviveMoves(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, "offsets.topic.replication.factor=3", "transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2",
-		"transaction.state.log.num.partitions=3", "min.insync.replicas=2", "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000")
+	c := newCluster(t, 3, "offsets.topic.replication.factor=3",
+		"transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2",
+		"transaction.state.log.num.partitions=3",
+		"min.insync.replicas=2", "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000")
 	c.run()
 	makeTopic(t, c.client(), 2, 3, "t")
 	p := c.client(kgo.TransactionalID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.TransactionTimeout(kit.Patience))
@@ -214,7 +224,8 @@ func TestTransactionsSurviveMoves(t *testing.T) {
 				t.Fatal(err)
 			}
 			for part := range int32(2) {
-				if err := p.ProduceSync(ctx, &kgo.Record{Topic: "t", Partition: part, Value: fmt.Append(nil, v, "-", part)}).FirstErr(); err != nil {
+				if err := p.ProduceSync(ctx, &kgo.Record{Topic: "t", Partition: part, Value: fmt.Append(nil, v, "-", part)}).
+					FirstErr(); err != nil {
 					t.Fatal(err)
 				}
 				if i == 5 && part == 0 {
@@ -253,7 +264,8 @@ func TestTransactionsAreListedAndDescribed(t *testing.T) {
 	cl := kit.Client(t, n.Addr(""))
 	adm := kadm.NewClient(cl)
 	d, err := adm.DescribeTransactions(kit.Context(t), "app")
-	if got := d["app"]; err != nil || got.State != "Ongoing" || fmt.Sprint(got.Topics) != "map[t:map[1:{}]]" || got.TimeoutMillis != 40_000 {
+	if got := d["app"]; err != nil || got.State != "Ongoing" ||
+		fmt.Sprint(got.Topics) != "map[t:map[1:{}]]" || got.TimeoutMillis != 40_000 {
 		t.Errorf("%+v, %v", d, err)
 	}
 	active, err := adm.DescribeProducers(kit.Context(t), kadm.TopicsSet{"t": {1: {}}})

@@ -25,7 +25,8 @@ type orderer struct {
 }
 
 func newOrderer(t *testing.T, z *keeper) orderer {
-	conn, _, err := gozk.Connect([]string{fmt.Sprintf("127.0.0.1:%d", z.port)}, 10*time.Second, gozk.WithLogger(quietZooKeeper{}), gozk.WithLogInfo(false))
+	conn, _, err := gozk.Connect([]string{fmt.Sprintf("127.0.0.1:%d", z.port)},
+		10*time.Second, gozk.WithLogger(quietZooKeeper{}), gozk.WithLogInfo(false))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,8 +60,8 @@ func (o orderer) awaitEmptied(path, empty string) {
 	})
 }
 
-// TestOrdersInZooKeeperAreCarriedOut: the controller carries out what people and old tools write below /admin in ZooKeeper, and
-// then removes it.
+// TestOrdersInZooKeeperAreCarriedOut: the controller carries out what people and old tools write
+// below /admin in ZooKeeper, and then removes it.
 func TestOrdersInZooKeeperAreCarriedOut(t *testing.T) {
 	z := startZooKeeper(t)
 	nodes := []*Node{
@@ -97,18 +98,23 @@ func TestOrdersInZooKeeperAreCarriedOut(t *testing.T) {
 		return p
 	}
 
-	// The order of the replicas is reversed. The leader stays until an election of the preferred leader is requested.
+	// The order of the replicas is reversed. The leader stays until an election of the preferred
+	// leader is requested.
 	before := moved("not in sync", func(p kadm.PartitionDetail) bool { return len(p.ISR) == 2 })
 	turned := slices.Clone(before.Replicas)
 	slices.Reverse(turned)
-	order("/admin/reassign_partitions", fmt.Sprintf(`{"version":1,"partitions":[{"topic":"moved","partition":0,"replicas":[%d,%d]},{"topic":"none","partition":0,"replicas":[1]}]}`, turned[0], turned[1]))
+	order("/admin/reassign_partitions",
+		fmt.Sprintf(
+			`{"version":1,"partitions":[{"topic":"moved","partition":0,"replicas":[%d,%d]},{"topic":"none","partition":0,"replicas":[1]}]}`,
+			turned[0], turned[1]))
 	moved("not turned round", func(p kadm.PartitionDetail) bool {
 		return slices.Equal(p.Replicas, turned) && p.Leader == before.Leader
 	})
 	order("/admin/preferred_replica_election", `{"version":1,"partitions":[{"topic":"moved","partition":0}]}`)
 	moved("the preferred replica does not lead", func(p kadm.PartitionDetail) bool { return p.Leader == turned[0] })
 	order("/admin/preferred_replica_election", "no JSON")
-	order("/admin/reassign_partitions", fmt.Sprintf(`{"version":1,"partitions":[{"topic":"moved","partition":0,"replicas":[%d]}]}`, turned[1]))
+	order("/admin/reassign_partitions",
+		fmt.Sprintf(`{"version":1,"partitions":[{"topic":"moved","partition":0,"replicas":[%d]}]}`, turned[1]))
 	moved("not on one broker", func(p kadm.PartitionDetail) bool { return slices.Equal(p.Replicas, turned[1:]) })
 
 	order("/admin/delete_topics/old", "")

@@ -34,9 +34,14 @@ func startSecureZooKeeper(t *testing.T) *secureKeeper {
 	t.Helper()
 	z := &secureKeeper{keeper: &keeper{t: t, dir: t.TempDir()}, ca: kit.NewAuthority(t)}
 	z.jaas = loginConfig(t, `user_kafka="kafka-secret"`, `username="kafka" password="kafka-secret"`)
-	c := zookeeper.Config{DataDir: z.dir, ClientPortAddress: "127.0.0.1", TickTime: 200 * time.Millisecond, MaxSessionTimeout: time.Minute, PreAllocBytes: 1 << 20}
+	c := zookeeper.Config{
+		DataDir: z.dir, ClientPortAddress: "127.0.0.1", TickTime: 200 * time.Millisecond,
+		MaxSessionTimeout: time.Minute, PreAllocBytes: 1 << 20,
+	}
 	c.Secure = zookeeper.Secure{Listen: true, Address: "127.0.0.1", CertificateACL: true, SASLACL: true, LoginConfig: z.jaas,
-		SSL: map[string]string{"ssl.keyStore.location": z.ca.Issue("zookeeper", time.Now().Add(time.Hour)), "ssl.trustStore.location": z.ca.File}}
+		SSL: map[string]string{
+			"ssl.keyStore.location": z.ca.Issue("zookeeper", time.Now().Add(time.Hour)), "ssl.trustStore.location": z.ca.File,
+		}}
 	var err error
 	if z.Server, err = zookeeper.Start(t.Context(), c, logging.New(t.Output(), slog.LevelWarn).Part("server")); err != nil {
 		t.Fatal(err)
@@ -61,12 +66,13 @@ func loginConfig(t *testing.T, server, client string) string {
 func (z *secureKeeper) tls(commonName string) []string {
 	return []string{
 		z.secure, "zookeeper.ssl.client.enable=true", "zookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty",
-		"zookeeper.ssl.truststore.location=" + z.ca.File, "zookeeper.ssl.keystore.location=" + z.ca.Issue(commonName, time.Now().Add(time.Hour)),
+		"zookeeper.ssl.truststore.location=" + z.ca.File,
+		"zookeeper.ssl.keystore.location=" + z.ca.Issue(commonName, time.Now().Add(time.Hour)),
 	}
 }
 
-// TestBrokersOwnTheirZnodes: brokers with a certificate or a login, and zookeeper.set.acl, serve as others do. Nobody
-// else can change their znodes, or read the secret ones.
+// TestBrokersOwnTheirZnodes: brokers with a certificate or a login, and zookeeper.set.acl, serve as
+// others do. Nobody else can change their znodes, or read the secret ones.
 func TestBrokersOwnTheirZnodes(t *testing.T) {
 	t.Parallel()
 	for _, by := range []string{"certificate", "login"} {
@@ -112,7 +118,8 @@ func TestBrokersOwnTheirZnodes(t *testing.T) {
 					t.Errorf("%s %+v by another client: %v, want %v", c.req.Op(), c.req, err, c.want)
 				}
 			}
-			if _, err := startOver(t, nil, t.TempDir(), z.connect(), "broker.id=7"); err == nil || !strings.Contains(err.Error(), "must log in at ZooKeeper") {
+			if _, err := startOver(t, nil, t.TempDir(), z.connect(), "broker.id=7"); err == nil ||
+				!strings.Contains(err.Error(), "must log in at ZooKeeper") {
 				t.Errorf("a broker without a login: %v", err)
 			}
 		})
@@ -134,19 +141,39 @@ func TestZooKeeperRefusesBroker(t *testing.T) {
 		props []string
 		want  string
 	}{
-		"wrong password":       {[]string{z.connect(), "java.security.auth.login.config=" + wrong}, "user kafka cannot log in at ZooKeeper: wrong user or password"},
-		"foreign server":       {append(z.tls("kafka"), "zookeeper.ssl.truststore.location="+foreign.File), "an authority that is not trusted"},
-		"foreign client":       {append(z.tls("kafka"), "zookeeper.ssl.keystore.location="+foreign.Issue("kafka", time.Now().Add(time.Hour))), "refuses the client's certificate"},
-		"expired client":       {append(z.tls("kafka"), "zookeeper.ssl.keystore.location="+z.ca.Issue("kafka", time.Now().Add(-time.Hour))), "refuses the client's certificate"},
-		"plaintext to TLS":     {[]string{z.secure}, "set zookeeper.ssl.client.enable=true"},
-		"TLS to plaintext":     {append(z.tls("kafka"), z.connect()), "secureClientPort"},
-		"silent server":        {append(z.tls("kafka"), "zookeeper.connect="+silent.Addr().String()), "within 2s"},
-		"nobody owns znodes":   {[]string{z.connect(), "zookeeper.set.acl=true"}, "zookeeper.set.acl=true needs a user or a certificate"},
-		"missing store":        {append(z.tls("kafka"), "zookeeper.ssl.keystore.location=/none.pem"), "zookeeper.ssl.keystore.location=/none.pem"},
-		"missing section":      {[]string{z.connect(), "java.security.auth.login.config=" + z.jaas, "zookeeper.sasl.clientconfig=Other"}, "no section Other"},
-		"lists of revoked":     {append(z.tls("kafka"), "zookeeper.ssl.crl.enable=true"), "revo"},
-		"class of Java":        {[]string{z.connect(), "zookeeper.clientCnxnSocket=com.example.Socket"}, "zookeeper.clientCnxnSocket=com.example.Socket is not supported"},
-		"login is switched on": {[]string{z.connect(), "java.security.auth.login.config=" + wrong, "zookeeper.sasl.client=true"}, "cannot log in"},
+		"wrong password": {
+			[]string{z.connect(), "java.security.auth.login.config=" + wrong},
+			"user kafka cannot log in at ZooKeeper: wrong user or password",
+		},
+		"foreign server": {
+			append(z.tls("kafka"), "zookeeper.ssl.truststore.location="+foreign.File), "an authority that is not trusted",
+		},
+		"foreign client": {
+			append(z.tls("kafka"), "zookeeper.ssl.keystore.location="+foreign.Issue("kafka", time.Now().Add(time.Hour))),
+			"refuses the client's certificate",
+		},
+		"expired client": {
+			append(z.tls("kafka"), "zookeeper.ssl.keystore.location="+z.ca.Issue("kafka", time.Now().Add(-time.Hour))),
+			"refuses the client's certificate",
+		},
+		"plaintext to TLS":   {[]string{z.secure}, "set zookeeper.ssl.client.enable=true"},
+		"TLS to plaintext":   {append(z.tls("kafka"), z.connect()), "secureClientPort"},
+		"silent server":      {append(z.tls("kafka"), "zookeeper.connect="+silent.Addr().String()), "within 2s"},
+		"nobody owns znodes": {[]string{z.connect(), "zookeeper.set.acl=true"}, "zookeeper.set.acl=true needs a user or a certificate"},
+		"missing store": {
+			append(z.tls("kafka"), "zookeeper.ssl.keystore.location=/none.pem"), "zookeeper.ssl.keystore.location=/none.pem",
+		},
+		"missing section": {
+			[]string{z.connect(), "java.security.auth.login.config=" + z.jaas, "zookeeper.sasl.clientconfig=Other"}, "no section Other",
+		},
+		"lists of revoked": {append(z.tls("kafka"), "zookeeper.ssl.crl.enable=true"), "revo"},
+		"class of Java": {
+			[]string{z.connect(), "zookeeper.clientCnxnSocket=com.example.Socket"},
+			"zookeeper.clientCnxnSocket=com.example.Socket is not supported",
+		},
+		"login is switched on": {
+			[]string{z.connect(), "java.security.auth.login.config=" + wrong, "zookeeper.sasl.client=true"}, "cannot log in",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -50,7 +50,10 @@ func startZooKeeper(t *testing.T) *keeper {
 func (z *keeper) start() {
 	z.t.Helper()
 	var err error
-	if z.Server, err = zookeeper.Start(z.t.Context(), zookeeper.Config{DataDir: z.dir, ClientPort: z.port, ClientPortAddress: "127.0.0.1", TickTime: 200 * time.Millisecond, MaxSessionTimeout: time.Minute, PreAllocBytes: 1 << 20},
+	if z.Server, err = zookeeper.Start(z.t.Context(), zookeeper.Config{
+		DataDir: z.dir, ClientPort: z.port, ClientPortAddress: "127.0.0.1",
+		TickTime: 200 * time.Millisecond, MaxSessionTimeout: time.Minute, PreAllocBytes: 1 << 20,
+	},
 		logging.New(z.t.Output(), slog.LevelWarn).Part("server")); err != nil {
 		z.t.Fatal(err)
 	}
@@ -123,7 +126,10 @@ func (c *cable) pull(addr string) {
 // startOver starts a node that connects to others through c.
 func startOver(t *testing.T, c *cable, dir string, props ...string) (*Node, error) {
 	t.Helper()
-	m := map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": dir, "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "3"}
+	m := map[string]string{
+		"listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": dir,
+		"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "3",
+	}
 	if err := config.Override(m, props); err != nil {
 		t.Fatal(err)
 	}
@@ -142,8 +148,9 @@ func startOver(t *testing.T, c *cable, dir string, props ...string) (*Node, erro
 	return n, err
 }
 
-// TestThreeBrokersFormAClusterOnZooKeeper: a cluster without a controller quorum. Clients are told which broker is the
-// controller. The requests of a quorum are not served. Brokers reach the controller at its own listener.
+// TestThreeBrokersFormAClusterOnZooKeeper: a cluster without a controller quorum. Clients are told
+// which broker is the controller. The requests of a quorum are not served. Brokers reach the
+// controller at its own listener.
 func TestThreeBrokersFormAClusterOnZooKeeper(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
@@ -175,7 +182,10 @@ func TestThreeBrokersFormAClusterOnZooKeeper(t *testing.T) {
 		t.Fatal(err)
 	}
 	versions = *kversion.FromApiVersionsResponse(resp)
-	for key, want := range map[kmsg.Key]bool{kmsg.DescribeQuorum: false, kmsg.AddRaftVoter: false, kmsg.DescribeTopicPartitions: false, kmsg.AlterPartition: true, kmsg.Envelope: true, kmsg.Metadata: true} {
+	for key, want := range map[kmsg.Key]bool{
+		kmsg.DescribeQuorum: false, kmsg.AddRaftVoter: false, kmsg.DescribeTopicPartitions: false,
+		kmsg.AlterPartition: true, kmsg.Envelope: true, kmsg.Metadata: true,
+	} {
 		if versions.HasKey(int16(key)) != want {
 			t.Errorf("%s served: %v", key.Name(), !want)
 		}
@@ -201,7 +211,8 @@ func TestThreeBrokersFormAClusterOnZooKeeper(t *testing.T) {
 	}
 }
 
-// TestStockPropertiesServe: with the server.properties of Apache Kafka 3.9, one broker can serve a group.
+// TestStockPropertiesServe: with the server.properties of Apache Kafka 3.9, one broker can serve a
+// group.
 func TestStockPropertiesServe(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
@@ -239,8 +250,9 @@ func TestBrokerIDIsGenerated(t *testing.T) {
 	}
 }
 
-// TestDirectoryOfAnotherZooKeeperIsRefused: a directory that belongs to another cluster than the one in ZooKeeper is refused
-// and not changed. So is a directory that belongs to any cluster if ZooKeeper is empty.
+// TestDirectoryOfAnotherZooKeeperIsRefused: a directory that belongs to another cluster than the
+// one in ZooKeeper is refused and not changed. So is a directory that belongs to any cluster if
+// ZooKeeper is empty.
 func TestDirectoryOfAnotherZooKeeperIsRefused(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
@@ -252,7 +264,8 @@ func TestDirectoryOfAnotherZooKeeperIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = start(t, dir, z.connect()+"/empty", "broker.id=0")
-	if !errors.Is(err, membership.ErrIdentity) || !strings.Contains(err.Error(), "has no cluster") || !strings.Contains(err.Error(), first.ClusterID()) {
+	if !errors.Is(err, membership.ErrIdentity) || !strings.Contains(err.Error(), "has no cluster") ||
+		!strings.Contains(err.Error(), first.ClusterID()) {
 		t.Errorf("an empty ZooKeeper: %v", err)
 	}
 	other := run(t, t.TempDir(), z.connect()+"/other", "broker.id=0")
@@ -261,7 +274,8 @@ func TestDirectoryOfAnotherZooKeeperIsRefused(t *testing.T) {
 		t.Errorf("another node: %v", err)
 	}
 	_, err = start(t, dir, z.connect()+"/other", "broker.id=0")
-	if !errors.Is(err, membership.ErrIdentity) || !strings.Contains(err.Error(), other.ClusterID()) || !strings.Contains(err.Error(), "correct zookeeper.connect") {
+	if !errors.Is(err, membership.ErrIdentity) || !strings.Contains(err.Error(), other.ClusterID()) ||
+		!strings.Contains(err.Error(), "correct zookeeper.connect") {
 		t.Errorf("another cluster: %v", err)
 	}
 	if after, err := os.ReadFile(logfile.MetaPropertiesPath(dir)); err != nil || string(after) != string(before) {
@@ -269,14 +283,16 @@ func TestDirectoryOfAnotherZooKeeperIsRefused(t *testing.T) {
 	}
 }
 
-// TestStartsBeforeZooKeeper: a broker waits for ZooKeeper for up to zookeeper.connection.timeout.ms.
+// TestStartsBeforeZooKeeper: a broker waits for ZooKeeper for up to
+// zookeeper.connection.timeout.ms.
 func TestStartsBeforeZooKeeper(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
 	z.end()
 	began := time.Now()
 	_, err := start(t, t.TempDir(), z.connect(), "broker.id=0", "zookeeper.connection.timeout.ms=300")
-	if err == nil || !strings.Contains(err.Error(), "zookeeper.connection.timeout.ms") || !strings.Contains(err.Error(), fmt.Sprint(z.port)) {
+	if err == nil || !strings.Contains(err.Error(), "zookeeper.connection.timeout.ms") ||
+		!strings.Contains(err.Error(), fmt.Sprint(z.port)) {
 		t.Errorf("no ZooKeeper: %v", err)
 	}
 	kit.AtMost(t, "the failed start", time.Since(began), 5*time.Second)
@@ -291,9 +307,9 @@ func TestStartsBeforeZooKeeper(t *testing.T) {
 	}
 }
 
-// TestControllerWithoutZooKeeperIsReplaced: only the active controller loses ZooKeeper. When its session expires another one
-// takes over. The old one does not know yet, but cannot change anything, and becomes a follower when it finds out.
-// Producers continue all the time.
+// TestControllerWithoutZooKeeperIsReplaced: only the active controller loses ZooKeeper. When its
+// session expires another one takes over. The old one does not know yet, but cannot change
+// anything, and becomes a follower when it finds out. Producers continue all the time.
 func TestControllerWithoutZooKeeperIsReplaced(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
@@ -302,7 +318,8 @@ func TestControllerWithoutZooKeeperIsReplaced(t *testing.T) {
 	for i := range nodes {
 		cables[i] = &cable{}
 		var err error
-		if nodes[i], err = startOver(t, cables[i], t.TempDir(), z.connect(), fmt.Sprintf("broker.id=%d", i), "zookeeper.session.timeout.ms=3000"); err != nil {
+		if nodes[i], err = startOver(t, cables[i], t.TempDir(), z.connect(),
+			fmt.Sprintf("broker.id=%d", i), "zookeeper.session.timeout.ms=3000"); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -331,7 +348,9 @@ func TestControllerWithoutZooKeeperIsReplaced(t *testing.T) {
 	})
 	// From now on its changes must fail, because its fence no longer matches.
 	lost, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
-	_, err := forward.Ask[*kmsg.CreateTopicsResponse](lost, nodes[0].plane.Controller(), &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "never", NumPartitions: 1, ReplicationFactor: 1}}})
+	_, err := forward.Ask[*kmsg.CreateTopicsResponse](lost, nodes[0].plane.Controller(), &kmsg.CreateTopicsRequest{
+		Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "never", NumPartitions: 1, ReplicationFactor: 1}},
+	})
 	cancel()
 	if err == nil {
 		t.Error("a controller created a topic after its session had expired")
@@ -356,9 +375,9 @@ func TestControllerWithoutZooKeeperIsReplaced(t *testing.T) {
 	})
 }
 
-// TestBrokerWithoutZooKeeperIsFenced: only one broker loses ZooKeeper. It still reaches the controller but receives no
-// metadata, so it is fenced and leads nothing until it has reconnected. If all brokers lose ZooKeeper together, none
-// is fenced, then or later.
+// TestBrokerWithoutZooKeeperIsFenced: only one broker loses ZooKeeper. It still reaches the
+// controller but receives no metadata, so it is fenced and leads nothing until it has reconnected.
+// If all brokers lose ZooKeeper together, none is fenced, then or later.
 func TestBrokerWithoutZooKeeperIsFenced(t *testing.T) {
 	t.Parallel()
 	const session = 3 * time.Second
@@ -368,7 +387,8 @@ func TestBrokerWithoutZooKeeperIsFenced(t *testing.T) {
 	for i := range nodes {
 		cables[i] = &cable{}
 		var err error
-		if nodes[i], err = startOver(t, cables[i], t.TempDir(), z.connect(), fmt.Sprintf("broker.id=%d", i), fmt.Sprintf("zookeeper.session.timeout.ms=%d", session.Milliseconds()), "broker.heartbeat.interval.ms=100"); err != nil {
+		if nodes[i], err = startOver(t, cables[i], t.TempDir(), z.connect(), fmt.Sprintf("broker.id=%d", i),
+			fmt.Sprintf("zookeeper.session.timeout.ms=%d", session.Milliseconds()), "broker.heartbeat.interval.ms=100"); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -449,7 +469,8 @@ func TestBrokerWithoutZooKeeperIsFenced(t *testing.T) {
 	})
 }
 
-// TestControllerAnswersOnlyOnTheControlPlaneListener: if control.plane.listener.name is set, the controller answers brokers only there.
+// TestControllerAnswersOnlyOnTheControlPlaneListener: if control.plane.listener.name is set, the
+// controller answers brokers only there.
 func TestControllerAnswersOnlyOnTheControlPlaneListener(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
@@ -475,8 +496,8 @@ func TestControllerAnswersOnlyOnTheControlPlaneListener(t *testing.T) {
 	}
 }
 
-// TestClosesWithoutZooKeeper: a broker that stops while ZooKeeper is unreachable does not wait for it, and leaves no
-// goroutine.
+// TestClosesWithoutZooKeeper: a broker that stops while ZooKeeper is unreachable does not wait for
+// it, and leaves no goroutine.
 func TestClosesWithoutZooKeeper(t *testing.T) {
 	z := startZooKeeper(t)
 	before := runtime.NumGoroutine()

@@ -12,7 +12,8 @@ type Log interface {
 	LocalStartOffset() int64
 	EndOffset() int64
 	Epochs() []logfile.EpochStart
-	// LocalAborted returns the aborted transactions that have records between two offsets, and whose markers are in local segments.
+	// LocalAborted returns the aborted transactions that have records between two offsets, and
+	// whose markers are in local segments.
 	LocalAborted(from, end int64) ([]logfile.AbortedTxn, error)
 }
 

@@ -41,7 +41,8 @@ func (l *loop) notify(w tree.Watcher, e tree.Event) {
 	l.s.counters.watchBytes.Add(int64(len(l.event)))
 	l.emit(outgoing{replyInfo: replyInfo{watch: true}, c: c, b: l.event})
 	if c.heldBytes+c.backlog() > hardBacklogBytes {
-		l.s.log.Warn("closing a connection because the client does not read its watch events", "client", c.String(), "session", hexOf(c.session))
+		l.s.log.Warn("closing a connection because the client does not read its watch events",
+			"client", c.String(), "session", hexOf(c.session))
 		l.detach(c)
 		c.close()
 	}

@@ -95,7 +95,9 @@ func BenchmarkCreate(b *testing.B) {
 			data := strings.Repeat("x", 100)
 			n := (b.N + c.clients - 1) / c.clients
 			b.ResetTimer()
-			drive(b, s, c.clients, c.window, n, func(client, i int) proto.Request { return create(fmt.Sprintf("/n-%d-%d", client, i), data) })
+			drive(b, s, c.clients, c.window, n, func(client, i int) proto.Request {
+				return create(fmt.Sprintf("/n-%d-%d", client, i), data)
+			})
 			b.ReportMetric(float64(n*c.clients)/b.Elapsed().Seconds(), "creates/s")
 		})
 	}
@@ -109,13 +111,16 @@ func BenchmarkRead(b *testing.B) {
 			drive(b, s, 1, 100, 1000, func(_, i int) proto.Request { return create(fmt.Sprintf("/n%d", i), strings.Repeat("x", 100)) })
 			n := (b.N + c.clients - 1) / c.clients
 			b.ResetTimer()
-			drive(b, s, c.clients, c.window, n, func(_, i int) proto.Request { return &proto.GetDataRequest{Path: fmt.Sprintf("/n%d", i%1000)} })
+			drive(b, s, c.clients, c.window, n, func(_, i int) proto.Request {
+				return &proto.GetDataRequest{Path: fmt.Sprintf("/n%d", i%1000)}
+			})
 			b.ReportMetric(float64(n*c.clients)/b.Elapsed().Seconds(), "reads/s")
 		})
 	}
 }
 
-// BenchmarkNodes is a start that reads 100,000 nodes with 100 bytes each, and the memory that they take.
+// BenchmarkNodes is a start that reads 100,000 nodes with 100 bytes each, and the memory that they
+// take.
 func BenchmarkNodes(b *testing.B) {
 	var before, after runtime.MemStats
 	s, c := benchServer(b)

@@ -20,8 +20,9 @@ import (
 // ErrConfig is wrapped by all errors about a configuration.
 var ErrConfig = errors.New("invalid ZooKeeper configuration")
 
-// Config contains the settings of zoo.cfg or Kafka's zookeeper.properties, with ZooKeeper's names and defaults. In Start,
-// the zero value of a field means the default, unless its comment says otherwise.
+// Config contains the settings of zoo.cfg or Kafka's zookeeper.properties, with ZooKeeper's names
+// and defaults. In Start, the zero value of a field means the default, unless its comment says
+// otherwise.
 type Config struct {
 	DataDir           string // for snapshots, and for the log if DataLogDir is empty
 	DataLogDir        string

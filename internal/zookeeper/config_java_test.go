@@ -40,9 +40,11 @@ func TestProtectionIsNotDropped(t *testing.T) {
 		{"metricsProvider.ssl.keyStore.location=/a", "", "served without TLS"},
 		{"SASLAuthenticationProvider.superPassword=${SUPER_PASSWORD}", "", "placeholder ${SUPER_PASSWORD}"},
 		{"secureClientPort=2", "-Djava.security.properties=/none", "cannot be read"},
-		{"zookeeper.sessionRequireClientSASLAuth=false zookeeper.set.acl=true", "-Dzookeeper.log.dir=/a -Dzookeeper.client.secure=true", ""},
+		{"zookeeper.sessionRequireClientSASLAuth=false zookeeper.set.acl=true",
+			"-Dzookeeper.log.dir=/a -Dzookeeper.client.secure=true", ""},
 		{"requireClientAuthScheme=sasl", "-DrequireClientAuthScheme=sasl", ""},
-		{"authProvider.1=" + digestProvider + " ssl.sslProvider=OPENSSL ssl.allowReverseDnsLookup=false fips-mode=true sslQuorum=true quorum.auth.enableSasl=true", "", ""},
+		{"authProvider.1=" + digestProvider +
+			" ssl.sslProvider=OPENSSL ssl.allowReverseDnsLookup=false fips-mode=true sslQuorum=true quorum.auth.enableSasl=true", "", ""},
 	} {
 		_, err := parseWith(c.text, c.options)
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
@@ -53,16 +55,18 @@ func TestProtectionIsNotDropped(t *testing.T) {
 
 // Settings count in each of Java's variables, also those without the prefix and with blanks.
 func TestSystemPropertiesConfigureTheServer(t *testing.T) {
-	c, err := parse(map[string]string{"dataDir": "/a", "clientPort": "1", "requireClientAuthScheme": "digest"}, jvm.Read(jvm.ZooKeeperServer, func(name string) string {
-		return map[string]string{
-			"SERVER_JVMFLAGS":   "-Dzookeeper.enforce.auth.enabled=true -Dzookeeper.enforce.auth.schemes=x509",
-			"JAVA_TOOL_OPTIONS": `-Djute.maxbuffer=5000 "-Dzookeeper.4lw.commands.whitelist=ruok, stat"`,
-		}[name]
-	}))
+	c, err := parse(map[string]string{"dataDir": "/a", "clientPort": "1", "requireClientAuthScheme": "digest"},
+		jvm.Read(jvm.ZooKeeperServer, func(name string) string {
+			return map[string]string{
+				"SERVER_JVMFLAGS":   "-Dzookeeper.enforce.auth.enabled=true -Dzookeeper.enforce.auth.schemes=x509",
+				"JAVA_TOOL_OPTIONS": `-Djute.maxbuffer=5000 "-Dzookeeper.4lw.commands.whitelist=ruok, stat"`,
+			}[name]
+		}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.Equal(c.Secure.RequiredSchemes, []string{"x509"}) || c.MaxBufferBytes != 5000 || !slices.Equal(c.Whitelist, []string{"ruok", "stat"}) {
+	if !slices.Equal(c.Secure.RequiredSchemes, []string{"x509"}) ||
+		c.MaxBufferBytes != 5000 || !slices.Equal(c.Whitelist, []string{"ruok", "stat"}) {
 		t.Errorf("%+v", c)
 	}
 }
@@ -79,7 +83,8 @@ func TestUnknownRevocationStatusIsRefused(t *testing.T) {
 		}
 		for _, name := range []string{"zookeeper." + key, "zookeeper." + key + ".enable"} {
 			d, err := secure.NewDialer(map[string]string{
-				"zookeeper.ssl.client.enable": "true", "zookeeper.ssl.truststore.location": ca.File, "zookeeper.ssl.keystore.location": keys, name: "true",
+				"zookeeper.ssl.client.enable": "true", "zookeeper.ssl.truststore.location": ca.File,
+				"zookeeper.ssl.keystore.location": keys, name: "true",
 			})
 			if err != nil {
 				t.Fatal(err)
@@ -95,7 +100,8 @@ func TestUnknownRevocationStatusIsRefused(t *testing.T) {
 func TestClientPropertiesConfigureTLS(t *testing.T) {
 	ca := kit.NewAuthority(t)
 	ts := secureServer(t, ca)
-	tls := fmt.Sprintf("-Dzookeeper.client.secure=true -Dzookeeper.ssl.trustStore.location=%s -Dzookeeper.ssl.keyStore.location=%s ", ca.File, ca.Issue("app", tomorrow()))
+	tls := fmt.Sprintf("-Dzookeeper.client.secure=true -Dzookeeper.ssl.trustStore.location=%s -Dzookeeper.ssl.keyStore.location=%s ",
+		ca.File, ca.Issue("app", tomorrow()))
 	login := filepath.Join(t.TempDir(), "jaas.conf")
 	text := "\ufeffClient {\r\n org.apache.kafka.common.security.plain.PlainLoginModule required username=\"alice\" password=\"${secret}\";\r\n};"
 	if err := os.WriteFile(login, []byte(text), 0o600); err != nil {

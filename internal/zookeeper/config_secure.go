@@ -24,10 +24,11 @@ type Secure struct {
 
 	Java map[string]string // JVM properties, as collected by config.AddJava
 
-	SSL            map[string]string // ssl.* settings, by ZooKeeper's names
-	FirstByte      time.Duration     // timeout for a TLS client's first byte (ssl.handshakeDetectionTimeoutMillis); default 5 s
-	SuperSubject   string            // X509AuthenticationProvider.superUser
-	CertificateACL bool              // ACLs may have the scheme x509
+	SSL map[string]string // ssl.* settings, by ZooKeeper's names
+	// timeout for a TLS client's first byte (ssl.handshakeDetectionTimeoutMillis); default 5 s
+	FirstByte      time.Duration
+	SuperSubject   string // X509AuthenticationProvider.superUser
+	CertificateACL bool   // ACLs may have the scheme x509
 
 	LoginConfig   string   // the file with the users of SASL (java.security.auth.login.config)
 	Section       string   // the section of LoginConfig to read; default "Server"
@@ -46,7 +47,8 @@ var sslKeys = []string{
 	"ssl.keyStore.location", "ssl.keyStore.password", "ssl.keyStore.passwordPath", "ssl.keyStore.type",
 	"ssl.trustStore.location", "ssl.trustStore.password", "ssl.trustStore.passwordPath", "ssl.trustStore.type",
 	"ssl.clientAuth", "ssl.protocol", "ssl.enabledProtocols", "ssl.ciphersuites",
-	"ssl.crl", "ssl.ocsp", "ssl.crl.location", "ssl.ocsp.responder.url", "ssl.revocation.scope", "ssl.revocation.soft.fail", "ssl.allow.sha1.signatures",
+	"ssl.crl", "ssl.ocsp", "ssl.crl.location", "ssl.ocsp.responder.url",
+	"ssl.revocation.scope", "ssl.revocation.soft.fail", "ssl.allow.sha1.signatures",
 }
 
 // The Java class names that the authProvider.* settings accept.
@@ -105,7 +107,8 @@ func (r *reader) secure(s *Secure) {
 		r.fail("ssl.authProvider", "only x509 is supported")
 	}
 	if shown, found := properties.Placeholder(s.SuperPassword); found {
-		r.refuse("SASLAuthenticationProvider.superPassword has the placeholder %s, which nothing replaces; write the password itself", shown)
+		r.refuse("SASLAuthenticationProvider.superPassword has the placeholder %s, which nothing replaces; write the password itself",
+			shown)
 	}
 	r.requiredSchemes(s)
 }
@@ -173,8 +176,9 @@ func (s *Secure) check() error {
 		}
 	}
 	if s.SASLACL && s.LoginConfig == "" {
-		return fmt.Errorf("authProvider has %s, but there is no login configuration with its users: name a file with a section %s { ... }; "+
-			"in %s, here or in KAFKA_OPTS", saslProvider, s.section(), sasl.LoginConfigKey)
+		return fmt.Errorf(
+			"authProvider has %s, but there is no login configuration with its users: name a file with a section %s { ... }; "+
+				"in %s, here or in KAFKA_OPTS", saslProvider, s.section(), sasl.LoginConfigKey)
 	}
 	return nil
 }
@@ -185,7 +189,8 @@ func (s *Secure) checkClientAuth() error {
 		return nil
 	case "", "need", "want":
 		if s.SSL["ssl.trustStore.location"] == "" {
-			return errors.New("ssl.trustStore.location is not set: it must have the authorities of the clients' certificates; or set ssl.clientAuth=none to ask for none")
+			return errors.New(
+				"ssl.trustStore.location is not set: it must have the authorities of the clients' certificates; or set ssl.clientAuth=none to ask for none")
 		}
 		return nil
 	default:

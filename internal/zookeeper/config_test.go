@@ -44,12 +44,14 @@ clientPort=2181
 
 func TestParseConfigReadsStockFiles(t *testing.T) {
 	c, err := parseText(t, kafkaProperties)
-	if err != nil || len(c.Warnings) != 0 || c.DataDir != "/tmp/zookeeper" || c.DataLogDir != "/tmp/zookeeper" || c.ClientPort != 2181 || c.MaxClientCnxns != 0 ||
+	if err != nil || len(c.Warnings) != 0 || c.DataDir != "/tmp/zookeeper" ||
+		c.DataLogDir != "/tmp/zookeeper" || c.ClientPort != 2181 || c.MaxClientCnxns != 0 ||
 		c.TickTime != 3*time.Second || c.MinSessionTimeout != 6*time.Second || c.MaxSessionTimeout != time.Minute {
 		t.Errorf("%+v, %v", c, err)
 	}
 	c, err = parseText(t, sample)
-	if err != nil || len(c.Warnings) != 0 || c.MaxClientCnxns != 60 || c.TickTime != 2*time.Second || c.MinSessionTimeout != 4*time.Second || c.MaxSessionTimeout != 40*time.Second {
+	if err != nil || len(c.Warnings) != 0 || c.MaxClientCnxns != 60 || c.TickTime != 2*time.Second ||
+		c.MinSessionTimeout != 4*time.Second || c.MaxSessionTimeout != 40*time.Second {
 		t.Errorf("%+v, %v", c, err)
 	}
 	c, err = parseText(t, `dataDir=/a
@@ -71,10 +73,15 @@ DigestAuthenticationProvider.superDigest=super:hash
 snapshot.compression.method=gz
 server.1=localhost:2888:3888
 `)
-	want := Config{DataDir: "/a", DataLogDir: "/b", ClientPortAddress: "localhost", MaxClientCnxns: 60, TickTime: 3 * time.Second, MinSessionTimeout: time.Second,
-		MaxSessionTimeout: 2 * time.Second, SnapCount: 7, SnapBytes: 4 << 30, PreAllocBytes: 128 << 10, SnapRetainCount: 5, PurgeInterval: 24 * time.Hour, SnapshotGzip: true,
-		MaxBufferBytes: 4 << 20, OutstandingLimit: 55, Whitelist: []string{"stat", "ruok", "*"}, ExtendedTypes: true, SkipACL: true, SuperDigest: "super:hash",
-		ContainerInterval: time.Minute, Secure: Secure{FirstByte: 5 * time.Second}}
+	want := Config{
+		DataDir: "/a", DataLogDir: "/b", ClientPortAddress: "localhost",
+		MaxClientCnxns: 60, TickTime: 3 * time.Second, MinSessionTimeout: time.Second,
+		MaxSessionTimeout: 2 * time.Second, SnapCount: 7, SnapBytes: 4 << 30, PreAllocBytes: 128 << 10,
+		SnapRetainCount: 5, PurgeInterval: 24 * time.Hour, SnapshotGzip: true,
+		MaxBufferBytes: 4 << 20, OutstandingLimit: 55, Whitelist: []string{"stat", "ruok", "*"},
+		ExtendedTypes: true, SkipACL: true, SuperDigest: "super:hash",
+		ContainerInterval: time.Minute, Secure: Secure{FirstByte: 5 * time.Second},
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,12 +95,16 @@ server.1=localhost:2888:3888
 }
 
 func TestWarningsNameIgnoredAndCorrectedSettings(t *testing.T) {
-	c, err := parseText(t, "dataDir=data\nclientPort=2181\nfoo.bar=1\nmetricsProvider.maxQueueSize=5\nautopurge.snapRetainCount=1\nsnapCount=1\nsnapshot.compression.method=lzo\n")
+	c, err := parseText(t,
+		"dataDir=data\nclientPort=2181\nfoo.bar=1\nmetricsProvider.maxQueueSize=5\nautopurge.snapRetainCount=1\nsnapCount=1\nsnapshot.compression.method=lzo\n")
 	if err != nil {
 		t.Fatal(err)
 	}
 	all := strings.Join(c.Warnings, "\n")
-	for _, want := range []string{"foo.bar has no effect", "metricsProvider.maxQueueSize has no effect: the metrics have", "snapRetainCount=1 is too small", "snapCount=1", "lzo", "data is relative"} {
+	for _, want := range []string{
+		"foo.bar has no effect", "metricsProvider.maxQueueSize has no effect: the metrics have",
+		"snapRetainCount=1 is too small", "snapCount=1", "lzo", "data is relative",
+	} {
 		if strings.Count(all, want) != 1 {
 			t.Errorf("%q is not once in\n%s", want, all)
 		}
@@ -115,10 +126,12 @@ func TestBadConfigIsRefused(t *testing.T) {
 		{"dataDir=/a\nclientPort=1\nauthProvider.1=com.example.Provider", "authProvider.1=com.example.Provider: only"},
 		{"dataDir=/a\nclientPort=1\nenforce.auth.enabled=true", "enforce.auth.schemes must say"},
 		{"dataDir=/a\nclientPort=1\nssl.clientHostnameVerification=true", "not compared with their certificates"},
-		{"dataDir=/a\nclientPort=1\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2", "server.1, server.2, server.3: this configures an ensemble, but this server runs standalone; use Apache ZooKeeper"},
+		{"dataDir=/a\nclientPort=1\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2",
+			"server.1, server.2, server.3: this configures an ensemble, but this server runs standalone; use Apache ZooKeeper"},
 		{"dataDir=/a\nclientPort=1\ndynamicConfigFile=/x", "Apache ZooKeeper"},
 	} {
-		if _, err := parseText(t, c.text); !errors.Is(err, ErrConfig) || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "zoo.cfg") {
+		if _, err := parseText(t, c.text); !errors.Is(err, ErrConfig) ||
+			!strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "zoo.cfg") {
 			t.Errorf("%q: %v", c.text, err)
 		}
 	}
@@ -132,19 +145,26 @@ func TestBadConfigIsRefused(t *testing.T) {
 func TestSecureConfigIsParsed(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "zookeeper.properties")
 	text := "dataDir=/a\nclientPort=2181\nsecureClientPort=2182\nserverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n" +
-		"authProvider.x509=" + x509Provider + "\nauthProvider.sasl=" + saslProvider + "\nssl.keyStore.location=/a/keys.jks\nssl.keyStore.password=secret\n" +
+		"authProvider.x509=" + x509Provider + "\nauthProvider.sasl=" + saslProvider +
+		"\nssl.keyStore.location=/a/keys.jks\nssl.keyStore.password=secret\n" +
 		"ssl.trustStore.location=/a/trust.jks\nsessionRequireClientSASLAuth=true\njaasLoginRenew=3600000\nsuperUser=root\nsuperUser.2=admin\n"
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c, err := ParseConfig(path, kafkaOpts("-Xmx1g -Djava.security.auth.login.config=/a/jaas.conf -Dzookeeper.ssl.keyStore.password=other -Dzookeeper.ssl.clientAuth=want -Dzookeeper.client.secure=true"))
+	c, err := ParseConfig(path,
+		kafkaOpts(
+			"-Xmx1g -Djava.security.auth.login.config=/a/jaas.conf -Dzookeeper.ssl.keyStore.password=other -Dzookeeper.ssl.clientAuth=want -Dzookeeper.client.secure=true"))
 	if err != nil || len(c.Warnings) != 0 {
 		t.Fatal(err, c)
 	}
 	want := Secure{
-		Listen: true, Port: 2182, FirstByte: 5 * time.Second, CertificateACL: true, SASLACL: true, LoginConfig: "/a/jaas.conf", RequiredSchemes: []string{"sasl"},
+		Listen: true, Port: 2182, FirstByte: 5 * time.Second, CertificateACL: true,
+		SASLACL: true, LoginConfig: "/a/jaas.conf", RequiredSchemes: []string{"sasl"},
 		SuperUsers: []string{"root", "admin"},
-		SSL:        map[string]string{"ssl.keyStore.location": "/a/keys.jks", "ssl.keyStore.password": "secret", "ssl.trustStore.location": "/a/trust.jks", "ssl.clientAuth": "want"},
+		SSL: map[string]string{
+			"ssl.keyStore.location": "/a/keys.jks", "ssl.keyStore.password": "secret",
+			"ssl.trustStore.location": "/a/trust.jks", "ssl.clientAuth": "want",
+		},
 	}
 	c.Secure.Java = nil
 	if !reflect.DeepEqual(c.Secure, want) {
@@ -159,7 +179,8 @@ func TestBadSecureConfigPreventsTheStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	kerberos := filepath.Join(t.TempDir(), "jaas.conf")
-	if err := os.WriteFile(kerberos, []byte("Server { com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true; };"), 0o600); err != nil {
+	if err := os.WriteFile(kerberos,
+		[]byte("Server { com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true; };"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ text, want string }{

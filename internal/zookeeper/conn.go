@@ -24,8 +24,8 @@ const (
 	// also closes silent connections.
 	handshakeTimeout = 10 * time.Second
 
-	// lingerTimeout is how long a finished connection waits for the client to close it. Otherwise a reset could
-	// destroy the last answers.
+	// lingerTimeout is how long a finished connection waits for the client to close it. Otherwise a
+	// reset could destroy the last answers.
 	lingerTimeout = time.Second
 
 	// softBacklogBytes is the amount of unsent answers above which a connection's further requests
@@ -39,8 +39,8 @@ const (
 	readStepBytes = 64 << 10
 )
 
-// conn is a connection of a client. One goroutine reads requests and passes them to the event loop. The event loop
-// adds answers to out, and another goroutine writes them as long as there are any.
+// conn is a connection of a client. One goroutine reads requests and passes them to the event loop.
+// The event loop adds answers to out, and another goroutine writes them as long as there are any.
 type conn struct {
 	s      *Server
 	net    net.Conn
@@ -117,7 +117,8 @@ func (c *conn) String() string {
 // errFrame is returned for an invalid frame.
 var errFrame = errors.New("malformed frame")
 
-// read passes everything that the client sends to the event loop, until the client stops or the connection is closed.
+// read passes everything that the client sends to the event loop, until the client stops or the
+// connection is closed.
 func (c *conn) read() {
 	err := c.readAll()
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
@@ -314,8 +315,8 @@ func (c *conn) write() {
 	}
 }
 
-// halfClose tells the client that no more data follows. The reader closes the connection when the client has closed
-// it, or after lingerTimeout.
+// halfClose tells the client that no more data follows. The reader closes the connection when the
+// client has closed it, or after lingerTimeout.
 func (c *conn) halfClose() {
 	if tcp, ok := c.net.(interface{ CloseWrite() error }); !ok || tcp.CloseWrite() != nil {
 		c.close()

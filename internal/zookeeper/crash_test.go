@@ -88,7 +88,8 @@ func TestKillLosesNoAcknowledgedWrite(t *testing.T) {
 	}
 }
 
-// TestFullDiskStopsTheServer ends the server with a clear message, and nothing that was acknowledged is lost.
+// TestFullDiskStopsTheServer ends the server with a clear message, and nothing that was
+// acknowledged is lost.
 func TestFullDiskStopsTheServer(t *testing.T) {
 	ts := newServer(t)
 	p := ts.session(60000)
@@ -159,7 +160,8 @@ func TestNothingLeavesBeforeTheDisk(t *testing.T) {
 	}
 }
 
-// A register is one node, written and read by several clients; each operation has a beginning and an end.
+// A register is one node, written and read by several clients; each operation has a beginning and
+// an end.
 type registerInput struct {
 	node    int
 	write   bool
@@ -291,7 +293,9 @@ func TestHistoryWithCrashesIsLinearizable(t *testing.T) {
 		d := proto.NewDecoder(last.must(&proto.GetDataRequest{Path: fmt.Sprintf("/r%d", n)}))
 		out := registerOutput{value: string(d.Buffer())}
 		out.version = d.Stat().Version
-		history = append(history, porcupine.Operation{ClientId: clients, Input: registerInput{node: n}, Call: call, Output: out, Return: int64(time.Since(began))})
+		history = append(history, porcupine.Operation{
+			ClientId: clients, Input: registerInput{node: n}, Call: call, Output: out, Return: int64(time.Since(began)),
+		})
 	}
 	if res := porcupine.CheckOperationsTimeout(register, history, kit.Patience); res != porcupine.Ok {
 		t.Errorf("%d operations: %v", len(history), res)

@@ -129,8 +129,8 @@ func crashAt(t *testing.T, n int, rnd *rand.Rand) int {
 	return total
 }
 
-// churn writes until it is done or the server is. acked holds what was acknowledged last of each node, "" for deleted;
-// what came after and was not acknowledged has the same first letter.
+// churn writes until it is done or the server is. acked holds what was acknowledged last of each
+// node, "" for deleted; what came after and was not acknowledged has the same first letter.
 func churn(s *Server, acked map[string]string) {
 	nc, err := net.Dial("tcp", s.Addr().String())
 	if err != nil {
@@ -149,8 +149,10 @@ func churn(s *Server, acked map[string]string) {
 	for i := range 25 {
 		path, gone := fmt.Sprintf("/n%d", i), fmt.Sprintf("/g%d", i)
 		var b []byte
-		for _, r := range []proto.Request{create(path, "a"), create(gone, "b"), setData(path, "abc"), &proto.DeleteRequest{Path: gone, Version: -1},
-			create(path+"/kid", "k")} {
+		for _, r := range []proto.Request{
+			create(path, "a"), create(gone, "b"), setData(path, "abc"), &proto.DeleteRequest{Path: gone, Version: -1},
+			create(path+"/kid", "k"),
+		} {
 			b = p.encode(b, r)
 		}
 		if _, err := nc.Write(b); err != nil {

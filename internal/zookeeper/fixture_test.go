@@ -33,8 +33,10 @@ type testServer struct {
 }
 
 func testConfig() Config {
-	return Config{DataDir: "/zk", ClientPortAddress: "127.0.0.1", TickTime: 100 * time.Millisecond, MinSessionTimeout: 200 * time.Millisecond,
-		MaxSessionTimeout: time.Minute, PreAllocBytes: 1 << 20, ExtendedTypes: true, Whitelist: []string{"*"}}
+	return Config{
+		DataDir: "/zk", ClientPortAddress: "127.0.0.1", TickTime: 100 * time.Millisecond, MinSessionTimeout: 200 * time.Millisecond,
+		MaxSessionTimeout: time.Minute, PreAllocBytes: 1 << 20, ExtendedTypes: true, Whitelist: []string{"*"},
+	}
 }
 
 func newServer(t *testing.T, change ...func(*Config)) *testServer {
@@ -98,7 +100,8 @@ func (ts *testServer) crash() {
 	ts.start()
 }
 
-// kill ends the process between two changes of the disk, and starts the server on what it wrote, synced or not.
+// kill ends the process between two changes of the disk, and starts the server on what it wrote,
+// synced or not.
 func (ts *testServer) kill() {
 	ts.t.Helper()
 	ts.off.Store(true)

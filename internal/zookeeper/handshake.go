@@ -7,7 +7,8 @@ import (
 	"gregor/internal/zookeeper/tree"
 )
 
-// connect answers the first frame of a connection, which creates a session or continues an existing one.
+// connect answers the first frame of a connection, which creates a session or continues an existing
+// one.
 func (l *loop) connect(c *conn, r request) {
 	req, err := proto.DecodeConnectRequest(r.frame)
 	if err != nil {
@@ -19,7 +20,8 @@ func (l *loop) connect(c *conn, r request) {
 	if last := l.tree.Zxid(); req.LastZxidSeen > last {
 		// The client has seen transactions that this server lacks, for example after a restore from
 		// a backup. Serving it would make its view of the data go back in time.
-		l.s.log.Info("refusing a session: the client has already seen a later transaction, so it must use another server; if there is none, this data directory is outdated",
+		l.s.log.Info(
+			"refusing a session: the client has already seen a later transaction, so it must use another server; if there is none, this data directory is outdated",
 			"client", c.String(), "seen", hexOf(req.LastZxidSeen), "last", hexOf(last))
 		l.drop(c, r)
 		return

@@ -7,7 +7,8 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// Hooks replace the ports and the files of a server, so that it can run in a simulation. Each may be nil.
+// Hooks replace the ports and the files of a server, so that it can run in a simulation. Each may
+// be nil.
 type Hooks struct {
 	Listen func(ctx context.Context, addr string) (net.Listener, error) // nil: TCP
 	Disk   vfs.FS                                                       // nil: the operating system's file system

@@ -6,8 +6,9 @@ import (
 	"gregor/internal/base/wake"
 )
 
-// requestLimiter blocks readers while too many requests wait for an answer. A connection without a waiting request may always
-// send one, so that no client can block the others (ZooKeeper's globalOutstandingLimit).
+// requestLimiter blocks readers while too many requests wait for an answer. A connection without a
+// waiting request may always send one, so that no client can block the others (ZooKeeper's
+// globalOutstandingLimit).
 type requestLimiter struct {
 	mu       sync.Mutex
 	limit    int // the maximum of unanswered requests over all connections
@@ -35,7 +36,8 @@ func (g *requestLimiter) mayEnter(p *connLimit, n int) bool {
 	return p.requests == 0 || p.requests < g.share && g.requests < g.limit && g.bytes+int64(n) <= g.maxBytes
 }
 
-// enter waits until a request of n bytes may be handled. It returns false if the connection was closed.
+// enter waits until a request of n bytes may be handled. It returns false if the connection was
+// closed.
 func (g *requestLimiter) enter(p *connLimit, n int) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

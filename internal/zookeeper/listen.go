@@ -35,8 +35,8 @@ type port struct {
 	firstByte time.Duration
 }
 
-// listen opens the ports for clients: clientPort, secureClientPort, or both in this order. It reads the certificates
-// first.
+// listen opens the ports for clients: clientPort, secureClientPort, or both in this order. It reads
+// the certificates first.
 func listen(ctx context.Context, c Config, log *slog.Logger) (ports []*port, err error) {
 	s := c.Secure
 	var server *tls.Server
@@ -139,7 +139,8 @@ func explainDir(err error) error {
 	var path *fs.PathError
 	switch {
 	case errors.As(err, &locked):
-		return fmt.Errorf("%w: %s is held by %s; stop it, or use another dataDir", ErrDirInUse, filepath.Dir(locked.Path), holder.OfLock(locked.PID))
+		return fmt.Errorf("%w: %s is held by %s; stop it, or use another dataDir",
+			ErrDirInUse, filepath.Dir(locked.Path), holder.OfLock(locked.PID))
 	case errors.As(err, &path):
 		return fmt.Errorf("%w; this user must be able to create dataDir and dataLogDir and write to them", err)
 	}

@@ -88,7 +88,8 @@ func TestClientLibraryWorks(t *testing.T) {
 	if err != nil || len(res) != 3 {
 		t.Fatal(res, err)
 	}
-	if _, err := c.Multi(&zk.SetDataRequest{Path: "/c", Data: []byte("3"), Version: 0}, &zk.DeleteRequest{Path: "/d", Version: -1}); !errors.Is(err, zk.ErrBadVersion) {
+	if _, err := c.Multi(&zk.SetDataRequest{Path: "/c", Data: []byte("3"), Version: 0},
+		&zk.DeleteRequest{Path: "/d", Version: -1}); !errors.Is(err, zk.ErrBadVersion) {
 		t.Fatal(err)
 	}
 	if data, stat, err := other.Get("/c"); err != nil || string(data) != "2" || stat.Version != 1 {
@@ -116,7 +117,8 @@ func TestClientLibraryWorks(t *testing.T) {
 	})
 }
 
-// TestManySessionsOpenAndClose opens sessions by the thousand, each with an ephemeral node, and ends them all.
+// TestManySessionsOpenAndClose opens sessions by the thousand, each with an ephemeral node, and
+// ends them all.
 func TestManySessionsOpenAndClose(t *testing.T) {
 	n := kit.Size(200, 2000)
 	ts := newServer(t)
@@ -132,7 +134,8 @@ func TestManySessionsOpenAndClose(t *testing.T) {
 			t.Fatal(h)
 		}
 	}
-	if got := ts.word("mntr"); !strings.Contains(got, fmt.Sprintf("zk_ephemerals_count\t%d\n", n)) || !strings.Contains(got, fmt.Sprintf("zk_global_sessions\t%d\n", n)) {
+	if got := ts.word("mntr"); !strings.Contains(got, fmt.Sprintf("zk_ephemerals_count\t%d\n", n)) ||
+		!strings.Contains(got, fmt.Sprintf("zk_global_sessions\t%d\n", n)) {
 		t.Fatal(got)
 	}
 	for _, p := range all {
@@ -147,7 +150,8 @@ func TestManySessionsOpenAndClose(t *testing.T) {
 	}
 }
 
-// TestManyWatchesDoNotBlockOtherClients sets a hundred thousand watches, fires them all, and has another client served meanwhile.
+// TestManyWatchesDoNotBlockOtherClients sets a hundred thousand watches, fires them all, and has
+// another client served meanwhile.
 func TestManyWatchesDoNotBlockOtherClients(t *testing.T) {
 	clients, each := 10, kit.Size(500, 10_000)
 	ts := newServer(t)
@@ -204,7 +208,8 @@ func TestManyWatchesDoNotBlockOtherClients(t *testing.T) {
 	}
 }
 
-// TestSlowReaderUsesBoundedMemory has a client that asks for much more than it reads: the server keeps little for it, and serves others.
+// TestSlowReaderUsesBoundedMemory has a client that asks for much more than it reads: the server
+// keeps little for it, and serves others.
 func TestSlowReaderUsesBoundedMemory(t *testing.T) {
 	ts := newServer(t)
 	other := ts.session(60000)
@@ -233,7 +238,8 @@ func TestSlowReaderUsesBoundedMemory(t *testing.T) {
 	}
 }
 
-// TestWatcherThatDoesNotReadIsDisconnected ends the connection of a client that lets its watch events pile up.
+// TestWatcherThatDoesNotReadIsDisconnected ends the connection of a client that lets its watch
+// events pile up.
 func TestWatcherThatDoesNotReadIsDisconnected(t *testing.T) {
 	ts := newServer(t)
 	deaf := ts.session(60000)
@@ -307,7 +313,9 @@ func TestMalformedFrameClosesOnlyItsConnection(t *testing.T) {
 	}
 	p := ts.session(60000)
 	for name, b := range map[string]string{"nothing": "", "garbage": "\x7f\xff\xff\xffxxxx", "negative": "\xff\xff\xff\xf0"} {
-		for _, op := range []proto.Op{proto.OpCreate, proto.OpMulti, proto.OpGetData, proto.OpSetWatches, proto.OpMultiRead, proto.OpSetACL, proto.OpAddWatch} {
+		for _, op := range []proto.Op{
+			proto.OpCreate, proto.OpMulti, proto.OpGetData, proto.OpSetWatches, proto.OpMultiRead, proto.OpSetACL, proto.OpAddWatch,
+		} {
 			p.xid++
 			p.frame(append(proto.RequestHeader{Xid: p.xid, Op: op}.Append(nil), b...))
 			if h, _ := p.receive(); h.Xid != p.xid || h.Err != proto.MarshallingError && h.Err != proto.OK {
@@ -319,7 +327,8 @@ func TestMalformedFrameClosesOnlyItsConnection(t *testing.T) {
 	kit.Until(t, "no request waits", func() bool { return ts.limiter.waiting() == 0 }) // a request counts until after its answer is sent
 }
 
-// TestConnectionsOfOneAddressAreLimited refuses more connections than are allowed, and takes new ones when old ones end.
+// TestConnectionsOfOneAddressAreLimited refuses more connections than are allowed, and takes new
+// ones when old ones end.
 func TestConnectionsOfOneAddressAreLimited(t *testing.T) {
 	ts := newServer(t, func(c *Config) { c.MaxClientCnxns = 3 })
 	var all []*peer

@@ -23,7 +23,8 @@ func readUsers(s Secure) (*users, error) {
 		props[sasl.LoginConfigKey] = s.LoginConfig
 	}
 	passwords, err := secure.Users(props, s.section())
-	if secure.IsAbsent(err) && !s.SASLACL && (s.Section == "" || s.LoginConfig == "") { // the JAAS file may be meant only for brokers or clients
+	// The JAAS file may be meant only for brokers or clients.
+	if secure.IsAbsent(err) && !s.SASLACL && (s.Section == "" || s.LoginConfig == "") {
 		return nil, nil
 	}
 	if secure.IsAbsent(err) {
@@ -111,7 +112,9 @@ func (l *loop) authenticated(c *conn) bool {
 // refuseAnonymous answers a request of a client that should have authenticated before.
 func (l *loop) refuseAnonymous(c *conn, r request, h proto.RequestHeader) {
 	if l.s.refused.shouldLog(c.remote.Addr(), "anonymous", time.Now()) {
-		l.s.log.Warn("closing a connection: the client has not authenticated", "client", c.String(), "required", l.s.config.Secure.RequiredSchemes)
+		l.s.log.Warn("closing a connection: the client has not authenticated",
+			"client", c.String(), "required", l.s.config.Secure.RequiredSchemes)
 	}
-	l.replyAt(c, r, replyInfo{op: opName(h.Op), cxid: h.Xid, end: true}, proto.ReplyHeader{Xid: h.Xid, Err: proto.SessionClosedNeedsSASL}, nil)
+	l.replyAt(c, r, replyInfo{op: opName(h.Op), cxid: h.Xid, end: true},
+		proto.ReplyHeader{Xid: h.Xid, Err: proto.SessionClosedNeedsSASL}, nil)
 }

@@ -5,8 +5,9 @@ import "crypto/subtle"
 const (
 	passwordBytes = 16
 
-	// superSecret is the constant ZooKeeperServer.superSecret. It is not secret. With the same value, clients can
-	// continue their sessions when Apache ZooKeeper takes over the data directory, and vice versa.
+	// superSecret is the constant ZooKeeperServer.superSecret. It is not secret. With the same
+	// value, clients can continue their sessions when Apache ZooKeeper takes over the data
+	// directory, and vice versa.
 	superSecret = 0xB3415C00
 )
 

@@ -43,8 +43,8 @@ func (l *loop) refuse(c *conn, frame []byte, err error) {
 		return
 	}
 	what := "closing a connection"
-	// A ZooKeeper session request starts with protocol version 0. A Kafka request starts with its key, usually
-	// ApiVersions (18).
+	// A ZooKeeper session request starts with protocol version 0. A Kafka request starts with its
+	// key, usually ApiVersions (18).
 	if len(frame) >= 2 && frame[0] == 0 && frame[1] == 18 {
 		what = "closing a connection: the client uses Kafka's protocol, but this is a ZooKeeper server; connect to the port of a broker"
 	}

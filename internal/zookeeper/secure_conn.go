@@ -123,7 +123,8 @@ func (c *conn) secure() (err error) {
 	return err
 }
 
-// linger lets the client read why it was refused. Unread data would make the system reset the connection at once.
+// linger lets the client read why it was refused. Unread data would make the system reset the
+// connection at once.
 func (c *secureConn) linger() {
 	if tcp, ok := c.Conn.(interface{ CloseWrite() error }); ok && tcp.CloseWrite() == nil {
 		_ = c.SetReadDeadline(time.Now().Add(lingerTimeout))

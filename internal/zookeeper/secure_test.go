@@ -162,7 +162,8 @@ func TestBadTLSClientsAreToldWhy(t *testing.T) {
 		t.Error("a client without TLS is accepted")
 	}
 	kit.AwaitText(t, ts.logs.String, "it must do so at secureClientPort")
-	if _, err := connect(t, ts.Addr(), tlsDialer(t, ca.File, good)); err == nil || !strings.Contains(err.Error(), "connect to its secureClientPort") {
+	if _, err := connect(t, ts.Addr(), tlsDialer(t, ca.File, good)); err == nil ||
+		!strings.Contains(err.Error(), "connect to its secureClientPort") {
 		t.Errorf("TLS at the other port: %v", err)
 	}
 	_ = stalled.SetReadDeadline(time.Now().Add(kit.Patience))
@@ -254,11 +255,13 @@ func TestLoginIdentifiesAClient(t *testing.T) {
 	if _, _, err := super.Get("/alice"); err != nil {
 		t.Errorf("the user super: %v", err)
 	}
-	if _, err := connect(t, ts.Addr(), as("alice", "wrong")); err == nil || !strings.Contains(err.Error(), "user alice cannot log in at ZooKeeper: wrong user or password") {
+	if _, err := connect(t, ts.Addr(), as("alice", "wrong")); err == nil ||
+		!strings.Contains(err.Error(), "user alice cannot log in at ZooKeeper: wrong user or password") {
 		t.Errorf("a wrong password: %v", err)
 	}
 	kit.AwaitText(t, ts.logs.String, "a client cannot log in")
-	if _, err := connect(t, newServer(t).Addr(), as("alice", "alice-secret")); err == nil || !strings.Contains(err.Error(), "the server has no logins") {
+	if _, err := connect(t, newServer(t).Addr(), as("alice", "alice-secret")); err == nil ||
+		!strings.Contains(err.Error(), "the server has no logins") {
 		t.Errorf("a server without users: %v", err)
 	}
 }

@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	// waitingBytes is the maximum size of all requests that wait for an answer. A connection without a waiting
-	// request may still send one (ZooKeeper's largeRequestMaxBytes).
+	// waitingBytes is the maximum size of all requests that wait for an answer. A connection
+	// without a waiting request may still send one (ZooKeeper's largeRequestMaxBytes).
 	waitingBytes = 100 << 20
 
 	acceptPause = 10 * time.Millisecond
@@ -59,9 +59,9 @@ type Server struct {
 	number  uint64             // number of the newest connection
 }
 
-// Start opens the data directory and the client port, and serves clients until Close. ctx limits only the start.
-// Errors name the setting to change. If another process uses the directory or the port, the error wraps ErrDirInUse
-// or ErrPortInUse.
+// Start opens the data directory and the client port, and serves clients until Close. ctx limits
+// only the start. Errors name the setting to change. If another process uses the directory or the
+// port, the error wraps ErrDirInUse or ErrPortInUse.
 func Start(ctx context.Context, c Config, log *slog.Logger) (*Server, error) {
 	return start(ctx, c, log, c.Hooks.disk())
 }
@@ -72,7 +72,8 @@ func start(ctx context.Context, c Config, log *slog.Logger, fsys vfs.FS) (_ *Ser
 	}
 	s := &Server{
 		config: c.withDefaults(), log: log, inbox: make(chan event, 1024), synced: make(chan struct{}, 1),
-		quit: make(chan struct{}), done: make(chan struct{}), started: time.Now(), clients: map[netip.Addr]int{}, open: map[*conn]struct{}{},
+		quit: make(chan struct{}), done: make(chan struct{}), started: time.Now(),
+		clients: map[netip.Addr]int{}, open: map[*conn]struct{}{},
 	}
 	if s.config.DataDir == "" {
 		return nil, fmt.Errorf("%w: dataDir is not set", ErrConfig)
@@ -134,8 +135,10 @@ func (s *Server) Certificates() []tls.Used { return s.certificates.Certificates(
 func (s *Server) newLoop(ctx context.Context, store *storage.Store) (*loop, error) {
 	secure := &s.config.Secure
 	opts := tree.Options{
-		SuperDigest: s.config.SuperDigest, SkipACL: s.config.SkipACL, TTLNodes: s.config.ExtendedTypes, ReconfigEnabled: s.config.ReconfigEnabled,
-		SASL: secure.SASLACL, X509: secure.CertificateACL, SuperUsers: secure.SuperUsers, SuperSubject: secure.SuperSubject, AnySASLUser: secure.AnySASLUser,
+		SuperDigest: s.config.SuperDigest, SkipACL: s.config.SkipACL,
+		TTLNodes: s.config.ExtendedTypes, ReconfigEnabled: s.config.ReconfigEnabled,
+		SASL: secure.SASLACL, X509: secure.CertificateACL, SuperUsers: secure.SuperUsers,
+		SuperSubject: secure.SuperSubject, AnySASLUser: secure.AnySASLUser,
 	}
 	loaded, replayed, err := load(ctx, store, opts, s.log)
 	if err != nil {
@@ -161,7 +164,8 @@ func (s *Server) newLoop(ctx context.Context, store *storage.Store) (*loop, erro
 		l.closeSession(id, 0)
 	}
 	counts := l.tree.Counts()
-	s.log.Info("ZooKeeper server started", "address", strings.Join(addresses(s.ports), ", "), "data_dir", s.config.DataDir, "zxid", hexOf(l.tree.Zxid()),
+	s.log.Info("ZooKeeper server started", "address", strings.Join(addresses(s.ports), ", "),
+		"data_dir", s.config.DataDir, "zxid", hexOf(l.tree.Zxid()),
 		"nodes", counts.Nodes, "sessions", counts.Sessions, "replayed", replayed, "took", time.Since(s.started).Round(time.Microsecond),
 		"version", buildinfo.Version())
 	return l, nil
@@ -177,7 +181,8 @@ func (s *Server) serve(l *loop, accepting *sync.WaitGroup) {
 		c.close()
 	}
 	s.goroutines.Wait()
-	// Do not write a snapshot: that takes seconds for a large tree, and the next start can read the log as quickly.
+	// Do not write a snapshot: that takes seconds for a large tree, and the next start can read the
+	// log as quickly.
 	err := s.reason()
 	closeErr := l.store.Close()
 	if err == nil {
@@ -236,7 +241,8 @@ func (s *Server) admitConn(nc net.Conn) {
 		s.counters.rejected.Add(1)
 		s.overLimit.Note(health.ConnectionsLimited, "maxCnxns", c.remote.Addr().String()+" was refused")
 		if s.refused.shouldLog(c.remote.Addr(), "maxCnxns", time.Now()) {
-			s.log.Warn("refusing a connection: the server has too many; raise maxCnxns if they are needed", "address", c.remote.Addr().String(), "limit", most)
+			s.log.Warn("refusing a connection: the server has too many; raise maxCnxns if they are needed",
+				"address", c.remote.Addr().String(), "limit", most)
 		}
 		_ = nc.Close()
 		return
@@ -246,7 +252,8 @@ func (s *Server) admitConn(nc net.Conn) {
 		s.mu.Unlock()
 		s.counters.rejected.Add(1)
 		s.overLimit.Note(health.ConnectionsLimited, "maxClientCnxns", c.remote.Addr().String()+" was refused")
-		s.log.Warn("refusing a connection: its address has too many; raise maxClientCnxns if they are needed", "address", c.remote.Addr().String(), "limit", limit)
+		s.log.Warn("refusing a connection: its address has too many; raise maxClientCnxns if they are needed",
+			"address", c.remote.Addr().String(), "limit", limit)
 		_ = nc.Close()
 		return
 	}
@@ -289,7 +296,9 @@ func (s *Server) onDisk(zxid int64) {
 
 // fail stops the server after a disk error. No further changes are acknowledged.
 func (s *Server) fail(err error) {
-	s.stop(fmt.Errorf("the server stops because a write to its disk failed; all acknowledged changes are on disk. Start it again when the disk works: %w", err))
+	s.stop(fmt.Errorf(
+		"the server stops because a write to its disk failed; all acknowledged changes are on disk. Start it again when the disk works: %w",
+		err))
 }
 
 func (s *Server) stop(err error) {
@@ -339,8 +348,8 @@ func (s *Server) SecureAddr() net.Addr {
 	return nil
 }
 
-// Done returns a channel that is closed when the server has stopped, after Close or because of an error. Err then
-// returns the reason.
+// Done returns a channel that is closed when the server has stopped, after Close or because of an
+// error. Err then returns the reason.
 func (s *Server) Done() <-chan struct{} { return s.done }
 
 // Err returns why the server stopped. It returns nil while the server is running and after Close.

@@ -16,7 +16,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestUsedPortOrDirectoryIsRefused refuses a second server on the same port or directory, and says who is there.
+// TestUsedPortOrDirectoryIsRefused refuses a second server on the same port or directory, and says
+// who is there.
 func TestUsedPortOrDirectoryIsRefused(t *testing.T) {
 	c := testConfig()
 	c.DataDir = t.TempDir()
@@ -53,8 +54,8 @@ func TestUsedPortOrDirectoryIsRefused(t *testing.T) {
 	}
 }
 
-// TestSnapshotsAreTakenAndPurged writes so much that snapshots are taken and old files purged, while clients go on; a start reads the
-// last one.
+// TestSnapshotsAreTakenAndPurged writes so much that snapshots are taken and old files purged,
+// while clients go on; a start reads the last one.
 func TestSnapshotsAreTakenAndPurged(t *testing.T) {
 	for _, gzip := range []bool{false, true} {
 		ts := newServer(t, func(c *Config) {
@@ -118,7 +119,8 @@ func (ts *testServer) files(dir string) (names []string) {
 	return names
 }
 
-// TestContainersAndTTLNodesExpire deletes containers when they are empty, and nodes whose time is over.
+// TestContainersAndTTLNodesExpire deletes containers when they are empty, and nodes whose time is
+// over.
 func TestContainersAndTTLNodesExpire(t *testing.T) {
 	ts := newServer(t, func(c *Config) { c.ContainerInterval = 20 * time.Millisecond })
 	p := ts.session(60000)
@@ -165,8 +167,8 @@ func TestMissingLogPreventsTheStart(t *testing.T) {
 	}
 }
 
-// TestApachesFilesAreLoaded opens a directory that Apache ZooKeeper 3.8.4 wrote: a snapshot, and a log behind it, whose digests
-// it compares.
+// TestApachesFilesAreLoaded opens a directory that Apache ZooKeeper 3.8.4 wrote: a snapshot, and a
+// log behind it, whose digests it compares.
 func TestApachesFilesAreLoaded(t *testing.T) {
 	c := testConfig()
 	c.DataDir = t.TempDir()
@@ -191,7 +193,8 @@ func TestApachesFilesAreLoaded(t *testing.T) {
 	}
 }
 
-// TestLargeNodesSurviveARestart has paths and data larger than is common, which a restart must read from a snapshot and from the log.
+// TestLargeNodesSurviveARestart has paths and data larger than is common, which a restart must read
+// from a snapshot and from the log.
 func TestLargeNodesSurviveARestart(t *testing.T) {
 	ts := newServer(t, func(c *Config) { c.MaxBufferBytes, c.SnapCount = 8<<20, 4 })
 	p := ts.session(60000)

@@ -93,7 +93,8 @@ func TestOnlySilentSessionsExpire(t *testing.T) {
 	watcher := ts.session(60000)
 	watcher.must(exists("/silent", true))
 	h, body := watcher.receive()
-	if e := proto.NewDecoder(body).WatcherEvent(); h.Xid != proto.XidNotification || e.Type != proto.EventNodeDeleted || e.Path != "/silent" {
+	if e := proto.NewDecoder(body).WatcherEvent(); h.Xid != proto.XidNotification ||
+		e.Type != proto.EventNodeDeleted || e.Path != "/silent" {
 		t.Fatal(h, e)
 	}
 	silent.closed()

@@ -16,8 +16,9 @@ const (
 	irrelevant         // accepted; it has no meaning in this server
 )
 
-// setting is a group of settings in zoo.cfg with the same effect for the same reason. A name that ends with * stands
-// for all names with that prefix. off is the value that disables the setting; it then has no effect.
+// setting is a group of settings in zoo.cfg with the same effect for the same reason. A name that
+// ends with * stands for all names with that prefix. off is the value that disables the setting; it
+// then has no effect.
 type setting struct {
 	names  string
 	off    string
@@ -41,23 +42,31 @@ var settings = []setting{
 		"enforce.auth.enabled enforce.auth.schemes sessionRequireClientSASLAuth",
 		"", works, "as in ZooKeeper"},
 	{"java.security.auth.login.config", "", works, "it names the file with the users of SASL; KAFKA_OPTS may have it instead"},
-	{"metricsProvider.className metricsProvider.httpHost metricsProvider.httpPort", "", works, "with `PrometheusMetricsProvider`; other classes serve nothing"},
-	{"ssl.crl.location ssl.ocsp.responder.url ssl.revocation.scope ssl.revocation.soft.fail ssl.allow.sha1.signatures", "", works, "as for brokers; Apache ZooKeeper does not have them"},
-	{"requireClientAuthScheme", "", works, "the same as `enforce.auth.schemes` with `enforce.auth.enabled=true`; Apache ZooKeeper ignores it"},
+	{"metricsProvider.className metricsProvider.httpHost metricsProvider.httpPort",
+		"", works, "with `PrometheusMetricsProvider`; other classes serve nothing"},
+	{"ssl.crl.location ssl.ocsp.responder.url ssl.revocation.scope ssl.revocation.soft.fail ssl.allow.sha1.signatures",
+		"", works, "as for brokers; Apache ZooKeeper does not have them"},
+	{"requireClientAuthScheme", "", works,
+		"the same as `enforce.auth.schemes` with `enforce.auth.enabled=true`; Apache ZooKeeper ignores it"},
 
-	{"server.* dynamicConfigFile", "", refused, "this server runs standalone; one `server.N` line is accepted. Use Apache ZooKeeper for an ensemble"},
-	{"metricsProvider.httpsPort metricsProvider.ssl.*", "", refused, "the metrics are served without TLS; remove it, and set metricsProvider.httpHost to an address that only your monitoring reaches"},
-	{"ssl.clientHostnameVerification", "false", refused, "the addresses of clients are not compared with their certificates; remove it, and use ACLs with the scheme x509"},
+	{"server.* dynamicConfigFile", "", refused,
+		"this server runs standalone; one `server.N` line is accepted. Use Apache ZooKeeper for an ensemble"},
+	{"metricsProvider.httpsPort metricsProvider.ssl.*", "", refused,
+		"the metrics are served without TLS; remove it, and set metricsProvider.httpHost to an address that only your monitoring reaches"},
+	{"ssl.clientHostnameVerification", "false", refused,
+		"the addresses of clients are not compared with their certificates; remove it, and use ACLs with the scheme x509"},
 	{"ssl.*", "", refused, "this TLS setting is not supported; remove it"},
 	{"DigestAuthenticationProvider.enabled", "true", refused, "digest authentication cannot be disabled; remove it"},
 	{"DigestAuthenticationProvider.digestAlg", "SHA1", refused, "ACLs use SHA1 hashes; remove it, and set ACLs with other hashes again"},
 	{"audit.enable", "false", refused, "there is no audit log; remove it if you do not need one"},
-	{"datadir.autocreate db.autocreate", "true", refused, "an empty directory always becomes a new server; remove it, and make sure that dataDir is mounted before the start"},
+	{"datadir.autocreate db.autocreate", "true", refused,
+		"an empty directory always becomes a new server; remove it, and make sure that dataDir is mounted before the start"},
 
 	{"admin.*", "", unsupported, "there is no admin server yet; set `admin.enableServer=false` to avoid this warning"},
 	{"metricsProvider.*", "", unsupported, "the metrics have no other settings"},
 	{"enforceQuota", "false", unsupported, "quotas of znodes are stored but not enforced"},
-	{"connection_throttle_* request_throttle_* throttled_op_wait_time request_stale_connection_check request_stale_latency_check", "", unsupported,
+	{"connection_throttle_* request_throttle_* throttled_op_wait_time request_stale_connection_check request_stale_latency_check",
+		"", unsupported,
 		"clients are not throttled; globalOutstandingLimit limits the waiting requests"},
 
 	{"initLimit syncLimit electionAlg electionPortBindRetry peerType group.* weight.* quorum.* sslQuorum portUnification ssl.quorum.* " +
@@ -66,11 +75,13 @@ var settings = []setting{
 		"oraclePath ensembleAuthName enableEagerACLCheck tcpKeepAlive commitLogCount snapshotSizeFactor forward_learner_requests_to_commit_processor_disabled " +
 		"skipLearnerRequestToNextProcessor version",
 		"", irrelevant, "it is for the servers of an ensemble"},
-	{"jaasLoginRenew requireKerberosConfig kerberos.* sasl.* security.*", "", irrelevant, "it is for Kerberos, which is not supported, or for clients"},
+	{"jaasLoginRenew requireKerberosConfig kerberos.* sasl.* security.*",
+		"", irrelevant, "it is for Kerberos, which is not supported, or for clients"},
 	{"client.certReload sslQuorumReloadCertFiles", "", irrelevant, "a changed store is always used for new connections"},
 	{"ssl.hostnameVerification ssl.allowReverseDnsLookup", "", irrelevant, "it is for clients and for the servers of an ensemble"},
 	{"ssl.sslProvider", "", irrelevant, "it chooses a library of Java"},
-	{"fips-mode", "", irrelevant, "it changes how clients and the servers of an ensemble log in and check names, and nothing in a standalone server"},
+	{"fips-mode", "", irrelevant,
+		"it changes how clients and the servers of an ensemble log in and check names, and nothing in a standalone server"},
 	{"forceSync forceSnapshotSync flushDelay maxWriteQueuePollTime maxBatchSize fsync.warningthresholdms txnLogSizeLimitInKb",
 		"", irrelevant, "each change is on disk before it is acknowledged; all waiting changes share one fsync, without a delay"},
 	{"digest.enabled closeSessionTxn.enabled serializeLastProcessedZxid.enabled snapshot.trust.empty emulate353TTLNodes",
@@ -128,7 +139,8 @@ func (r *reader) checkUnusedKeys() {
 	}
 }
 
-// servers refuses a configuration of several servers. As in ZooKeeper, a single server.N line means standalone.
+// servers refuses a configuration of several servers. As in ZooKeeper, a single server.N line means
+// standalone.
 func (r *reader) servers() {
 	var list []string
 	for k := range r.props {
@@ -144,6 +156,8 @@ func (r *reader) servers() {
 		return
 	}
 	if r.err == nil {
-		r.err = fmt.Errorf("%s: this configures an ensemble, but this server runs standalone; use Apache ZooKeeper instead: brokers connect to it with the same zookeeper.connect", strings.Join(list, ", "))
+		r.err = fmt.Errorf(
+			"%s: this configures an ensemble, but this server runs standalone; use Apache ZooKeeper instead: brokers connect to it with the same zookeeper.connect",
+			strings.Join(list, ", "))
 	}
 }

@@ -80,10 +80,12 @@ func TestSettingsHaveTheirListedEffect(t *testing.T) {
 				}
 				c, err := parseText(t, "dataDir=/a\nclientPort=1\n"+key+"="+value)
 				on := value != s.off
-				if refuse := s.effect == refused && on; refuse != errors.Is(err, ErrConfig) || refuse && !strings.Contains(err.Error(), key) {
+				if refuse := s.effect == refused && on; refuse != errors.Is(err, ErrConfig) ||
+					refuse && !strings.Contains(err.Error(), key) {
 					t.Errorf("%s=%s: %v", key, value, err)
 				}
-				if warn := s.effect == unsupported && on; err == nil && warn != (len(c.Warnings) == 1 && strings.Contains(c.Warnings[0], key)) {
+				if warn := s.effect == unsupported && on; err == nil &&
+					warn != (len(c.Warnings) == 1 && strings.Contains(c.Warnings[0], key)) {
 					t.Errorf("%s=%s warns %q", key, value, c.Warnings)
 				}
 			}

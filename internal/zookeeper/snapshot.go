@@ -9,14 +9,14 @@ import (
 	"gregor/internal/zookeeper/tree"
 )
 
-// snapshotChunkBytes is approximately how much the event loop encodes at once. It handles requests between two
-// chunks.
+// snapshotChunkBytes is approximately how much the event loop encodes at once. It handles requests
+// between two chunks.
 const snapshotChunkBytes = 128 << 10
 
 var errSnapshotAborted = errors.New("the server stopped during the snapshot")
 
-// snapshotter writes a snapshot while the event loop continues. Its goroutine asks for a chunk, the event loop
-// encodes the next nodes, and the goroutine writes them.
+// snapshotter writes a snapshot while the event loop continues. Its goroutine asks for a chunk, the
+// event loop encodes the next nodes, and the goroutine writes them.
 type snapshotter struct {
 	snap   *tree.Snapshot
 	want   chan struct{}

@@ -20,8 +20,8 @@ import (
 // reported version string, where tools look for it.
 const version = "3.8.4"
 
-// words maps each four-letter monitoring command to its handler (ZooKeeper's class FourLetterCommands). The output is the same as Apache ZooKeeper's, because
-// scripts read it.
+// words maps each four-letter monitoring command to its handler (ZooKeeper's class
+// FourLetterCommands). The output is the same as Apache ZooKeeper's, because scripts read it.
 var words = map[string]func(*loop, *conn, *strings.Builder){
 	"conf": (*loop).wordConf, "cons": (*loop).wordCons, "crst": (*loop).wordCrst, "dirs": (*loop).wordDirs, "dump": (*loop).wordDump,
 	"envi": (*loop).wordEnvi, "isro": (*loop).wordIsro, "mntr": (*loop).wordMntr, "ruok": (*loop).wordRuok, "srst": (*loop).wordSrst,
@@ -97,7 +97,8 @@ func (l *loop) server(b *strings.Builder) {
 	s := &l.s.counters
 	fmt.Fprintf(b, "Latency min/avg/max: %d/%s/%d\n", l.latency.least(), javafloat.Format(l.latency.average(), 64), l.latency.max)
 	fmt.Fprintf(b, "Received: %d\nSent: %d\nConnections: %d\n", s.received.Load(), s.sent.Load(), len(l.conns))
-	fmt.Fprintf(b, "Outstanding: %d\nZxid: %s\nMode: standalone\nNode count: %d\n", l.s.limiter.waiting(), hexOf(l.tree.Zxid()), l.nodeCount())
+	fmt.Fprintf(b, "Outstanding: %d\nZxid: %s\nMode: standalone\nNode count: %d\n",
+		l.s.limiter.waiting(), hexOf(l.tree.Zxid()), l.nodeCount())
 }
 
 // nodeCount returns the number of znodes as ZooKeeper reports it. ZooKeeper counts the root twice,
@@ -173,7 +174,8 @@ func (l *loop) wordConf(_ *conn, b *strings.Builder) {
 		}
 		return filepath.Join(d, "version-2")
 	}
-	fmt.Fprintf(b, "clientPort=%d\nsecureClientPort=%d\ndataDir=%s\ndataDirSize=%d\ndataLogDir=%s\ndataLogSize=%d\n", plain, secured, dir(c.DataDir), snapshots, dir(c.DataLogDir), log)
+	fmt.Fprintf(b, "clientPort=%d\nsecureClientPort=%d\ndataDir=%s\ndataDirSize=%d\ndataLogDir=%s\ndataLogSize=%d\n",
+		plain, secured, dir(c.DataDir), snapshots, dir(c.DataLogDir), log)
 	fmt.Fprintf(b, "tickTime=%d\nmaxClientCnxns=%d\nminSessionTimeout=%d\nmaxSessionTimeout=%d\nclientPortListenBacklog=-1\nserverId=0\n",
 		c.TickTime.Milliseconds(), c.MaxClientCnxns, c.MinSessionTimeout.Milliseconds(), c.MaxSessionTimeout.Milliseconds())
 }
@@ -195,8 +197,10 @@ func (l *loop) wordDump(c *conn, b *strings.Builder) {
 			fmt.Fprintf(b, "\t%s\n", path)
 		}
 	}
-	// ZooKeeper groups connections by expiry time. Here they end with their sessions, so there is one group.
-	fmt.Fprintf(b, "Connections dump:\nConnections Sets (1)/(%d):\n%d expire at %s:\n", len(l.conns), len(l.conns), javaDate(time.Now().Add(l.s.config.MaxSessionTimeout)))
+	// ZooKeeper groups connections by expiry time. Here they end with their sessions, so there is
+	// one group.
+	fmt.Fprintf(b, "Connections dump:\nConnections Sets (1)/(%d):\n%d expire at %s:\n",
+		len(l.conns), len(l.conns), javaDate(time.Now().Add(l.s.config.MaxSessionTimeout)))
 	for _, other := range l.byNumber() {
 		fmt.Fprintf(b, "\tip: %s sessionId: %s\n", other, hexOf(other.session))
 	}
@@ -211,8 +215,10 @@ func (l *loop) wordEnvi(_ *conn, b *strings.Builder) {
 	}
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	fmt.Fprintf(b, "Environment:\nzookeeper.version=%s\nhost.name=%s\ngo.version=%s\nos.name=%s\nos.arch=%s\n", fullVersion(), host, runtime.Version(), runtime.GOOS, runtime.GOARCH)
-	fmt.Fprintf(b, "user.name=%s\nuser.home=%s\nuser.dir=%s\nos.memory.free=%dMB\nos.memory.total=%dMB\n", name, home, dir, (m.HeapIdle-m.HeapReleased)>>20, (m.Sys-m.HeapReleased)>>20)
+	fmt.Fprintf(b, "Environment:\nzookeeper.version=%s\nhost.name=%s\ngo.version=%s\nos.name=%s\nos.arch=%s\n",
+		fullVersion(), host, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	fmt.Fprintf(b, "user.name=%s\nuser.home=%s\nuser.dir=%s\nos.memory.free=%dMB\nos.memory.total=%dMB\n",
+		name, home, dir, (m.HeapIdle-m.HeapReleased)>>20, (m.Sys-m.HeapReleased)>>20)
 }
 
 func (l *loop) wordWchs(_ *conn, b *strings.Builder) {

@@ -12,7 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestFourLetterWordsMatchApaches compares the answers with those of Apache ZooKeeper 3.8.4, but for figures that differ from run to run.
+// TestFourLetterWordsMatchApaches compares the answers with those of Apache ZooKeeper 3.8.4, but
+// for figures that differ from run to run.
 func TestFourLetterWordsMatchApaches(t *testing.T) {
 	ts := newServer(t)
 	p := ts.session(60000)
@@ -32,12 +33,18 @@ func TestFourLetterWordsMatchApaches(t *testing.T) {
 		"ruok": `imok`,
 		"isro": `rw`,
 		"srvr": version + server,
-		"stat": version + `Clients:\n /` + local + `\[1\]\(queued=0,recved=5,sent=5\)\n /127\.0\.0\.1:\d+\[0\]\(queued=0,recved=1,sent=0\)\n\n` + server,
-		"cons": ` /` + local + `\[1\]\(queued=0,recved=5,sent=5,sid=` + sid + `,lop=EXIS,est=\d+,to=60000,lcxid=0x4,lzxid=0x3,lresp=\d+,llat=\d+,minlat=\d+,avglat=\d+,maxlat=\d+\)\n` +
+		"stat": version + `Clients:\n /` + local +
+			`\[1\]\(queued=0,recved=5,sent=5\)\n /127\.0\.0\.1:\d+\[0\]\(queued=0,recved=1,sent=0\)\n\n` + server,
+		"cons": ` /` + local + `\[1\]\(queued=0,recved=5,sent=5,sid=` + sid +
+			`,lop=EXIS,est=\d+,to=60000,lcxid=0x4,lzxid=0x3,lresp=\d+,llat=\d+,minlat=\d+,avglat=\d+,maxlat=\d+\)\n` +
 			` /127\.0\.0\.1:\d+\[0\]\(queued=0,recved=1,sent=0\)\n\n`,
-		"conf": fmt.Sprintf(`clientPort=%d\nsecureClientPort=-1\ndataDir=/zk/version-2\ndataDirSize=\d+\ndataLogDir=/zk/version-2\ndataLogSize=\d+\ntickTime=100\nmaxClientCnxns=0\nminSessionTimeout=200\nmaxSessionTimeout=60000\nclientPortListenBacklog=-1\nserverId=0\n`, port),
-		"dump": `SessionTracker dump:\nSession Sets \(1\)/\(1\):\n1 expire at ` + date + `:\n\t` + sid + `\nephemeral nodes dump:\nSessions with Ephemerals \(1\):\n` + sid + `:\n\t/a/e\n` +
-			`Connections dump:\nConnections Sets \(1\)/\(2\):\n2 expire at ` + date + `:\n\tip: /` + local + ` sessionId: ` + sid + `\n\tip: /127\.0\.0\.1:\d+ sessionId: 0x0\n`,
+		"conf": fmt.Sprintf(
+			`clientPort=%d\nsecureClientPort=-1\ndataDir=/zk/version-2\ndataDirSize=\d+\ndataLogDir=/zk/version-2\ndataLogSize=\d+\ntickTime=100\nmaxClientCnxns=0\nminSessionTimeout=200\nmaxSessionTimeout=60000\nclientPortListenBacklog=-1\nserverId=0\n`,
+			port),
+		"dump": `SessionTracker dump:\nSession Sets \(1\)/\(1\):\n1 expire at ` + date + `:\n\t` +
+			sid + `\nephemeral nodes dump:\nSessions with Ephemerals \(1\):\n` + sid + `:\n\t/a/e\n` +
+			`Connections dump:\nConnections Sets \(1\)/\(2\):\n2 expire at ` + date + `:\n\tip: /` +
+			local + ` sessionId: ` + sid + `\n\tip: /127\.0\.0\.1:\d+ sessionId: 0x0\n`,
 		"wchs": `1 connections watching 2 paths\nTotal watches:2\n`,
 		"wchc": sid + `\n\t/a\n\t/nope\n\n`,
 		"wchp": `/a\n\t` + sid + `\n/nope\n\t` + sid + `\n\n`,
@@ -62,11 +69,13 @@ func TestFourLetterWordsMatchApaches(t *testing.T) {
 	}
 }
 
-// TestWhitelistLimitsFourLetterWords answers srvr alone unless the configuration names more. A client may end its half of the connection
-// before it reads, as netcat does.
+// TestWhitelistLimitsFourLetterWords answers srvr alone unless the configuration names more. A
+// client may end its half of the connection before it reads, as netcat does.
 func TestWhitelistLimitsFourLetterWords(t *testing.T) {
 	ts := newServer(t, func(c *Config) { c.Whitelist = []string{"ruok"} })
-	for word, want := range map[string]string{"ruok\n": "imok", "stat": "stat is not executed because it is not in the whitelist.\n", "srvr": "Zookeeper version: "} {
+	for word, want := range map[string]string{
+		"ruok\n": "imok", "stat": "stat is not executed because it is not in the whitelist.\n", "srvr": "Zookeeper version: ",
+	} {
 		p := ts.dial()
 		if _, err := io.WriteString(p, word); err != nil {
 			t.Fatal(err)

@@ -18,7 +18,8 @@ import (
 	"gregor/packaging/shell/utility"
 )
 
-// image builds an archive for `docker load`. User, paths, volumes and command are those of Apache Kafka's image.
+// image builds an archive for `docker load`. User, paths, volumes and command are those of Apache
+// Kafka's image.
 func (s *source) image(arch string, gregor, shell program) ([]byte, error) {
 	licenses, err := thirdPartyLicenses(gregor, shell)
 	if err != nil {
@@ -45,7 +46,8 @@ func (s *source) image(arch string, gregor, shell program) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if image, err = mutate.Append(image, mutate.Addendum{Layer: layer, History: v1.History{Created: created, CreatedBy: "make dist"}}); err != nil {
+	if image, err = mutate.Append(image,
+		mutate.Addendum{Layer: layer, History: v1.History{Created: created, CreatedBy: "make dist"}}); err != nil {
 		return nil, err
 	}
 	tag, err := name.NewTag(s.imageName())

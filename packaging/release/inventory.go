@@ -61,7 +61,9 @@ func (s *source) sbom(programs ...program) ([]byte, error) {
 	var components []cdx.Component
 	var refs []string
 	for _, m := range all {
-		components = append(components, cdx.Component{Type: cdx.ComponentTypeLibrary, BOMRef: m.url(), PackageURL: m.url(), Name: m.path, Version: m.version})
+		components = append(components, cdx.Component{
+			Type: cdx.ComponentTypeLibrary, BOMRef: m.url(), PackageURL: m.url(), Name: m.path, Version: m.version,
+		})
 		refs = append(refs, m.url())
 	}
 	bom := cdx.NewBOM()

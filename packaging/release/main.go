@@ -1,5 +1,5 @@
-// Command release builds the packages of gregor. Run it in the root of a clone, as `make dist` does. Its output depends only on the
-// sources, their commit and tag, and the version of Go.
+// Command release builds the packages of gregor. Run it in the root of a clone, as `make dist`
+// does. Its output depends only on the sources, their commit and tag, and the version of Go.
 package main
 
 import (

@@ -36,7 +36,8 @@ func readSource() (*source, error) {
 		return nil, err
 	}
 	s.time = time.Unix(seconds, 0).UTC()
-	names, err := output(nil, "git", "ls-files", "-z", "bin", "config", "docs", "packaging", "LICENSE", "README.md", "CHANGELOG.md", "SECURITY.md")
+	names, err := output(nil, "git", "ls-files", "-z", "bin", "config", "docs", "packaging", "LICENSE",
+		"README.md", "CHANGELOG.md", "SECURITY.md")
 	if err != nil {
 		return nil, err
 	}
@@ -76,8 +77,10 @@ func compile(system, arch, module string, command func(out string) []string) (pr
 	}
 	defer os.RemoveAll(dir)
 	// The builder's own settings must not change the result.
-	env := []string{"GOOS=" + system, "GOARCH=" + arch, "GOAMD64=v1", "GOARM64=v8.0", "CGO_ENABLED=0", "GOFLAGS=-mod=readonly", "GOWORK=off",
-		"GOEXPERIMENT=", "GOFIPS140=off", "GO_LDFLAGS="}
+	env := []string{
+		"GOOS=" + system, "GOARCH=" + arch, "GOAMD64=v1", "GOARM64=v8.0", "CGO_ENABLED=0", "GOFLAGS=-mod=readonly", "GOWORK=off",
+		"GOEXPERIMENT=", "GOFIPS140=off", "GO_LDFLAGS=",
+	}
 	out := filepath.Join(dir, "program")
 	if _, err := output(env, command(out)...); err != nil {
 		return program{}, err
@@ -89,7 +92,8 @@ func compile(system, arch, module string, command func(out string) []string) (pr
 // home returns the contents of an archive: the programs, the samples, the manual and the licenses.
 func (s *source) home(gregor program, programs tree) (tree, error) {
 	licenses, err := thirdPartyLicenses(gregor)
-	return slices.Concat(programs, s.files.only("config", "docs", "LICENSE", "README.md", "CHANGELOG.md", "SECURITY.md"), tree{licenses}), err
+	return slices.Concat(programs,
+		s.files.only("config", "docs", "LICENSE", "README.md", "CHANGELOG.md", "SECURITY.md"), tree{licenses}), err
 }
 
 // programs returns the contents of bin/: gregor, and links to it for each of Kafka's scripts, with

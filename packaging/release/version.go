@@ -38,5 +38,6 @@ func readVersions() (v versions, _ error) {
 // 1.2.0-rc.1 below 1.2.0.
 func (v versions) linuxVersion() string { return strings.ReplaceAll(v.long, "-", "~") }
 
-// imageName returns the name of the image with the version as its tag, which may not contain a plus.
+// imageName returns the name of the image with the version as its tag, which may not contain a
+// plus.
 func (v versions) imageName() string { return "gregor:" + strings.ReplaceAll(v.version, "+", "_") }

@@ -1,5 +1,6 @@
-// Command shell is sh and bash in the container image, and under other names a few utilities. Testcontainers starts Kafka's image with
-// a shell script, and the health checks of compose files are shell commands. It is not part of the gregor binary.
+// Command shell is sh and bash in the container image, and under other names a few utilities.
+// Testcontainers starts Kafka's image with a shell script, and the health checks of compose files
+// are shell commands. It is not part of the gregor binary.
 //
 // The shell runs a script file, the text after -c, or commands from standard input. When a script
 // receives SIGTERM, the shell interrupts its child processes and waits for them, so that a broker

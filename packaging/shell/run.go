@@ -16,8 +16,8 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// runScript runs a script. Unlike other shells it interrupts its processes when it gets SIGTERM, and waits for them. So a broker below
-// it stops cleanly with its container.
+// runScript runs a script. Unlike other shells it interrupts its processes when it gets SIGTERM,
+// and waits for them. So a broker below it stops cleanly with its container.
 func runScript(name, text string, params []string) error {
 	script, err := syntax.NewParser().Parse(strings.NewReader(text), name)
 	if err != nil {

@@ -12,14 +12,16 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// The tests of the pages mostly wait for servers, so more of them run at once than a small machine has processors.
+	// The tests of the pages mostly wait for servers, so more of them run at once than a small
+	// machine has processors.
 	if err := flag.Set("test.parallel", "6"); err != nil {
 		panic(err)
 	}
 	kit.Main(m)
 }
 
-// manual returns the commands of README.md and of each page in docs/, by the page's path in the repository.
+// manual returns the commands of README.md and of each page in docs/, by the page's path in the
+// repository.
 func manual(t *testing.T) map[string][]page.Command {
 	pages := map[string][]page.Command{}
 	each(t, []string{".md"}, func(path, text string) {
@@ -37,7 +39,8 @@ func testSources(t *testing.T) string {
 	return all.String()
 }
 
-// TestEveryPageIsRun: a test opens each page that has commands. That test fails unless it runs all of them. With -v they are listed.
+// TestEveryPageIsRun: a test opens each page that has commands. That test fails unless it runs all
+// of them. With -v they are listed.
 func TestEveryPageIsRun(t *testing.T) {
 	tests, total := testSources(t), 0
 	for name := range manual(t) {

@@ -13,7 +13,8 @@ func TestDeletionProtectionPage(t *testing.T) {
 	p.Broker("log.retention.hours=8760")
 	p.Run("--create")
 	const at = " --bootstrap-server localhost:9092 "
-	p.Background("gregor configs" + at + "--alter --broker-defaults --add-config log.retention.ms=2592000000").Exits(1).Prints("instead of 31536000000")
+	p.Background("gregor configs" + at + "--alter --broker-defaults --add-config log.retention.ms=2592000000").Exits(1).
+		Prints("instead of 31536000000")
 	p.Write("offsets.json", `{"version":1,"partitions":[{"topic":"ledger","partition":0,"offset":-1}]}`)
 	trim := p.Sh("gregor delete-records"+at+"--offset-json-file offsets.json", "To lift the protection")
 	deletion := p.Background("gregor topics" + at + "--delete --topic ledger").Exits(1)

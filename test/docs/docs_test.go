@@ -1,5 +1,6 @@
-// Package docs holds the tests that keep the documentation in step with the program: links, file names, messages and
-// commands. Package page runs the commands, and the tests here prepare what each page assumes.
+// Package docs holds the tests that keep the documentation in step with the program: links, file
+// names, messages and commands. Package page runs the commands, and the tests here prepare what
+// each page assumes.
 package docs
 
 import (
@@ -62,8 +63,8 @@ func TestMentions(t *testing.T) {
 	})
 }
 
-// TestSources: each Go file that a page or a package's doc.go names exists. Pages give the end of its path, a doc.go means
-// files beside or below it, or gives the path from internal on.
+// TestSources: each Go file that a page or a package's doc.go names exists. Pages give the end of
+// its path, a doc.go means files beside or below it, or gives the path from internal on.
 func TestSources(t *testing.T) {
 	var files []string
 	each(t, []string{".go"}, func(path, _ string) { files = append(files, path) })
@@ -84,7 +85,8 @@ func TestSources(t *testing.T) {
 	})
 	each(t, []string{"/doc.go"}, func(path, text string) {
 		check(path, text, func(file, name string) bool {
-			return strings.HasPrefix(file, filepath.Dir(path)+"/") && strings.HasSuffix(file, "/"+name) || file == filepath.Join(root, "internal", name)
+			return strings.HasPrefix(file, filepath.Dir(path)+"/") && strings.HasSuffix(file, "/"+name) ||
+				file == filepath.Join(root, "internal", name)
 		})
 	})
 	if named < 100 {
@@ -92,8 +94,9 @@ func TestSources(t *testing.T) {
 	}
 }
 
-// TestMessages: each log message or error that a page explains is one of the program's. It stands in a column that is called
-// "message" or "what the node says"; … stands for what the program fills in, and *or* separates two messages.
+// TestMessages: each log message or error that a page explains is one of the program's. It stands
+// in a column that is called "message" or "what the node says"; … stands for what the program fills
+// in, and *or* separates two messages.
 func TestMessages(t *testing.T) {
 	var program strings.Builder
 	each(t, []string{".go"}, func(path, text string) {
@@ -128,7 +131,8 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// each gives the files whose names end with one of the suffixes. Built files and data directories are left out.
+// each gives the files whose names end with one of the suffixes. Built files and data directories
+// are left out.
 func each(t *testing.T, suffixes []string, do func(path, text string)) {
 	t.Helper()
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {

@@ -41,9 +41,10 @@ func start(ctx context.Context) error {`, p.Block("gregor.Start("), "return nil"
 	p.Run("go doc", "func StartCluster(")
 	p.Sh("go list -test -deps .", "gregor/internal/node")
 
-	// The examples are built in this repository's module, most of whose packages are compiled already. On a busy machine that still
-	// takes longer than a command of a page may.
-	build := exec.CommandContext(t.Context(), "go", "test", "-C", kit.Root(), "-c", "-vet=off", "-ldflags=-s", "-o", p.Path("shop/shop.test"),
+	// The examples are built in this repository's module, most of whose packages are compiled
+	// already. On a busy machine that still takes longer than a command of a page may.
+	build := exec.CommandContext(t.Context(), "go", "test", "-C", kit.Root(),
+		"-c", "-vet=off", "-ldflags=-s", "-o", p.Path("shop/shop.test"),
 		p.Path("shop/cluster_test.go"), p.Path("shop/broker_test.go"))
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -51,10 +52,12 @@ func start(ctx context.Context) error {`, p.Block("gregor.Start("), "return nil"
 	p.Sh("./shop.test -test.v", "PASS: TestOneBroker", "PASS: TestLostAcknowledgement")
 }
 
-// goEnvironment returns the variables with which Go uses the same caches, proxy and flags as for this test.
+// goEnvironment returns the variables with which Go uses the same caches, proxy and flags as for
+// this test.
 func goEnvironment(t *testing.T) (env []string) {
 	t.Helper()
-	out, err := exec.Command("go", "env", "-json", "GOCACHE", "GOMODCACHE", "GOPATH", "GOPROXY", "GOSUMDB", "GONOSUMDB", "GOFLAGS", "GOTOOLCHAIN", "CGO_ENABLED").Output()
+	out, err := exec.Command("go", "env", "-json", "GOCACHE", "GOMODCACHE", "GOPATH",
+		"GOPROXY", "GOSUMDB", "GONOSUMDB", "GOFLAGS", "GOTOOLCHAIN", "CGO_ENABLED").Output()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,8 @@ var (
 	makeCall   = regexp.MustCompile(`(?:^|&& |sudo )make ([a-z][\w-]*)`)
 )
 
-// TestFragments: the tools, subcommands, options and targets of make exist also in those commands that no test runs.
+// TestFragments: the tools, subcommands, options and targets of make exist also in those commands
+// that no test runs.
 func TestFragments(t *testing.T) {
 	makefile, checked := page.Read(t, "Makefile")+page.Read(t, "bench/bench.mk"), 0
 	for name, commands := range manual(t) {
@@ -47,7 +48,8 @@ func TestFragments(t *testing.T) {
 	}
 }
 
-// unknownWords returns the name of a tool that does not exist, or else the subcommand and the options that its help lacks.
+// unknownWords returns the name of a tool that does not exist, or else the subcommand and the
+// options that its help lacks.
 func unknownWords(t *testing.T, name string, args []string) (unknown []string) {
 	command, exists := tool.Lookup(append(cli.ServerCommands(nil), cli.Commands()...), name)
 	switch {

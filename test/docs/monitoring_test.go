@@ -13,7 +13,8 @@ func TestMonitoringPage(t *testing.T) {
 	p.Await("/ready")
 	p.Run("/metrics", "kafka_brokers 1")
 
-	// Prometheus begins to scrape only after several seconds. TestPrometheus in test/features/monitoring waits for that.
+	// Prometheus begins to scrape only after several seconds. TestPrometheus in
+	// test/features/monitoring waits for that.
 	prometheus := p.Start("prometheus")
 	p.Background("curl -fsS localhost:9090/api/v1/rules").Until("NodeDown", "DamagedRecords")
 	prometheus.Kill()

@@ -6,7 +6,8 @@ import (
 	"gregor/test/docs/page"
 )
 
-// TestOperationsPage: a broker starts and stops, and a cluster goes through a restart, a move and two changes of its quorum.
+// TestOperationsPage: a broker starts and stops, and a cluster goes through a restart, a move and
+// two changes of its quorum.
 func TestOperationsPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/operations.md", "curl")
@@ -43,8 +44,8 @@ func TestOperationsPage(t *testing.T) {
 	p.Run("kraft.version=1", "kraft.version was upgraded to 1")
 }
 
-// TestRollingRestartWaits: the page's loop ends only when the restarted broker is in sync. Its sleep is replaced by a function that
-// waits for the test, so each round sees a known state.
+// TestRollingRestartWaits: the page's loop ends only when the restarted broker is in sync. Its
+// sleep is replaced by a function that waits for the test, so each round sees a known state.
 func TestRollingRestartWaits(t *testing.T) {
 	t.Parallel()
 	s := page.NewSite(t)
@@ -53,13 +54,15 @@ func TestRollingRestartWaits(t *testing.T) {
 	s.Replace("--under-replicated-partitions", "--under-replicated-partitions --command-config client.properties")
 	nodes := s.Cluster("replica.fetch.max.bytes=10000")
 
-	// Without topics the other brokers report nothing, just as after a crash that they have not noticed yet.
+	// Without topics the other brokers report nothing, just as after a crash that they have not
+	// noticed yet.
 	nodes[0].Interrupt()
 	waiting := s.Background(`sleep() { echo "round $((++round)) waits: $behind"; read -r || command sleep 0.05; }; round=0; ` + loop)
 	waiting.Prints("round 1 waits")
 
 	const others = " --bootstrap-server localhost:9093,localhost:9094 "
-	s.Sh("kafka-topics.sh" + others + "--create --topic orders --replica-assignment 2:3:1 --config 'leader.replication.throttled.replicas=*'")
+	s.Sh("kafka-topics.sh" + others +
+		"--create --topic orders --replica-assignment 2:3:1 --config 'leader.replication.throttled.replicas=*'")
 	s.Sh("kafka-configs.sh" + others + "--alter --broker 2 --add-config leader.replication.throttled.rate=1")
 	s.Sh("kafka-producer-perf-test.sh" + others + "--topic orders --num-records 5000 --record-size 1000 --throughput -1")
 	nodes[0].Again().Serves()

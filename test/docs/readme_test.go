@@ -10,7 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestReadme: the quick start, the tutorial by hand and the cluster work one after the other, as a new user tries them.
+// TestReadme: the quick start, the tutorial by hand and the cluster work one after the other, as a
+// new user tries them.
 func TestReadme(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "README.md")

@@ -6,7 +6,8 @@ import (
 	"gregor/test/docs/page"
 )
 
-// One cluster suffers the losses of the page one after the other. Node 2 has the only replica of the topic.
+// One cluster suffers the losses of the page one after the other. Node 2 has the only replica of
+// the topic.
 func TestRecoveryPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/recovery.md")
@@ -18,7 +19,8 @@ func TestRecoveryPage(t *testing.T) {
 	p.Append("tls.properties", "security.protocol=SSL")
 	const voters = "controller.quorum.voters=1@localhost:9094"
 	first := p.Node("node-1.properties", voters).Serves()
-	second := p.Node("node-2.properties", voters, "process.roles=broker", "listeners=CLIENTS://localhost:9095,BROKERS://localhost:9096").Serves()
+	second := p.Node("node-2.properties", voters, "process.roles=broker",
+		"listeners=CLIENTS://localhost:9095,BROKERS://localhost:9096").Serves()
 	p.Sh("kafka-topics.sh --create --replica-assignment 2" + topic)
 	p.Sh("echo first order | kafka-console-producer.sh" + topic)
 

@@ -50,7 +50,8 @@ func TestAuditPage(t *testing.T) {
 	p.Await("jq", `"User:admin","CreateTopics","success","payments"]`)
 }
 
-// TestJavaPage: a broker refuses an option that it cannot honour, and starts once the page's command has listed it.
+// TestJavaPage: a broker refuses an option that it cannot honour, and starts once the page's
+// command has listed it.
 func TestJavaPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/security/java.md")
@@ -73,7 +74,8 @@ func TestRevocationPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/security/revocation.md", "openssl")
 	p.Sh("gregor secure --dir " + secureDir + " && cp " + secureDir + "/ca.* .")
-	p.Sh("openssl req -new -newkey rsa -nodes -subj /CN=ann -keyout ann.key | openssl x509 -req -CA ca.pem -CAkey ca.key -set_serial 7 -out ann.pem")
+	p.Sh(
+		"openssl req -new -newkey rsa -nodes -subj /CN=ann -keyout ann.key | openssl x509 -req -CA ca.pem -CAkey ca.key -set_serial 7 -out ann.pem")
 	p.Sh("cat ann.key ann.pem > ann-store.pem && cp " + secureDir + "/clients/admin.properties ann.properties")
 	p.Append("ann.properties", "ssl.keystore.type=PEM", "ssl.keystore.location=ann-store.pem")
 
@@ -95,7 +97,8 @@ func TestSecuredRegistryPage(t *testing.T) {
 	securedNode(p, 1, p.Block("schema.registry.listener=")).Serves()
 	p.Sh("kafka-configs.sh --alter --user ann --add-config 'SCRAM-SHA-512=[password=ann-secret]'" + asAdmin)
 	p.Write("order.avsc", orderSchema)
-	p.Sh("gregor schemas register --url https://localhost:8081 --command-config admin.properties --subject com.shop.Order --file order.avsc")
+	p.Sh(
+		"gregor schemas register --url https://localhost:8081 --command-config admin.properties --subject com.shop.Order --file order.avsc")
 	subjects := p.Run("curl", "[]")
 	p.Run("kafka-acls.sh")
 	subjects.Again().Until(`["com.shop.Order"]`)

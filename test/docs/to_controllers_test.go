@@ -21,7 +21,8 @@ func TestToControllersPage(t *testing.T) {
 		}
 	}
 	readAndStop := func() {
-		p.Sh("bin/kafka-console-consumer.sh --bootstrap-server localhost:9094 --topic orders --partition 0 --offset 0 --max-messages 1", "first order")
+		p.Sh("bin/kafka-console-consumer.sh --bootstrap-server localhost:9094 --topic orders --partition 0 --offset 0 --max-messages 1",
+			"first order")
 		for _, b := range brokers {
 			b.Interrupt()
 		}

@@ -13,7 +13,8 @@ import (
 func TestTransactionsPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/transactions.md")
-	p.Sh("kafka-storage.sh format --config config/server.properties --cluster-id $(kafka-storage.sh random-uuid) --feature transaction.version=1")
+	p.Sh(
+		"kafka-storage.sh format --config config/server.properties --cluster-id $(kafka-storage.sh random-uuid) --feature transaction.version=1")
 	p.Broker()
 	p.Topic("orders", 1)
 	p.Run("upgrade", "transaction.version was upgraded to 2")

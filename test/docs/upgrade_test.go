@@ -6,8 +6,8 @@ import (
 	"gregor/test/docs/page"
 )
 
-// TestUpgradePage: a cluster in the first data format gets the new features, and its backup restores a deleted topic.
-// test/release/upgrade takes the same steps with the released versions.
+// TestUpgradePage: a cluster in the first data format gets the new features, and its backup
+// restores a deleted topic. test/release/upgrade takes the same steps with the released versions.
 func TestUpgradePage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/upgrade.md")

@@ -31,7 +31,8 @@ func TestZooKeeperPage(t *testing.T) {
 	p.Write("jaas.conf", p.Block("Server {"))
 	p.Write("client.conf", p.Block("Client {"))
 	p.Write("client.properties", p.Block("zookeeper.ssl.client.enable"))
-	p.Append("config/zookeeper.properties", p.Block("secureClientPort"), "secureClientPortAddress=localhost", p.Block("enforce.auth.enabled"))
+	p.Append("config/zookeeper.properties", p.Block("secureClientPort"), "secureClientPortAddress=localhost",
+		p.Block("enforce.auth.enabled"))
 	p.Sh("zookeeper-server-start.sh -daemon config/zookeeper.properties")
 	p.Await("-zk-tls-config-file", "brokers")
 	p.Run("kafka-configs.sh", "Completed updating config")

@@ -10,12 +10,16 @@ import (
 	"gregor/test/kit"
 )
 
-// Whatever core.autocrlf is, git checks out batch files with CRLF, and scripts, sources and samples without it.
+// Whatever core.autocrlf is, git checks out batch files with CRLF, and scripts, sources and samples
+// without it.
 func TestCloneKeepsLineEnds(t *testing.T) {
 	if err := exec.Command("git", "-C", kit.Root(), "cat-file", "-e", "HEAD:bin/gregor").Run(); err != nil {
 		t.Skip("the test needs git and a clone:", err)
 	}
-	names := []string{"bin/gregor", "bin/kafka-topics.sh", "bin/windows/gregor.bat", "cmd/gregor/build.sh", "Makefile", "gregor.go", "config/server.properties"}
+	names := []string{
+		"bin/gregor", "bin/kafka-topics.sh", "bin/windows/gregor.bat",
+		"cmd/gregor/build.sh", "Makefile", "gregor.go", "config/server.properties",
+	}
 	for _, autocrlf := range []string{"true", "false"} {
 		for _, name := range names {
 			cmd := exec.Command("git", "-c", "core.autocrlf="+autocrlf, "cat-file", "--filters", "HEAD:"+name)

@@ -14,11 +14,12 @@ import (
 	"gregor/test/kit"
 )
 
-// failoverBound is how long it may take from kill -9 of a leader to the first new acknowledgement. What is aimed at is
-// below one second. The soak checks it.
+// failoverBound is how long it may take from kill -9 of a leader to the first new acknowledgement.
+// What is aimed at is below one second. The soak checks it.
 const failoverBound = 5 * time.Second
 
-// endlessBrokerSession is for tests that show that nobody waits until a session expires: such a wait would make them hang.
+// endlessBrokerSession is for tests that show that nobody waits until a session expires: such a
+// wait would make them hang.
 const endlessBrokerSession = "broker.session.timeout.ms=3600000"
 
 func startCluster(t *testing.T, extra ...string) *kit.Cluster {
@@ -31,7 +32,8 @@ func startCluster(t *testing.T, extra ...string) *kit.Cluster {
 
 func clusterClient(t *testing.T, c *kit.Cluster, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	return kit.Client(t, c.Nodes[0].Addr, append([]kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.ConsiderMissingTopicDeletedAfter(time.Hour)}, options...)...)
+	return kit.Client(t, c.Nodes[0].Addr,
+		append([]kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.ConsiderMissingTopicDeletedAfter(time.Hour)}, options...)...)
 }
 
 // TestClusterFromEmptyDirectories: a topic can be made through any node, and is on all of them.
@@ -66,8 +68,9 @@ func TestClusterFromEmptyDirectories(t *testing.T) {
 	}
 }
 
-// TestFailover kills the leader of a partition and measures how long nothing is acknowledged: a node that is only a
-// leader, then the active controller, then every node in turn. What was acknowledged is there afterwards, once.
+// TestFailover kills the leader of a partition and measures how long nothing is acknowledged: a
+// node that is only a leader, then the active controller, then every node in turn. What was
+// acknowledged is there afterwards, once.
 func TestFailover(t *testing.T) {
 	parallelInGate(t)
 	partitions := kit.Size[int32](30, 1000)

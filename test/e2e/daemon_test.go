@@ -16,8 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// TestDaemon: a broker in the background serves when the script returns, a second one is refused with the first one's
-// process id, and kafka-server-stop ends the one whose node id it is given. Each has a log of its own, which is rotated.
+// TestDaemon: a broker in the background serves when the script returns, a second one is refused
+// with the first one's process id, and kafka-server-stop ends the one whose node id it is given.
+// Each has a log of its own, which is rotated.
 func TestDaemon(t *testing.T) {
 	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("bin/ is for our broker, and needs a shell")
@@ -36,7 +37,8 @@ func TestDaemon(t *testing.T) {
 		return string(out), err
 	}
 	// Scripts that pass -name find the log under its usual name.
-	if out, err := script("kafka-server-start.sh", "-daemon", "-name", "other", "server.properties", "--log-format=json", "--log-file-max-bytes=1"); err != nil {
+	if out, err := script("kafka-server-start.sh", "-daemon", "-name", "other", "server.properties",
+		"--log-format=json", "--log-file-max-bytes=1"); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	stopped := false
@@ -51,13 +53,15 @@ func TestDaemon(t *testing.T) {
 	}
 	out, err := script("kafka-server-start.sh", "-daemon", "server.properties", "--override", fmt.Sprint("node.id=", id+2),
 		"--override", "log.dirs="+filepath.Join(dir, "other"))
-	if err == nil || !strings.Contains(out, fmt.Sprintf("PLAINTEXT://localhost:%d is held by ", port)) || runtime.GOOS == "linux" && !strings.Contains(out, "held by process ") {
+	if err == nil || !strings.Contains(out, fmt.Sprintf("PLAINTEXT://localhost:%d is held by ", port)) ||
+		runtime.GOOS == "linux" && !strings.Contains(out, "held by process ") {
 		t.Errorf("the second start: %v\n%s", err, out)
 	}
 	if out, err := script("kafka-server-stop.sh", fmt.Sprintf("--node-id=%d", id+1)); err == nil || out != "No kafka server to stop\n" {
 		t.Errorf("stop of nobody: %v\n%s", err, out)
 	}
-	if out, err := script("kafka-server-stop.sh", fmt.Sprintf("--node-id=%d", id)); err != nil || !strings.HasPrefix(out, "Sending SIGTERM to process ") || !strings.Contains(out, file) {
+	if out, err := script("kafka-server-stop.sh", fmt.Sprintf("--node-id=%d", id)); err != nil ||
+		!strings.HasPrefix(out, "Sending SIGTERM to process ") || !strings.Contains(out, file) {
 		t.Errorf("stop: %v\n%s", err, out)
 	}
 	stopped = true

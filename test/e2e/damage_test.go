@@ -59,8 +59,9 @@ func awaitFile(t *testing.T, path string, want []byte) {
 	})
 }
 
-// TestDamageIsRepaired: bits flip in segments of a leader and of a follower, while the process runs and while it is stopped.
-// Consumers read what was written, the files are whole again, and gregor check agrees.
+// TestDamageIsRepaired: bits flip in segments of a leader and of a follower, while the process runs
+// and while it is stopped. Consumers read what was written, the files are whole again, and gregor
+// check agrees.
 func TestDamageIsRepaired(t *testing.T) {
 	parallelInGate(t)
 	c := startCluster(t, "log.scrub.interval.ms=500", "unclean.leader.election.enable=false")
@@ -90,8 +91,8 @@ func TestDamageIsRepaired(t *testing.T) {
 	h.checkFiles()
 }
 
-// TestDamageOfTheOnlyReplica: what is whole is served, the rest is an error that clients ask again after, and the log tells
-// the place.
+// TestDamageOfTheOnlyReplica: what is whole is served, the rest is an error that clients ask again
+// after, and the log tells the place.
 func TestDamageOfTheOnlyReplica(t *testing.T) {
 	if kit.Apache() {
 		t.Skip("a broker of ours")

@@ -50,8 +50,8 @@ func seenOf(t *testing.T, s *kit.Server) string {
 	return text.String()
 }
 
-// TestDamagedFiles: of a broker that does not run, each kind of file beside the segments is lost, cut, or full of garbage. After
-// the start clients see what they saw before.
+// TestDamagedFiles: of a broker that does not run, each kind of file beside the segments is lost,
+// cut, or full of garbage. After the start clients see what they saw before.
 func TestDamagedFiles(t *testing.T) {
 	parallelInGate(t)
 	if kit.Apache() {
@@ -68,7 +68,9 @@ func TestDamagedFiles(t *testing.T) {
 		}
 		for _, topic := range []string{"t", "compacted"} {
 			for k := range 5 {
-				kit.Produce(t, cl, &kgo.Record{Topic: topic, Key: fmt.Append(nil, k), Value: fmt.Appendf(nil, " %d %s", i, strings.Repeat("x", 60_000))})
+				kit.Produce(t, cl, &kgo.Record{
+					Topic: topic, Key: fmt.Append(nil, k), Value: fmt.Appendf(nil, " %d %s", i, strings.Repeat("x", 60_000)),
+				})
 			}
 		}
 		if err := cl.EndTransaction(ctx, kgo.TransactionEndTry(i%2 == 0)); err != nil {
@@ -109,7 +111,8 @@ func TestDamagedFiles(t *testing.T) {
 				kind = filepath.Base(path)
 			}
 			switch dir := filepath.Base(filepath.Dir(path)); {
-			case kind == ".log", kind == ".lock", kind == "meta.properties", kind == "partition.metadata" && harm != "missing": // refused: see the tests of the log
+			case kind == ".log", kind == ".lock", kind == "meta.properties", kind == "partition.metadata" && harm != "missing":
+				// refused: see the tests of the log
 			case dir == "t-0", strings.HasSuffix(kind, "-checkpoint") && !strings.HasPrefix(dir, "__"):
 				files[kind] = path
 			}

@@ -84,9 +84,9 @@ var damages = []damageDone{
 	{"end of what was flushed", false, true, func(at []int64) int64 { return at[len(at)-1] + 16 }},
 }
 
-// TestDamageAtTheStart: bits flip in segments of a broker that does not run, where its start reads them. The replica is not
-// whole and serves nobody until it is repaired from another one; then it is in sync again, all records are there, and gregor
-// check agrees.
+// TestDamageAtTheStart: bits flip in segments of a broker that does not run, where its start reads
+// them. The replica is not whole and serves nobody until it is repaired from another one; then it
+// is in sync again, all records are there, and gregor check agrees.
 func TestDamageAtTheStart(t *testing.T) {
 	parallelInGate(t)
 	c := startCluster(t, "unclean.leader.election.enable=false")
@@ -130,8 +130,9 @@ func damageAtTheStart(t *testing.T, c *kit.Cluster, damages []damageDone) {
 	h.checkFiles()
 }
 
-// TestDamageAtTheStartOfTheOnlyReplica: the replica stays offline, with the place and a way out, start after start; the rest
-// of the broker goes on, and with the bit flipped back everything is there.
+// TestDamageAtTheStartOfTheOnlyReplica: the replica stays offline, with the place and a way out,
+// start after start; the rest of the broker goes on, and with the bit flipped back everything is
+// there.
 func TestDamageAtTheStartOfTheOnlyReplica(t *testing.T) {
 	if kit.Apache() {
 		t.Skip("a broker of ours")
@@ -159,7 +160,10 @@ func TestDamageAtTheStartOfTheOnlyReplica(t *testing.T) {
 			t.Fatal(err)
 		}
 		text := log() // complete, because the process has ended
-		for _, part := range []string{filepath.Base(path), "data flushed before the crash is damaged", "offset 24", "topic=t", "partition=0", "until it is repaired from another in-sync replica"} {
+		for _, part := range []string{
+			filepath.Base(path), "data flushed before the crash is damaged",
+			"offset 24", "topic=t", "partition=0", "until it is repaired from another in-sync replica",
+		} {
 			if !strings.Contains(text, part) {
 				t.Errorf("the log does not say %q", part)
 			}

@@ -93,8 +93,9 @@ func move(t *testing.T, s *kit.Server, topic string, partition int32, dir string
 	return kerr.ErrorForCode(resp.(*kmsg.AlterReplicaLogDirsResponse).Topics[0].Partitions[0].ErrorCode)
 }
 
-// TestLogDirectoryVanishes removes a log directory under a broker. Its replicas are led by others at once and everything
-// stays writable; the broker goes on with its other directories. Restarted with a new disk it has all replicas again.
+// TestLogDirectoryVanishes removes a log directory under a broker. Its replicas are led by others
+// at once and everything stays writable; the broker goes on with its other directories. Restarted
+// with a new disk it has all replicas again.
 func TestLogDirectoryVanishes(t *testing.T) {
 	parallelInGate(t)
 	if runtime.GOOS == "windows" {
@@ -164,14 +165,16 @@ func TestLogDirectoryVanishes(t *testing.T) {
 	s.Restart(t)
 	awaitInSync(t, adm, "t", 3)
 	for i := range int32(partitions) {
-		if got := kit.ReadPartition(t, s.Addr, "t", i, 2); len(got) != 2 || string(got[0].Value) != "before" || string(got[1].Value) != "without" {
+		if got := kit.ReadPartition(t, s.Addr, "t", i, 2); len(got) != 2 ||
+			string(got[0].Value) != "before" || string(got[1].Value) != "without" {
 			t.Errorf("partition %d has %d records", i, len(got))
 		}
 	}
 }
 
-// TestMoveBetweenDirectories moves the replica of a partition that is written to, with a limit that makes it slow, kills
-// the broker in the middle, and lifts the limit: the move goes on by itself and nothing is lost.
+// TestMoveBetweenDirectories moves the replica of a partition that is written to, with a limit that
+// makes it slow, kills the broker in the middle, and lifts the limit: the move goes on by itself
+// and nothing is lost.
 func TestMoveBetweenDirectories(t *testing.T) {
 	parallelInGate(t)
 	if kit.Apache() {

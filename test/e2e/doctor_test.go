@@ -16,8 +16,8 @@ import (
 	"gregor/test/kit"
 )
 
-// awaitDoctor runs gregor doctor until its report matches all patterns, and returns its exit code. Patterns must not depend on
-// the disks and file limits of the machine.
+// awaitDoctor runs gregor doctor until its report matches all patterns, and returns its exit code.
+// Patterns must not depend on the disks and file limits of the machine.
 func awaitDoctor(t *testing.T, addrs []string, patterns ...string) (code int) {
 	t.Helper()
 	kit.Eventually(t, func() error {
@@ -42,7 +42,8 @@ func TestDoctorIsContentWithUp(t *testing.T) {
 	addr := kit.AwaitMatch(t, up.Out.String, `--bootstrap-server (\S+)`)[1]
 	kit.CreateTopic(t, addr, "t", 1)
 	var patterns []string
-	for check := range strings.FieldsSeq("listeners fenced-brokers quorum health offline-partitions replicas min-insync-replicas groups transactions settings clocks") {
+	for check := range strings.FieldsSeq(
+		"listeners fenced-brokers quorum health offline-partitions replicas min-insync-replicas groups transactions settings clocks") {
 		patterns = append(patterns, "^"+check+" +ok$")
 	}
 	awaitDoctor(t, []string{addr}, patterns...)
@@ -61,7 +62,8 @@ func TestDoctorFindsKilledBroker(t *testing.T) {
 		"^replicas +ok", "^groups +ok", "^transactions +ok", "^settings +ok", "^clocks +not checked")
 
 	c.Node(1).Kill()
-	code := awaitDoctor(t, c.Addrs(), "Broker 1 cannot be reached", "Broker 1 is fenced", "Affected: controller 1$", "1 partition without a leader",
+	code := awaitDoctor(t, c.Addrs(), "Broker 1 cannot be reached",
+		"Broker 1 is fenced", "Affected: controller 1$", "1 partition without a leader",
 		"Broker 1 is out of sync in 3 partitions", "3 partitions below min.insync.replicas", "^groups +not checked")
 	if code != 3 {
 		t.Errorf("exit code %d, want 3", code)
@@ -83,7 +85,8 @@ func TestDoctorSeesGroupsAndTransactions(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	kit.MustTool(t, "share-groups", "--bootstrap-server", s.Addr, "--group", "queue", "--topic", "t", "--reset-offsets", "--to-earliest", "--execute")
+	kit.MustTool(t, "share-groups", "--bootstrap-server", s.Addr,
+		"--group", "queue", "--topic", "t", "--reset-offsets", "--to-earliest", "--execute")
 	kit.Client(t, s.Addr, kgo.ShareGroup("queue"), kgo.ConsumeTopics("t"))
 
 	// This transaction looks old to its partition, but its coordinator knows it.
@@ -102,7 +105,9 @@ func TestDoctorSeesGroupsAndTransactions(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer archive.Close()
-	for name, part := range map[string]string{"metadata.json": `"startOffset": 3`, "topic-settings.json": "retention.ms", "missing.txt": "web.listener"} {
+	for name, part := range map[string]string{
+		"metadata.json": `"startOffset": 3`, "topic-settings.json": "retention.ms", "missing.txt": "web.listener",
+	} {
 		if data, err := fs.ReadFile(archive, name); err != nil || !strings.Contains(string(data), part) {
 			t.Errorf("%s lacks %q: %v\n%s", name, part, err, data)
 		}

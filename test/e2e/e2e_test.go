@@ -1,5 +1,5 @@
-// Package e2e uses a broker as users do: a process, its scripts, a Go program, several clients at once. Its tests need
-// nothing but Go.
+// Package e2e uses a broker as users do: a process, its scripts, a Go program, several clients at
+// once. Its tests need nothing but Go.
 package e2e
 
 import (
@@ -21,7 +21,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestMain lets more tests run at once than there are processors, because most of their time is waiting. -parallel overrides it.
+// TestMain lets more tests run at once than there are processors, because most of their time is
+// waiting. -parallel overrides it.
 func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "10"); err != nil {
 		panic(err)
@@ -46,7 +47,8 @@ func TestProduceAndConsume(t *testing.T) {
 		c := kit.Client(t, s.Addr, kgo.ProducerBatchCompression(kit.Codecs[codec]))
 		for i := range 500 {
 			want[topic] = append(want[topic], &kgo.Record{Topic: topic, Key: fmt.Appendf(nil, "k%d", i%5),
-				Value: []byte(strings.Repeat(codec, i%40)), Headers: []kgo.RecordHeader{{Key: "i", Value: fmt.Append(nil, i)}, {Key: "null"}}})
+				Value:   []byte(strings.Repeat(codec, i%40)),
+				Headers: []kgo.RecordHeader{{Key: "i", Value: fmt.Append(nil, i)}, {Key: "null"}}})
 		}
 		want[topic] = append(want[topic], &kgo.Record{Topic: topic}) // null key, null value
 		kit.Produce(t, c, want[topic]...)
@@ -80,11 +82,13 @@ func TestLargeRecords(t *testing.T) {
 	kit.SameRecords(t, want, kit.ReadPartition(t, s.Addr, "large", 0, -1, kgo.FetchMaxPartitionBytes(1000), kgo.FetchMaxBytes(1000)))
 }
 
-// TestLongPoll checks that a consumer at the end of a log hears of a record at once, not when its wait is over.
+// TestLongPoll checks that a consumer at the end of a log hears of a record at once, not when its
+// wait is over.
 func TestLongPoll(t *testing.T) {
 	s := kit.Start(t, kit.Options{})
 	kit.CreateTopic(t, s.Addr, "polled", 1)
-	consumer := kit.Client(t, s.Addr, kgo.ConsumeTopics("polled"), kgo.FetchMaxWait(time.Hour), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	consumer := kit.Client(t, s.Addr, kgo.ConsumeTopics("polled"),
+		kgo.FetchMaxWait(time.Hour), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	producer := kit.Client(t, s.Addr)
 	ctx := kit.Context(t)
 	start := time.Now()
@@ -98,16 +102,20 @@ func TestLongPoll(t *testing.T) {
 	kit.AtMost(t, "sending and receiving 20 records", time.Since(start), 10*time.Second)
 }
 
-// TestGroup lets members join and leave while records flow: every record is consumed, and after an orderly end none twice.
+// TestGroup lets members join and leave while records flow: every record is consumed, and after an
+// orderly end none twice.
 func TestGroup(t *testing.T) {
-	for name, balancer := range map[string]kgo.GroupBalancer{"range": kgo.RangeBalancer(), "cooperative-sticky": kgo.CooperativeStickyBalancer()} {
+	for name, balancer := range map[string]kgo.GroupBalancer{
+		"range": kgo.RangeBalancer(), "cooperative-sticky": kgo.CooperativeStickyBalancer(),
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := kit.Start(t, kit.Options{})
 			kit.CreateTopic(t, s.Addr, "shared", 6)
 			g := newGathering()
-			// Every partition gets records: when all are consumed, each has an owner and the generation is in the log. A member
-			// that leaves in a generation that never began is, after a restart, a member still, until its session is over.
+			// Every partition gets records: when all are consumed, each has an owner and the
+			// generation is in the log. A member that leaves in a generation that never began is,
+			// after a restart, a member still, until its session is over.
 			producer := kit.Client(t, s.Addr, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 			sent := 0
 			send := func() {
@@ -214,7 +222,9 @@ func TestAutomaticTopic(t *testing.T) {
 
 // TestRetention deletes what is too old and too much, and says so by the log's start.
 func TestRetention(t *testing.T) {
-	s := kit.Start(t, kit.Options{Extra: []string{"log.retention.check.interval.ms=100", "log.initial.task.delay.ms=100", "log.segment.delete.delay.ms=100"}})
+	s := kit.Start(t, kit.Options{
+		Extra: []string{"log.retention.check.interval.ms=100", "log.initial.task.delay.ms=100", "log.segment.delete.delay.ms=100"},
+	})
 	kit.CreateTopic(t, s.Addr, "short", 1, "retention.bytes", "1000000", "segment.bytes", "1048576")
 	c := kit.Client(t, s.Addr, kgo.ProducerBatchCompression(kgo.NoCompression()))
 	for range 40 {

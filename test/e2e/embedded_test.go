@@ -60,7 +60,8 @@ func TestEmbedded(t *testing.T) {
 	})
 }
 
-// TestEmbeddedRefusesBadSettings checks that nothing is written before the settings are known to be good.
+// TestEmbeddedRefusesBadSettings checks that nothing is written before the settings are known to be
+// good.
 func TestEmbeddedRefusesBadSettings(t *testing.T) {
 	dir := t.TempDir() + "/new"
 	_, err := gregor.Start(kit.Context(t), gregor.Config{Dir: dir, Properties: map[string]string{"log.segment.bytes": "many"}})

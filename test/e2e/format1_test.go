@@ -11,8 +11,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestDirectoryOfFormat1 starts from data that commit 6450c97 wrote as a single node: the topic orders with retention.ms=-1 and the
-// records a, b and c, and the classic group billing, which has read a and b.
+// TestDirectoryOfFormat1 starts from data that commit 6450c97 wrote as a single node: the topic
+// orders with retention.ms=-1 and the records a, b and c, and the classic group billing, which has
+// read a and b.
 func TestDirectoryOfFormat1(t *testing.T) {
 	parallelInGate(t)
 	archive, err := zip.OpenReader("testdata/format1.zip")
@@ -28,7 +29,8 @@ func TestDirectoryOfFormat1(t *testing.T) {
 	expect := func(pattern, line string) {
 		t.Helper()
 		words := strings.Fields(line)
-		if out := kit.MustTool(t, words[0], append([]string{"--bootstrap-server", s.Addr}, words[1:]...)...); !regexp.MustCompile(pattern).MatchString(out) {
+		if out := kit.MustTool(t, words[0],
+			append([]string{"--bootstrap-server", s.Addr}, words[1:]...)...); !regexp.MustCompile(pattern).MatchString(out) {
 			t.Fatalf("%s prints\n%s\nwant %s", line, out, pattern)
 		}
 	}
@@ -36,7 +38,8 @@ func TestDirectoryOfFormat1(t *testing.T) {
 	expect(`retention.ms=-1`, "topics --describe --topic orders")
 	expect(`billing +orders +0 +2 +3 +1`, "consumer-groups --describe --group billing")
 
-	expect(`share.version was upgraded to 2`, "features upgrade --feature metadata.version=33 --feature group.version=1 --feature share.version=2 --feature streams.version=1")
+	expect(`share.version was upgraded to 2`,
+		"features upgrade --feature metadata.version=33 --feature group.version=1 --feature share.version=2 --feature streams.version=1")
 	expect(`^c\n`, "console-consumer --topic orders --group billing --max-messages 1 --consumer-property group.protocol=consumer")
 	s.Kill()
 	s.Restart(t)

@@ -36,9 +36,9 @@ func disk(t *testing.T, sizeBytes int) string {
 	return dir
 }
 
-// A broker whose disk fills up refuses records with an error that clients retry, keeps a reserve for itself, serves reads,
-// commits and topic changes, starts on a disk that is full to the last byte, and takes records again when there is room.
-// Nothing that was acknowledged is lost.
+// A broker whose disk fills up refuses records with an error that clients retry, keeps a reserve
+// for itself, serves reads, commits and topic changes, starts on a disk that is full to the last
+// byte, and takes records again when there is room. Nothing that was acknowledged is lost.
 func TestFullDisk(t *testing.T) {
 	const reserve = 8 << 20
 	dir := disk(t, 40<<20)
@@ -47,7 +47,8 @@ func TestFullDisk(t *testing.T) {
 		"log.segment.delete.delay.ms=100", "log.retention.check.interval.ms=200"}})
 	kit.CreateTopic(t, s.Addr, "filled", 1, "segment.bytes", "1048576")
 	ctx := kit.Context(t)
-	cl := kit.Client(t, s.Addr, kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordRetries(0), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.DefaultProduceTopic("filled"))
+	cl := kit.Client(t, s.Addr, kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.RecordRetries(0), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.DefaultProduceTopic("filled"))
 	admin := kadm.NewClient(cl)
 	acked := 0
 	produce := func() error {

@@ -11,7 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// heavyTopic is a topic "t" of one partition on three brokers, whose segments are full after ten records.
+// heavyTopic is a topic "t" of one partition on three brokers, whose segments are full after ten
+// records.
 type heavyTopic struct {
 	t   *testing.T
 	c   *kit.Cluster

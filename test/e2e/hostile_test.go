@@ -24,8 +24,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestBadInput sends what no client should, on connections of its own, while a well-behaved producer and consumer work
-// on: they must not notice, the process must not end, and its memory must stay within bounds.
+// TestBadInput sends what no client should, on connections of its own, while a well-behaved
+// producer and consumer work on: they must not notice, the process must not end, and its memory
+// must stay within bounds.
 func TestBadInput(t *testing.T) {
 	parallelInGate(t)
 	s := kit.Start(t, kit.Options{Extra: []string{"queued.max.request.bytes=134217728"}})
@@ -70,7 +71,8 @@ func (b *bystander) OnBrokerDisconnect(kgo.BrokerMetadata, net.Conn) { b.broken.
 func standBy(t *testing.T, addr string) *bystander {
 	ctx, cancel := context.WithCancel(context.Background())
 	b := &bystander{cancel: cancel}
-	// The client itself closes connections that it has not used for 20 s, which a slow machine gets to see.
+	// The client itself closes connections that it has not used for 20 s, which a slow machine gets
+	// to see.
 	c := kit.Client(t, addr, kgo.ConsumeTopics("calm"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.WithHooks(b),
 		kgo.FetchMaxWait(200*time.Millisecond), kgo.ConnIdleTimeout(15*time.Minute))
 	b.done.Go(func() {
@@ -214,7 +216,8 @@ func mutatedRequests(t *testing.T, s *kit.Server) {
 			}
 		}
 	}
-	// An answer, the end of the connection, or (of what waits, as a join does) nothing for a while: all is well.
+	// An answer, the end of the connection, or (of what waits, as a join does) nothing for a while:
+	// all is well.
 	work := make(chan []byte)
 	var workers sync.WaitGroup
 	for range 16 {
@@ -272,7 +275,8 @@ func lyingCounts(t *testing.T, s *kit.Server) {
 	}
 }
 
-// badBatches produces batches that are not what they say. Each is refused, and nothing of it is in the log.
+// badBatches produces batches that are not what they say. Each is refused, and nothing of it is in
+// the log.
 func badBatches(t *testing.T, s *kit.Server) {
 	good := batch(1, 0, recordBytes("k", "v"))
 	edit := func(at int, to ...byte) []byte { // under a checksum that is right again
@@ -365,7 +369,8 @@ func batch(count int32, attributes int16, records []byte) []byte {
 	return b
 }
 
-// bomb is gzip of so many zeros. It repeats the blocks of one megabyte, which is far cheaper than to compress them all.
+// bomb is gzip of so many zeros. It repeats the blocks of one megabyte, which is far cheaper than
+// to compress them all.
 func bomb(t *testing.T, size int) []byte {
 	t.Helper()
 	zeros := make([]byte, 1<<20)
@@ -400,7 +405,8 @@ func unknownKeys(t *testing.T, s *kit.Server) {
 		c.Write(kit.Frame(append(header(0, version, 1, true), 0)...))
 		closed(t, c, fmt.Sprintf("Produce in version %d", version))
 	}
-	// ApiVersions in a version to come is answered in version 0, with what there is, and the connection lives on.
+	// ApiVersions in a version to come is answered in version 0, with what there is, and the
+	// connection lives on.
 	c := kit.Dial(t, s.Addr).Net
 	for range 2 {
 		c.Write(kit.Frame(append(header(18, 99, 5, true), 1, 1, 0)...))
@@ -414,13 +420,15 @@ func unknownKeys(t *testing.T, s *kit.Server) {
 			t.Fatal(err)
 		}
 		var response kmsg.ApiVersionsResponse
-		if err := response.ReadFrom(answer[4:]); err != nil || response.ErrorCode != kerr.UnsupportedVersion.Code || len(response.ApiKeys) == 0 {
+		if err := response.ReadFrom(answer[4:]); err != nil ||
+			response.ErrorCode != kerr.UnsupportedVersion.Code || len(response.ApiKeys) == 0 {
 			t.Errorf("ApiVersions in version 99 was answered with code %d and %d keys (%v)", response.ErrorCode, len(response.ApiKeys), err)
 		}
 	}
 }
 
-// slowSenders claim large requests and send little of them: what they claim must not be taken from memory.
+// slowSenders claim large requests and send little of them: what they claim must not be taken from
+// memory.
 func slowSenders(t *testing.T, s *kit.Server) {
 	before := s.ResidentBytes()
 	var conns []net.Conn

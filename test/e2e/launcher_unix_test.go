@@ -14,8 +14,8 @@ import (
 	"gregor/test/kit"
 )
 
-// fakeGo stands for the go command: it says what `go build -v` says, and its binary says that it runs. With FAIL set the
-// build fails.
+// fakeGo stands for the go command: it says what `go build -v` says, and its binary says that it
+// runs. With FAIL set the build fails.
 const fakeGo = `#!/bin/sh
 while [ "$1" != -o ]; do shift; done
 echo "go: downloading example.org/library v1.0.0" >&2
@@ -26,8 +26,8 @@ printf '#!/bin/sh\necho "built runs with $*"\n' >"$2"
 chmod +x "$2"
 `
 
-// TestLauncher: bin/gregor builds a missing binary and shows how far it is, passes errors on, and runs an older binary for
-// somebody who may not write to the checkout.
+// TestLauncher: bin/gregor builds a missing binary and shows how far it is, passes errors on, and
+// runs an older binary for somebody who may not write to the checkout.
 func TestLauncher(t *testing.T) {
 	root, err := os.MkdirTemp("", "launcher") // not t.TempDir, which others may not enter
 	if err != nil {
@@ -63,7 +63,9 @@ func TestLauncher(t *testing.T) {
 	if err := os.Chmod(root, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for link, target := range map[string]string{"my topics": filepath.Join(root, "tools", "topics"), "tools/topics": "../bin/kafka-topics.sh"} {
+	for link, target := range map[string]string{
+		"my topics": filepath.Join(root, "tools", "topics"), "tools/topics": "../bin/kafka-topics.sh",
+	} {
 		if err := os.Symlink(target, filepath.Join(root, link)); err != nil {
 			t.Fatal(err)
 		}
@@ -91,7 +93,8 @@ func TestLauncher(t *testing.T) {
 	out, err := run(nil, "FAIL=1")
 	expect("a build that fails", out, err, true, "internal/x.go:3:1: syntax error", "gregor: the build failed, see above")
 	out, err = run(nil)
-	expect("the first run", out, err, false, "gregor: building ", "gregor: downloading example.org/library v1.0.0\n", "gregor: 100 packages compiled\n",
+	expect("the first run", out, err, false, "gregor: building ", "gregor: downloading example.org/library v1.0.0\n",
+		"gregor: 100 packages compiled\n",
 		"gregor: 200 packages compiled\n", "gregor: built in ", "built runs with topics --list\n")
 	if out, err = run(nil); err != nil || out != "built runs with topics --list\n" {
 		t.Errorf("the second run: %v\n%s", err, out)

@@ -14,11 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// writeInterval is the least time between two records of a client that writes beside a test. Without one, such a client takes all
-// the processor time that there is for as long as the test waits.
+// writeInterval is the least time between two records of a client that writes beside a test.
+// Without one, such a client takes all the processor time that there is for as long as the test
+// waits.
 var writeInterval = kit.Size(10*time.Millisecond, time.Microsecond)
 
-// load writes numbers to every partition of a topic while a test does harm, and knows which of them were acknowledged.
+// load writes numbers to every partition of a topic while a test does harm, and knows which of them
+// were acknowledged.
 type load struct {
 	t          *testing.T
 	c          *kit.Cluster
@@ -39,7 +41,8 @@ type load struct {
 func startLoad(t *testing.T, c *kit.Cluster, topic string, partitions int32) *load {
 	t.Helper()
 	l := &load{t: t, c: c, topic: topic, partitions: partitions, acked: make([]int, partitions)}
-	l.client = clusterClient(t, c, kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	l.client = clusterClient(t, c, kgo.RequiredAcks(kgo.AllISRAcks()),
+		kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProduceRequestTimeout(2*time.Second), kgo.RequestTimeoutOverhead(time.Second)) // a broker that stands still answers nothing
 	adm := kadm.NewClient(clusterClient(t, c)) // without the short timeouts
 	two := "2"
@@ -63,7 +66,8 @@ func (l *load) write(ctx context.Context, partition int32) {
 	defer tick.Stop()
 	for n := 0; ctx.Err() == nil; n++ {
 		<-tick.C
-		err := l.client.ProduceSync(context.WithoutCancel(ctx), &kgo.Record{Topic: l.topic, Partition: partition, Value: strconv.AppendInt(nil, int64(n), 10)}).FirstErr()
+		err := l.client.ProduceSync(context.WithoutCancel(ctx),
+			&kgo.Record{Topic: l.topic, Partition: partition, Value: strconv.AppendInt(nil, int64(n), 10)}).FirstErr()
 		l.mu.Lock()
 		if err != nil {
 			l.err = fmt.Errorf("partition %d, record %d: %w", partition, n, err)
@@ -117,7 +121,8 @@ func (l *load) awaitWhole() {
 	kit.Eventually(l.t, func() error { return kit.Whole(ctx, kadm.NewClient(l.client), len(l.c.Nodes)) })
 }
 
-// check ends the load and reads everything: what was acknowledged is there, once and in order, on every replica alike.
+// check ends the load and reads everything: what was acknowledged is there, once and in order, on
+// every replica alike.
 func (l *load) check() {
 	l.t.Helper()
 	l.more(5)

@@ -9,7 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// stretch puts a few bytes into a batch in the middle of a segment: what another replica has there does not fill it.
+// stretch puts a few bytes into a batch in the middle of a segment: what another replica has there
+// does not fill it.
 func stretch(t *testing.T, path string) {
 	t.Helper()
 	b, err := os.ReadFile(path)
@@ -29,8 +30,8 @@ func stretch(t *testing.T, path string) {
 	}
 }
 
-// TestDamageThatDoesNotFit: a damaged replica in whose place no other replica's bytes fit leaves the ISR, and the lead, and
-// is copied again as a whole.
+// TestDamageThatDoesNotFit: a damaged replica in whose place no other replica's bytes fit leaves
+// the ISR, and the lead, and is copied again as a whole.
 func TestDamageThatDoesNotFit(t *testing.T) {
 	parallelInGate(t)
 	c := startCluster(t, "log.scrub.interval.ms=300", "auto.leader.rebalance.enable=false", "log.segment.delete.delay.ms=100")

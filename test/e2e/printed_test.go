@@ -115,7 +115,8 @@ func TestTheCommandsOfUpCanBePasted(t *testing.T) {
 	defer interrupt(t, up, 20*time.Second)
 	u.follow(strings.Replace(up.Out.String(), "--create", "--create --config remote.storage.enable=true", 1), 3)
 	stop := kit.ShellWords(t, u.after(up.Out.String(), "take over: "))
-	if want := []string{"SIGNAL=KILL", u.bin + "/gregor", "kafka-server-stop", "--config=./" + kit.OddName + "/secure/node-2.properties"}; !slices.Equal(stop, want) {
+	if want := []string{"SIGNAL=KILL", u.bin + "/gregor", "kafka-server-stop",
+		"--config=./" + kit.OddName + "/secure/node-2.properties"}; !slices.Equal(stop, want) {
 		t.Errorf("the command that kills a broker is %q, want %q", stop, want)
 	}
 	u.run(fmt.Sprintf("kill -9 $(pgrep -P %d -f node-2.properties)", up.Cmd.Process.Pid))
@@ -130,7 +131,8 @@ func TestAdviceWithANameCanBePasted(t *testing.T) {
 	const group = `-ann's "group" $HOME *`
 	refusal := u.run("! " + u.gregor("console-share-consumer", "--bootstrap-server", addr, "--topic", "t", "--group="+group,
 		"--command-property", "isolation.level=read_committed"))
-	advice := strings.NewReplacer("HOST:PORT", addr, "KEY=VALUE", "isolation.level=read_committed").Replace(u.after(refusal, "whole group: "))
+	advice := strings.NewReplacer("HOST:PORT", addr, "KEY=VALUE", "isolation.level=read_committed").
+		Replace(u.after(refusal, "whole group: "))
 	if out := u.run("PATH=" + words.Command(u.bin) + ":$PATH; " + advice); !strings.Contains(out, group) {
 		t.Errorf("%s has not changed the group: %s", advice, out)
 	}

@@ -21,7 +21,8 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// TestStartsFast checks that a broker serves within 50 ms of its start on an empty directory. The best of several starts counts.
+// TestStartsFast checks that a broker serves within 50 ms of its start on an empty directory. The
+// best of several starts counts.
 func TestStartsFast(t *testing.T) {
 	if kit.Apache() {
 		t.Skip("Apache Kafka does not promise it")
@@ -44,8 +45,8 @@ func TestStaysSmall(t *testing.T) {
 		t.Skip("of our broker, on a system that tells the memory of a process")
 	}
 	const limit = 35_000_000
-	// It runs a copy, as an installation does. Of the file that the linker has just written, Linux may map 5 MB more than of a
-	// copy, or of a file that it reads from the disk.
+	// It runs a copy, as an installation does. Of the file that the linker has just written, Linux
+	// may map 5 MB more than of a copy, or of a file that it reads from the disk.
 	installed := filepath.Join(t.TempDir(), "gregor")
 	if out, err := exec.Command("cp", kit.Binary(t), installed).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -57,8 +58,8 @@ func TestStaysSmall(t *testing.T) {
 	}
 }
 
-// TestEndsOnSIGTERM checks that a broker ends quickly and cleanly with clients connected and a fetch waiting, and that
-// the marker of a clean end is there.
+// TestEndsOnSIGTERM checks that a broker ends quickly and cleanly with clients connected and a
+// fetch waiting, and that the marker of a clean end is there.
 func TestEndsOnSIGTERM(t *testing.T) {
 	s := kit.Start(t, kit.Options{})
 	kit.CreateTopic(t, s.Addr, "open", 1)
@@ -79,7 +80,8 @@ func TestEndsOnSIGTERM(t *testing.T) {
 	}
 }
 
-// TestEndsWhileStarting ends a broker at moments of its start. It ends as told, and the next start finds nothing amiss.
+// TestEndsWhileStarting ends a broker at moments of its start. It ends as told, and the next start
+// finds nothing amiss.
 func TestEndsWhileStarting(t *testing.T) {
 	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("of our start, by a signal")
@@ -108,7 +110,8 @@ func TestEndsWhileStarting(t *testing.T) {
 	}
 }
 
-// TestSecondStartIsRefused checks that a second broker on the same directory, or the same port, says who is there.
+// TestSecondStartIsRefused checks that a second broker on the same directory, or the same port,
+// says who is there.
 func TestSecondStartIsRefused(t *testing.T) {
 	if kit.Apache() {
 		t.Skip("the message is ours")
@@ -119,7 +122,8 @@ func TestSecondStartIsRefused(t *testing.T) {
 		"port":      {"--override", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", s.Port), "--override", "log.dirs=" + t.TempDir()},
 	} {
 		ctx := kit.Context(t)
-		result := kit.Tool(ctx, t, "", "server-start", append([]string{filepath.Join(kit.Root(), "config", "server.properties")}, args...)...)
+		result := kit.Tool(ctx, t, "", "server-start",
+			append([]string{filepath.Join(kit.Root(), "config", "server.properties")}, args...)...)
 		text := result.Stdout + result.Stderr
 		if result.Code == 0 || !strings.Contains(text, fmt.Sprint(s.Pid())) && runtime.GOOS == "linux" {
 			t.Errorf("a second start on the same %s: exit code %d, and no word of process %d:\n%s", what, result.Code, s.Pid(), text)
@@ -139,14 +143,16 @@ func TestForeignDirectoryIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	result := kit.Tool(kit.Context(t), t, "", "server-start", filepath.Join(kit.Root(), "config", "server.properties"),
-		"--override", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", s.Port), "--override", "log.dirs="+s.Dir, "--override", "node.id=5", "--override", "broker.id=5")
+		"--override", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", s.Port),
+		"--override", "log.dirs="+s.Dir, "--override", "node.id=5", "--override", "broker.id=5")
 	text := result.Stdout + result.Stderr
 	if result.Code == 0 || !strings.Contains(text, "5") || !regexp.MustCompile(`\b1\b`).MatchString(text) {
 		t.Errorf("exit code %d; the message should name both ids:\n%s", result.Code, text)
 	}
 }
 
-// TestScripts is the first hour with the project: up, a topic, records, a group, all by the scripts of bin/.
+// TestScripts is the first hour with the project: up, a topic, records, a group, all by the scripts
+// of bin/.
 func TestScripts(t *testing.T) {
 	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("bin/ is for our broker, and needs a shell")
@@ -165,7 +171,8 @@ func TestScripts(t *testing.T) {
 	}
 	run := func(stdin, script string, args ...string) reference.Result {
 		t.Helper()
-		cmd := exec.CommandContext(kit.Context(t), filepath.Join(root, "bin", script), append([]string{"--bootstrap-server", s.Addr}, args...)...)
+		cmd := exec.CommandContext(kit.Context(t), filepath.Join(root, "bin", script),
+			append([]string{"--bootstrap-server", s.Addr}, args...)...)
 		var stdout, stderr strings.Builder
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &stdout, &stderr
 		if err := cmd.Run(); err != nil {
@@ -173,15 +180,18 @@ func TestScripts(t *testing.T) {
 		}
 		return reference.Result{Code: cmd.ProcessState.ExitCode(), Stdout: stdout.String(), Stderr: stderr.String()}
 	}
-	if got := run("", "kafka-topics.sh", "--create", "--topic", "greetings", "--partitions", "3").Stdout; got != "Created topic greetings.\n" {
+	if got := run("", "kafka-topics.sh", "--create", "--topic", "greetings", "--partitions", "3").
+		Stdout; got != "Created topic greetings.\n" {
 		t.Errorf("create printed %q", got)
 	}
 	run("one\ntwo\nthree\nfour\n", "kafka-console-producer.sh", "--topic", "greetings")
 	// Lines go to the partitions in turn.
-	if got := run("", "kafka-get-offsets.sh", "--topic", "greetings").Stdout; got != "greetings:0:2\ngreetings:1:1\ngreetings:2:1\n" && strings.Count(got, ":1\n") != 2 {
+	if got := run("", "kafka-get-offsets.sh", "--topic", "greetings").
+		Stdout; got != "greetings:0:2\ngreetings:1:1\ngreetings:2:1\n" && strings.Count(got, ":1\n") != 2 {
 		t.Errorf("four lines in three partitions: %q", got)
 	}
-	consumed := run("", "kafka-console-consumer.sh", "--topic", "greetings", "--from-beginning", "--max-messages", "4", "--group", "readers")
+	consumed := run("", "kafka-console-consumer.sh",
+		"--topic", "greetings", "--from-beginning", "--max-messages", "4", "--group", "readers")
 	if len(strings.Fields(consumed.Stdout)) != 4 || !strings.Contains(consumed.Stdout+consumed.Stderr, "Processed a total of 4 messages") {
 		t.Errorf("the consumer printed %q, %q", consumed.Stdout, consumed.Stderr)
 	}

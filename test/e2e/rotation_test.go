@@ -19,8 +19,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestRotation replaces the certificates of all nodes on disk, and the password of a user, while one client keeps its connections and
-// others come and go. No request may fail.
+// TestRotation replaces the certificates of all nodes on disk, and the password of a user, while
+// one client keeps its connections and others come and go. No request may fail.
 func TestRotation(t *testing.T) {
 	parallelInGate(t)
 	if kit.Apache() || runtime.GOOS == "windows" {
@@ -33,14 +33,21 @@ func TestRotation(t *testing.T) {
 	dir := filepath.Join(data, "secure")
 
 	var serial atomic.Value // of the certificate that the last new connection was shown
-	config := &tls.Config{RootCAs: kit.Trusting(t, filepath.Join(dir, "ca.pem")).RootCAs, ServerName: "localhost", VerifyConnection: func(s tls.ConnectionState) error {
-		serial.Store(s.PeerCertificates[0].SerialNumber.String())
-		return nil
-	}}
+	config := &tls.Config{
+		RootCAs:    kit.Trusting(t, filepath.Join(dir, "ca.pem")).RootCAs,
+		ServerName: "localhost", VerifyConnection: func(s tls.ConnectionState) error {
+			serial.Store(s.PeerCertificates[0].SerialNumber.String())
+			return nil
+		},
+	}
 	connect := func(password string) *kgo.Client {
-		return kit.Client(t, seed, kgo.DialTLSConfig(config), kgo.SASL(scram.Auth{User: "admin", Pass: password}.AsSha512Mechanism()), kgo.DefaultProduceTopic("t"),
-			kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.RecordRetries(0), kgo.RequestRetries(0),
-			kgo.ConnIdleTimeout(15*time.Minute)) // else the client that stays closes a connection, and cannot log in again with its old password
+		return kit.Client(t, seed, kgo.DialTLSConfig(config),
+			kgo.SASL(scram.Auth{User: "admin", Pass: password}.AsSha512Mechanism()), kgo.DefaultProduceTopic("t"),
+			kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+			kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.RecordRetries(0), kgo.RequestRetries(0),
+			// else the client that stays closes a connection, and cannot log in again with its old
+			// password
+			kgo.ConnIdleTimeout(15*time.Minute))
 	}
 	var mu sync.RWMutex // held for reading while a client logs in
 	password := kit.AdminPassword(t, dir)
@@ -99,7 +106,9 @@ func TestRotation(t *testing.T) {
 	more()
 	mu.Lock()
 	password = fmt.Sprint("new-", password)
-	results, err := admin.AlterUserSCRAMs(kit.Context(t), nil, []kadm.UpsertSCRAM{{User: "admin", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: password}})
+	results, err := admin.AlterUserSCRAMs(kit.Context(t), nil, []kadm.UpsertSCRAM{
+		{User: "admin", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: password},
+	})
 	for id := 1; id <= 2 && err == nil; id++ { // each broker hears of it in its own time
 		kit.Eventually(t, func() error {
 			c := connect(password)

@@ -8,7 +8,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestSecretsStaySecret: passwords in the settings of a broker, fixed and dynamic ones, are neither in its log nor in what tools print.
+// TestSecretsStaySecret: passwords in the settings of a broker, fixed and dynamic ones, are neither
+// in its log nor in what tools print.
 func TestSecretsStaySecret(t *testing.T) {
 	if kit.Apache() {
 		t.Skip("of our broker")
@@ -18,15 +19,18 @@ func TestSecretsStaySecret(t *testing.T) {
 	s := kit.Start(t, kit.Options{Port: port, Extra: []string{
 		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,SASL_PLAINTEXT://localhost:%d", port, port+2),
 		"sasl.enabled.mechanisms=PLAIN", "ssl.key.password=" + secret, "ssl.truststore.password=" + secret, "my.own.setting=" + secret,
-		`listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_ann="` + secret + `";`,
+		`listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_ann="` +
+			secret + `";`,
 	}})
 	for _, args := range [][]string{
 		{"configs", "--describe", "--all", "--entity-type", "brokers", "--entity-name", "1"},
-		{"configs", "--alter", "--entity-type", "brokers", "--entity-name", "1", "--add-config", "listener.name.sasl_plaintext.ssl.keystore.password=" + secret},
+		{"configs", "--alter", "--entity-type", "brokers", "--entity-name", "1",
+			"--add-config", "listener.name.sasl_plaintext.ssl.keystore.password=" + secret},
 		{"configs", "--describe", "--entity-type", "brokers", "--entity-name", "1"},
 		{"configs", "--alter", "--entity-type", "users", "--entity-name", "ann", "--add-config", "SCRAM-SHA-512=[password=" + secret + "]"},
 		{"configs", "--describe", "--entity-type", "users", "--entity-name", "ann"},
-		{"configs", "--alter", "--entity-type", "users", "--entity-name", "ann", "--add-config", "SCRAM-SHA-512=[iterations=1,password=" + secret + "]"},
+		{"configs", "--alter", "--entity-type", "users", "--entity-name", "ann",
+			"--add-config", "SCRAM-SHA-512=[iterations=1,password=" + secret + "]"},
 		{"storage", "format", "--add-scram", secret, "--cluster-id", "x", "--config", "/nowhere"},
 	} {
 		if args[0] == "configs" {

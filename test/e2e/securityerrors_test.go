@@ -11,8 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestToolsNameWhatIsWrongWithSecurity has real tools connect with one mistake each. The first line of the error must say which,
-// and the tool must not wait for its timeout.
+// TestToolsNameWhatIsWrongWithSecurity has real tools connect with one mistake each. The first line
+// of the error must say which, and the tool must not wait for its timeout.
 func TestToolsNameWhatIsWrongWithSecurity(t *testing.T) {
 	if kit.Apache() {
 		t.Skip("of our tools")
@@ -31,17 +31,22 @@ func TestToolsNameWhatIsWrongWithSecurity(t *testing.T) {
 		at[l.name] = fmt.Sprintf("localhost:%d", port+i)
 		listeners, protocols = append(listeners, l.name+"://"+at[l.name]), append(protocols, l.name+":"+l.protocol)
 		if l.store != "" {
-			extra = append(extra, "listener.name."+strings.ToLower(l.name)+".ssl.keystore.type=PEM", "listener.name."+strings.ToLower(l.name)+".ssl.keystore.location="+l.store)
+			extra = append(extra, "listener.name."+strings.ToLower(l.name)+".ssl.keystore.type=PEM",
+				"listener.name."+strings.ToLower(l.name)+".ssl.keystore.location="+l.store)
 		}
 	}
-	kit.Start(t, kit.Options{Port: port, Extra: append(extra, "listeners="+strings.Join(listeners, ","), "listener.security.protocol.map="+strings.Join(protocols, ","),
-		"inter.broker.listener.name=OPEN", "sasl.enabled.mechanisms=PLAIN",
-		`listener.name.login.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="alice-secret";`)})
+	kit.Start(t, kit.Options{
+		Port: port, Extra: append(extra, "listeners="+strings.Join(listeners, ","),
+			"listener.security.protocol.map="+strings.Join(protocols, ","),
+			"inter.broker.listener.name=OPEN", "sasl.enabled.mechanisms=PLAIN",
+			`listener.name.login.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="alice-secret";`),
+	})
 
 	trust := func(file string) string { return "ssl.truststore.type=PEM\nssl.truststore.location=" + file + "\n" }
 	login := func(mechanism, password string) string {
 		return "security.protocol=SASL_SSL\nsasl.mechanism=" + mechanism + "\n" + trust(ca) +
-			`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="` + password + `";` + "\n"
+			`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="` +
+			password + `";` + "\n"
 	}
 	stranger := kit.NewAuthority(t).File
 	for _, c := range []struct{ name, listener, config, want string }{
@@ -53,7 +58,8 @@ func TestToolsNameWhatIsWrongWithSecurity(t *testing.T) {
 		{"unknown authority", "SAFE", "security.protocol=SSL\n" + trust(stranger), "authority"},
 		{"TLS on a plaintext port", "OPEN", "security.protocol=SSL\n" + trust(ca), "this port does not use TLS"},
 		{"plaintext on a TLS port", "SAFE", "security.protocol=PLAINTEXT\n", "the listener uses TLS"},
-		{"SASL without TLS on a port with it", "LOGIN", strings.Replace(login("PLAIN", "alice-secret"), "SASL_SSL", "SASL_PLAINTEXT", 1), "the listener uses TLS"},
+		{"SASL without TLS on a port with it",
+			"LOGIN", strings.Replace(login("PLAIN", "alice-secret"), "SASL_SSL", "SASL_PLAINTEXT", 1), "the listener uses TLS"},
 		{"no login on a port with SASL", "LOGIN", "security.protocol=SSL\n" + trust(ca), "SASL"},
 		{"a login on a port without SASL", "SAFE", login("PLAIN", "alice-secret"), "does not support SASL"},
 	} {
@@ -69,7 +75,8 @@ func TestToolsNameWhatIsWrongWithSecurity(t *testing.T) {
 				if c.want == "" && args[0] != "topics" {
 					continue
 				}
-				r := kit.Tool(kit.Context(t), t, "a record\n", args[0], append(args[1:], "--bootstrap-server", at[c.listener], "--command-config", config)...)
+				r := kit.Tool(kit.Context(t), t, "a record\n", args[0],
+					append(args[1:], "--bootstrap-server", at[c.listener], "--command-config", config)...)
 				text := strings.TrimSpace(r.Stdout + r.Stderr)
 				first, _, _ := strings.Cut(strings.TrimPrefix(text, "Processed a total of 0 messages\n"), "\n")
 				if r.Code < 0 || (r.Code == 0) != (c.want == "") || !strings.Contains(first, c.want) || strings.Contains(text, "-secret") {

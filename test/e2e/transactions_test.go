@@ -16,11 +16,13 @@ import (
 	"gregor/test/kit"
 )
 
-// visible is what a reader with read_committed gets of partition 0, up to and with a value, in order.
+// visible is what a reader with read_committed gets of partition 0, up to and with a value, in
+// order.
 func visible(t *testing.T, addr, topic, last string) (values []string) {
 	t.Helper()
 	ctx := kit.Context(t)
-	c := kit.Client(t, addr, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}}), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	c := kit.Client(t, addr, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}}),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	defer c.Close()
 	for !slices.Contains(values, last) {
 		fetches := c.PollFetches(ctx)
@@ -43,8 +45,8 @@ func transact(ctx context.Context, p *kgo.Client, topic, value string, try kgo.T
 	return p.EndTransaction(ctx, try)
 }
 
-// TestTransactionsWhenTheCoordinatorDies kills each transaction's coordinator while the transaction is open. The next
-// coordinator ends it as the producer says.
+// TestTransactionsWhenTheCoordinatorDies kills each transaction's coordinator while the transaction
+// is open. The next coordinator ends it as the producer says.
 func TestTransactionsWhenTheCoordinatorDies(t *testing.T) {
 	parallelInGate(t)
 	c := startCluster(t, "transaction.state.log.num.partitions=3")
@@ -121,8 +123,8 @@ func awaitStable(t *testing.T, adm *kadm.Client, topic string) {
 	})
 }
 
-// TestZombie has producers with the same transactional id. What an older one has not committed when a newer one begins is
-// aborted, and whatever it tries then, a record or its commit, is refused.
+// TestZombie has producers with the same transactional id. What an older one has not committed when
+// a newer one begins is aborted, and whatever it tries then, a record or its commit, is refused.
 func TestZombie(t *testing.T) {
 	s := kit.Start(t, kit.Options{Extra: oneTransactionLog})
 	ctx := kit.Context(t)
@@ -160,16 +162,19 @@ func TestZombie(t *testing.T) {
 	}
 }
 
-// oneTransactionLog is a transaction log that one broker can have, and timeouts that are looked at often.
-var oneTransactionLog = []string{"transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=3",
-	"transaction.abort.timed.out.transaction.cleanup.interval.ms=100"}
+// oneTransactionLog is a transaction log that one broker can have, and timeouts that are looked at
+// often.
+var oneTransactionLog = []string{
+	"transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=3",
+	"transaction.abort.timed.out.transaction.cleanup.interval.ms=100",
+}
 
 func fenced(err error) bool {
 	return errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch) || errors.Is(err, kerr.InvalidTxnState)
 }
 
-// TestAbandonedTransaction leaves a transaction open. Readers stop before it, and go on when its time is over; it is
-// aborted, and the producer that comes back too late is told.
+// TestAbandonedTransaction leaves a transaction open. Readers stop before it, and go on when its
+// time is over; it is aborted, and the producer that comes back too late is told.
 func TestAbandonedTransaction(t *testing.T) {
 	parallelInGate(t)
 	s := kit.Start(t, kit.Options{Extra: oneTransactionLog})

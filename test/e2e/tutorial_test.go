@@ -21,8 +21,8 @@ import (
 // playPatience is for a machine that does much else.
 const playPatience = 3 * time.Minute
 
-// play runs `gregor tutorial` of a binary, in a directory that has nothing to do with it, and returns its exit code, what
-// it printed, and the directory that its own are made in.
+// play runs `gregor tutorial` of a binary, in a directory that has nothing to do with it, and
+// returns its exit code, what it printed, and the directory that its own are made in.
 func play(t *testing.T, binary string, args ...string) (code int, out, temp string) {
 	t.Helper()
 	temp = t.TempDir()
@@ -45,8 +45,8 @@ func skipTutorial(t *testing.T) {
 	}
 }
 
-// TestTutorial plays all of the tutorial, with GREGOR_ZOOKEEPER on Apache's ZooKeeper. Any other outcome than the tutorial's,
-// a record that is lost or one that comes twice makes it fail.
+// TestTutorial plays all of the tutorial, with GREGOR_ZOOKEEPER on Apache's ZooKeeper. Any other
+// outcome than the tutorial's, a record that is lost or one that comes twice makes it fail.
 func TestTutorial(t *testing.T) {
 	skipTutorial(t)
 	home := newHome(t)
@@ -66,7 +66,8 @@ func TestTutorial(t *testing.T) {
 	}
 }
 
-// TestPlayTutorial: the short tutorial finds every outcome, says so step by step, and leaves nothing behind.
+// TestPlayTutorial: the short tutorial finds every outcome, says so step by step, and leaves
+// nothing behind.
 func TestPlayTutorial(t *testing.T) {
 	skipTutorial(t)
 	home := newHome(t)
@@ -95,12 +96,14 @@ func TestPlayTutorial(t *testing.T) {
 	}
 }
 
-// TestPlayTutorialFails: an outcome that is missing gives exit code 1, a verdict that says which, and the logs.
+// TestPlayTutorialFails: an outcome that is missing gives exit code 1, a verdict that says which,
+// and the logs.
 func TestPlayTutorialFails(t *testing.T) {
 	skipTutorial(t)
 	home := newHome(t)
 	// A tool that tells another outcome.
-	if err := os.WriteFile(filepath.Join(home, "bin", "kafka-get-offsets.sh"), []byte("#!/bin/sh\necho kafka_temp_topic:0:3\n"), 0o755); err != nil {
+	if err := os.WriteFile(filepath.Join(home, "bin", "kafka-get-offsets.sh"),
+		[]byte("#!/bin/sh\necho kafka_temp_topic:0:3\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	parallelInGate(t)
@@ -134,14 +137,18 @@ func TestPlayTutorialFails(t *testing.T) {
 	}
 
 	code, out, _ = play(t, binary, "--short")
-	for _, want := range []string{"  3   FAILED ", "  4   not played: a step before it failed", "Not as the tutorial says, after ", "Look at: ", "Files, logs and data are in "} {
+	for _, want := range []string{
+		"  3   FAILED ", "  4   not played: a step before it failed",
+		"Not as the tutorial says, after ", "Look at: ", "Files, logs and data are in ",
+	} {
 		if code != 1 || !strings.Contains(out, want) {
 			t.Errorf("exit code %d, no %q in\n%s", code, want, out)
 		}
 	}
 }
 
-// replaceControllerOnce stands in for zookeeper-shell.sh. Before it first reads /controller, it has another broker elected.
+// replaceControllerOnce stands in for zookeeper-shell.sh. Before it first reads /controller, it has
+// another broker elected.
 const replaceControllerOnce = `#!/bin/sh
 server=$1
 shift
@@ -154,7 +161,8 @@ fi
 shell "$@"
 `
 
-// TestTutorialAsksForTheControllerAgain: the broker that is first named after the kill need not be the one that ZooKeeper names.
+// TestTutorialAsksForTheControllerAgain: the broker that is first named after the kill need not be
+// the one that ZooKeeper names.
 func TestTutorialAsksForTheControllerAgain(t *testing.T) {
 	skipTutorial(t)
 	home := newHome(t)
@@ -171,9 +179,10 @@ func TestTutorialAsksForTheControllerAgain(t *testing.T) {
 	}
 }
 
-// newHome is a directory with what is shipped, bin/ and config/, and the binary under test where bin/ looks for it.
-// Call it before the test becomes parallel: a process that another test starts meanwhile holds the new files open for writing for
-// a moment, and until then they cannot be executed.
+// newHome is a directory with what is shipped, bin/ and config/, and the binary under test where
+// bin/ looks for it. Call it before the test becomes parallel: a process that another test starts
+// meanwhile holds the new files open for writing for a moment, and until then they cannot be
+// executed.
 func newHome(t *testing.T) string {
 	t.Helper()
 	home := t.TempDir()

@@ -10,7 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The registry at the last address that gregor up prints takes a schema, and with --secure only after a login.
+// The registry at the last address that gregor up prints takes a schema, and with --secure only
+// after a login.
 func TestUpHasASchemaRegistry(t *testing.T) {
 	parallelInGate(t)
 	if kit.Apache() || runtime.GOOS == "windows" {
@@ -24,7 +25,9 @@ func TestUpHasASchemaRegistry(t *testing.T) {
 	open := start("--data", t.TempDir())
 	secured := start("--data", data, "--secure", "--brokers", "2")
 	admin := strings.Replace(secured, "https://", "https://admin:"+kit.AdminPassword(t, filepath.Join(data, "secure"))+"@", 1)
-	client := http.Client{Transport: &http.Transport{TLSClientConfig: kit.Trusting(t, filepath.Join(data, "secure", "ca.pem")), DisableKeepAlives: true}}
+	client := http.Client{
+		Transport: &http.Transport{TLSClientConfig: kit.Trusting(t, filepath.Join(data, "secure", "ca.pem")), DisableKeepAlives: true},
+	}
 	for url, want := range map[string]int{open: http.StatusOK, secured: http.StatusUnauthorized, admin: http.StatusOK} {
 		var status int
 		kit.Until(t, "the broker of the registry runs", func() bool {

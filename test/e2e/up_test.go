@@ -15,7 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// startUp runs gregor up. The end of the test stops it by Ctrl-C, so that its brokers have ended before their files are removed.
+// startUp runs gregor up. The end of the test stops it by Ctrl-C, so that its brokers have ended
+// before their files are removed.
 func startUp(t *testing.T, args ...string) *kit.Process {
 	t.Helper()
 	up := kit.StartProcess(t, exec.Command(kit.Binary(t), append([]string{"up"}, args...)...))
@@ -41,7 +42,8 @@ func interrupt(t *testing.T, p *kit.Process, limit time.Duration) {
 	kit.AtMost(t, "the end after Ctrl-C", time.Since(began), limit)
 }
 
-// TestUpCluster is three brokers in one terminal: their status, one that is killed and started again by hand, and Ctrl-C.
+// TestUpCluster is three brokers in one terminal: their status, one that is killed and started
+// again by hand, and Ctrl-C.
 func TestUpCluster(t *testing.T) {
 	parallelInGate(t)
 	if kit.Apache() || runtime.GOOS == "windows" {
@@ -69,18 +71,21 @@ func TestUpCluster(t *testing.T) {
 	tool("--create", "--topic", "t", "--partitions", "6")
 	next(`topics 1 \| under-replicated 0\n`)
 
-	if r := kit.Tool(kit.Context(t), t, "", "up", "--brokers", "3", "--data", data, "--port", "0"); !strings.Contains(r.Stderr, "still runs") {
+	if r := kit.Tool(kit.Context(t), t, "", "up", "--brokers", "3",
+		"--data", data, "--port", "0"); !strings.Contains(r.Stderr, "still runs") {
 		t.Errorf("a second start is not refused before it changes the files: %s", r.Stderr)
 	}
 
-	// By its id; but ids of other brokers of this machine may be the same, so not by kafka-server-stop.
+	// By its id; but ids of other brokers of this machine may be the same, so not by
+	// kafka-server-stop.
 	file := filepath.Join(data, "broker-2.properties")
 	pid := regexp.MustCompile(`(?m)^(\d+)$`).FindString(run(t, "pgrep", "-f", "server-start "+file))
 	if pid == "" {
 		t.Skip("no pgrep here")
 	}
 	run(t, "kill", "-9", pid)
-	next(`Broker 2 ended \(signal: killed\)\. The other brokers keep running\. To restart it: \S*bin/kafka-server-start.sh ` + regexp.QuoteMeta(file))
+	next(`Broker 2 ended \(signal: killed\)\. The other brokers keep running\. To restart it: \S*bin/kafka-server-start.sh ` +
+		regexp.QuoteMeta(file))
 	next(`brokers 1 3 of 3 \| topics 1 \| under-replicated 6\n`)
 	kit.StartProcess(t, exec.Command(kit.Binary(t), "server-start", file))
 	next(`brokers 1 2 3 of 3 \| topics 1 \| under-replicated 0\n`)
@@ -94,8 +99,8 @@ func TestUpCluster(t *testing.T) {
 	}
 }
 
-// TestUpSecured is a secured cluster from nothing, twice: only who logs in is served, only on this machine, and the password is in no log
-// and no command line.
+// TestUpSecured is a secured cluster from nothing, twice: only who logs in is served, only on this
+// machine, and the password is in no log and no command line.
 func TestUpSecured(t *testing.T) {
 	parallelInGate(t)
 	if kit.Apache() || runtime.GOOS == "windows" {
@@ -112,7 +117,8 @@ func TestUpSecured(t *testing.T) {
 			if config != "" {
 				args = append(args, "--command-config", config)
 			}
-			if r := kit.Tool(kit.Context(t), t, "", "topics", args...); (r.Code == 0) != (want == "") || !strings.Contains(r.Stdout+r.Stderr, want) {
+			if r := kit.Tool(kit.Context(t), t, "", "topics", args...); (r.Code == 0) != (want == "") ||
+				!strings.Contains(r.Stdout+r.Stderr, want) {
 				t.Errorf("topics %q: exit code %d, %s%s", args, r.Code, r.Stdout, r.Stderr)
 			}
 		}
@@ -152,7 +158,8 @@ func onlyHere(t *testing.T, addr string) {
 	}
 }
 
-// TestUpClusterEndsWithItsParent: brokers do not outlive an up that was killed. They stop cleanly, although nobody reads their logs.
+// TestUpClusterEndsWithItsParent: brokers do not outlive an up that was killed. They stop cleanly,
+// although nobody reads their logs.
 func TestUpClusterEndsWithItsParent(t *testing.T) {
 	parallelInGate(t)
 	if kit.Apache() || runtime.GOOS == "windows" {
@@ -163,7 +170,8 @@ func TestUpClusterEndsWithItsParent(t *testing.T) {
 	kit.AwaitText(t, up.Out.String, "brokers 1 2 of 2")
 	up.Kill()
 	kit.Until(t, "both brokers have stopped cleanly", func() bool {
-		return exists(filepath.Join(data, "broker-1", ".kafka_cleanshutdown")) && exists(filepath.Join(data, "broker-2", ".kafka_cleanshutdown"))
+		return exists(filepath.Join(data, "broker-1", ".kafka_cleanshutdown")) &&
+			exists(filepath.Join(data, "broker-2", ".kafka_cleanshutdown"))
 	})
 }
 

@@ -14,8 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestUpTiered moves records into the store of gregor up --tiered. A start that forgets the option is refused, and loses nothing.
-// A link to the data has the same store, and renamed data gets a copy of it.
+// TestUpTiered moves records into the store of gregor up --tiered. A start that forgets the option
+// is refused, and loses nothing. A link to the data has the same store, and renamed data gets a
+// copy of it.
 func TestUpTiered(t *testing.T) {
 	parallelInGate(t)
 	if kit.Apache() || runtime.GOOS == "windows" {
@@ -70,7 +71,8 @@ func TestUpTiered(t *testing.T) {
 	kit.SameRecords(t, sent, kit.ReadPartition(t, addr, "t", 0, 3))
 }
 
-// A copy goes on tiering although its original has run since, and a later copy does not get the store that the first has left.
+// A copy goes on tiering although its original has run since, and a later copy does not get the
+// store that the first has left.
 func TestACopyOfUpOwnsItsStore(t *testing.T) {
 	u := newTerminal(t)
 	tier := func(data string, end int64) {
@@ -81,7 +83,8 @@ func TestACopyOfUpOwnsItsStore(t *testing.T) {
 		}
 		kit.Produce(t, kit.Client(t, addr), &kgo.Record{Topic: "t", Value: []byte(data)})
 		kit.Until(t, "the record has left "+data, func() bool {
-			return kit.MustTool(t, "get-offsets", "--bootstrap-server", addr, "--topic", "t", "--time", "earliest-local") == fmt.Sprintf("t:0:%d\n", end)
+			return kit.MustTool(t, "get-offsets", "--bootstrap-server", addr,
+				"--topic", "t", "--time", "earliest-local") == fmt.Sprintf("t:0:%d\n", end)
 		})
 		if got := kit.ReadPartition(t, addr, "t", 0, end)[end-1].Value; string(got) != data {
 			t.Errorf("the last record is %q, want %q", got, data)

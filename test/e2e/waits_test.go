@@ -11,7 +11,9 @@ import (
 // Each tool that waits for a coordinator or a leader says why there is none.
 func TestWaitingToolsNameTheCause(t *testing.T) {
 	t.Parallel()
-	c := kit.StartCluster(t, kit.ClusterOptions{Extra: []string{"offsets.topic.replication.factor=4", "transaction.state.log.replication.factor=5"}})
+	c := kit.StartCluster(t, kit.ClusterOptions{
+		Extra: []string{"offsets.topic.replication.factor=4", "transaction.state.log.replication.factor=5"},
+	})
 	bootstrap := "--bootstrap-server=" + c.Node(1).Addr
 	kit.MustTool(t, "topics", bootstrap, "--create", "--topic", "here", "--replica-assignment", "1")
 	kit.MustTool(t, "topics", bootstrap, "--create", "--topic", "away", "--replica-assignment", "3")

@@ -27,8 +27,8 @@ const shortSession = 3 * time.Second
 
 var withShortSession = fmt.Sprintf("zookeeper.session.timeout.ms=%d", shortSession.Milliseconds())
 
-// startOnZooKeeper starts a ZooKeeper and three brokers on it. A test that waits until a session expires hangs, unless it has
-// asked for shorter ones.
+// startOnZooKeeper starts a ZooKeeper and three brokers on it. A test that waits until a session
+// expires hangs, unless it has asked for shorter ones.
 func startOnZooKeeper(t *testing.T, extra ...string) (*zookeeper.Any, *kit.Cluster) {
 	t.Helper()
 	if kit.Apache() {
@@ -138,8 +138,8 @@ func describeAt(ctx context.Context, addr string) (string, error) {
 	return b.String(), err
 }
 
-// TestZooKeeperControllerKilled: the process of the active controller ends, and long before ZooKeeper has ended its session
-// another one has taken over. Nobody waits for a session's end.
+// TestZooKeeperControllerKilled: the process of the active controller ends, and long before
+// ZooKeeper has ended its session another one has taken over. Nobody waits for a session's end.
 func TestZooKeeperControllerKilled(t *testing.T) {
 	parallelInGate(t)
 	_, c := startOnZooKeeper(t, endlessBrokerSession)
@@ -163,8 +163,8 @@ func TestZooKeeperControllerKilled(t *testing.T) {
 
 func others(id int32) []int32 { return []int32{id%3 + 1, (id+1)%3 + 1} }
 
-// TestZooKeeperAway: ZooKeeper ends for several session timeouts. Brokers go on serving what they lead; when it is back,
-// topics can be made again, and nobody had to be restarted.
+// TestZooKeeperAway: ZooKeeper ends for several session timeouts. Brokers go on serving what they
+// lead; when it is back, topics can be made again, and nobody had to be restarted.
 func TestZooKeeperAway(t *testing.T) {
 	parallelInGate(t)
 	z, c := startOnZooKeeper(t, withShortSession)
@@ -186,9 +186,9 @@ func TestZooKeeperAway(t *testing.T) {
 	l.check()
 }
 
-// TestZooKeeperSessionExpires: a broker stands still until its session has expired, and wakes up: first one that is only a
-// broker, then the active controller, which was deposed meanwhile. It finds out and follows; what it had still on its way
-// fails.
+// TestZooKeeperSessionExpires: a broker stands still until its session has expired, and wakes up:
+// first one that is only a broker, then the active controller, which was deposed meanwhile. It
+// finds out and follows; what it had still on its way fails.
 func TestZooKeeperSessionExpires(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("processes cannot be paused")
@@ -201,7 +201,8 @@ func TestZooKeeperSessionExpires(t *testing.T) {
 	for i, id := range []int32{controller%3 + 1, controller} {
 		pause(t, c.Node(id))
 		expired := time.After(2*shortSession + time.Second)
-		// Somebody else decides: at once if the controller goes on, when its session is over if not.
+		// Somebody else decides: at once if the controller goes on, when its session is over if
+		// not.
 		change(t, c, fmt.Sprintf("meanwhile-%d", i), others(id)...)
 		next := controller
 		if id == controller {
@@ -235,8 +236,8 @@ func controllerSeenBy(t *testing.T, c *kit.Cluster, by, not int32) int32 {
 	return controllerBut(t, cl, not)
 }
 
-// TestZooKeeperAllRestart: everything ends, cleanly or by kill -9, ZooKeeper too, and starts again. Nobody waits for the end
-// of a session of before, and nothing is lost.
+// TestZooKeeperAllRestart: everything ends, cleanly or by kill -9, ZooKeeper too, and starts again.
+// Nobody waits for the end of a session of before, and nothing is lost.
 func TestZooKeeperAllRestart(t *testing.T) {
 	parallelInGate(t)
 	z, c := startOnZooKeeper(t, endlessBrokerSession)
@@ -274,7 +275,8 @@ func TestZooKeeperAllRestart(t *testing.T) {
 	l.check()
 }
 
-// TestZooKeeperWipedBroker: a broker loses its disk and starts with an empty directory. It has everything again.
+// TestZooKeeperWipedBroker: a broker loses its disk and starts with an empty directory. It has
+// everything again.
 func TestZooKeeperWipedBroker(t *testing.T) {
 	parallelInGate(t)
 	_, c := startOnZooKeeper(t, endlessBrokerSession)
@@ -294,8 +296,9 @@ func TestZooKeeperWipedBroker(t *testing.T) {
 	l.check()
 }
 
-// TestZooKeeperSameID: a second broker of the same id is refused, and told where the first one answers. A broker whose
-// directory belongs to a cluster that this ZooKeeper does not know is refused too.
+// TestZooKeeperSameID: a second broker of the same id is refused, and told where the first one
+// answers. A broker whose directory belongs to a cluster that this ZooKeeper does not know is
+// refused too.
 func TestZooKeeperSameID(t *testing.T) {
 	parallelInGate(t)
 	z, c := startOnZooKeeper(t)
@@ -308,7 +311,8 @@ func TestZooKeeperSameID(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	write("broker.id=2", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", kit.FreePort(t)), "log.dirs="+t.TempDir(), "zookeeper.connect="+z.Connect)
+	write("broker.id=2", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", kit.FreePort(t)),
+		"log.dirs="+t.TempDir(), "zookeeper.connect="+z.Connect)
 	refused := kit.Tool(kit.Context(t), t, "", "server-start", file)
 	host, port, _ := net.SplitHostPort(first.Addr)
 	for _, want := range []string{"2", host + ":" + port, "its own id"} {
@@ -321,9 +325,11 @@ func TestZooKeeperSameID(t *testing.T) {
 	if err := s.Stop(); err != nil {
 		t.Error(err)
 	}
-	write("broker.id=3", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", s.Port), "log.dirs="+s.Dir, "zookeeper.connect="+z.Connect+"/elsewhere")
+	write("broker.id=3", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", s.Port),
+		"log.dirs="+s.Dir, "zookeeper.connect="+z.Connect+"/elsewhere")
 	refused = kit.Tool(kit.Context(t), t, "", "server-start", file)
-	if text := refused.Stdout + refused.Stderr; refused.Code == 0 || !strings.Contains(text, "has no cluster") || !strings.Contains(text, "correct zookeeper.connect") {
+	if text := refused.Stdout + refused.Stderr; refused.Code == 0 ||
+		!strings.Contains(text, "has no cluster") || !strings.Contains(text, "correct zookeeper.connect") {
 		t.Errorf("another ZooKeeper: exit code %d\n%s", refused.Code, text)
 	}
 	s.Restart(t)

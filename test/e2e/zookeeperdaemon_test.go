@@ -12,8 +12,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestZookeeperDaemon: a ZooKeeper server in the background serves when the script returns; a second one on its port, or
-// in its directory, is refused with the first one's process id; zookeeper-server-stop ends the one whose port it is given.
+// TestZookeeperDaemon: a ZooKeeper server in the background serves when the script returns; a
+// second one on its port, or in its directory, is refused with the first one's process id;
+// zookeeper-server-stop ends the one whose port it is given.
 func TestZookeeperDaemon(t *testing.T) {
 	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("bin/ is for our server, and needs a shell")
@@ -57,7 +58,8 @@ func TestZookeeperDaemon(t *testing.T) {
 		{"dir.properties", filepath.Join(dir, "data") + " is held by "},
 	} {
 		out, err := script("zookeeper-server-start.sh", c.file)
-		if err == nil || !strings.Contains(out, c.want) || runtime.GOOS == "linux" && !strings.Contains(out, "zookeeper-server-start first.properties") {
+		if err == nil || !strings.Contains(out, c.want) ||
+			runtime.GOOS == "linux" && !strings.Contains(out, "zookeeper-server-start first.properties") {
 			t.Errorf("%s: %v\n%s", c.file, err, out)
 		}
 	}
@@ -67,7 +69,8 @@ func TestZookeeperDaemon(t *testing.T) {
 	if out, err := script("zookeeper-server-stop.sh", "--port=1"); err == nil || out != "No zookeeper server to stop\n" {
 		t.Errorf("stop of nobody: %v\n%s", err, out)
 	}
-	if out, err := script("zookeeper-server-stop.sh", fmt.Sprintf("--port=%d", port)); err != nil || !strings.HasPrefix(out, "Sending SIGTERM to process ") {
+	if out, err := script("zookeeper-server-stop.sh", fmt.Sprintf("--port=%d", port)); err != nil ||
+		!strings.HasPrefix(out, "Sending SIGTERM to process ") {
 		t.Errorf("stop: %v\n%s", err, out)
 	}
 	stopped = true

@@ -16,8 +16,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestBalanceOnApacheKafka evens out two brokers of Apache Kafka with two directories each. They must keep the marks of a run, obey
-// a rate that is set for all brokers, and be left with the operator's settings alone.
+// TestBalanceOnApacheKafka evens out two brokers of Apache Kafka with two directories each. They
+// must keep the marks of a run, obey a rate that is set for all brokers, and be left with the
+// operator's settings alone.
 func TestBalanceOnApacheKafka(t *testing.T) {
 	kit.SoakOnly(t) // it needs a cluster of its own
 	t.Parallel()
@@ -29,7 +30,8 @@ func TestBalanceOnApacheKafka(t *testing.T) {
 		return kit.MustTool(t, name, append([]string{"--bootstrap-server", addr}, args...)...)
 	}
 	tool("topics", "--create", "--topic", "uneven", "--replica-assignment", "1,1,1,1,1,1,1,1")
-	tool("configs", "--alter", "--entity-type", "brokers", "--entity-name", "2", "--add-config", "follower.replication.throttled.rate=900000000")
+	tool("configs", "--alter", "--entity-type", "brokers", "--entity-name", "2",
+		"--add-config", "follower.replication.throttled.rate=900000000")
 	var records []*kgo.Record
 	for i := range int32(8 * 128) {
 		value := make([]byte, 16<<10)

@@ -10,7 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestJavaClients runs Apache Kafka's producer, consumer and admin client through java/Clients.java.
+// TestJavaClients runs Apache Kafka's producer, consumer and admin client through
+// java/Clients.java.
 func TestJavaClients(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)

@@ -15,8 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestJavaClientsOnCluster runs Apache Kafka's clients against three brokers. They are given one of them, so the others
-// are found by what it says of them.
+// TestJavaClientsOnCluster runs Apache Kafka's clients against three brokers. They are given one of
+// them, so the others are found by what it says of them.
 func TestJavaClientsOnCluster(t *testing.T) {
 	kit.SoakOnly(t)
 	t.Parallel()
@@ -35,8 +35,9 @@ func TestJavaClientsOnCluster(t *testing.T) {
 	}
 }
 
-// TestJavaClientsThroughFailover kills every broker in turn under Apache Kafka's producer and consumer group, and ends
-// each once as a service manager does. The gate kills one broker, and ends one.
+// TestJavaClientsThroughFailover kills every broker in turn under Apache Kafka's producer and
+// consumer group, and ends each once as a service manager does. The gate kills one broker, and ends
+// one.
 func TestJavaClientsThroughFailover(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)
@@ -101,7 +102,8 @@ func TestJavaClientsThroughFailover(t *testing.T) {
 	}
 }
 
-// awaitInSync waits until a cluster has its three brokers, and every partition has all of its replicas in sync.
+// awaitInSync waits until a cluster has its three brokers, and every partition has all of its
+// replicas in sync.
 func awaitInSync(t *testing.T, admin *kadm.Client) {
 	t.Helper()
 	await(t, "all replicas in sync", func(ctx context.Context) error { return kit.Whole(ctx, admin, 3) })

@@ -9,8 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestClusterTools runs the scenarios of testdata/cluster on three brokers of ours, each a controller too, with two log
-// directories each. CONTROLLER stands for the address of a controller.
+// TestClusterTools runs the scenarios of testdata/cluster on three brokers of ours, each a
+// controller too, with two log directories each. CONTROLLER stands for the address of a controller.
 func TestClusterTools(t *testing.T) {
 	t.Parallel()
 	if kit.Apache() {
@@ -29,12 +29,14 @@ func TestClusterTools(t *testing.T) {
 	}
 }
 
-// prepareCluster writes the files that scenarios name below TMP, one for each tool: TMP/NAME-move.json.
+// prepareCluster writes the files that scenarios name below TMP, one for each tool:
+// TMP/NAME-move.json.
 func prepareCluster(t *testing.T, p *pair, c *kit.Cluster) {
 	t.Helper()
 	for _, name := range []string{"ours", "them"} {
 		plan := func(file, partitions string) {
-			text := strings.NewReplacer("NAME", name, "DIR1", filepath.Join(c.Node(1).Dir, "1")).Replace(`{"version":1,"partitions":[` + partitions + `]}`)
+			text := strings.NewReplacer("NAME", name, "DIR1", filepath.Join(c.Node(1).Dir, "1")).
+				Replace(`{"version":1,"partitions":[` + partitions + `]}`)
 			write(t, filepath.Join(p.tmp, name+"-"+file+".json"), text)
 		}
 		plan("elect", `{"topic":"NAME-a","partition":0},{"topic":"NAME-a","partition":1},{"topic":"NAME-a","partition":9}`)

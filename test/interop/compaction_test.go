@@ -15,8 +15,8 @@ import (
 var compacting = []string{"log.cleaner.backoff.ms=200", "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3",
 	"offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1"}
 
-// TestCompactedDirectoryChangesHands: what one broker has compacted, with transactions, the other goes on with and compacts
-// again, and dump-log reads every file in between.
+// TestCompactedDirectoryChangesHands: what one broker has compacted, with transactions, the other
+// goes on with and compacts again, and dump-log reads every file in between.
 func TestCompactedDirectoryChangesHands(t *testing.T) {
 	t.Parallel()
 	for _, first := range kit.Size([]bool{false}, []bool{false, true}) {
@@ -45,11 +45,14 @@ func TestCompactedDirectoryChangesHands(t *testing.T) {
 	}
 }
 
-// fillCompacted writes a few keys again and again: outside of transactions, and in some that commit or abort.
+// fillCompacted writes a few keys again and again: outside of transactions, and in some that commit
+// or abort.
 func fillCompacted(t *testing.T, s *kit.Server, want map[string]string, round int) {
 	t.Helper()
-	plain := kit.Client(t, s.Addr, kgo.DefaultProduceTopic("compacted"), kgo.ProducerBatchMaxBytes(20_000), kgo.ProducerBatchCompression(kgo.NoCompression()))
-	txn := kit.Client(t, s.Addr, kgo.DefaultProduceTopic("compacted"), kgo.TransactionalID(fmt.Sprint("tx-", round)), kgo.ProducerBatchMaxBytes(20_000))
+	plain := kit.Client(t, s.Addr, kgo.DefaultProduceTopic("compacted"),
+		kgo.ProducerBatchMaxBytes(20_000), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	txn := kit.Client(t, s.Addr, kgo.DefaultProduceTopic("compacted"),
+		kgo.TransactionalID(fmt.Sprint("tx-", round)), kgo.ProducerBatchMaxBytes(20_000))
 	pad := strings.Repeat("x", 1000)
 	for i := range 30 {
 		var records []*kgo.Record
@@ -96,7 +99,8 @@ func waitCompacted(t *testing.T, s *kit.Server, want map[string]string) {
 // readToEnd reads what is committed up to the record of the key "end" with a value.
 func readToEnd(t *testing.T, s *kit.Server, value string) (records []*kgo.Record) {
 	t.Helper()
-	c := kit.Client(t, s.Addr, kgo.ConsumeTopics("compacted"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	c := kit.Client(t, s.Addr, kgo.ConsumeTopics("compacted"),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	defer c.Close()
 	for {
 		fetches := c.PollFetches(kit.Context(t))
@@ -131,7 +135,8 @@ func sameLast(t *testing.T, s *kit.Server, want map[string]string) {
 	}
 }
 
-// dumpCompacted has dump-log read every file of a partition. Gaps between offsets, which compaction leaves, are fine.
+// dumpCompacted has dump-log read every file of a partition. Gaps between offsets, which compaction
+// leaves, are fine.
 func dumpCompacted(t *testing.T, dir string) {
 	t.Helper()
 	runner, err := kafka(t).StartRunner(t.Context())
@@ -162,7 +167,8 @@ func dumpCompacted(t *testing.T, dir string) {
 		}
 		complaint := ""
 		for line := range strings.Lines(result.Stderr) {
-			if !strings.Contains(line, "Non-consecutive offsets in") && !strings.Contains(line, " is followed by ") && strings.TrimSpace(line) != "" {
+			if !strings.Contains(line, "Non-consecutive offsets in") &&
+				!strings.Contains(line, " is followed by ") && strings.TrimSpace(line) != "" {
 				complaint += line
 			}
 		}

@@ -10,7 +10,8 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// TestConnectPage runs the manual's examples of Kafka Connect and MirrorMaker 2, with the settings that the page has.
+// TestConnectPage runs the manual's examples of Kafka Connect and MirrorMaker 2, with the settings
+// that the page has.
 func TestConnectPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/connect.md")
@@ -28,11 +29,13 @@ func TestConnectPage(t *testing.T) {
 	p.Run("--topic main.orders", "first order")
 
 	p.Append("orders.txt", "second order")
-	p.Sh("kafka-console-consumer.sh --bootstrap-server localhost:9095 --topic main.orders --partition 0 --offset 1 --max-messages 1", "second order")
+	p.Sh("kafka-console-consumer.sh --bootstrap-server localhost:9095 --topic main.orders --partition 0 --offset 1 --max-messages 1",
+		"second order")
 }
 
-// installConnect lays Apache's jars out as its archive has them. Maven does not have the scripts, so these only start the same classes.
-// Like Apache's, they keep the file connectors off the class path, so the page's plugin.path must be right.
+// installConnect lays Apache's jars out as its archive has them. Maven does not have the scripts,
+// so these only start the same classes. Like Apache's, they keep the file connectors off the class
+// path, so the page's plugin.path must be right.
 func installConnect(t *testing.T, p *page.Page) {
 	k, err := reference.Fetch(t.Context(), reference.VersionConnect, "connect-runtime", "connect-mirror", "connect-file")
 	if err != nil {
@@ -55,7 +58,9 @@ func installConnect(t *testing.T, p *page.Page) {
 	if err := os.Symlink(filepath.Dir(k.ClassPath()), filepath.Join(home, "libs")); err != nil {
 		t.Fatal(err)
 	}
-	for script, class := range map[string]string{"connect-standalone.sh": "cli.ConnectStandalone", "connect-mirror-maker.sh": "mirror.MirrorMaker"} {
+	for script, class := range map[string]string{
+		"connect-standalone.sh": "cli.ConnectStandalone", "connect-mirror-maker.sh": "mirror.MirrorMaker",
+	} {
 		java := strings.Join(k.Java(t.Context(), "", "org.apache.kafka.connect."+class).Args, "' '")
 		java = strings.Replace(java, k.ClassPath(), strings.Join(classPath, ":"), 1)
 		if err := os.WriteFile(filepath.Join(home, "bin", script), []byte("#!/bin/sh\nexec '"+java+"' \"$@\"\n"), 0o755); err != nil {

@@ -64,7 +64,8 @@ func member(t *testing.T, s *kit.Server, options ...kgo.Opt) {
 	t.Cleanup(func() { cancel(); <-done })
 }
 
-// settled waits until a group is stable with that many members, all records are committed, and nothing moves any more.
+// settled waits until a group is stable with that many members, all records are committed, and
+// nothing moves any more.
 func settled(t *testing.T, s *kit.Server, group string, members int) {
 	t.Helper()
 	ctx := kit.Context(t)

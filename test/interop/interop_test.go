@@ -1,8 +1,9 @@
-// Package interop holds the tests that put this project beside Apache Kafka and librdkafka: their tools and clients on our
-// broker, our tools' output beside theirs, and data directories that change hands. They need Java, Maven and kcat, and
-// run with `make interop` only.
+// Package interop holds the tests that put this project beside Apache Kafka and librdkafka: their
+// tools and clients on our broker, our tools' output beside theirs, and data directories that
+// change hands. They need Java, Maven and kcat, and run with `make interop` only.
 //
-// The gate has each kind of comparison once. The soak (GREGOR_SOAK=1) adds the long variants, more rounds, and second directions.
+// The gate has each kind of comparison once. The soak (GREGOR_SOAK=1) adds the long variants, more
+// rounds, and second directions.
 //
 // Two variables choose what is compared, to find out on which side a difference is:
 //

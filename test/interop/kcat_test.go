@@ -26,7 +26,8 @@ func TestKcat(t *testing.T) {
 		!strings.Contains(out, "partition 1, leader 1, replicas: 1, isrs: 1") {
 		t.Errorf("kcat -L says\n%s", out)
 	}
-	if out := kcat(t, s, "", "-L", "-J", "-t", "kcat"); !strings.Contains(out, `"topic":"kcat"`) || !strings.Contains(out, `"controllerid":1`) {
+	if out := kcat(t, s, "", "-L", "-J", "-t", "kcat"); !strings.Contains(out, `"topic":"kcat"`) ||
+		!strings.Contains(out, `"controllerid":1`) {
 		t.Errorf("kcat -L -J says\n%s", out)
 	}
 

@@ -12,11 +12,15 @@ import (
 	"gregor/test/kit"
 )
 
-// Ann of one realm logs in at a server of another, with tickets of MIT's KDC. Her keytab has only the type that the KDC likes least.
+// Ann of one realm logs in at a server of another, with tickets of MIT's KDC. Her keytab has only
+// the type that the KDC likes least.
 func TestKerberosAcrossRealms(t *testing.T) {
 	dir, addr := t.TempDir(), fmt.Sprintf("127.0.0.1:%d", kit.FreePort(t))
 	common, kdcConf, ourConf := filepath.Join(dir, "common"), filepath.Join(dir, "kdc.conf"), filepath.Join(dir, "krb5.conf")
-	lines := []string{"[libdefaults]", "default_realm = USERS.TEST", "dns_lookup_kdc = off", "dns_lookup_realm = off", "udp_preference_limit = 0", "[realms]"}
+	lines := []string{
+		"[libdefaults]", "default_realm = USERS.TEST", "dns_lookup_kdc = off",
+		"dns_lookup_realm = off", "udp_preference_limit = 0", "[realms]",
+	}
 	for _, name := range []string{"USERS.TEST", "SERVERS.TEST"} {
 		lines = append(lines, name+" = {", "kdc = "+addr, "kdc_listen = "+addr, "kdc_tcp_listen = "+addr,
 			"database_name = "+filepath.Join(dir, name), "key_stash_file = "+filepath.Join(dir, name+".stash"), "}")

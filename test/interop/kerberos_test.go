@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// realm is a key distribution center of MIT Kerberos. It knows kafka/localhost, alice and mallory, each with a keytab. Mallory's is out of
-// date. Alice has run kinit.
+// realm is a key distribution center of MIT Kerberos. It knows kafka/localhost, alice and mallory,
+// each with a keytab. Mallory's is out of date. Alice has run kinit.
 type realm struct {
 	dir string
 	env []string // for programs that use it
@@ -21,9 +21,11 @@ func startRealm(t *testing.T) *realm {
 	r := &realm{dir: t.TempDir()}
 	conf, addr := r.file("krb5.conf"), fmt.Sprintf("127.0.0.1:%d", kit.FreePort(t))
 	r.env = []string{"KRB5_CONFIG=" + conf, "KRB5_KDC_PROFILE=" + conf, "KRB5CCNAME=" + r.file("tickets")}
-	writeLines(t, conf, "[libdefaults]", "default_realm = GREGOR.TEST", "dns_lookup_kdc = false", "dns_lookup_realm = false", "dns_canonicalize_hostname = false",
+	writeLines(t, conf, "[libdefaults]", "default_realm = GREGOR.TEST",
+		"dns_lookup_kdc = false", "dns_lookup_realm = false", "dns_canonicalize_hostname = false",
 		`qualify_shortname = ""`, "rdns = false", "udp_preference_limit = 1",
-		"[realms]", "GREGOR.TEST = {", "kdc = "+addr, "kdc_listen = "+addr, "kdc_tcp_listen = "+addr, "database_name = "+r.file("db"), "key_stash_file = "+r.file("stash"), "}")
+		"[realms]", "GREGOR.TEST = {", "kdc = "+addr, "kdc_listen = "+addr, "kdc_tcp_listen = "+addr,
+		"database_name = "+r.file("db"), "key_stash_file = "+r.file("stash"), "}")
 	command := func(line string) *exec.Cmd {
 		words := strings.Fields(line)
 		cmd := exec.CommandContext(t.Context(), words[0], words[1:]...)
@@ -32,7 +34,8 @@ func startRealm(t *testing.T) *realm {
 	}
 	lines := []string{"kdb5_util create -s -P secret"}
 	for _, name := range []string{"kafka/localhost", "alice", "mallory"} {
-		lines = append(lines, "kadmin.local addprinc +requires_preauth -randkey "+name, "kadmin.local ktadd -k "+path.Base(name)+".keytab "+name)
+		lines = append(lines, "kadmin.local addprinc +requires_preauth -randkey "+name,
+			"kadmin.local ktadd -k "+path.Base(name)+".keytab "+name)
 	}
 	for _, line := range append(lines, "kadmin.local cpw -randkey mallory") {
 		if out, err := command(line).CombinedOutput(); err != nil {
@@ -52,22 +55,29 @@ func (r *realm) config() string { return "java.security.krb5.conf=" + r.file("kr
 const kerberosLogin = "sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required serviceName=kafka "
 
 func (r *realm) login(name string) string {
-	return fmt.Sprintf(`%suseKeyTab=true storeKey=true keyTab="%s" principal="%s@GREGOR.TEST";`, kerberosLogin, r.file(path.Base(name)+".keytab"), name)
+	return fmt.Sprintf(`%suseKeyTab=true storeKey=true keyTab="%s" principal="%s@GREGOR.TEST";`,
+		kerberosLogin, r.file(path.Base(name)+".keytab"), name)
 }
 
-// TestKerberosBetweenNodes has our broker and Apache Kafka's node log in at each other with Kerberos, again every two seconds.
+// TestKerberosBetweenNodes has our broker and Apache Kafka's node log in at each other with
+// Kerberos, again every two seconds.
 func TestKerberosBetweenNodes(t *testing.T) {
 	r := startRealm(t)
 	t.Setenv("JAVA_TOOL_OPTIONS", "-D"+r.config())
 	first, second, quorum := kit.FreePort(t), kit.FreePort(t), kit.FreePort(t)
 	settings := func(port int, more string) []string {
 		return []string{fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,BROKERS://localhost:%d%s", port, kit.FreePort(t), more),
-			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,BROKERS:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "inter.broker.listener.name=BROKERS",
-			"listener.name.brokers.gssapi." + r.login("kafka/localhost"), "listener.name.controller.gssapi." + r.login("kafka/localhost"), "connections.max.reauth.ms=2000"}
+			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,BROKERS:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+			"inter.broker.listener.name=BROKERS",
+			"listener.name.brokers.gssapi." + r.login("kafka/localhost"),
+			"listener.name.controller.gssapi." + r.login("kafka/localhost"), "connections.max.reauth.ms=2000"}
 	}
 	ours := kit.Start(t, kit.Options{Ours: true, Port: first, Env: []string{"KAFKA_OPTS=-D" + r.config()},
-		Dir: formatted(t, 1), Extra: append(controllerOf(1, first, quorum), settings(first, fmt.Sprintf(",CONTROLLER://localhost:%d", quorum))...)})
-	theirs := kit.Start(t, kit.Options{Apache: true, Port: second, Dir: formatted(t, 2), Extra: append(brokerOf(2, second, quorum), settings(second, "")...)})
+		Dir:   formatted(t, 1),
+		Extra: append(controllerOf(1, first, quorum), settings(first, fmt.Sprintf(",CONTROLLER://localhost:%d", quorum))...)})
+	theirs := kit.Start(t, kit.Options{
+		Apache: true, Port: second, Dir: formatted(t, 2), Extra: append(brokerOf(2, second, quorum), settings(second, "")...),
+	})
 	mixed(t, ours.Addr, theirs.Kill, func() { theirs.Restart(t) })
 }
 

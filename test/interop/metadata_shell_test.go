@@ -63,8 +63,9 @@ func TestMetadataShellShowsKafkasTree(t *testing.T) {
 
 const showProvenance = "cat /image/provenance\n"
 
-// apacheDialogue runs showProvenance and then a dialogue in Apache's shell. That shell takes commands while it still loads the file,
-// so showProvenance is repeated until its answer is the one in ours. The result has only this last answer.
+// apacheDialogue runs showProvenance and then a dialogue in Apache's shell. That shell takes
+// commands while it still loads the file, so showProvenance is repeated until its answer is the one
+// in ours. The result has only this last answer.
 func apacheDialogue(t *testing.T, k *reference.Kafka, ours, dialogue string, args []string) reference.Result {
 	cmd, err := k.Tool(kit.Context(t), "metadata-shell", args...)
 	if err != nil {
@@ -100,7 +101,8 @@ func apacheDialogue(t *testing.T, k *reference.Kafka, ours, dialogue string, arg
 	return reference.Result{Stdout: stdout.String(), Stderr: stderr.String()}
 }
 
-// writeMetadata runs a node until it has metadata of several kinds, and returns its first segment and its newest snapshot.
+// writeMetadata runs a node until it has metadata of several kinds, and returns its first segment
+// and its newest snapshot.
 func writeMetadata(t *testing.T, o kit.Options) (segment, snapshot string) {
 	o.Extra = []string{
 		"metadata.log.max.record.bytes.between.snapshots=1000", "super.users=User:ANONYMOUS",

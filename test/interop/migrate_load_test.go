@@ -29,9 +29,10 @@ const (
 	loadAbortEvery = 4
 )
 
-// migrationLoad is three clients that run through a migration and are never restarted: an idempotent producer, a
-// transactional one, and a member of a group that reads both with read_committed and commits. A producer works in rounds.
-// Each round writes its number to every partition, so one partition that is unavailable counts as a pause.
+// migrationLoad is three clients that run through a migration and are never restarted: an
+// idempotent producer, a transactional one, and a member of a group that reads both with
+// read_committed and commits. A producer works in rounds. Each round writes its number to every
+// partition, so one partition that is unavailable counts as a pause.
 type migrationLoad struct {
 	t                    *testing.T
 	seeds                []string
@@ -63,8 +64,8 @@ const (
 	roundUnknown // no broker answered the commit: all records of the round are visible, or none
 )
 
-// startMigrationLoad creates the topics with three replicas, and returns when every client works. seeds may name brokers
-// that start later.
+// startMigrationLoad creates the topics with three replicas, and returns when every client works.
+// seeds may name brokers that start later.
 func startMigrationLoad(t *testing.T, seeds []string) *migrationLoad {
 	t.Helper()
 	l := &migrationLoad{t: t, seeds: seeds, lastRound: make(chan struct{}),
@@ -81,7 +82,8 @@ func startMigrationLoad(t *testing.T, seeds []string) *migrationLoad {
 		})
 	}
 	transactional := l.client(kgo.TransactionalID(loadTransactional), kgo.TransactionTimeout(5*time.Minute))
-	member := l.client(kgo.ConsumerGroup(loadGroup), kgo.ConsumeTopics(loadIdempotent, loadTransactional), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
+	member := l.client(kgo.ConsumerGroup(loadGroup), kgo.ConsumeTopics(loadIdempotent, loadTransactional),
+		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500*time.Millisecond), kgo.HeartbeatInterval(time.Second))
 	t.Cleanup(l.stop)
 	l.producing.Go(func() {
@@ -101,7 +103,8 @@ func startMigrationLoad(t *testing.T, seeds []string) *migrationLoad {
 // client retries as Kafka's Java clients do, and reports a loss of records instead of continuing.
 func (l *migrationLoad) client(more ...kgo.Opt) *kgo.Client {
 	return kit.Client(l.t, "", append([]kgo.Opt{
-		kgo.SeedBrokers(l.seeds...), kgo.WithContext(l.ctx), kgo.RequestRetries(1 << 20), kgo.RetryTimeout(5 * time.Minute), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF(),
+		kgo.SeedBrokers(l.seeds...), kgo.WithContext(l.ctx), kgo.RequestRetries(1 << 20),
+		kgo.RetryTimeout(5 * time.Minute), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF(),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.StopProducerOnDataLossDetected(),
 	}, more...)...)
@@ -256,8 +259,9 @@ func (l *migrationLoad) consume(c *kgo.Client) {
 	}
 }
 
-// finish ends the load. It checks that the logs have, and the group got, each committed round once and in order, and no
-// aborted one, and that the group's offsets are at the end. It returns the longest pause of a producer, and its phase.
+// finish ends the load. It checks that the logs have, and the group got, each committed round once
+// and in order, and no aborted one, and that the group's offsets are at the end. It returns the
+// longest pause of a producer, and its phase.
 func (l *migrationLoad) finish(t *testing.T) (pause time.Duration, phase string) {
 	t.Helper()
 	l.progress()
@@ -300,7 +304,8 @@ func (l *migrationLoad) finish(t *testing.T) (pause time.Duration, phase string)
 // stored returns the committed values of a partition, and the offset after the last one.
 func (l *migrationLoad) stored(t *testing.T, topic string, id int32) (values []string, next int64) {
 	t.Helper()
-	for _, r := range kit.ReadPartition(t, "", topic, id, -1, kgo.SeedBrokers(l.seeds...), kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadCommitted())) {
+	for _, r := range kit.ReadPartition(t, "", topic, id, -1, kgo.SeedBrokers(l.seeds...),
+		kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadCommitted())) {
 		if !r.Attrs.IsControl() {
 			values, next = append(values, string(r.Value)), r.Offset+1
 		}
@@ -315,6 +320,7 @@ func sameRounds(t *testing.T, what string, got, want []string) {
 		i++
 	}
 	if i < len(got) || i < len(want) {
-		t.Errorf("%s: after %d right records come the rounds %v, want %v", what, i, got[i:min(i+10, len(got))], want[i:min(i+10, len(want))])
+		t.Errorf("%s: after %d right records come the rounds %v, want %v",
+			what, i, got[i:min(i+10, len(got))], want[i:min(i+10, len(want))])
 	}
 }

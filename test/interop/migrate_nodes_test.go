@@ -89,12 +89,14 @@ func (m *machine) stop(signal syscall.Signal) {
 	}
 }
 
-// migrate runs gregor migrate run, and calls do for each step. If do returns false, the user presses Ctrl-C.
+// migrate runs gregor migrate run, and calls do for each step. If do returns false, the user
+// presses Ctrl-C.
 func migrate(t *testing.T, do func(action string, node int) bool, args ...string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, kit.Binary(t), append([]string{"migrate", "run", "--output", "json", "--interval-ms", "150"}, args...)...)
+	cmd := exec.CommandContext(ctx, kit.Binary(t),
+		append([]string{"migrate", "run", "--output", "json", "--interval-ms", "150"}, args...)...)
 	var text bytes.Buffer
 	cmd.Stderr = &text
 	out, err := cmd.StdoutPipe()
@@ -123,7 +125,8 @@ func migrate(t *testing.T, do func(action string, node int) bool, args ...string
 	}
 }
 
-// awaitTool repeats one of our tools until it succeeds with an output that matches, and returns the match and its groups.
+// awaitTool repeats one of our tools until it succeeds with an output that matches, and returns the
+// match and its groups.
 func awaitTool(t *testing.T, pattern, name string, args ...string) (found []string) {
 	t.Helper()
 	await(t, fmt.Sprintf("%s %v prints %s", name, args, pattern), func(ctx context.Context) error {

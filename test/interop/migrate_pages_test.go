@@ -9,7 +9,8 @@ import (
 
 const readFirstOrder = "kafka-console-consumer.sh --topic orders --partition 0 --offset 0 --max-messages 1 --bootstrap-server "
 
-// The commands of the page take one node of Apache Kafka to gregor and back, and then move its partition to a new broker.
+// The commands of the page take one node of Apache Kafka to gregor and back, and then move its
+// partition to a new broker.
 func TestMigrationPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/migration.md")

@@ -12,7 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestMigration follows docs/migration.md: three nodes of Apache Kafka become gregor's under load, and go back.
+// TestMigration follows docs/migration.md: three nodes of Apache Kafka become gregor's under load,
+// and go back.
 func TestMigration(t *testing.T) {
 	kit.SoakOnly(t)
 	k := kafka(t)
@@ -46,7 +47,10 @@ func TestMigration(t *testing.T) {
 			}
 			load.phase(fmt.Sprintf("step %d: node %d changes to %s", steps, id, program))
 			machines[id].stop(syscall.SIGTERM)
-			create := []string{"--bootstrap-server", machines[id%3+1].broker(), "--create", "--if-not-exists", "--topic", fmt.Sprint("step-", steps), "--replica-assignment", "1:2:3"}
+			create := []string{
+				"--bootstrap-server", machines[id%3+1].broker(),
+				"--create", "--if-not-exists", "--topic", fmt.Sprint("step-", steps), "--replica-assignment", "1:2:3",
+			}
 			switch steps { // each program needs a snapshot of the other
 			case 1:
 				if err := os.RemoveAll(filepath.Join(machines[id].dir, "disk1", "__cluster_metadata-0")); err != nil {
@@ -70,7 +74,8 @@ func TestMigration(t *testing.T) {
 	awaitTool(t, `(?s)(step-\d.*){6}`, "topics", cluster, "--list")
 }
 
-// TestMigrationToNewNodes moves the partitions to a new broker and back, and changes the voters of a mixed quorum.
+// TestMigrationToNewNodes moves the partitions to a new broker and back, and changes the voters of
+// a mixed quorum.
 func TestMigrationToNewNodes(t *testing.T) {
 	kit.SoakOnly(t)
 	k := kafka(t)
@@ -94,7 +99,8 @@ func TestMigrationToNewNodes(t *testing.T) {
 		t.Helper()
 		written += value + `\n`
 		kit.Tool(t.Context(), t, value+"\n", "console-producer", cluster, "--topic", "moved")
-		awaitTool(t, written, "console-consumer", cluster, "--topic", "moved", "--partition", "0", "--offset", "earliest", "--max-messages", fmt.Sprint(strings.Count(written, `\n`)))
+		awaitTool(t, written, "console-consumer", cluster, "--topic", "moved", "--partition", "0",
+			"--offset", "earliest", "--max-messages", fmt.Sprint(strings.Count(written, `\n`)))
 	}
 	write("before")
 
@@ -124,7 +130,8 @@ func TestMigrationToNewNodes(t *testing.T) {
 	}
 	replace("gregor", "1=11")
 	replace("apache", "11=1")
-	if got, want := strings.Join(done, ", "), "join 11, move 1, leave 1, unregister 1, join 1, move 11, leave 11, unregister 11, switch"; !strings.HasPrefix(got, want) {
+	if got, want := strings.Join(done, ", "),
+		"join 11, move 1, leave 1, unregister 1, join 1, move 11, leave 11, unregister 11, switch"; !strings.HasPrefix(got, want) {
 		t.Errorf("the steps were %s, want %s", got, want)
 	}
 
@@ -136,7 +143,8 @@ func TestMigrationToNewNodes(t *testing.T) {
 	}
 	for _, m := range []*machine{second, third} {
 		dir := awaitTool(t, fmt.Sprintf(`(?m)^%d\s+(\S+)\s+\d+\s+0\s`, m.id), "metadata-quorum", cluster, "describe", "--replication")[1]
-		awaitTool(t, "Removed", "metadata-quorum", cluster, "remove-controller", "--controller-id", fmt.Sprint(m.id), "--controller-directory-id="+dir)
+		awaitTool(t, "Removed", "metadata-quorum", cluster, "remove-controller",
+			"--controller-id", fmt.Sprint(m.id), "--controller-directory-id="+dir)
 		m.stop(syscall.SIGTERM)
 	}
 	migrate(t, func(action string, id int) bool { t.Errorf("a step is left: %s %d", action, id); return false }, cluster, "--to", "apache")

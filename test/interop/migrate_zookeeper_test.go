@@ -30,9 +30,9 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// TestMigrateFromZooKeeper follows docs/migration-zookeeper.md with three brokers of Apache Kafka 3.9 under load, on a
-// ZooKeeper with a chroot, logins and ACLs. GREGOR_TARGET=apache has it on Apache ZooKeeper. GREGOR_ZNODES=FILE records
-// the znodes for the tests of package znodes.
+// TestMigrateFromZooKeeper follows docs/migration-zookeeper.md with three brokers of Apache Kafka
+// 3.9 under load, on a ZooKeeper with a chroot, logins and ACLs. GREGOR_TARGET=apache has it on
+// Apache ZooKeeper. GREGOR_ZNODES=FILE records the znodes for the tests of package znodes.
 func TestMigrateFromZooKeeper(t *testing.T) {
 	kit.SoakOnly(t)
 	c := startZooKeeperCluster(t)
@@ -87,7 +87,8 @@ func TestMigrateFromZooKeeper(t *testing.T) {
 	for _, login := range []scram.Auth{c.user, c.token} {
 		user := c.logIn(login)
 		kit.Produce(t, user, &kgo.Record{Topic: "orders", Key: []byte("allowed")})
-		if err := user.ProduceSync(kit.Context(t), &kgo.Record{Topic: "after-rollback"}).FirstErr(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		if err := user.ProduceSync(kit.Context(t), &kgo.Record{Topic: "after-rollback"}).FirstErr(); !errors.Is(err,
+			kerr.TopicAuthorizationFailed) {
 			t.Errorf("%s writes without an ACL: %v", login.User, err)
 		}
 	}
@@ -127,7 +128,11 @@ KafkaServer { org.apache.kafka.common.security.scram.ScramLoginModule required; 
 	for _, name := range []string{"KAFKA_OPTS", "JAVA_TOOL_OPTIONS"} {
 		t.Setenv(name, "-Djava.security.auth.login.config="+logins)
 	}
-	s := zk.Start(t, zk.Options{Apache: kit.Apache(), Extra: []string{"maxSessionTimeout=60000", "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider"}})
+	s := zk.Start(t, zk.Options{
+		Apache: kit.Apache(), Extra: []string{
+			"maxSessionTimeout=60000", "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
+		},
+	})
 	return &zooKeeperCluster{apacheBrokers: startApacheBrokers(t, s.Addr+"/kafka", func(o *reference.BrokerOptions) {
 		o.Extra = append(o.Extra, fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,SASL_PLAINTEXT://localhost:%d", o.Port, o.Port+1),
 			"sasl.enabled.mechanisms=SCRAM-SHA-512", "delegation.token.secret.key=tokens", "zookeeper.set.acl=true",
@@ -199,8 +204,10 @@ func (c *zooKeeperCluster) fill() {
 	} {
 		c.tool("configs", append([]string{"--alter", "--add-config"}, change...)...)
 	}
-	c.tool("acls", "--add", "--allow-principal", "User:"+c.user.User, "--operation", "Write", "--topic", "ord", "--transactional-id", "tx-", "--resource-pattern-type", "prefixed")
-	c.tool("acls", "--add", "--deny-principal", "User:CN=bob,O=a b+c", "--deny-host", "192.0.2.1", "--operation", "Read", "--topic", "*", "--group", "team-a")
+	c.tool("acls", "--add", "--allow-principal", "User:"+c.user.User, "--operation", "Write",
+		"--topic", "ord", "--transactional-id", "tx-", "--resource-pattern-type", "prefixed")
+	c.tool("acls", "--add", "--deny-principal", "User:CN=bob,O=a b+c",
+		"--deny-host", "192.0.2.1", "--operation", "Read", "--topic", "*", "--group", "team-a")
 	c.tool("acls", "--add", "--allow-principal", "User:ops", "--operation", "DescribeConfigs", "--cluster")
 	user := kadm.NewClient(c.logIn(c.user))
 	await(c.t, "a delegation token", func(ctx context.Context) error {

@@ -14,8 +14,9 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// TestMixedCluster makes one cluster of our node and of Apache Kafka's: first with our controller, then with theirs. Each
-// follows the other's partitions, takes them over when the other is killed, and gives them back.
+// TestMixedCluster makes one cluster of our node and of Apache Kafka's: first with our controller,
+// then with theirs. Each follows the other's partitions, takes them over when the other is killed,
+// and gives them back.
 func TestMixedCluster(t *testing.T) {
 	kit.SoakOnly(t) // the gate does the same with logins, in TestKerberosBetweenNodes and TestSecuredMixedCluster
 	t.Parallel()
@@ -28,7 +29,10 @@ func TestMixedCluster(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := reference.NodeOptions{Dir: filepath.Join(root, "theirs.config"), DataDir: filepath.Join(root, "theirs"), Port: kit.FreePort(t), NodeID: 2, ClusterID: m.Cluster}
+		o := reference.NodeOptions{
+			Dir: filepath.Join(root, "theirs.config"), DataDir: filepath.Join(root, "theirs"),
+			Port: kit.FreePort(t), NodeID: 2, ClusterID: m.Cluster,
+		}
 		o.Extra = append(brokerOf(2, o.Port, quorum), "replica.lag.time.max.ms=3000", "log.initial.task.delay.ms=500")
 		var theirs *reference.Node
 		start := func() {
@@ -47,8 +51,11 @@ func TestMixedCluster(t *testing.T) {
 	})
 	t.Run("Apache Kafka's controller", func(t *testing.T) {
 		root, port := t.TempDir(), kit.FreePort(t)
-		o := reference.NodeOptions{Dir: filepath.Join(root, "theirs.config"), DataDir: filepath.Join(root, "theirs"), Port: port, NodeID: 1, ClusterID: "RefKafkaClusterId00000",
-			Extra: []string{"broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500", "replica.lag.time.max.ms=3000"}}
+		o := reference.NodeOptions{
+			Dir: filepath.Join(root, "theirs.config"), DataDir: filepath.Join(root, "theirs"),
+			Port: port, NodeID: 1, ClusterID: "RefKafkaClusterId00000",
+			Extra: []string{"broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500", "replica.lag.time.max.ms=3000"},
+		}
 		// A level of the metadata that we know, too.
 		file := filepath.Join(root, "format.properties")
 		writeLines(t, file, append(controllerOf(1, port, port+1), "log.dirs="+o.DataDir)...)
@@ -75,7 +82,8 @@ func TestMixedCluster(t *testing.T) {
 		dir, ourPort := filepath.Join(root, "ours"), kit.FreePort(t)
 		extra := brokerOf(2, ourPort, port+1)
 		writeLines(t, file, append(extra, "log.dirs="+dir)...)
-		if out, err := exec.CommandContext(t.Context(), kit.Binary(t), "storage", "format", "-t", o.ClusterID, "-c", file).CombinedOutput(); err != nil {
+		if out, err := exec.CommandContext(t.Context(), kit.Binary(t), "storage", "format", "-t", o.ClusterID, "-c", file).
+			CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
 		ours := kit.Start(t, kit.Options{Ours: true, Dir: dir, Port: ourPort, Extra: extra})
@@ -85,7 +93,8 @@ func TestMixedCluster(t *testing.T) {
 
 func controllerOf(id, port, quorum int) []string {
 	return []string{fmt.Sprintf("node.id=%d", id), "process.roles=broker,controller", "controller.listener.names=CONTROLLER",
-		fmt.Sprintf("controller.quorum.voters=%d@localhost:%d", id, quorum), fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", port, quorum)}
+		fmt.Sprintf("controller.quorum.voters=%d@localhost:%d", id, quorum),
+		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", port, quorum)}
 }
 
 func brokerOf(id, port, quorum int) []string {
@@ -107,7 +116,8 @@ func writeLines(t *testing.T, file string, lines ...string) {
 
 // mixed plays with a cluster of node 1 at an address, which has the controller, and node 2.
 func mixed(t *testing.T, addr string, kill, restart func(), login ...kgo.Opt) {
-	cl := kit.Client(t, addr, append(login, kgo.DefaultProduceTopic("mixed"), kgo.ConsumeTopics("mixed"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))...)
+	cl := kit.Client(t, addr, append(login, kgo.DefaultProduceTopic("mixed"), kgo.ConsumeTopics("mixed"),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))...)
 	admin := kadm.NewClient(cl)
 	awaitTopic := func(what string, holds func(kadm.TopicDetail) bool) {
 		t.Helper()

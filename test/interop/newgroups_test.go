@@ -19,7 +19,9 @@ import (
 
 // briskGroups are settings with which groups change, and lose a member, in a short time.
 func briskGroups() []string {
-	all := []string{"offsets.topic.num.partitions=3", "share.coordinator.state.topic.num.partitions=3", "group.streams.initial.rebalance.delay.ms=0"}
+	all := []string{
+		"offsets.topic.num.partitions=3", "share.coordinator.state.topic.num.partitions=3", "group.streams.initial.rebalance.delay.ms=0",
+	}
 	for _, kind := range []string{"group.consumer.", "group.share.", "group.streams."} {
 		all = append(all, kind+"min.heartbeat.interval.ms=1", kind+"heartbeat.interval.ms=200", kind+"assignment.interval.ms=0",
 			kind+"min.session.timeout.ms=1", kind+"session.timeout.ms=6000")
@@ -42,12 +44,14 @@ func TestJavaGroups(t *testing.T) {
 	}
 }
 
-// TestConsumerProtocolOfOtherClients has librdkafka rebalance, and franz-go go on where it stopped. Debian's kcat is too old for KIP-848.
+// TestConsumerProtocolOfOtherClients has librdkafka rebalance, and franz-go go on where it stopped.
+// Debian's kcat is too old for KIP-848.
 func TestConsumerProtocolOfOtherClients(t *testing.T) {
 	t.Parallel()
 	s := kit.Start(t, kit.Options{Extra: briskGroups()})
 	kit.CreateTopic(t, s.Addr, "words", 6)
-	out, err := exec.CommandContext(t.Context(), pythonWith(t, "confluent-kafka", "2.12.2"), "python/consumer_protocol.py", s.Addr, "words").CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), pythonWith(t, "confluent-kafka", "2.12.2"),
+		"python/consumer_protocol.py", s.Addr, "words").CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "18 records") {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -61,11 +65,13 @@ func TestConsumerProtocolOfOtherClients(t *testing.T) {
 	}
 }
 
-// TestGroupsChangeHands moves a directory with groups of all kinds to Apache Kafka and back. Their members stay members.
+// TestGroupsChangeHands moves a directory with groups of all kinds to Apache Kafka and back. Their
+// members stay members.
 func TestGroupsChangeHands(t *testing.T) {
 	t.Parallel()
 	o := kit.Options{Dir: filepath.Join(t.TempDir(), "data"), Ours: true, Extra: briskGroups()}
-	o.Extra = append(o.Extra, "group.consumer.session.timeout.ms=60000", "group.share.session.timeout.ms=60000", "group.streams.session.timeout.ms=60000")
+	o.Extra = append(o.Extra, "group.consumer.session.timeout.ms=60000",
+		"group.share.session.timeout.ms=60000", "group.streams.session.timeout.ms=60000")
 	before := ""
 	for turn := range 3 {
 		o.Apache = turn == 1
@@ -99,7 +105,8 @@ func TestGroupsChangeHands(t *testing.T) {
 				t.Errorf("turn %d: %s printed %q", turn, read[0], got)
 			}
 		}
-		if gone, err := kadm.NewClient(cl).DeleteGroups(kit.Context(t), "consumer-gone", "share-gone", "streams-gone"); err != nil || gone.Error() != nil {
+		if gone, err := kadm.NewClient(cl).DeleteGroups(kit.Context(t), "consumer-gone", "share-gone", "streams-gone"); err != nil ||
+			gone.Error() != nil {
 			t.Fatal(err, gone)
 		}
 		before = describe()
@@ -115,12 +122,20 @@ func TestGroupsChangeHands(t *testing.T) {
 // joinAll sends a heartbeat to a group of each kind. The groups are named after their kinds.
 func joinAll(t *testing.T, cl *kgo.Client, suffix, member string, epoch int32) {
 	topics, none := []string{"t"}, []kmsg.TaskIDs{}
-	streams := &kmsg.StreamsGroupHeartbeatRequest{Group: "streams" + suffix, MemberID: member, MemberEpoch: epoch, ProcessID: &member, ActiveTasks: none, StandbyTasks: none, WarmupTasks: none}
+	streams := &kmsg.StreamsGroupHeartbeatRequest{
+		Group: "streams" + suffix, MemberID: member, MemberEpoch: epoch,
+		ProcessID: &member, ActiveTasks: none, StandbyTasks: none, WarmupTasks: none,
+	}
 	if epoch == 0 {
-		streams.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: topics}}}
+		streams.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{
+			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: topics}},
+		}
 	}
 	for _, req := range []kmsg.Request{
-		&kmsg.ConsumerGroupHeartbeatRequest{Group: "consumer" + suffix, MemberID: member, MemberEpoch: epoch, SubscribedTopicRegex: new("t"), Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{}},
+		&kmsg.ConsumerGroupHeartbeatRequest{
+			Group: "consumer" + suffix, MemberID: member, MemberEpoch: epoch,
+			SubscribedTopicRegex: new("t"), Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
+		},
 		&kmsg.ShareGroupHeartbeatRequest{GroupID: "share" + suffix, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: topics},
 		streams,
 	} {

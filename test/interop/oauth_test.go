@@ -25,7 +25,8 @@ const (
 	oauthLogin = "sasl.jaas.config=" + javaOAuth + "OAuthBearerLoginModule required"
 )
 
-// identityProvider gives tokens of alice to a client with the right secret, and has the keys to check them.
+// identityProvider gives tokens of alice to a client with the right secret, and has the keys to
+// check them.
 func identityProvider(t *testing.T) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -39,12 +40,14 @@ func identityProvider(t *testing.T) string {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/keys", func(w http.ResponseWriter, _ *http.Request) {
 		part := base64.RawURLEncoding.EncodeToString
-		fmt.Fprintf(w, `{"keys":[{"kty":"EC","crv":"P-256","use":"sig","alg":"ES256","kid":"k","x":%q,"y":%q}]}`, part(public[1:33]), part(public[33:]))
+		fmt.Fprintf(w, `{"keys":[{"kty":"EC","crv":"P-256","use":"sig","alg":"ES256","kid":"k","x":%q,"y":%q}]}`,
+			part(public[1:33]), part(public[33:]))
 	})
 	mux.HandleFunc("/token", func(w http.ResponseWriter, r *http.Request) {
 		id, secret, _ := r.BasicAuth()
 		now := time.Now().Unix()
-		token := jwt.NewWithClaims(jwt.SigningMethodES256, jwt.MapClaims{"sub": id, "iss": "provider", "aud": "kafka", "iat": now, "exp": now + 600})
+		token := jwt.NewWithClaims(jwt.SigningMethodES256,
+			jwt.MapClaims{"sub": id, "iss": "provider", "aud": "kafka", "iat": now, "exp": now + 600})
 		token.Header["kid"] = "k"
 		text, err := token.SignedString(key)
 		if err != nil || secret != "alice-secret" {
@@ -59,20 +62,26 @@ func identityProvider(t *testing.T) string {
 	return s.URL
 }
 
-// TestTokenLogins has Apache Kafka's tools and ours log in with tokens: of an identity provider, without a signature, and delegation tokens.
+// TestTokenLogins has Apache Kafka's tools and ours log in with tokens: of an identity provider,
+// without a signature, and delegation tokens.
 func TestTokenLogins(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)
 	provider := identityProvider(t)
 	port, signed, unsigned, passwords := kit.FreePort(t), kit.FreePort(t), kit.FreePort(t), kit.FreePort(t)
 	s := kit.Start(t, kit.Options{Port: port, Extra: []string{
-		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,SIGNED://localhost:%d,UNSIGNED://localhost:%d,PASSWORDS://localhost:%d,CONTROLLER://localhost:%d", port, signed, unsigned, passwords, port+1),
+		fmt.Sprintf(
+			"listeners=PLAINTEXT://localhost:%d,SIGNED://localhost:%d,UNSIGNED://localhost:%d,PASSWORDS://localhost:%d,CONTROLLER://localhost:%d",
+			port, signed, unsigned, passwords, port+1),
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SIGNED:SASL_PLAINTEXT,UNSIGNED:SASL_PLAINTEXT,PASSWORDS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
-		"sasl.enabled.mechanisms=OAUTHBEARER", "listener.name.passwords.sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512", "delegation.token.secret.key=secret",
+		"sasl.enabled.mechanisms=OAUTHBEARER", "listener.name.passwords.sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512",
+		"delegation.token.secret.key=secret",
 		"listener.name.signed.oauthbearer." + oauthLogin + ";", "listener.name.unsigned.oauthbearer." + oauthLogin + ";",
 		"listener.name.signed.oauthbearer.sasl.server.callback.handler.class=" + javaOAuth + "OAuthBearerValidatorCallbackHandler",
-		"listener.name.unsigned.oauthbearer.sasl.server.callback.handler.class=" + javaOAuth + "internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler",
-		"sasl.oauthbearer.jwks.endpoint.url=" + provider + "/keys", "sasl.oauthbearer.expected.audience=kafka", "sasl.oauthbearer.expected.issuer=provider",
+		"listener.name.unsigned.oauthbearer.sasl.server.callback.handler.class=" +
+			javaOAuth + "internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler",
+		"sasl.oauthbearer.jwks.endpoint.url=" + provider + "/keys", "sasl.oauthbearer.expected.audience=kafka",
+		"sasl.oauthbearer.expected.issuer=provider",
 		`listener.name.passwords.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="alice-secret";`,
 		`listener.name.passwords.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;`,
 	}})
@@ -89,7 +98,8 @@ func TestTokenLogins(t *testing.T) {
 	}
 	run := func(tool, stdin string, port int, config string, args ...string) (string, error) {
 		t.Helper()
-		cmd, err := k.Tool(ctx, tool, append([]string{"--bootstrap-server", fmt.Sprintf("localhost:%d", port), "--command-config", config}, args...)...)
+		cmd, err := k.Tool(ctx, tool,
+			append([]string{"--bootstrap-server", fmt.Sprintf("localhost:%d", port), "--command-config", config}, args...)...)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -99,12 +109,14 @@ func TestTokenLogins(t *testing.T) {
 		return string(out), err
 	}
 	fromProvider := func(secret string) string {
-		return login("OAUTHBEARER", oauthLogin+";", "sasl.login.callback.handler.class="+javaOAuth+"OAuthBearerLoginCallbackHandler", "sasl.oauthbearer.token.endpoint.url="+provider+"/token",
+		return login("OAUTHBEARER", oauthLogin+";", "sasl.login.callback.handler.class="+javaOAuth+"OAuthBearerLoginCallbackHandler",
+			"sasl.oauthbearer.token.endpoint.url="+provider+"/token",
 			"sasl.oauthbearer.client.credentials.client.id=alice", "sasl.oauthbearer.client.credentials.client.secret="+secret)
 	}
 	madeByClient := login("OAUTHBEARER", oauthLogin+` unsecuredLoginStringClaim_sub="alice";`)
 
-	created, err := run("delegation-tokens", "", passwords, login("PLAIN", `sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="alice-secret";`),
+	created, err := run("delegation-tokens", "", passwords, login("PLAIN",
+		`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="alice-secret";`),
 		"--create", "--max-life-time-period", "-1")
 	if err != nil {
 		t.Fatalf("%v\n%s", err, created)
@@ -112,7 +124,10 @@ func TestTokenLogins(t *testing.T) {
 	rows := strings.Split(strings.TrimSpace(created), "\n")
 	token := strings.Fields(rows[len(rows)-1])
 	delegated := func(password string) string {
-		return login("SCRAM-SHA-512", fmt.Sprintf(`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=%q password=%q tokenauth="true";`, token[0], password))
+		return login("SCRAM-SHA-512",
+			fmt.Sprintf(
+				`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=%q password=%q tokenauth="true";`,
+				token[0], password))
 	}
 	for _, test := range []struct {
 		name   string
@@ -130,7 +145,8 @@ func TestTokenLogins(t *testing.T) {
 		if refused := strings.Contains(out, "SaslAuthenticationException"); err != nil || refused == test.ok {
 			t.Errorf("Java with %s: %v\n%s", test.name, err, out)
 		}
-		ours := kit.Tool(ctx, t, "", "topics", "--bootstrap-server", fmt.Sprintf("localhost:%d", test.port), "--command-config", test.config, "--list")
+		ours := kit.Tool(ctx, t, "", "topics", "--bootstrap-server", fmt.Sprintf("localhost:%d", test.port),
+			"--command-config", test.config, "--list")
 		if (ours.Code == 0) != test.ok || test.ok && !strings.Contains(ours.Stdout, "secured") {
 			t.Errorf("our tool with %s: %+v", test.name, ours)
 		}

@@ -10,16 +10,20 @@ import (
 	"gregor/test/kit"
 )
 
-// TestApacheServesARecoveredDirectory has Apache Kafka take over a node whose metadata gregor recover has rebuilt. The directory also
-// has the old metadata log and the records of a truncation, both set aside. Then it comes back.
+// TestApacheServesARecoveredDirectory has Apache Kafka take over a node whose metadata gregor
+// recover has rebuilt. The directory also has the old metadata log and the records of a truncation,
+// both set aside. Then it comes back.
 func TestApacheServesARecoveredDirectory(t *testing.T) {
 	kit.SoakOnly(t)
 	t.Parallel()
 	for name, withRoles := range map[string]bool{"with a controller listener": true, "without one": false} {
 		t.Run(name, func(t *testing.T) {
-			o := kit.Options{Dir: filepath.Join(t.TempDir(), "data"), Port: kit.FreePort(t), Extra: []string{"offsets.topic.num.partitions=3"}}
+			o := kit.Options{
+				Dir: filepath.Join(t.TempDir(), "data"), Port: kit.FreePort(t), Extra: []string{"offsets.topic.num.partitions=3"},
+			}
 			if withRoles { // as Apache Kafka gets them
-				o.Extra = append(o.Extra, "process.roles=broker,controller", "controller.listener.names=CONTROLLER", fmt.Sprintf("controller.quorum.voters=1@localhost:%d", o.Port+1),
+				o.Extra = append(o.Extra, "process.roles=broker,controller", "controller.listener.names=CONTROLLER",
+					fmt.Sprintf("controller.quorum.voters=1@localhost:%d", o.Port+1),
 					fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", o.Port, o.Port+1))
 			}
 			s := kit.Start(t, o)
@@ -56,7 +60,8 @@ func stopServer(t *testing.T, s *kit.Server) {
 	}
 }
 
-// truncateLastRecord sets the last record of partition 0 aside as a follower does, and returns the new end of the log.
+// truncateLastRecord sets the last record of partition 0 aside as a follower does, and returns the
+// new end of the log.
 func truncateLastRecord(t *testing.T, dir, topic string) int64 {
 	t.Helper()
 	l, err := log.Open(log.Options{Dir: filepath.Join(dir, topic+"-0"), Topic: topic, HighWatermark: 1 << 62, CleanShutdown: true})

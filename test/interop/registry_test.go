@@ -26,7 +26,9 @@ type registryBroker struct {
 
 func startRegistryBroker(t *testing.T) registryBroker {
 	url := fmt.Sprintf("http://127.0.0.1:%d", kit.FreePort(t))
-	s := kit.Start(t, kit.Options{Ours: true, Extra: []string{"schema.registry.listener=" + url, "num.partitions=1", "group.initial.rebalance.delay.ms=0"}})
+	s := kit.Start(t, kit.Options{
+		Ours: true, Extra: []string{"schema.registry.listener=" + url, "num.partitions=1", "group.initial.rebalance.delay.ms=0"},
+	})
 	return registryBroker{t, s.Addr, url}
 }
 
@@ -42,7 +44,8 @@ func (b registryBroker) runClient(env []string, interpreter, program, action str
 	}
 }
 
-// echo checks what the console consumer prints for the first record of a topic, and has the console producer send that line again.
+// echo checks what the console consumer prints for the first record of a topic, and has the console
+// producer send that line again.
 func (b registryBroker) echo(format, topic, want string, properties ...string) {
 	b.t.Helper()
 	args := []string{"--bootstrap-server", b.addr, "--topic", topic, "--property", "schema.registry.url=" + b.url}
@@ -58,8 +61,8 @@ func (b registryBroker) echo(format, topic, want string, properties ...string) {
 	}
 }
 
-// Confluent's serializers and the console tools read each other's records, with references, and with the schema's name before the data
-// or in a header.
+// Confluent's serializers and the console tools read each other's records, with references, and
+// with the schema's name before the data or in a header.
 func TestRegistryWithPython(t *testing.T) {
 	t.Parallel()
 	python := pythonWith(t, "confluent-kafka", "2.16.2", "--requirement", "registry/requirements.txt")
@@ -72,12 +75,14 @@ func TestRegistryWithPython(t *testing.T) {
 	} {
 		const message = "value.schema.full.name=shop.Sales.Order"
 		b.echo(format, format+"-prefix", want, message)
-		b.echo(format, format+"-header", want, message, "value.schema.id.serializer=io.confluent.kafka.serializers.schema.id.HeaderSchemaIdSerializer")
+		b.echo(format, format+"-header", want, message,
+			"value.schema.id.serializer=io.confluent.kafka.serializers.schema.id.HeaderSchemaIdSerializer")
 	}
 	b.runClient(nil, python, "serializers.py", "read")
 }
 
-// KafkaJS and the console tools read each other's records. Its Protobuf lacks the indexes of Confluent's format, so only it reads that.
+// KafkaJS and the console tools read each other's records. Its Protobuf lacks the indexes of
+// Confluent's format, so only it reads that.
 func TestRegistryWithJavaScript(t *testing.T) {
 	t.Parallel()
 	env := []string{"NODE_PATH=" + nodeModules(t)}
@@ -117,14 +122,17 @@ func succeed(t *testing.T, err error) {
 	}
 }
 
-// franz-go's client takes a subject through its life, and frames a record as the console producer does.
+// franz-go's client takes a subject through its life, and frames a record as the console producer
+// does.
 func TestRegistryWithFranzGo(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	b := startRegistryBroker(t)
 	c, err := sr.NewClient(sr.URLs(b.url), sr.HTTPClient(&http.Client{Timeout: kit.Patience}))
 	succeed(t, err)
-	money, err := c.CreateSchema(ctx, "shop/money", sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax = "proto3"; message Money { int32 cents = 1; }`})
+	money, err := c.CreateSchema(ctx, "shop/money", sr.Schema{
+		Type: sr.TypeProtobuf, Schema: `syntax = "proto3"; message Money { int32 cents = 1; }`,
+	})
 	succeed(t, err)
 	order, err := c.CreateSchema(ctx, "orders-value", sr.Schema{
 		Type: sr.TypeProtobuf, Schema: `syntax = "proto3"; import "money.proto"; message Unused {} message Order { Money price = 1; }`,

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// TestLogins has Java, librdkafka and franz-go (in our tools) log in with each mechanism, with and without TLS. Only alice may use the topic.
+// TestLogins has Java, librdkafka and franz-go (in our tools) log in with each mechanism, with and
+// without TLS. Only alice may use the topic.
 func TestLogins(t *testing.T) {
 	t.Parallel()
 	realm, ca := startRealm(t), kit.NewAuthority(t)
@@ -37,12 +38,15 @@ func TestLogins(t *testing.T) {
 		addrs[protocol] = fmt.Sprintf("localhost:%d", kit.FreePort(t))
 		listeners += "," + protocol + "://" + addrs[protocol]
 		prefix := "listener.name." + strings.ToLower(protocol)
-		settings = append(settings, prefix+".plain."+modules+`plain.PlainLoginModule required user_alice="`+password+`";`, prefix+".gssapi."+realm.login("kafka/localhost"))
+		settings = append(settings, prefix+".plain."+modules+`plain.PlainLoginModule required user_alice="`+password+`";`,
+			prefix+".gssapi."+realm.login("kafka/localhost"))
 	}
 	s := kit.Start(t, kit.Options{Ours: true, Port: port, Extra: append(settings, listeners)})
-	java("", "acls", "--bootstrap-server", s.Addr, "--add", "--allow-principal", "User:alice", "--producer", "--consumer", "--topic", "*", "--group", "*")
+	java("", "acls", "--bootstrap-server", s.Addr, "--add", "--allow-principal", "User:alice",
+		"--producer", "--consumer", "--topic", "*", "--group", "*")
 	for _, mechanism := range []string{"SCRAM-SHA-256", "SCRAM-SHA-512"} { // one request may name a user once
-		java("", "configs", "--bootstrap-server", s.Addr, "--alter", "--entity-type", "users", "--entity-name", "alice", "--add-config", mechanism+"=[iterations=8192,password="+password+"]")
+		java("", "configs", "--bootstrap-server", s.Addr, "--alter", "--entity-type", "users",
+			"--entity-name", "alice", "--add-config", mechanism+"=[iterations=8192,password="+password+"]")
 	}
 	type login struct {
 		mechanism, jaas, librdkafka string
@@ -54,20 +58,29 @@ func TestLogins(t *testing.T) {
 		{"GSSAPI", kerberosLogin + `useTicketCache=true ticketCache="` + realm.file("tickets") + `";`, "sasl.kerberos.principal=alice", ""},
 		{"GSSAPI", realm.login("mallory"), "sasl.kerberos.service.name=other", "cannot get a Kerberos ticket"},
 	}
-	for mechanism, module := range map[string]string{"PLAIN": "plain.Plain", "SCRAM-SHA-256": "scram.Scram", "SCRAM-SHA-512": "scram.Scram"} {
+	for mechanism, module := range map[string]string{
+		"PLAIN": "plain.Plain", "SCRAM-SHA-256": "scram.Scram", "SCRAM-SHA-512": "scram.Scram",
+	} {
 		for password, refused := range map[string]string{password: "", "wrong": "Authentication failed"} {
-			logins = append(logins, login{mechanism, modules + module + `LoginModule required username="alice" password="` + password + `";`, "sasl.password=" + password, refused})
+			logins = append(logins, login{
+				mechanism, modules + module + `LoginModule required username="alice" password="` + password + `";`,
+				"sasl.password=" + password, refused,
+			})
 		}
 	}
 	for protocol, addr := range addrs {
 		for i, l := range logins {
 			topic, file := fmt.Sprintf("%s-%s-%d", protocol, l.mechanism, i), filepath.Join(t.TempDir(), "client.properties")
 			kit.CreateTopic(t, s.Addr, topic, 1)
-			writeLines(t, file, "security.protocol="+protocol, "sasl.mechanism="+l.mechanism, l.jaas, "ssl.truststore.type=PEM", "ssl.truststore.location="+ca.File, realm.config())
+			writeLines(t, file, "security.protocol="+protocol, "sasl.mechanism="+l.mechanism,
+				l.jaas, "ssl.truststore.type=PEM", "ssl.truststore.location="+ca.File, realm.config())
 			at := []string{"--bootstrap-server", addr, "--command-config", file, "--topic", topic}
 			librdkafka := func(stdin string, args ...string) (string, error) {
-				for _, setting := range []string{"security.protocol=" + protocol, "sasl.mechanism=" + l.mechanism, "sasl.username=alice", l.librdkafka, "ssl.ca.location=" + ca.File,
-					"enable.sasl.oauthbearer.unsecure.jwt=true", "sasl.kerberos.min.time.before.relogin=0", "fetch.wait.max.ms=10"} {
+				for _, setting := range []string{
+					"security.protocol=" + protocol, "sasl.mechanism=" + l.mechanism,
+					"sasl.username=alice", l.librdkafka, "ssl.ca.location=" + ca.File,
+					"enable.sasl.oauthbearer.unsecure.jwt=true", "sasl.kerberos.min.time.before.relogin=0", "fetch.wait.max.ms=10",
+				} {
 					args = append(args, "-X", setting)
 				}
 				cmd := exec.CommandContext(kit.Context(t), "kcat", append(args, "-b", addr, "-q", "-t", topic)...)
@@ -91,7 +104,8 @@ func TestLogins(t *testing.T) {
 				continue
 			}
 			read := append(at, "--from-beginning", "--max-messages", "3", "--consumer-property", "fetch.max.wait.ms=10")
-			if ours, theirs := kit.MustTool(t, "console-consumer", read...), java("", "console-consumer", read...); ours != want || !strings.HasSuffix(theirs.Stdout, want) {
+			if ours, theirs := kit.MustTool(t, "console-consumer", read...),
+				java("", "console-consumer", read...); ours != want || !strings.HasSuffix(theirs.Stdout, want) {
 				t.Errorf("%s: franz-go reads %q, Java %+v", topic, ours, theirs)
 			}
 		}

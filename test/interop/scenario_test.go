@@ -14,8 +14,8 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// A scenario is a text file of commands. Each command is run twice on one broker, by our tool and by Apache Kafka's, and
-// both must print the same and exit with the same code. Its lines:
+// A scenario is a text file of commands. Each command is run twice on one broker, by our tool and
+// by Apache Kafka's, and both must print the same and exit with the same code. Its lines:
 //
 //	# a comment
 //	$ topics --create --topic NAME-a     a command; NAME is "ours" for our tool and "them" for the other, so that each
@@ -58,7 +58,8 @@ func parseScenario(file, text string) ([]step, error) {
 			if err != nil {
 				return nil, fmt.Errorf("%s:%d: %w", file, i+1, err)
 			}
-			replace = append(replace[:len(replace):len(replace)], replacement{re, strings.ReplaceAll(strings.TrimSuffix(to, " "), `\n`, "\n")})
+			replace = append(replace[:len(replace):len(replace)],
+				replacement{re, strings.ReplaceAll(strings.TrimSuffix(to, " "), `\n`, "\n")})
 		case strings.HasPrefix(line, "$"):
 			kind, command, _ := strings.Cut(line[1:], " ")
 			steps = append(steps, step{line: i + 1, kind: kind, args: words(command), replace: replace})
@@ -116,7 +117,8 @@ func (p *pair) args(name string, args []string) (tool string, out []string) {
 	r := strings.NewReplacer(append([]string{"NAME", name, "BROKER", p.server.Addr, "DATA", p.server.Dir, "TMP", p.tmp}, p.words...)...)
 	connected := false
 	for _, arg := range args[1:] {
-		connected = connected || strings.HasPrefix(arg, "--bootstrap-") || arg == "--version" || arg == "--help" || strings.Contains(arg, "BROKER")
+		connected = connected || strings.HasPrefix(arg, "--bootstrap-") ||
+			arg == "--version" || arg == "--help" || strings.Contains(arg, "BROKER")
 		out = append(out, r.Replace(arg))
 	}
 	if !offline[args[0]] && !connected {
@@ -160,7 +162,8 @@ func (p *pair) compare(t *testing.T, st step) {
 	between := time.Now()
 	theirs := p.run(t, "them", st.stdin, st.args)
 	if took := time.Since(start); took > 2*time.Second {
-		t.Logf("line %d: %s: ours took %v, theirs %v", st.line, strings.Join(st.args, " "), between.Sub(start).Round(time.Millisecond), time.Since(between).Round(time.Millisecond))
+		t.Logf("line %d: %s: ours took %v, theirs %v", st.line, strings.Join(st.args, " "),
+			between.Sub(start).Round(time.Millisecond), time.Since(between).Round(time.Millisecond))
 	}
 	p.diff(t, st, ours, theirs)
 }
@@ -180,7 +183,8 @@ func (p *pair) until(t *testing.T, st step) {
 func (p *pair) diff(t *testing.T, st step, ours, theirs reference.Result) {
 	t.Helper()
 	if ours.Code != theirs.Code {
-		t.Errorf("line %d: %s: our exit code is %d, Apache Kafka's %d\n%s", st.line, strings.Join(st.args, " "), ours.Code, theirs.Code, both(ours, theirs))
+		t.Errorf("line %d: %s: our exit code is %d, Apache Kafka's %d\n%s",
+			st.line, strings.Join(st.args, " "), ours.Code, theirs.Code, both(ours, theirs))
 		return
 	}
 	if st.kind == "error" && theirs.Code == 0 && !strings.Contains(theirs.Stdout+theirs.Stderr, "rror") {

@@ -94,8 +94,8 @@ func (r *recorder) pass(ctx context.Context, t *testing.T, c net.Conn) {
 	both.Wait()
 }
 
-// TestProtocolSeam decodes with Apache Kafka's classes what our nodes say to each other: brokers to the controller, and to
-// other brokers, and the metadata log and its snapshot as they are fetched.
+// TestProtocolSeam decodes with Apache Kafka's classes what our nodes say to each other: brokers to
+// the controller, and to other brokers, and the metadata log and its snapshot as they are fetched.
 func TestProtocolSeam(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)
@@ -110,8 +110,10 @@ func TestProtocolSeam(t *testing.T) {
 		port := kit.FreePort(t)
 		advertised := record(t, dir, fmt.Sprint("broker", id), port).port
 		extra := []string{
-			fmt.Sprintf("node.id=%d", id), "controller.listener.names=CONTROLLER", "offsets.topic.replication.factor=3", "offsets.topic.num.partitions=1",
-			"metadata.log.max.record.bytes.between.snapshots=1", "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500", "replica.lag.time.max.ms=3000",
+			fmt.Sprintf("node.id=%d", id), "controller.listener.names=CONTROLLER",
+			"offsets.topic.replication.factor=3", "offsets.topic.num.partitions=1",
+			"metadata.log.max.record.bytes.between.snapshots=1", "broker.session.timeout.ms=3000",
+			"broker.heartbeat.interval.ms=500", "replica.lag.time.max.ms=3000",
 		}
 		if id == 1 {
 			extra = append(extra, "process.roles=broker,controller", fmt.Sprintf("controller.quorum.voters=1@localhost:%d", quorum),
@@ -119,7 +121,8 @@ func TestProtocolSeam(t *testing.T) {
 				fmt.Sprintf("advertised.listeners=PLAINTEXT://localhost:%d", advertised))
 		} else {
 			extra = append(extra, "process.roles=broker", fmt.Sprintf("controller.quorum.voters=1@localhost:%d", toController.port),
-				fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", port), fmt.Sprintf("advertised.listeners=PLAINTEXT://localhost:%d", advertised))
+				fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", port),
+				fmt.Sprintf("advertised.listeners=PLAINTEXT://localhost:%d", advertised))
 		}
 		return kit.Start(t, kit.Options{Ours: true, Dir: filepath.Join(root, fmt.Sprint(id)), Port: port, Extra: extra})
 	}
@@ -174,8 +177,10 @@ func TestProtocolSeam(t *testing.T) {
 		t.Error("Apache Kafka's classes read our nodes' messages otherwise than we mean them:", err)
 	}
 	for _, want := range []string{
-		"BROKER_REGISTRATION v4", "BROKER_HEARTBEAT v", "ALTER_PARTITION v3", "ALLOCATE_PRODUCER_IDS v0", "ENVELOPE v0", "Envelope of CREATE_TOPICS v",
-		"for User:ANONYMOUS at ", "FETCH v", "FETCH_SNAPSHOT v1", "API_VERSIONS v", "metadata log: RegisterBrokerRecord", "metadata log: PartitionChangeRecord",
+		"BROKER_REGISTRATION v4", "BROKER_HEARTBEAT v", "ALTER_PARTITION v3",
+		"ALLOCATE_PRODUCER_IDS v0", "ENVELOPE v0", "Envelope of CREATE_TOPICS v",
+		"for User:ANONYMOUS at ", "FETCH v", "FETCH_SNAPSHOT v1", "API_VERSIONS v", "metadata log: RegisterBrokerRecord",
+		"metadata log: PartitionChangeRecord",
 		"metadata log: TopicRecord", "snapshot: SnapshotHeaderRecord", "snapshot: SnapshotFooterRecord", "snapshot: FeatureLevelRecord",
 	} {
 		if !regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(want)).Match(out) {

@@ -17,7 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// securedFiles are the files of gregor secure for node 1, a broker and controller, and node 2, a broker.
+// securedFiles are the files of gregor secure for node 1, a broker and controller, and node 2, a
+// broker.
 type securedFiles struct {
 	t   *testing.T
 	dir string
@@ -32,7 +33,9 @@ func newSecuredFiles(t *testing.T) securedFiles {
 
 // format formats a node with our tool or with Apache Kafka's.
 func (f securedFiles) format(id int, apache bool, more ...string) {
-	args := append([]string{"format", "-c", filepath.Join(f.dir, fmt.Sprintf("node-%d.properties", id)), "@" + filepath.Join(f.dir, "format.args")}, more...)
+	args := append([]string{
+		"format", "-c", filepath.Join(f.dir, fmt.Sprintf("node-%d.properties", id)), "@" + filepath.Join(f.dir, "format.args"),
+	}, more...)
 	if !apache {
 		kit.MustTool(f.t, "storage", args...)
 		return
@@ -50,16 +53,19 @@ func (f securedFiles) start(id int, apache bool) *kit.Server {
 	lines := kit.SecureSettings(f.t, f.dir, id)
 	m := regexp.MustCompile(`(?s)CLIENTS://localhost:(\d+).*log.dirs=(\S+)`).FindStringSubmatch(strings.Join(lines, "\n"))
 	port, _ := strconv.Atoi(m[1])
-	return kit.Start(f.t, kit.Options{Apache: apache, Ours: !apache, Port: port, Dir: m[2], TLS: kit.Trusting(f.t, filepath.Join(f.dir, "ca.pem")),
-		Extra: append(lines, "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500", "replica.lag.time.max.ms=3000")})
+	return kit.Start(f.t, kit.Options{
+		Apache: apache, Ours: !apache, Port: port, Dir: m[2], TLS: kit.Trusting(f.t, filepath.Join(f.dir, "ca.pem")),
+		Extra: append(lines, "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500", "replica.lag.time.max.ms=3000"),
+	})
 }
 
 func (f securedFiles) asAdmin(s *kit.Server, tool, args string) string {
-	return kit.MustTool(f.t, tool, append(strings.Fields(args), "--bootstrap-server", s.Addr, "--command-config", filepath.Join(f.dir, "clients", "admin.properties"))...)
+	return kit.MustTool(f.t, tool, append(strings.Fields(args), "--bootstrap-server", s.Addr,
+		"--command-config", filepath.Join(f.dir, "clients", "admin.properties"))...)
 }
 
-// TestSecuredMixedCluster is TestMixedCluster with the files of gregor secure. The controller must know for whom the other program's broker
-// forwards a request.
+// TestSecuredMixedCluster is TestMixedCluster with the files of gregor secure. The controller must
+// know for whom the other program's broker forwards a request.
 func TestSecuredMixedCluster(t *testing.T) {
 	t.Parallel()
 	for name, theirs := range map[string]bool{"our controller": false, "Apache Kafka's controller": true} {
@@ -76,9 +82,12 @@ func TestSecuredMixedCluster(t *testing.T) {
 			ann := kit.Secured(t, f.dir, "ann", "secret")
 			forwarder := kit.Client(t, broker.Addr, ann...).SeedBrokers()[0]
 			for topic, want := range map[string]error{"allowed": nil, "denied": kerr.TopicAuthorizationFailed} {
-				req := &kmsg.CreateTopicsRequest{TimeoutMillis: 10_000, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 1, ReplicationFactor: 1}}}
+				req := &kmsg.CreateTopicsRequest{
+					TimeoutMillis: 10_000, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 1, ReplicationFactor: 1}},
+				}
 				kit.Eventually(t, func() error {
-					if resp, err := req.RequestWith(kit.Context(t), forwarder); err != nil || kerr.ErrorForCode(resp.Topics[0].ErrorCode) != want {
+					if resp, err := req.RequestWith(kit.Context(t), forwarder); err != nil ||
+						kerr.ErrorForCode(resp.Topics[0].ErrorCode) != want {
 						return fmt.Errorf("create topic %s: %+v, %v", topic, resp, err)
 					}
 					return nil
@@ -94,7 +103,8 @@ type throttled struct{ atomic.Bool }
 
 func (h *throttled) OnBrokerThrottle(kgo.BrokerMetadata, time.Duration, bool) { h.Store(true) }
 
-// TestSecuredDirectoryIsTakenOver starts our broker on a directory in which Apache Kafka has stored users, ACLs and a quota.
+// TestSecuredDirectoryIsTakenOver starts our broker on a directory in which Apache Kafka has stored
+// users, ACLs and a quota.
 func TestSecuredDirectoryIsTakenOver(t *testing.T) {
 	t.Parallel()
 	f := newSecuredFiles(t)
@@ -105,18 +115,21 @@ func TestSecuredDirectoryIsTakenOver(t *testing.T) {
 	}
 	f.asAdmin(s, "configs", "--alter --entity-type users --entity-name ann --add-config SCRAM-SHA-512=[password=secret]")
 	f.asAdmin(s, "configs", "--alter --entity-type users --entity-name ann --add-config producer_byte_rate=1000")
-	f.asAdmin(s, "acls", "--add --allow-principal User:ann --allow-host 127.0.0.0/8 --allow-host ::1/128 --operation Write --topic app- --resource-pattern-type prefixed")
+	f.asAdmin(s, "acls",
+		"--add --allow-principal User:ann --allow-host 127.0.0.0/8 --allow-host ::1/128 --operation Write --topic app- --resource-pattern-type prefixed")
 	f.asAdmin(s, "acls", "--add --deny-principal User:ann --operation Write --topic app-denied")
 	f.asAdmin(s, "acls", "--add --allow-principal User:ann --allow-host 192.0.2.0/24 --operation Write --topic elsewhere")
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
 	s = f.start(1, false)
-	if err := kit.Client(t, s.Addr, kit.Secured(t, f.dir, "ann", "wrong")...).Ping(kit.Context(t)); !errors.Is(err, kerr.SaslAuthenticationFailed) {
+	if err := kit.Client(t, s.Addr, kit.Secured(t, f.dir, "ann", "wrong")...).Ping(kit.Context(t)); !errors.Is(err,
+		kerr.SaslAuthenticationFailed) {
 		t.Errorf("a wrong password: %v", err)
 	}
 	var waited throttled
-	ann := kit.Client(t, s.Addr, append(kit.Secured(t, f.dir, "ann", "secret"), kgo.WithHooks(&waited), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
+	ann := kit.Client(t, s.Addr,
+		append(kit.Secured(t, f.dir, "ann", "secret"), kgo.WithHooks(&waited), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
 	for _, topic := range []string{"app-denied", "elsewhere", "other"} {
 		if err := ann.ProduceSync(kit.Context(t), &kgo.Record{Topic: topic}).FirstErr(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
 			t.Errorf("produce to %s: %v", topic, err)

@@ -18,7 +18,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestOurSegmentsPassDumpLog has Apache Kafka's dump-log read every file that our broker wrote, opening every batch.
+// TestOurSegmentsPassDumpLog has Apache Kafka's dump-log read every file that our broker wrote,
+// opening every batch.
 func TestOurSegmentsPassDumpLog(t *testing.T) {
 	t.Parallel()
 	s := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=3"}})
@@ -82,13 +83,14 @@ func dumpLogPasses(t *testing.T, dir string) {
 }
 
 // badDump finds what dump-log prints of a file with faults; it still ends with exit code 0.
-var badDump = regexp.MustCompile(`(?s)isvalid: false|Found \d+ invalid bytes|(Mismatches in|Index mismatch|Non-consecutive offsets|Found timestamp mismatch|Found out of order|Could not dump|Could not decode|Failed to|Exception).{0,500}`)
+var badDump = regexp.MustCompile(
+	`(?s)isvalid: false|Found \d+ invalid bytes|(Mismatches in|Index mismatch|Non-consecutive offsets|Found timestamp mismatch|Found out of order|Could not dump|Could not decode|Failed to|Exception).{0,500}`)
 
 // firstBatch is what dump-log says of every segment but a log's first.
 var firstBatch = regexp.MustCompile(`Non-consecutive offsets in \S+\s+-1 is followed by \d+(\s|$)`)
 
-// TestApacheServesOurDirectory has Apache Kafka take over the directory of our node: records, groups, topics, configurations,
-// and what protection and the trash have left.
+// TestApacheServesOurDirectory has Apache Kafka take over the directory of our node: records,
+// groups, topics, configurations, and what protection and the trash have left.
 func TestApacheServesOurDirectory(t *testing.T) {
 	t.Parallel()
 	handOver(t, kit.Options{}, kit.Options{Apache: true})
@@ -150,7 +152,8 @@ func handOver(t *testing.T, from, to kit.Options) {
 	}
 }
 
-// content is what a directory holds: the records of every partition, in order, and what groups committed.
+// content is what a directory holds: the records of every partition, in order, and what groups
+// committed.
 type content map[string]map[int32][]*kgo.Record
 
 const group = "kept-group"
@@ -163,8 +166,10 @@ func fill(t *testing.T, s *kit.Server) content {
 	random := rand.New(rand.NewPCG(kit.Seed(), 2))
 	for i, codec := range slices.Sorted(maps.Keys(kit.Codecs)) {
 		topic := "kept-" + codec
-		kit.CreateTopic(t, s.Addr, topic, 2, "segment.bytes", "1048576", "index.interval.bytes", "1000", "retention.ms", fmt.Sprint((i+1)*1_000_000_000_000))
-		c := kit.Client(t, s.Addr, kgo.ProducerBatchCompression(kit.Codecs[codec]), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytes(50_000))
+		kit.CreateTopic(t, s.Addr, topic, 2, "segment.bytes", "1048576",
+			"index.interval.bytes", "1000", "retention.ms", fmt.Sprint((i+1)*1_000_000_000_000))
+		c := kit.Client(t, s.Addr, kgo.ProducerBatchCompression(kit.Codecs[codec]),
+			kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytes(50_000))
 		var records []*kgo.Record
 		count := 3000 // more than one segment in each partition
 		if codec != "none" {
@@ -175,7 +180,10 @@ func fill(t *testing.T, s *kit.Server) content {
 			for j := range value {
 				value[j] = byte(random.IntN(256))
 			}
-			r := &kgo.Record{Topic: topic, Partition: int32(n % 2), Timestamp: time.UnixMilli(1_700_000_000_000 + int64(n)), Key: fmt.Appendf(nil, "key-%d", n%10), Value: value}
+			r := &kgo.Record{
+				Topic: topic, Partition: int32(n % 2), Timestamp: time.UnixMilli(1_700_000_000_000 + int64(n)),
+				Key: fmt.Appendf(nil, "key-%d", n%10), Value: value,
+			}
 			if n%5 == 0 {
 				r.Key, r.Value = nil, nil
 			}
@@ -217,7 +225,9 @@ func more(t *testing.T, s *kit.Server, want content) {
 	kit.CreateTopic(t, s.Addr, fresh, 1, "retention.ms", "-1") // its records have old timestamps
 	for _, topic := range []string{"kept-zstd", fresh} {
 		for range 3 {
-			r := &kgo.Record{Topic: topic, Value: fmt.Appendf(nil, "later %d", len(want[topic][0])), Timestamp: time.UnixMilli(1_750_000_000_000)}
+			r := &kgo.Record{
+				Topic: topic, Value: fmt.Appendf(nil, "later %d", len(want[topic][0])), Timestamp: time.UnixMilli(1_750_000_000_000),
+			}
 			kit.Produce(t, c, r)
 			want.add(r)
 		}

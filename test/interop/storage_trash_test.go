@@ -14,8 +14,9 @@ import (
 // trashedTopic stays in the trash when the directory changes hands.
 const trashedTopic = "trashed"
 
-// useTrash adds what only gregor writes: a protected topic, one that was restored under its name, one that was restored under another,
-// and one that stays in the trash. The group has an offset in each.
+// useTrash adds what only gregor writes: a protected topic, one that was restored under its name,
+// one that was restored under another, and one that stays in the trash. The group has an offset in
+// each.
 func useTrash(t *testing.T, s *kit.Server, want content) {
 	t.Helper()
 	tool := func(name, args string) {

@@ -17,14 +17,15 @@ import (
 	"gregor/test/kit/corpus"
 )
 
-// leftToSoak reports whether the gate omits a case that takes seconds: very many iterations, or Bouncy Castle from Maven.
+// leftToSoak reports whether the gate omits a case that takes seconds: very many iterations, or
+// Bouncy Castle from Maven.
 func leftToSoak(c corpus.Case) bool {
 	name := filepath.Base(c.Path)
 	return !kit.Soak() && (strings.Contains(name, "many-iterations") || name == "nss.p12" || name == "bouncy.bcfks")
 }
 
-// TestStoreVerdicts shows that the table of the corpus has the verdicts of Apache Kafka, and that we trust what it does in the
-// cacerts of its Java.
+// TestStoreVerdicts shows that the table of the corpus has the verdicts of Apache Kafka, and that
+// we trust what it does in the cacerts of its Java.
 func TestStoreVerdicts(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)
@@ -49,7 +50,8 @@ func TestStoreVerdicts(t *testing.T) {
 	}
 	version, home, verdicts := lines[0], lines[1], lines[2:]
 	for i, c := range cases {
-		// The versions between the two have gained algorithms one by one, and so have the updates of Java 17.
+		// The versions between the two have gained algorithms one by one, and so have the updates
+		// of Java 17.
 		if verdicts[i] != c.Java25 && (verdicts[i] != c.Java17 || version == "25") {
 			t.Errorf("%s: Java %s says %q, and the table %q for 17 and %q for 25", c, version, verdicts[i], c.Java17, c.Java25)
 		}
@@ -93,7 +95,8 @@ func TestStoreConversions(t *testing.T) {
 				t.Fatalf("the refusal %q names no file", message)
 			}
 			if strings.Contains(command, "BCFKS") {
-				typed(t, dir, "mvn -q -B dependency:copy -Dartifact=org.bouncycastle:bc-fips:2.0.0 -DoutputDirectory=. -Dmdep.stripVersion", "")
+				typed(t, dir, "mvn -q -B dependency:copy -Dartifact=org.bouncycastle:bc-fips:2.0.0 -DoutputDirectory=. -Dmdep.stripVersion",
+					"")
 			}
 			typed(t, dir, parts[3], strings.Repeat("secret\n", 4))
 			s.Path = parts[1]
@@ -122,7 +125,8 @@ func TestStoreConversions(t *testing.T) {
 	}
 }
 
-// typed runs a line of a shell. It has no terminal, so programs read the answers to their questions from the input.
+// typed runs a line of a shell. It has no terminal, so programs read the answers to their questions
+// from the input.
 func typed(t *testing.T, dir, line, input string) {
 	t.Helper()
 	cmd := exec.CommandContext(kit.Context(t), "sh", "-c", line)

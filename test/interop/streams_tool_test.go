@@ -12,7 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestStreamsGroupsTool compares kafka-streams-groups. No tool can make a streams group, so the test sends the heartbeats.
+// TestStreamsGroupsTool compares kafka-streams-groups. No tool can make a streams group, so the
+// test sends the heartbeats.
 func TestStreamsGroupsTool(t *testing.T) {
 	t.Parallel()
 	s := kit.Start(t, kit.Options{Extra: []string{
@@ -38,8 +39,8 @@ func TestStreamsGroupsTool(t *testing.T) {
 	runScenario(t, p, "testdata/streams/groups.txt")
 }
 
-// joinWordsGroup joins a streams group that reads "words" into one store. It returns the coordinator when the member
-// has its task.
+// joinWordsGroup joins a streams group that reads "words" into one store. It returns the
+// coordinator when the member has its task.
 func joinWordsGroup(t *testing.T, c *kgo.Client, group string) (coordinator *kgo.Broker) {
 	t.Helper()
 	ctx := kit.Context(t)

@@ -21,8 +21,9 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// tieredCluster is a node with the controller and a broker, which share one directory as their bucket. The properties files are
-// those of Apache Kafka with Aiven's plugin, so either program can run on either node.
+// tieredCluster is a node with the controller and a broker, which share one directory as their
+// bucket. The properties files are those of Apache Kafka with Aiven's plugin, so either program can
+// run on either node.
 type tieredCluster struct {
 	t      *testing.T
 	bucket string
@@ -42,7 +43,8 @@ func newTieredCluster(t *testing.T, more ...string) *tieredCluster {
 	return c
 }
 
-// tieredSettings returns the settings of a broker with Aiven's plugin, which copies and deletes soon.
+// tieredSettings returns the settings of a broker with Aiven's plugin, which copies and deletes
+// soon.
 func tieredSettings(t *testing.T, k *reference.Kafka, bucket string) []string {
 	plugin, err := k.Plugin(t.Context())
 	if err != nil {
@@ -98,7 +100,8 @@ func encryption(t *testing.T) []string {
 
 func (c *tieredCluster) addr() string { return c.nodes[1].broker() }
 
-// ask repeats a request until it succeeds. Each call has a new client, because a node may have changed its program.
+// ask repeats a request until it succeeds. Each call has a new client, because a node may have
+// changed its program.
 func (c *tieredCluster) ask(what string, try func(context.Context, *kadm.Client) error) {
 	c.t.Helper()
 	client := kit.Client(c.t, c.addr(), quickMetadata)
@@ -111,7 +114,8 @@ func (c *tieredCluster) awaitWhole() {
 	c.ask("both brokers are in sync", func(ctx context.Context, admin *kadm.Client) error { return kit.Whole(ctx, admin, 2) })
 }
 
-// assign gives the partition of a topic to some brokers, and waits until they are its replicas, all in sync.
+// assign gives the partition of a topic to some brokers, and waits until they are its replicas, all
+// in sync.
 func (c *tieredCluster) assign(topic string, brokers ...int32) {
 	c.t.Helper()
 	c.ask("the reassignment begins", func(ctx context.Context, admin *kadm.Client) error {

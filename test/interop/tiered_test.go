@@ -14,9 +14,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestTieredMixedCluster has gregor, and Apache Kafka with Aiven's plugin, in one cluster on one bucket. Each starts a follower
-// from the segments that the other has copied, serves them, copies more, and deletes them. Then gregor takes Apache Kafka's
-// directory over.
+// TestTieredMixedCluster has gregor, and Apache Kafka with Aiven's plugin, in one cluster on one
+// bucket. Each starts a follower from the segments that the other has copied, serves them, copies
+// more, and deletes them. Then gregor takes Apache Kafka's directory over.
 func TestTieredMixedCluster(t *testing.T) {
 	t.Parallel()
 	t.Run("compressed and encrypted", func(t *testing.T) {
@@ -30,7 +30,8 @@ func TestTieredMixedCluster(t *testing.T) {
 	})
 }
 
-// TestApacheKafkaFollowsALeaderThatContinuesAfterTheStore loses the leader's log while its follower is down and falls behind.
+// TestApacheKafkaFollowsALeaderThatContinuesAfterTheStore loses the leader's log while its follower
+// is down and falls behind.
 func TestApacheKafkaFollowsALeaderThatContinuesAfterTheStore(t *testing.T) {
 	kit.SoakOnly(t)
 	t.Parallel()
@@ -63,7 +64,8 @@ func TestApacheKafkaFollowsALeaderThatContinuesAfterTheStore(t *testing.T) {
 	p.checkServed()
 }
 
-// shareBucket runs two programs on the nodes 1 and 2. readable says that the objects are neither compressed nor encrypted.
+// shareBucket runs two programs on the nodes 1 and 2. readable says that the objects are neither
+// compressed nor encrypted.
 func shareBucket(c *tieredCluster, first, second string, readable bool) {
 	t := c.t
 	c.nodes[1].start(first)
@@ -80,7 +82,8 @@ func shareBucket(c *tieredCluster, first, second string, readable bool) {
 	}
 	handedOver := map[int32]int64{}
 	for broker, p := range topics {
-		// Apache Kafka deletes the producer snapshot that it has fetched, whoever has copied it: it has just made an empty one of that name.
+		// Apache Kafka deletes the producer snapshot that it has fetched, whoever has copied it: it
+		// has just made an empty one of that name.
 		if c.nodes[3-broker].program == "gregor" {
 			p.checkProducer()
 		}
@@ -109,7 +112,8 @@ func shareBucket(c *tieredCluster, first, second string, readable bool) {
 	})
 }
 
-// changePrograms has gregor continue in the directories of Apache Kafka. In the soak Apache Kafka then continues in gregor's.
+// changePrograms has gregor continue in the directories of Apache Kafka. In the soak Apache Kafka
+// then continues in gregor's.
 func changePrograms(c *tieredCluster, topics map[int32]*tieredTopic) {
 	for _, program := range kit.Size([]string{"gregor"}, []string{"gregor", "apache"}) {
 		awaitTool(c.t, "No problem", "migrate", "check", "--bootstrap-server", c.addr(), "--to", program)

@@ -73,7 +73,8 @@ func (p *tieredTopic) end(how kgo.TransactionEndTry) {
 	p.open = nil
 }
 
-// writeTransactions writes one that is aborted in a later segment than it begins in, between two that are committed.
+// writeTransactions writes one that is aborted in a later segment than it begins in, between two
+// that are committed.
 func (p *tieredTopic) writeTransactions() {
 	p.t.Helper()
 	p.write(20)
@@ -100,10 +101,12 @@ func (p *tieredTopic) awaitRemote(broker int32) {
 	})
 }
 
-// awaitOffset waits until ListOffsets gives an answer for a timestamp, or for one of its special values.
+// awaitOffset waits until ListOffsets gives an answer for a timestamp, or for one of its special
+// values.
 func (p *tieredTopic) awaitOffset(timestamp, want int64) {
 	p.t.Helper()
-	awaitTool(p.t, fmt.Sprintf(`(?m)^%s:0:%d$`, p.name, want), "get-offsets", "--bootstrap-server", p.addr(), "--topic", p.name, "--time", fmt.Sprint(timestamp))
+	awaitTool(p.t, fmt.Sprintf(`(?m)^%s:0:%d$`, p.name, want), "get-offsets",
+		"--bootstrap-server", p.addr(), "--topic", p.name, "--time", fmt.Sprint(timestamp))
 }
 
 // checkServed checks what the leader serves, once it has no local record.
@@ -117,7 +120,8 @@ func (p *tieredTopic) checkServed() {
 	}
 	last := p.endOffset() - 1
 	p.compare("all records", p.all, kit.ReadPartition(p.t, p.addr(), p.name, 0, last, quickMetadata))
-	p.compare("committed records", p.committed, kit.ReadPartition(p.t, p.addr(), p.name, 0, last, quickMetadata, kgo.FetchIsolationLevel(kgo.ReadCommitted())))
+	p.compare("committed records", p.committed,
+		kit.ReadPartition(p.t, p.addr(), p.name, 0, last, quickMetadata, kgo.FetchIsolationLevel(kgo.ReadCommitted())))
 }
 
 func (p *tieredTopic) compare(what string, want, got []*kgo.Record) {
@@ -146,7 +150,8 @@ func (p *tieredTopic) checkProducer() {
 	})
 }
 
-// deleteFirst deletes the first records, up to where a segment of the bucket begins, and waits until their objects are gone.
+// deleteFirst deletes the first records, up to where a segment of the bucket begins, and waits
+// until their objects are gone.
 func (p *tieredTopic) deleteFirst(offset int64) {
 	p.t.Helper()
 	p.ask("records are deleted", func(ctx context.Context, admin *kadm.Client) error {

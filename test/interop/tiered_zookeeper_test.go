@@ -9,7 +9,8 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// TestTieredMigrationFromZooKeeper has gregor serve, continue and delete what Apache Kafka 3.9 on ZooKeeper has copied.
+// TestTieredMigrationFromZooKeeper has gregor serve, continue and delete what Apache Kafka 3.9 on
+// ZooKeeper has copied.
 func TestTieredMigrationFromZooKeeper(t *testing.T) {
 	kit.SoakOnly(t)
 	t.Parallel()

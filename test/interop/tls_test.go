@@ -11,8 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestTLS has Java's tools, librdkafka and our tools connect to a listener that asks for certificates, each with the kind of stores that its
-// users have.
+// TestTLS has Java's tools, librdkafka and our tools connect to a listener that asks for
+// certificates, each with the kind of stores that its users have.
 func TestTLS(t *testing.T) {
 	t.Parallel()
 	runner, err := kafka(t).StartRunner(t.Context())
@@ -50,8 +50,10 @@ func TestTLS(t *testing.T) {
 	}
 	java("", "topics", "--create", "--topic", "t")
 	java("from Java\n", "console-producer", "--topic", "t")
-	librdkafka := []string{"-X", "security.protocol=ssl", "-X", "ssl.ca.location=" + store("ca.pem"), "-X", "ssl.certificate.location=" + store("server.pem"),
-		"-X", "ssl.key.location=" + store("server.pem"), "-t", "t"}
+	librdkafka := []string{
+		"-X", "security.protocol=ssl", "-X", "ssl.ca.location=" + store("ca.pem"), "-X", "ssl.certificate.location=" + store("server.pem"),
+		"-X", "ssl.key.location=" + store("server.pem"), "-t", "t",
+	}
 	kcat(t, s, "from librdkafka\n", append(librdkafka, "-P")...)
 	if r := kit.Tool(t.Context(), t, "from gregor\n", "console-producer", append(at, "--topic", "t")...); r.Code != 0 {
 		t.Errorf("our producer: %s", r.Stderr)

@@ -30,7 +30,8 @@ func prepare(t *testing.T, p *pair) {
 	t.Helper()
 	for _, name := range []string{"ours", "them"} {
 		write(t, filepath.Join(p.tmp, name+".json"), fmt.Sprintf(
-			`{"partitions": [{"topic": "%s-off", "partition": 0, "offset": 1}, {"topic": "%[1]s-off", "partition": 1, "offset": -1}], "version": 1}`, name))
+			`{"partitions": [{"topic": "%s-off", "partition": 0, "offset": 1}, {"topic": "%[1]s-off", "partition": 1, "offset": -1}], "version": 1}`,
+			name))
 		write(t, filepath.Join(p.tmp, name+"-high.json"), fmt.Sprintf(
 			`{"partitions": [{"topic": "%s-off", "partition": 0, "offset": 100}], "version": 1}`, name))
 		write(t, filepath.Join(p.tmp, name+"-broken.json"), `{"partitions": [`)

@@ -41,7 +41,8 @@ func createSafe(t *testing.T, admin *kadm.Client, partitions int32, topics ...st
 	}
 }
 
-// readCommitted reads a topic as read_committed up to the end that it has now. So it waits for the transactions that are open.
+// readCommitted reads a topic as read_committed up to the end that it has now. So it waits for the
+// transactions that are open.
 func readCommitted(t *testing.T, addr string, topic string, f func(*kgo.Record)) {
 	t.Helper()
 	cl := kit.Client(t, addr)
@@ -53,7 +54,8 @@ func readCommitted(t *testing.T, addr string, topic string, f func(*kgo.Record))
 	})
 	for partition, end := range ends[topic] {
 		// The last record may be a marker.
-		for _, r := range kit.ReadPartition(t, addr, topic, partition, end.Offset, kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadCommitted())) {
+		for _, r := range kit.ReadPartition(t, addr, topic, partition, end.Offset,
+			kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadCommitted())) {
 			if !r.Attrs.IsControl() {
 				f(r)
 			}
@@ -83,8 +85,8 @@ func startStreams(t *testing.T, cmd *exec.Cmd) *streams {
 	return s
 }
 
-// await waits for a condition while Streams runs. It has twice the patience, because the session and the transactions of a process that
-// was killed must time out first.
+// await waits for a condition while Streams runs. It has twice the patience, because the session
+// and the transactions of a process that was killed must time out first.
 func (s *streams) await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	err := kit.Poll(2*kit.Patience, func() error {
@@ -103,14 +105,16 @@ func (s *streams) await(t *testing.T, what string, holds func() bool) {
 	}
 }
 
-// TestStreamsWordCount has Kafka Streams count words with exactly_once_v2 while it is killed and started again, and brokers
-// are. Every word's counts must come out one after the other: 1, 2, 3, up to as often as it was written.
+// TestStreamsWordCount has Kafka Streams count words with exactly_once_v2 while it is killed and
+// started again, and brokers are. Every word's counts must come out one after the other: 1, 2, 3,
+// up to as often as it was written.
 func TestStreamsWordCount(t *testing.T) {
 	kit.SoakOnly(t)
 	wordCount(t, "classic")
 }
 
-// TestStreamsProtocol is the same in a streams group. At the end a second process warms up, and takes over tasks.
+// TestStreamsProtocol is the same in a streams group. At the end a second process warms up, and
+// takes over tasks.
 func TestStreamsProtocol(t *testing.T) { wordCount(t, "streams") }
 
 func wordCount(t *testing.T, protocol string) {
@@ -219,7 +223,8 @@ func wordCount(t *testing.T, protocol string) {
 	}
 }
 
-// isSpread reports whether each of the four threads of WordCount has one or two active tasks, and none warms up.
+// isSpread reports whether each of the four threads of WordCount has one or two active tasks, and
+// none warms up.
 func isSpread(t *testing.T, cl *kgo.Client) bool {
 	resp, err := (&kmsg.StreamsGroupDescribeRequest{Groups: []string{"word-count"}}).RequestWith(kit.Context(t), cl)
 	if err != nil || resp.Groups[0].State != "Stable" || len(resp.Groups[0].Members) != 4 {
@@ -234,8 +239,9 @@ func isSpread(t *testing.T, cl *kgo.Client) bool {
 	})
 }
 
-// TestTransactionalMessageCopier runs Apache Kafka's own test program for transactions on a cluster whose brokers are killed
-// one after the other: what it copies is there exactly once, though it aborts at random.
+// TestTransactionalMessageCopier runs Apache Kafka's own test program for transactions on a cluster
+// whose brokers are killed one after the other: what it copies is there exactly once, though it
+// aborts at random.
 func TestTransactionalMessageCopier(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)
@@ -259,9 +265,12 @@ func TestTransactionalMessageCopier(t *testing.T) {
 	var copiers sync.WaitGroup
 	for p := range int32(2) {
 		end, _ := ends.Lookup("in", p)
-		cmd := k.Java(ctx, "", "org.apache.kafka.tools.TransactionalMessageCopier", "--transactional-id", fmt.Sprint("copier", p), "--broker-list", strings.Join(c.Addrs(), ","),
-			"--input-topic", "in", "--input-partition", fmt.Sprint(p), "--output-topic", "out", "--consumer-group", fmt.Sprint("copiers", p),
-			"--transaction-size", "10", "--max-messages", fmt.Sprint(end.Offset), "--transaction-timeout", "20000", "--enable-random-aborts")
+		cmd := k.Java(ctx, "", "org.apache.kafka.tools.TransactionalMessageCopier",
+			"--transactional-id", fmt.Sprint("copier", p), "--broker-list", strings.Join(c.Addrs(), ","),
+			"--input-topic", "in", "--input-partition", fmt.Sprint(p),
+			"--output-topic", "out", "--consumer-group", fmt.Sprint("copiers", p),
+			"--transaction-size", "10", "--max-messages", fmt.Sprint(end.Offset),
+			"--transaction-timeout", "20000", "--enable-random-aborts")
 		copiers.Go(func() {
 			out, err := cmd.CombinedOutput()
 			if err != nil || !strings.Contains(string(out), "ShutdownComplete") {
@@ -319,8 +328,8 @@ func TestTransactionalMessageCopier(t *testing.T) {
 	}
 }
 
-// TestTransactionLogFormatter reads __transaction_state with Apache Kafka's formatter and console consumer, and compares what
-// a producer leaves there with what it leaves in Apache Kafka's.
+// TestTransactionLogFormatter reads __transaction_state with Apache Kafka's formatter and console
+// consumer, and compares what a producer leaves there with what it leaves in Apache Kafka's.
 func TestTransactionLogFormatter(t *testing.T) {
 	t.Parallel()
 	k := kafka(t)
@@ -355,7 +364,8 @@ func TestTransactionLogFormatter(t *testing.T) {
 		})
 		var records int64
 		ends.Each(func(end kadm.ListedOffset) { records += end.Offset })
-		cmd, err := k.Tool(ctx, "console-consumer", "--bootstrap-server", addr, "--topic", "__transaction_state", "--from-beginning", "--max-messages", fmt.Sprint(records),
+		cmd, err := k.Tool(ctx, "console-consumer", "--bootstrap-server", addr,
+			"--topic", "__transaction_state", "--from-beginning", "--max-messages", fmt.Sprint(records),
 			"--formatter", "org.apache.kafka.tools.consumer.TransactionLogMessageFormatter")
 		if err != nil {
 			t.Fatal(err)

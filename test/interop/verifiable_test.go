@@ -10,7 +10,8 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// apacheTool runs a tool in a JVM of its own, which those need that print when the JVM ends or that read its standard input.
+// apacheTool runs a tool in a JVM of its own, which those need that print when the JVM ends or that
+// read its standard input.
 func apacheTool(t *testing.T, k *reference.Kafka, stdin, name string, args ...string) reference.Result {
 	t.Helper()
 	cmd, err := k.Tool(kit.Context(t), name, args...)
@@ -54,7 +55,8 @@ func TestVerifiableToolsPrintKafkasEvents(t *testing.T) {
 	}
 }
 
-// comparableEvents sorts the keys, whose order in Java varies, and blanks the values that differ between runs or clients.
+// comparableEvents sorts the keys, whose order in Java varies, and blanks the values that differ
+// between runs or clients.
 func comparableEvents(t *testing.T, r reference.Result) reference.Result {
 	var out strings.Builder
 	for line := range strings.Lines(r.Stdout) {

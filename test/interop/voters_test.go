@@ -8,8 +8,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A voter reports to a leader that runs Apache Kafka: that leader can then raise kraft.version, and stores a new address of the
-// voter.
+// A voter reports to a leader that runs Apache Kafka: that leader can then raise kraft.version, and
+// stores a new address of the voter.
 func TestVoterReportsToApacheKafka(t *testing.T) {
 	kit.SoakOnly(t)
 	k := kafka(t)

@@ -90,8 +90,8 @@ func awaitState(t *testing.T, events <-chan zk.Event, want zk.State) {
 	}
 }
 
-// TestGoZooKeeper uses go-zookeeper, which our brokers use, as its users do: locks, multis, watches, and a session that
-// lives through a kill -9 of the server.
+// TestGoZooKeeper uses go-zookeeper, which our brokers use, as its users do: locks, multis,
+// watches, and a session that lives through a kill -9 of the server.
 func TestGoZooKeeper(t *testing.T) {
 	t.Parallel()
 	s := zookeeper.Start(t, zookeeper.Options{Apache: kit.Apache()})
@@ -133,19 +133,23 @@ func TestGoZooKeeper(t *testing.T) {
 		t.Errorf("%d at once in the lock, %d in all", most, entered)
 	}
 
-	if _, err := a.Multi(&zk.CreateRequest{Path: "/go/m", Acl: open}, &zk.SetDataRequest{Path: "/go/m", Data: []byte("1"), Version: 0}, &zk.CheckVersionRequest{Path: "/go/m", Version: 1}); err != nil {
+	if _, err := a.Multi(&zk.CreateRequest{Path: "/go/m", Acl: open}, &zk.SetDataRequest{Path: "/go/m", Data: []byte("1"), Version: 0},
+		&zk.CheckVersionRequest{Path: "/go/m", Version: 1}); err != nil {
 		t.Error(err)
 	}
-	results, err := a.Multi(&zk.DeleteRequest{Path: "/go/m", Version: -1}, &zk.CheckVersionRequest{Path: "/go", Version: 5}, &zk.DeleteRequest{Path: "/go/none", Version: -1})
+	results, err := a.Multi(&zk.DeleteRequest{Path: "/go/m", Version: -1},
+		&zk.CheckVersionRequest{Path: "/go", Version: 5}, &zk.DeleteRequest{Path: "/go/none", Version: -1})
 	codes := ""
 	for _, r := range results {
 		codes += fmt.Sprint(r.Error, "; ")
 	}
-	if err != zk.ErrBadVersion || codes != "<nil>; zk: version conflict; zk: unknown error: -2; " && codes != "<nil>; zk: version conflict; unknown error: -2; " {
+	if err != zk.ErrBadVersion || codes != "<nil>; zk: version conflict; zk: unknown error: -2; " &&
+		codes != "<nil>; zk: version conflict; unknown error: -2; " {
 		t.Errorf("a multi that fails: %v: %s", err, codes)
 	}
 
-	// The session and its nodes live through the restart, and so do watches: the client sets them again.
+	// The session and its nodes live through the restart, and so do watches: the client sets them
+	// again.
 	must(a.Create("/go/e", nil, zk.FlagEphemeral, open))
 	_, _, there, err := a.GetW("/go/m")
 	must(nil, err)
@@ -172,7 +176,8 @@ func TestGoZooKeeper(t *testing.T) {
 		e := kit.Receive(t, fmt.Sprintf("a watch after %q", heard), ch)
 		heard = append(heard, fmt.Sprint(e.Type, " ", e.Path))
 	}
-	if want := []string{"EventNodeDataChanged /go/m", "EventNodeChildrenChanged /go", "EventNodeCreated /go/later"}; !slices.Equal(heard, want) {
+	if want := []string{"EventNodeDataChanged /go/m", "EventNodeChildrenChanged /go",
+		"EventNodeCreated /go/later"}; !slices.Equal(heard, want) {
 		t.Errorf("heard %q, want %q", heard, want)
 	}
 	a.Close()

@@ -13,9 +13,10 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// TestClusterOnEnsemble runs three of our brokers on an ensemble of three Apache ZooKeeper servers, which loses one and then
-// two of the three. With two of three everything works; with one the brokers go on with what they lead, and nothing about
-// topics can be changed until a second is back. Nothing acknowledged is lost.
+// TestClusterOnEnsemble runs three of our brokers on an ensemble of three Apache ZooKeeper servers,
+// which loses one and then two of the three. With two of three everything works; with one the
+// brokers go on with what they lead, and nothing about topics can be changed until a second is
+// back. Nothing acknowledged is lost.
 func TestClusterOnEnsemble(t *testing.T) {
 	t.Parallel()
 	k, err := reference.Fetch(t.Context(), reference.VersionZooKeeper)
@@ -27,7 +28,9 @@ func TestClusterOnEnsemble(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(e.Kill)
-	c := kit.StartCluster(t, kit.ClusterOptions{ZooKeeper: strings.Join(e.Addrs(), ",") + "/gregor", Extra: []string{"min.insync.replicas=2", "zookeeper.session.timeout.ms=6000"}})
+	c := kit.StartCluster(t, kit.ClusterOptions{
+		ZooKeeper: strings.Join(e.Addrs(), ",") + "/gregor", Extra: []string{"min.insync.replicas=2", "zookeeper.session.timeout.ms=6000"},
+	})
 	cl := kit.Client(t, "", kgo.SeedBrokers(c.Addrs()...))
 	admin := kadm.NewClient(cl)
 	create := func(ctx context.Context, topic string) error {

@@ -7,11 +7,15 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// TestZooKeeperExpires compares what goes by itself: containers that are empty again and nodes whose time to live is over.
+// TestZooKeeperExpires compares what goes by itself: containers that are empty again and nodes
+// whose time to live is over.
 func TestZooKeeperExpires(t *testing.T) {
 	t.Parallel()
 	// Apache's takes the interval from a system property, ours from the file, too.
-	ours, apache := zkPair(t, zk.Options{Extra: []string{"extendedTypesEnabled=true", "znode.container.checkIntervalMs=300"}, Java: []string{"znode.container.checkIntervalMs=300"}})
+	ours, apache := zkPair(t, zk.Options{
+		Extra: []string{"extendedTypesEnabled=true", "znode.container.checkIntervalMs=300"},
+		Java:  []string{"znode.container.checkIntervalMs=300"},
+	})
 	script := func(s *side) {
 		s.connect("a", 10_000)
 		s.connect("b", 10_000)
@@ -37,8 +41,8 @@ func TestZooKeeperExpires(t *testing.T) {
 	differ(t, withoutZxids(play(t, ours, script)), withoutZxids(play(t, apache, script)))
 }
 
-// withoutZxids hides the numbers of the transactions. Apache's server proposes a deletion again at each check until the first is on its
-// disk, and each of these proposals takes a zxid.
+// withoutZxids hides the numbers of the transactions. Apache's server proposes a deletion again at
+// each check until the first is on its disk, and each of these proposals takes a zxid.
 func withoutZxids(lines []string) []string {
 	zxid := regexp.MustCompile(`=\+\d+`)
 	for i, line := range lines {

@@ -13,10 +13,12 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// zkLongSessionMs is a session timeout that does not end during a test, so that ephemeral nodes stay.
+// zkLongSessionMs is a session timeout that does not end during a test, so that ephemeral nodes
+// stay.
 const zkLongSessionMs = 600_000
 
-// zkStartOn starts a server on a data directory. It takes snapshots often, so that a history leaves several.
+// zkStartOn starts a server on a data directory. It takes snapshots often, so that a history leaves
+// several.
 func zkStartOn(t *testing.T, data string, apache bool) *zk.Server {
 	t.Helper()
 	o := zkTimeless("snapCount=400", fmt.Sprint("maxSessionTimeout=", zkLongSessionMs))
@@ -41,7 +43,9 @@ func zkDump(t *testing.T, s *zk.Server) (lines []string) {
 	walk = func(path string) {
 		var names []string
 		line := path
-		for _, r := range []zk.Request{zk.Read(zk.OpGetData, path, false), zk.Named(zk.OpGetACL, path), zk.Read(zk.OpGetChildren, path, false)} {
+		for _, r := range []zk.Request{
+			zk.Read(zk.OpGetData, path, false), zk.Named(zk.OpGetACL, path), zk.Read(zk.OpGetChildren, path, false),
+		} {
 			m, err := c.Do(r)
 			if err != nil {
 				t.Fatal(path, err)
@@ -66,8 +70,8 @@ func zkDump(t *testing.T, s *zk.Server) (lines []string) {
 	return lines
 }
 
-// zkHistory plays random operations of two clients on a server, and leaves one of them connected, with nodes that are
-// bound to its session.
+// zkHistory plays random operations of two clients on a server, and leaves one of them connected,
+// with nodes that are bound to its session.
 func zkHistory(t *testing.T, s *zk.Server, seed uint64, ops int) (left *zk.Conn) {
 	t.Helper()
 	side := &side{t: t, server: s, conns: map[string]*zkConn{}}
@@ -81,15 +85,17 @@ func zkHistory(t *testing.T, s *zk.Server, seed uint64, ops int) (left *zk.Conn)
 	}
 	side.do("a", createOf(fmt.Sprintf("/left-%d", seed), zk.Ephemeral))
 	side.do("b", createOf(fmt.Sprintf("/gone-%d", seed), zk.Ephemeral))
-	side.do("a", zk.Multi(zk.OpMulti, create(fmt.Sprintf("/multi-%d", seed)), createOf(fmt.Sprintf("/multi-%d/e", seed), zk.EphemeralSequential), zk.Delete("/none", -1)))
-	side.do("a", zk.Multi(zk.OpMulti, create(fmt.Sprintf("/multi-%d", seed)), createOf(fmt.Sprintf("/multi-%d/e", seed), zk.EphemeralSequential)))
+	side.do("a", zk.Multi(zk.OpMulti, create(fmt.Sprintf("/multi-%d", seed)),
+		createOf(fmt.Sprintf("/multi-%d/e", seed), zk.EphemeralSequential), zk.Delete("/none", -1)))
+	side.do("a", zk.Multi(zk.OpMulti, create(fmt.Sprintf("/multi-%d", seed)),
+		createOf(fmt.Sprintf("/multi-%d/e", seed), zk.EphemeralSequential)))
 	side.do("a", zk.Create(zk.OpCreate2, fmt.Sprintf("/anns-%d", seed), []byte("x"), []zk.ACL{entry(zk.PermAll, "auth", "")}, 0, 0))
 	side.bye("b")
 	return side.conns["a"].Conn
 }
 
-// TestZooKeeperFiles has a data directory change hands between our server and Apache's after kill -9, again and again.
-// Each finds what the other left: every node with its stat, and the sessions.
+// TestZooKeeperFiles has a data directory change hands between our server and Apache's after kill
+// -9, again and again. Each finds what the other left: every node with its stat, and the sessions.
 func TestZooKeeperFiles(t *testing.T) {
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")
@@ -144,7 +150,8 @@ func TestZooKeeperDamage(t *testing.T) {
 			}{
 				{"torn log", [2]func(string){tear, tear}},
 				{"empty snapshot", [2]func(string){empty, empty}},
-				// Apache's server keeps parts of a snapshot that it has rejected, and may then fail to serve some nodes.
+				// Apache's server keeps parts of a snapshot that it has rejected, and may then fail
+				// to serve some nodes.
 				{"snapshot with a wrong byte", [2]func(string){flip, empty}},
 			} {
 				var dumps [2][]string

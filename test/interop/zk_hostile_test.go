@@ -13,8 +13,8 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// TestZooKeeperHostile sends what no client sends, and compares what becomes of the connection. A client that was there
-// before goes on.
+// TestZooKeeperHostile sends what no client sends, and compares what becomes of the connection. A
+// client that was there before goes on.
 func TestZooKeeperHostile(t *testing.T) {
 	t.Parallel()
 	ours, apache := zkPair(t, zk.Options{})
@@ -57,8 +57,10 @@ func TestZooKeeperHostile(t *testing.T) {
 		{"a four-letter word in a session", true, []byte("ruok")},
 		{"a count of ACLs that lies", true, framed(*new(zk.Builder).Int(1).Int(zk.OpCreate).Str("/hostile").Bytes(nil).Int(1<<31 - 1))},
 		{"a count of watches that lies", true, framed(*new(zk.Builder).Int(1).Int(zk.OpSetWatches).Long(0).Int(1<<31 - 1))},
-		{"a multi without end", true, framed(*new(zk.Builder).Int(1).Int(zk.OpMulti).Int(zk.OpDelete).Bool(false).Int(-1).Str("/x").Int(-1))},
-		{"a multi that ends twice", true, framed(*new(zk.Builder).Int(1).Int(zk.OpMulti).Int(-1).Bool(true).Int(-1).Int(-1).Bool(true).Int(-1))},
+		{"a multi without end", true,
+			framed(*new(zk.Builder).Int(1).Int(zk.OpMulti).Int(zk.OpDelete).Bool(false).Int(-1).Str("/x").Int(-1))},
+		{"a multi that ends twice", true,
+			framed(*new(zk.Builder).Int(1).Int(zk.OpMulti).Int(-1).Bool(true).Int(-1).Int(-1).Bool(true).Int(-1))},
 	}
 	play := func(s *zk.Server) (lines []string) {
 		witness, err := zk.Dial(s.Addr, zk.Hello{TimeoutMs: 10_000})
@@ -82,8 +84,8 @@ func TestZooKeeperHostile(t *testing.T) {
 	differ(t, a, b)
 }
 
-// zkFate tells what a server does with bytes: the shape of its answers, and whether the connection lives. A session asks
-// something proper behind them to find that out.
+// zkFate tells what a server does with bytes: the shape of its answers, and whether the connection
+// lives. A session asks something proper behind them to find that out.
 func zkFate(t *testing.T, s *zk.Server, greeted bool, bytes []byte) (fate string) {
 	raw, err := net.Dial("tcp", s.Addr)
 	if err != nil {
@@ -130,7 +132,8 @@ func zkFate(t *testing.T, s *zk.Server, greeted bool, bytes []byte) (fate string
 			return fate + "goes on"
 		default:
 			doomed = int32(binary.BigEndian.Uint32(frame[12:])) == -6
-			fate += fmt.Sprintf("[xid %d, error %d, and %d bytes] ", int32(binary.BigEndian.Uint32(frame)), int32(binary.BigEndian.Uint32(frame[12:])), len(frame)-16)
+			fate += fmt.Sprintf("[xid %d, error %d, and %d bytes] ",
+				int32(binary.BigEndian.Uint32(frame)), int32(binary.BigEndian.Uint32(frame[12:])), len(frame)-16)
 		}
 	}
 }

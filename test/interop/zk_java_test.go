@@ -13,10 +13,11 @@ import (
 )
 
 // zkClientVaries are what differs from run to run in what Apache's client and shell print.
-var zkClientVaries = regexp.MustCompile(`(0x[0-9a-f]{2,}|localhost:\d+|[A-Z][a-z]{2} [A-Z][a-z]{2} \d+ [\d:]+ \S+ \d{4}|\[[A-Za-z-]*Thread[^]]*\]|\[main[^]]*\]|\d+ms)`)
+var zkClientVaries = regexp.MustCompile(
+	`(0x[0-9a-f]{2,}|localhost:\d+|[A-Z][a-z]{2} [A-Z][a-z]{2} \d+ [\d:]+ \S+ \d{4}|\[[A-Za-z-]*Thread[^]]*\]|\[main[^]]*\]|\d+ms)`)
 
-// TestZooKeeperJava runs Apache ZooKeeper's client and its shell against our server and Apache's, and compares what they
-// print.
+// TestZooKeeperJava runs Apache ZooKeeper's client and its shell against our server and Apache's,
+// and compares what they print.
 func TestZooKeeperJava(t *testing.T) {
 	t.Parallel()
 	k, err := reference.Fetch(t.Context(), reference.VersionZooKeeper)

@@ -38,10 +38,13 @@ func startApacheBrokers(t *testing.T, connect string, changes ...func(*reference
 	root := t.TempDir()
 	for id := range b.options {
 		port := kit.FreePort(t)
-		b.options[id] = reference.BrokerOptions{Dir: filepath.Join(root, fmt.Sprint(id)), Port: port, ID: id, ZooKeeper: connect, Heap: "256m", Extra: []string{
-			"offsets.topic.num.partitions=3", "offsets.topic.replication.factor=3", "min.insync.replicas=2", "zookeeper.session.timeout.ms=6000", "replica.lag.time.max.ms=4000",
-			"log.cleaner.dedupe.buffer.size=10485760", "num.network.threads=1", "num.io.threads=2", "auto.create.topics.enable=false",
-		}}
+		b.options[id] = reference.BrokerOptions{
+			Dir: filepath.Join(root, fmt.Sprint(id)), Port: port, ID: id, ZooKeeper: connect, Heap: "256m", Extra: []string{
+				"offsets.topic.num.partitions=3", "offsets.topic.replication.factor=3",
+				"min.insync.replicas=2", "zookeeper.session.timeout.ms=6000", "replica.lag.time.max.ms=4000",
+				"log.cleaner.dedupe.buffer.size=10485760", "num.network.threads=1", "num.io.threads=2", "auto.create.topics.enable=false",
+			},
+		}
 		for _, change := range changes {
 			change(&b.options[id])
 		}
@@ -114,10 +117,11 @@ func (b *apacheBrokers) controller(s *zk.Server) (id int, err error) {
 	return strconv.Atoi(string(found[1]))
 }
 
-// TestApacheKafkaOnOurZooKeeper runs three brokers of Apache Kafka 3.9 on our ZooKeeper server, under load: topics and their
-// configurations, the loss of a broker, of the controller, and of the ZooKeeper server itself. Nothing acknowledged is
-// lost, and the group reads all of it. GREGOR_TARGET=apache has it all on Apache ZooKeeper. In the gate
-// TestZooKeeperSecureBrokers runs such a broker on our server.
+// TestApacheKafkaOnOurZooKeeper runs three brokers of Apache Kafka 3.9 on our ZooKeeper server,
+// under load: topics and their configurations, the loss of a broker, of the controller, and of the
+// ZooKeeper server itself. Nothing acknowledged is lost, and the group reads all of it.
+// GREGOR_TARGET=apache has it all on Apache ZooKeeper. In the gate TestZooKeeperSecureBrokers runs
+// such a broker on our server.
 func TestApacheKafkaOnOurZooKeeper(t *testing.T) {
 	kit.SoakOnly(t)
 	ctx := t.Context()
@@ -136,7 +140,8 @@ func TestApacheKafkaOnOurZooKeeper(t *testing.T) {
 		t.Fatal(err)
 	}
 	retention := "123456"
-	altered, err := b.admin.AlterTopicConfigs(kit.Context(t), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "retention.ms", Value: &retention}}, "load")
+	altered, err := b.admin.AlterTopicConfigs(kit.Context(t),
+		[]kadm.AlterConfig{{Op: kadm.SetConfig, Name: "retention.ms", Value: &retention}}, "load")
 	if err == nil {
 		_, err = altered.On("load", nil)
 	}
@@ -196,7 +201,8 @@ func TestApacheKafkaOnOurZooKeeper(t *testing.T) {
 	})
 	b.restart(was)
 
-	// Brokers go on with what they lead while ZooKeeper is away, and find their sessions there when it is back.
+	// Brokers go on with what they lead while ZooKeeper is away, and find their sessions there when
+	// it is back.
 	before := b.registrations(s)
 	s.Kill()
 	l.goesOn("ZooKeeper was killed")

@@ -15,8 +15,9 @@ import (
 	"gregor/test/kit"
 )
 
-// await repeats a request to a cluster that loses nodes until it succeeds, and returns how long that took. Unlike kit.Eventually it gives
-// up an attempt that gets no answer, and has the patience for a failover of Apache Kafka.
+// await repeats a request to a cluster that loses nodes until it succeeds, and returns how long
+// that took. Unlike kit.Eventually it gives up an attempt that gets no answer, and has the patience
+// for a failover of Apache Kafka.
 func await(t *testing.T, what string, attempt func(context.Context) error) time.Duration {
 	t.Helper()
 	began := time.Now()
@@ -49,10 +50,13 @@ func startNumbers(t *testing.T, seeds []string, topic string) *numbers {
 	l := &numbers{t: t, cancel: cancel, values: map[string]bool{}, read: map[string]bool{}}
 	t.Cleanup(func() { cancel(); l.work.Wait() })
 	dial := kgo.Dialer((&net.Dialer{Timeout: 2 * time.Second}).DialContext)
-	writer := kit.Client(t, "", kgo.SeedBrokers(seeds...), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), dial,
+	writer := kit.Client(t, "", kgo.SeedBrokers(seeds...), kgo.DefaultProduceTopic(topic),
+		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), dial,
 		kgo.MaxBufferedRecords(100), kgo.RequestTimeoutOverhead(3*time.Second), kgo.RetryTimeout(5*time.Minute))
-	reader := kit.Client(t, "", kgo.SeedBrokers(seeds...), kgo.ConsumerGroup("readers"), kgo.ConsumeTopics(topic), dial, kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(time.Second), kgo.RequestTimeoutOverhead(3*time.Second), kgo.AutoCommitInterval(time.Second))
+	reader := kit.Client(t, "", kgo.SeedBrokers(seeds...), kgo.ConsumerGroup("readers"),
+		kgo.ConsumeTopics(topic), dial, kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+		kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(time.Second),
+		kgo.RequestTimeoutOverhead(3*time.Second), kgo.AutoCommitInterval(time.Second))
 	l.work.Go(func() {
 		tick := time.NewTicker(5 * time.Millisecond)
 		defer tick.Stop()

@@ -12,8 +12,8 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// TestZooKeeperRandom sends both servers the same random operations of three clients, and compares all that they say.
-// GREGOR_SEED plays one history again, GREGOR_OPS says how long it is.
+// TestZooKeeperRandom sends both servers the same random operations of three clients, and compares
+// all that they say. GREGOR_SEED plays one history again, GREGOR_OPS says how long it is.
 func TestZooKeeperRandom(t *testing.T) {
 	t.Parallel()
 	seed, ops := kit.Seed(), kit.Size(1000, 3000)
@@ -58,7 +58,8 @@ func (g *zkRandom) step() {
 		var all []zk.Request
 		for range 1 + g.r.IntN(8) {
 			r := g.request(name)
-			// Until a setACL is committed, Apache's server checks the writes behind it against the old ACL.
+			// Until a setACL is committed, Apache's server checks the writes behind it against the
+			// old ACL.
 			all = append(all, r)
 			if r.Op == zk.OpSetACL {
 				g.s.burst(name, all...)
@@ -152,8 +153,8 @@ func (g *zkRandom) write() zk.Request {
 	}
 }
 
-// request is any operation. Client c has the watches that stay, the others those that fire once: see
-// scriptPersistentWatches.
+// request is any operation. Client c has the watches that stay, the others those that fire once:
+// see scriptPersistentWatches.
 func (g *zkRandom) request(name string) zk.Request {
 	watch := name != "c" && g.r.IntN(2) == 0
 	switch g.r.IntN(20) {

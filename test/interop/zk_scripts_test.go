@@ -11,7 +11,8 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// zkScripts are histories that go through what the protocol can say, one subject each. Each has its own part of the tree.
+// zkScripts are histories that go through what the protocol can say, one subject each. Each has its
+// own part of the tree.
 var zkScripts = []struct {
 	name string
 	play func(*side)
@@ -37,8 +38,8 @@ var zkScripts = []struct {
 	{"system nodes", scriptSystem},
 }
 
-// TestZooKeeperSays sends the same operations to our server and to Apache's, and compares every reply, error code, stat,
-// zxid and watch event, and their order.
+// TestZooKeeperSays sends the same operations to our server and to Apache's, and compares every
+// reply, error code, stat, zxid and watch event, and their order.
 func TestZooKeeperSays(t *testing.T) {
 	t.Parallel()
 	ours, apache := zkPair(t, zkTimeless())
@@ -104,9 +105,12 @@ func scriptCreates(s *side) {
 func scriptPaths(s *side) {
 	s.connect("a", 10_000)
 	s.do("a", create("/paths"))
-	for _, path := range []string{"", "relative", "/", "//", "/paths/", "/paths//x", "//paths", "/paths/./x", "/paths/.", "/./paths", "/paths/..", "/paths/../x",
-		"/paths/...", "/paths/.x", "/paths/x.", "/paths/a\x00b", "/paths/\x01", "/paths/\x1f", "/paths/\x7f", "/paths/\u0085", "/paths/ü", "/paths/\ue000", "/paths/\uf8ff", "/paths/\ufff0",
-		"/paths/\uffff", "/paths/\U0001f600", "/paths/ ", "/paths/\xff\xfe", "/paths/" + strings.Repeat("long", 300)} {
+	for _, path := range []string{
+		"", "relative", "/", "//", "/paths/", "/paths//x", "//paths", "/paths/./x", "/paths/.", "/./paths", "/paths/..", "/paths/../x",
+		"/paths/...", "/paths/.x", "/paths/x.", "/paths/a\x00b", "/paths/\x01", "/paths/\x1f",
+		"/paths/\x7f", "/paths/\u0085", "/paths/ü", "/paths/\ue000", "/paths/\uf8ff", "/paths/\ufff0",
+		"/paths/\uffff", "/paths/\U0001f600", "/paths/ ", "/paths/\xff\xfe", "/paths/" + strings.Repeat("long", 300),
+	} {
 		s.do("a", zk.Create(zk.OpCreate, path, nil, zk.Open, 0, 0))
 		s.do("a", createOf(path, zk.Sequential))
 		s.do("a", createOf(path, zk.Ephemeral))
@@ -117,7 +121,8 @@ func scriptPaths(s *side) {
 		for _, op := range []int32{zk.OpGetACL, zk.OpGetEphemerals, zk.OpGetAllChildrenNumber} {
 			s.do("a", zk.Named(op, path))
 		}
-		if utf8.ValidString(path) && !strings.ContainsFunc(path, func(r rune) bool { return r > 0xffff }) { // Apache's does not give such a path back as it was
+		// Apache's does not give such a path back as it was
+		if utf8.ValidString(path) && !strings.ContainsFunc(path, func(r rune) bool { return r > 0xffff }) {
 			s.do("a", zk.Named(zk.OpSync, path))
 		}
 		s.do("a", zk.SetData(path, []byte("set"), 99))
@@ -182,7 +187,8 @@ func scriptTTL(s *side) {
 		s.do("a", zk.Read(zk.OpExists, "/ttl/n3", false))
 	}
 	s.do("a", zk.Create(zk.OpCreateTTL, "/ttl/n3/child", nil, zk.Open, zk.TTL, 100_000))
-	s.do("a", zk.Multi(zk.OpMulti, zk.Create(zk.OpCreateTTL, "/ttl/m", nil, zk.Open, zk.TTL, 100_000), zk.Create(zk.OpCreateContainer, "/ttl/c", nil, zk.Open, zk.Container, 0)))
+	s.do("a", zk.Multi(zk.OpMulti, zk.Create(zk.OpCreateTTL, "/ttl/m", nil, zk.Open, zk.TTL, 100_000),
+		zk.Create(zk.OpCreateContainer, "/ttl/c", nil, zk.Open, zk.Container, 0)))
 	s.do("a", get("/ttl/m"))
 	s.do("a", get("/ttl/c"))
 }
@@ -271,11 +277,16 @@ func scriptBadACL(s *side) {
 	s.do("a", zk.Create(zk.OpCreate, "/bad-acl/x", nil, nil, 0, 0))
 	s.do("a", zk.SetACL("/bad-acl", nil, -1))
 	for _, acl := range [][]zk.ACL{
-		{}, {entry(zk.PermAll, "", "")}, {entry(zk.PermAll, "world", "someone")}, {entry(zk.PermAll, "world", "")}, {entry(zk.PermAll, "unheard", "x")},
-		{entry(zk.PermAll, "digest", "nocolon")}, {entry(zk.PermAll, "digest", "a:b:c")}, {entry(zk.PermAll, "digest", "")}, {entry(zk.PermAll, "ip", "not an address")}, {entry(zk.PermAll, "ip", "127.0.0.1/33")},
-		{entry(zk.PermAll, "ip", "127.0.0.1/-1")}, {entry(zk.PermAll, "ip", "::1")}, {entry(zk.PermAll, "ip", "1.2.3")}, {entry(zk.PermAll, "ip", "300.1.1.1")}, {entry(zk.PermAll, "auth", "ignored")},
-		{entry(-1, "world", "anyone")}, {entry(32, "world", "anyone")}, {entry(0, "world", "anyone")}, {entry(zk.PermAll, "x509", "CN=x")}, {entry(zk.PermAll, "sasl", "x")}, {entry(zk.PermAll, "super", "")},
-		{zk.Open[0], zk.Open[0]}, {zk.Open[0], entry(zk.PermRead, "ip", "nonsense")}, {entry(zk.PermAll, "auth", ""), zk.Open[0], entry(zk.PermRead, "digest", digest("ann", "secret"))},
+		{}, {entry(zk.PermAll, "", "")}, {entry(zk.PermAll, "world", "someone")},
+		{entry(zk.PermAll, "world", "")}, {entry(zk.PermAll, "unheard", "x")},
+		{entry(zk.PermAll, "digest", "nocolon")}, {entry(zk.PermAll, "digest", "a:b:c")}, {entry(zk.PermAll, "digest", "")},
+		{entry(zk.PermAll, "ip", "not an address")}, {entry(zk.PermAll, "ip", "127.0.0.1/33")},
+		{entry(zk.PermAll, "ip", "127.0.0.1/-1")}, {entry(zk.PermAll, "ip", "::1")}, {entry(zk.PermAll, "ip", "1.2.3")},
+		{entry(zk.PermAll, "ip", "300.1.1.1")}, {entry(zk.PermAll, "auth", "ignored")},
+		{entry(-1, "world", "anyone")}, {entry(32, "world", "anyone")}, {entry(0, "world", "anyone")},
+		{entry(zk.PermAll, "x509", "CN=x")}, {entry(zk.PermAll, "sasl", "x")}, {entry(zk.PermAll, "super", "")},
+		{zk.Open[0], zk.Open[0]}, {zk.Open[0], entry(zk.PermRead, "ip", "nonsense")},
+		{entry(zk.PermAll, "auth", ""), zk.Open[0], entry(zk.PermRead, "digest", digest("ann", "secret"))},
 	} {
 		s.do("a", zk.Create(zk.OpCreate, "/bad-acl/x", nil, acl, 0, 0))
 		s.do("a", zk.Named(zk.OpGetACL, "/bad-acl/x"))
@@ -293,16 +304,19 @@ func scriptMulti(s *side) {
 	s.connect("b", 10_000)
 	s.do("a", zk.Multi(zk.OpMulti))
 	s.do("a", zk.Multi(zk.OpMulti, create("/multi"), create("/multi/a"), zk.Create(zk.OpCreate, "/multi/b", nil, zk.Open, 0, 0),
-		zk.SetData("/multi/a", []byte("new"), 0), zk.Check("/multi/a", 1), zk.SetData("/multi/a", []byte("newer"), 1), zk.Delete("/multi/b", 0)))
+		zk.SetData("/multi/a", []byte("new"), 0), zk.Check("/multi/a", 1),
+		zk.SetData("/multi/a", []byte("newer"), 1), zk.Delete("/multi/b", 0)))
 	s.do("a", get("/multi"))
 	s.do("a", get("/multi/a"))
-	s.do("a", zk.Multi(zk.OpMulti, createOf("/multi/s-", zk.Sequential), createOf("/multi/s-", zk.Sequential), createOf("/multi/e", zk.Ephemeral),
+	s.do("a", zk.Multi(zk.OpMulti, createOf("/multi/s-", zk.Sequential),
+		createOf("/multi/s-", zk.Sequential), createOf("/multi/e", zk.Ephemeral),
 		zk.Create(zk.OpCreateContainer, "/multi/c", nil, zk.Open, zk.Container, 0), create("/multi/c/x"), zk.Delete("/multi/c/x", -1)))
 	s.do("a", list("/multi"))
 	s.do("b", zk.Read(zk.OpGetChildren, "/multi", true))
 	s.do("b", watch("/multi/a"))
 	s.do("b", zk.Read(zk.OpExists, "/multi/new", true))
-	s.do("a", zk.Multi(zk.OpMulti, create("/multi/new"), zk.SetData("/multi/a", nil, -1), zk.Delete("/multi/a", -1), create("/multi/a"), zk.SetData("/multi/new", nil, -1)))
+	s.do("a", zk.Multi(zk.OpMulti, create("/multi/new"), zk.SetData("/multi/a", nil, -1),
+		zk.Delete("/multi/a", -1), create("/multi/a"), zk.SetData("/multi/new", nil, -1)))
 	s.do("a", get("/multi/a"))
 	s.do("a", zk.Multi(zk.OpMulti, zk.Check("/multi", -1)))
 	s.do("a", zk.Multi(zk.OpMulti, create("/multi/gone"), zk.Delete("/multi/gone", 0), create("/multi/gone"), zk.Delete("/multi/gone", 0)))
@@ -320,9 +334,12 @@ func scriptMultiFails(s *side) {
 	s.do("a", createOf("/fails/e", zk.Ephemeral))
 	s.do("b", zk.Read(zk.OpGetChildren, "/fails", true))
 	for _, wrong := range []zk.Request{
-		create("/fails"), create("/fails/no/parent"), create("relative"), create("/fails/e/child"), createOf("/fails/x", 9), zk.Create(zk.OpCreate, "/fails/x", nil, []zk.ACL{}, 0, 0),
-		zk.Delete("/fails/none", -1), zk.Delete("/fails", -1), zk.Delete("/fails/e", 5), zk.Delete("/", -1), zk.SetData("/fails/none", nil, -1), zk.SetData("/fails/e", nil, 5),
-		zk.Check("/fails/none", -1), zk.Check("/fails", 5), get("/fails"), zk.Read(zk.OpGetChildren, "/fails", false), zk.SetACL("/fails", zk.Open, -1),
+		create("/fails"), create("/fails/no/parent"), create("relative"), create("/fails/e/child"),
+		createOf("/fails/x", 9), zk.Create(zk.OpCreate, "/fails/x", nil, []zk.ACL{}, 0, 0),
+		zk.Delete("/fails/none", -1), zk.Delete("/fails", -1), zk.Delete("/fails/e", 5),
+		zk.Delete("/", -1), zk.SetData("/fails/none", nil, -1), zk.SetData("/fails/e", nil, 5),
+		zk.Check("/fails/none", -1), zk.Check("/fails", 5), get("/fails"),
+		zk.Read(zk.OpGetChildren, "/fails", false), zk.SetACL("/fails", zk.Open, -1),
 		zk.Create(zk.OpCreateTTL, "/fails/t", nil, zk.Open, zk.TTL, -5), zk.Multi(zk.OpMulti), zk.Raw(77, nil),
 	} {
 		s.connect("c", 10_000) // some end the connection
@@ -339,7 +356,8 @@ func scriptMultiRead(s *side) {
 	s.connect("a", 10_000)
 	s.do("a", create("/read"))
 	s.do("a", create("/read/a"))
-	s.do("a", zk.Multi(zk.OpMultiRead, get("/read"), zk.Read(zk.OpGetChildren, "/read", false), get("/read/none"), zk.Read(zk.OpGetChildren, "/read/none", false), get("/read/a")))
+	s.do("a", zk.Multi(zk.OpMultiRead, get("/read"), zk.Read(zk.OpGetChildren, "/read", false),
+		get("/read/none"), zk.Read(zk.OpGetChildren, "/read/none", false), get("/read/a")))
 	s.do("a", zk.Multi(zk.OpMultiRead))
 	s.do("a", zk.Multi(zk.OpMultiRead, watch("/read"), zk.Read(zk.OpGetChildren, "/read", true)))
 	s.do("a", zk.SetData("/read", nil, -1))
@@ -557,9 +575,12 @@ func scriptExpiry(s *side) {
 func scriptPipeline(s *side) {
 	s.connect("a", 10_000)
 	s.connect("b", 10_000)
-	s.burst("a", create("/pipe"), zk.Read(zk.OpGetChildren, "/pipe", true), watch("/pipe"), create("/pipe/1"), list("/pipe"), zk.SetData("/pipe", nil, 0), get("/pipe"),
-		zk.SetData("/pipe", nil, 0), zk.Bare(zk.OpPing), zk.Named(zk.OpSync, "/pipe"), zk.Delete("/pipe/none", -1), zk.Delete("/pipe/1", -1), zk.Read(zk.OpExists, "/pipe/1", true),
-		create("/pipe/1"), zk.Multi(zk.OpMulti, zk.Delete("/pipe/1", -1), zk.Check("/pipe", 9)), zk.Multi(zk.OpMulti, zk.Delete("/pipe/1", -1), create("/pipe/2")), get("/pipe"),
+	s.burst("a", create("/pipe"), zk.Read(zk.OpGetChildren, "/pipe", true), watch("/pipe"),
+		create("/pipe/1"), list("/pipe"), zk.SetData("/pipe", nil, 0), get("/pipe"),
+		zk.SetData("/pipe", nil, 0), zk.Bare(zk.OpPing), zk.Named(zk.OpSync, "/pipe"),
+		zk.Delete("/pipe/none", -1), zk.Delete("/pipe/1", -1), zk.Read(zk.OpExists, "/pipe/1", true),
+		create("/pipe/1"), zk.Multi(zk.OpMulti, zk.Delete("/pipe/1", -1), zk.Check("/pipe", 9)),
+		zk.Multi(zk.OpMulti, zk.Delete("/pipe/1", -1), create("/pipe/2")), get("/pipe"),
 		zk.Bare(zk.OpWhoAmI), createOf("/pipe/e", zk.Ephemeral), zk.Named(zk.OpGetEphemerals, "/"))
 	var many []zk.Request
 	for range 100 {
@@ -579,14 +600,21 @@ func scriptOthers(s *side) {
 	cut := func(op int32) zk.Request { return zk.Raw(op, *new(zk.Builder).Str("/others")) }
 	multi := func(op int32) *zk.Builder { return new(zk.Builder).Int(op).Bool(false).Int(-1) }
 	for i, r := range []zk.Request{
-		// A check by itself is left out: if it is right, it ends the thread of Apache's server that everybody needs.
+		// A check by itself is left out: if it is right, it ends the thread of Apache's server that
+		// everybody needs.
 		zk.Reconfig("server.2=localhost:1:2;3"), zk.Bare(zk.OpReconfig),
-		zk.Raw(zk.OpSASL, *new(zk.Builder).Bytes([]byte("x"))), zk.Raw(zk.OpCreate, nil), cut(zk.OpCreate), zk.Raw(zk.OpCreate2, *new(zk.Builder).Int(-5)),
-		zk.Raw(zk.OpCreate, *new(zk.Builder).Str("/others/x").Bytes(nil).Int(1 << 30)), zk.Raw(zk.OpGetData, *new(zk.Builder).Int(1 << 30)), zk.Raw(zk.OpGetData, nil),
-		zk.Raw(zk.OpExists, []byte{0}), cut(zk.OpSetData), cut(zk.OpDelete), cut(zk.OpGetChildren), cut(zk.OpAddWatch), zk.Raw(zk.OpRemoveWatches, nil),
-		zk.Raw(zk.OpMulti, nil), zk.Raw(zk.OpMulti, *multi(1)), zk.Raw(zk.OpMulti, *multi(1).Str("/others/m")), zk.Raw(zk.OpMultiRead, *multi(4)),
-		zk.Raw(zk.OpSetWatches, *new(zk.Builder).Long(0).Int(1 << 30)), zk.Raw(zk.OpGetACL, *new(zk.Builder).Int(-1)), zk.Raw(zk.OpGetData, *new(zk.Builder).Int(-1).Bool(false)),
-		zk.Raw(zk.OpCreate, *new(zk.Builder).Int(-1).Bytes(nil).ACLs(zk.Open).Int(0)), zk.Raw(zk.OpDelete, *new(zk.Builder).Int(-1).Int(-1)),
+		zk.Raw(zk.OpSASL, *new(zk.Builder).Bytes([]byte("x"))), zk.Raw(zk.OpCreate, nil),
+		cut(zk.OpCreate), zk.Raw(zk.OpCreate2, *new(zk.Builder).Int(-5)),
+		zk.Raw(zk.OpCreate, *new(zk.Builder).Str("/others/x").Bytes(nil).Int(1 << 30)),
+		zk.Raw(zk.OpGetData, *new(zk.Builder).Int(1 << 30)), zk.Raw(zk.OpGetData, nil),
+		zk.Raw(zk.OpExists, []byte{0}), cut(zk.OpSetData), cut(zk.OpDelete),
+		cut(zk.OpGetChildren), cut(zk.OpAddWatch), zk.Raw(zk.OpRemoveWatches, nil),
+		zk.Raw(zk.OpMulti, nil), zk.Raw(zk.OpMulti, *multi(1)),
+		zk.Raw(zk.OpMulti, *multi(1).Str("/others/m")), zk.Raw(zk.OpMultiRead, *multi(4)),
+		zk.Raw(zk.OpSetWatches, *new(zk.Builder).Long(0).Int(1 << 30)),
+		zk.Raw(zk.OpGetACL, *new(zk.Builder).Int(-1)), zk.Raw(zk.OpGetData, *new(zk.Builder).Int(-1).Bool(false)),
+		zk.Raw(zk.OpCreate, *new(zk.Builder).Int(-1).Bytes(nil).ACLs(zk.Open).Int(0)),
+		zk.Raw(zk.OpDelete, *new(zk.Builder).Int(-1).Int(-1)),
 		zk.Raw(zk.OpGetData, *new(zk.Builder).Str("/others").Bool(false).Long(7)), zk.Raw(zk.OpPing, []byte("more")),
 	} {
 		name := fmt.Sprint("o", i)

@@ -37,7 +37,8 @@ func startSecureZK(t *testing.T, apache bool) *secureZK {
 	users := z.jaas(t, "Server", `user_super="super-secret" user_alice="alice-secret"`)
 	z.Server = zk.Start(t, zk.Options{Apache: apache, Java: []string{"java.security.auth.login.config=" + users}, Extra: []string{
 		fmt.Sprintf("secureClientPort=%d", port), "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory",
-		"authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider", "ssl.keyStore.location=" + z.ca.Issue("server", time.Now().Add(time.Hour)),
+		"authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
+		"ssl.keyStore.location=" + z.ca.Issue("server", time.Now().Add(time.Hour)),
 		"ssl.trustStore.location=" + z.ca.File, "java.security.auth.login.config=" + users,
 	}})
 	z.awaitTLS(t)
@@ -91,14 +92,16 @@ func writeFile(t *testing.T, dir, name, text string) string {
 func (z *secureZK) tlsLines(commonName string) []string {
 	return []string{
 		"zookeeper.ssl.client.enable=true", "zookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty",
-		"zookeeper.ssl.truststore.location=" + z.ca.File, "zookeeper.ssl.keystore.location=" + z.ca.Issue(commonName, time.Now().Add(time.Hour)),
+		"zookeeper.ssl.truststore.location=" + z.ca.File,
+		"zookeeper.ssl.keystore.location=" + z.ca.Issue(commonName, time.Now().Add(time.Hour)),
 	}
 }
 
 // zkACL is what getAcl prints.
 var zkACL = regexp.MustCompile(`'(?:x509|sasl|digest|world|ip),.*\n: \w+`)
 
-// TestZooKeeperSecure lets Apache's shell and ours use Apache's server and ours, with a certificate and with a login.
+// TestZooKeeperSecure lets Apache's shell and ours use Apache's server and ours, with a certificate
+// and with a login.
 func TestZooKeeperSecure(t *testing.T) {
 	t.Parallel()
 	k, err := reference.Fetch(t.Context(), reference.VersionZooKeeper)
@@ -143,7 +146,8 @@ func TestZooKeeperSecure(t *testing.T) {
 					t.Errorf("%s, Apache's server %v, %s: the ACL is %q, want %q\n%s", shell, apache, c.what, got, c.id, created)
 				}
 			}
-			if out := run("-Djava.security.auth.login.config="+wrong, z.Addr, "get", "/login"+name[:1]); !strings.Contains(out, "AuthFailed") && !strings.Contains(out, "wrong user or password") {
+			if out := run("-Djava.security.auth.login.config="+wrong, z.Addr, "get", "/login"+name[:1]); !strings.Contains(out,
+				"AuthFailed") && !strings.Contains(out, "wrong user or password") {
 				t.Errorf("%s, Apache's server %v, a wrong password: %s", shell, apache, out)
 			}
 		}
@@ -164,8 +168,9 @@ func output(t *testing.T, run func(context.Context) ([]byte, error)) string {
 	return string(out)
 }
 
-// TestZooKeeperSecureBrokers starts a broker of ours and one of Apache Kafka 3.9 with zookeeper.set.acl on Apache's server
-// and on ours, and compares the ACLs of their znodes. The gate uses only our server.
+// TestZooKeeperSecureBrokers starts a broker of ours and one of Apache Kafka 3.9 with
+// zookeeper.set.acl on Apache's server and on ours, and compares the ACLs of their znodes. The gate
+// uses only our server.
 func TestZooKeeperSecureBrokers(t *testing.T) {
 	t.Parallel()
 	k, err := reference.Fetch(t.Context(), reference.VersionZooKeeper)
@@ -175,14 +180,20 @@ func TestZooKeeperSecureBrokers(t *testing.T) {
 	for _, apache := range kit.Size([]bool{false}, []bool{true, false}) {
 		z := startSecureZK(t, apache)
 		lines := append(z.tlsLines("kafka"), "zookeeper.set.acl=true")
-		n, err := k.StartBroker(t.Context(), reference.BrokerOptions{Dir: t.TempDir(), Port: kit.FreePort(t), ID: 1, ZooKeeper: z.secure + "/apache", Heap: "256m", Extra: lines})
+		n, err := k.StartBroker(t.Context(), reference.BrokerOptions{
+			Dir: t.TempDir(), Port: kit.FreePort(t), ID: 1, ZooKeeper: z.secure + "/apache", Heap: "256m", Extra: lines,
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(n.Kill)
 		kit.Start(t, kit.Options{Ours: true, Extra: append(lines, "zookeeper.connect="+z.secure+"/ours")})
-		kit.Start(t, kit.Options{Ours: true, Env: []string{"KAFKA_OPTS=-Djava.security.auth.login.config=" + z.jaas(t, "Client", `username="alice" password="alice-secret"`)},
-			Extra: []string{"zookeeper.set.acl=true", "zookeeper.connect=" + z.Addr + "/login"}})
+		kit.Start(t, kit.Options{
+			Ours: true, Env: []string{
+				"KAFKA_OPTS=-Djava.security.auth.login.config=" + z.jaas(t, "Client", `username="alice" password="alice-secret"`),
+			},
+			Extra: []string{"zookeeper.set.acl=true", "zookeeper.connect=" + z.Addr + "/login"},
+		})
 
 		props := map[string]string{}
 		for _, line := range lines {
@@ -199,8 +210,10 @@ func TestZooKeeperSecureBrokers(t *testing.T) {
 		}
 		defer c.Close()
 		for _, path := range []string{
-			"", "/brokers", "/brokers/ids", "/brokers/ids/1", "/brokers/topics", "/brokers/seqid", "/cluster", "/cluster/id", "/config", "/config/topics", "/config/users", "/config/brokers",
-			"/config/changes", "/consumers", "/controller", "/controller_epoch", "/admin", "/admin/delete_topics", "/isr_change_notification", "/latest_producer_id_block",
+			"", "/brokers", "/brokers/ids", "/brokers/ids/1", "/brokers/topics", "/brokers/seqid",
+			"/cluster", "/cluster/id", "/config", "/config/topics", "/config/users", "/config/brokers",
+			"/config/changes", "/consumers", "/controller", "/controller_epoch", "/admin",
+			"/admin/delete_topics", "/isr_change_notification", "/latest_producer_id_block",
 		} {
 			acl := func(root string) string {
 				reply, err := c.Call(t.Context(), &proto.GetACLRequest{Path: root + path})
@@ -215,7 +228,8 @@ func TestZooKeeperSecureBrokers(t *testing.T) {
 				login = proto.NoAuth.Error()
 			}
 			if acl("/ours") != want || acl("/login") != login {
-				t.Errorf("Apache's server %v, %s: with a certificate %s, with a login %s, Apache Kafka has %s", apache, path, acl("/ours"), acl("/login"), want)
+				t.Errorf("Apache's server %v, %s: with a certificate %s, with a login %s, Apache Kafka has %s",
+					apache, path, acl("/ours"), acl("/login"), want)
 			}
 		}
 	}

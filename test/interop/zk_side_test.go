@@ -14,7 +14,8 @@ import (
 	"gregor/test/kit/zookeeper"
 )
 
-// side is one of two servers that are given the same operations, with all that it says written down.
+// side is one of two servers that are given the same operations, with all that it says written
+// down.
 type side struct {
 	t      *testing.T
 	server *zookeeper.Server
@@ -36,8 +37,9 @@ type zkConn struct {
 // barrier is the xid of a read that is sent to hear all that comes before its answer.
 const barrier = 1 << 29
 
-// zkTimeless returns the options of a server with all types of nodes that deletes none by itself during a test. By default it looks for
-// empty containers and expired nodes each minute, and a deletion takes a zxid.
+// zkTimeless returns the options of a server with all types of nodes that deletes none by itself
+// during a test. By default it looks for empty containers and expired nodes each minute, and a
+// deletion takes a zxid.
 func zkTimeless(extra ...string) zookeeper.Options {
 	const interval = "znode.container.checkIntervalMs=3600000"
 	return zookeeper.Options{Extra: append(extra, "extendedTypesEnabled=true", interval), Java: []string{interval}}
@@ -79,7 +81,8 @@ func play(t *testing.T, server *zookeeper.Server, script func(*side)) []string {
 	return s.lines
 }
 
-// closeAbandoned ends the sessions that have lost their connections. Each would expire during a later script, and take a zxid there.
+// closeAbandoned ends the sessions that have lost their connections. Each would expire during a
+// later script, and take a zxid there.
 func (s *side) closeAbandoned() {
 	for _, hello := range s.opened {
 		c, err := zookeeper.Dial(s.server.Addr, hello)
@@ -173,7 +176,8 @@ func (s *side) resume(name string, password []byte) {
 		}
 		return
 	}
-	s.say("  %s: the same session %v, password %v, timeout %d", name, again.Session == c.session, string(again.Password) == string(c.pass), again.TimeoutMs)
+	s.say("  %s: the same session %v, password %v, timeout %d",
+		name, again.Session == c.session, string(again.Password) == string(c.pass), again.TimeoutMs)
 	c.Conn = again
 	if old != nil {
 		_, err := old.Receive()
@@ -291,7 +295,8 @@ func (s *side) await(name string) {
 	s.settle()
 }
 
-// cause does an operation, and hears so many events of another connection, however soon or late they come.
+// cause does an operation, and hears so many events of another connection, however soon or late
+// they come.
 func (s *side) cause(name string, r zookeeper.Request, watcher string, events int) {
 	s.say("> %s %s, and %s waits", name, r.Text, watcher)
 	s.send(name, r)
@@ -305,8 +310,8 @@ func (s *side) cause(name string, r zookeeper.Request, watcher string, events in
 	s.settle()
 }
 
-// sortEvents sorts what one connection was told in a row, from a line on: Apache's server deletes the nodes of a session
-// that ends in the order of a hash table.
+// sortEvents sorts what one connection was told in a row, from a line on: Apache's server deletes
+// the nodes of a session that ends in the order of a hash table.
 func (s *side) sortEvents(from int) {
 	kind := func(line string) string {
 		name, rest, _ := strings.Cut(line, ": ")

@@ -14,7 +14,8 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// zkVaries are what differs from run to run in the answers to four-letter words, with what is put in its place.
+// zkVaries are what differs from run to run in the answers to four-letter words, with what is put
+// in its place.
 var zkVaries = []struct {
 	pattern *regexp.Regexp
 	with    string
@@ -23,7 +24,9 @@ var zkVaries = []struct {
 	{regexp.MustCompile(`/(127\.0\.0\.1|0:0:0:0:0:0:0:1|\[?::1\]?|\[0:0:0:0:0:0:0:1\]):\d+\[`), "/CLIENT["},
 	{regexp.MustCompile(`Latency min/avg/max: \S+`), "Latency T"},
 	{regexp.MustCompile(`(lop|est|llat|minlat|avglat|maxlat|lresp|lcxid|lzxid|recved|sent)=[^,)]*`), "$1=N"},
-	{regexp.MustCompile(`(zk_(?:avg_latency|min_latency|max_latency|packets_sent|packets_received|open_file_descriptor_count|max_file_descriptor_count)\t).*`), "${1}N"},
+	{regexp.MustCompile(
+		`(zk_(?:avg_latency|min_latency|max_latency|packets_sent|packets_received|open_file_descriptor_count|max_file_descriptor_count)\t).*`),
+		"${1}N"},
 	{regexp.MustCompile(`(Received|Sent): \d+`), "$1: N"},
 	{regexp.MustCompile(`Zxid: 0x[0-9a-f]+`), "Zxid: Z"},
 	{regexp.MustCompile(`(clientPort|dataDir|dataLogDir|dataDirSize|dataLogSize)=.*`), "$1=X"},
@@ -32,17 +35,22 @@ var zkVaries = []struct {
 	{regexp.MustCompile(`(Session Sets) \(\d+\)`), "$1 (N)"},
 }
 
-// zkMonitored is what mntr is documented to say of every server; a release adds counters of its insides as it likes.
-var zkMonitored = []string{"zk_version", "zk_server_state", "zk_avg_latency", "zk_min_latency", "zk_max_latency", "zk_packets_received", "zk_packets_sent",
-	"zk_num_alive_connections", "zk_outstanding_requests", "zk_znode_count", "zk_watch_count", "zk_ephemerals_count", "zk_approximate_data_size",
-	"zk_open_file_descriptor_count", "zk_max_file_descriptor_count", "zk_global_sessions"}
+// zkMonitored is what mntr is documented to say of every server; a release adds counters of its
+// insides as it likes.
+var zkMonitored = []string{
+	"zk_version", "zk_server_state", "zk_avg_latency", "zk_min_latency", "zk_max_latency", "zk_packets_received", "zk_packets_sent",
+	"zk_num_alive_connections", "zk_outstanding_requests", "zk_znode_count",
+	"zk_watch_count", "zk_ephemerals_count", "zk_approximate_data_size",
+	"zk_open_file_descriptor_count", "zk_max_file_descriptor_count", "zk_global_sessions",
+}
 
 var (
 	zkBusy        = regexp.MustCompile(`(queued=|Outstanding: |zk_outstanding_requests\t)[^0]`)
 	zkConnections = regexp.MustCompile(`(?:Connections: |zk_num_alive_connections\t)(\d+)`)
 )
 
-// zkAtRest reports whether the answer to a word shows no request in progress, and no connection but those of the sessions and the word.
+// zkAtRest reports whether the answer to a word shows no request in progress, and no connection but
+// those of the sessions and the word.
 func zkAtRest(text string, sessions int) bool {
 	if count := zkConnections.FindStringSubmatch(text); count != nil && count[1] != strconv.Itoa(sessions+1) {
 		return false
@@ -55,7 +63,8 @@ func zkAtRest(text string, sessions int) bool {
 	return !zkBusy.MatchString(text)
 }
 
-// wordAtRest asks until the server is at rest. A server counts a request or a connection as ended only after the client has seen its end.
+// wordAtRest asks until the server is at rest. A server counts a request or a connection as ended
+// only after the client has seen its end.
 func wordAtRest(s *side, word string) string {
 	var text string
 	kit.Eventually(s.t, func() error {
@@ -122,7 +131,10 @@ func zkSortBlocks(lines []string) []string {
 // TestZooKeeperWords compares the answers to four-letter words, line by line.
 func TestZooKeeperWords(t *testing.T) {
 	t.Parallel()
-	words := []string{"ruok", "srvr", "stat", "mntr", "conf", "cons", "dump", "envi", "isro", "wchs", "wchc", "wchp", "crst", "srst", "nope", "ruok\n", "ruo"}
+	words := []string{
+		"ruok", "srvr", "stat", "mntr", "conf", "cons", "dump", "envi", "isro",
+		"wchs", "wchc", "wchp", "crst", "srst", "nope", "ruok\n", "ruo",
+	}
 	t.Run("all", func(t *testing.T) {
 		ours, apache := zkPair(t, zk.Options{})
 		compare(t, ours, apache, func(s *side) {

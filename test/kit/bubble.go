@@ -7,12 +7,14 @@ import (
 	"testing/synctest"
 )
 
-// Bubble runs a test on a simulated clock, as synctest.Test does. With the race detector it runs on one processor.
+// Bubble runs a test on a simulated clock, as synctest.Test does. With the race detector it runs on
+// one processor.
 //
-// Go 1.26 has one context of the race detector for all timers of a bubble. A goroutine that receives from a timer which is
-// already due fires it by itself, so two threads can use that context at once. That ends the process with SIGSEGV or
-// "ThreadSanitizer: CHECK failed". With one processor, only one thread fires timers at a time. The detector still finds races,
-// because it compares what happens before what, and not what happens at the same time.
+// Go 1.26 has one context of the race detector for all timers of a bubble. A goroutine that
+// receives from a timer which is already due fires it by itself, so two threads can use that
+// context at once. That ends the process with SIGSEGV or "ThreadSanitizer: CHECK failed". With one
+// processor, only one thread fires timers at a time. The detector still finds races, because it
+// compares what happens before what, and not what happens at the same time.
 func Bubble(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	if Race {

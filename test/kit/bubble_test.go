@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// Many goroutines fire timers that are due, in two bubbles at once. With the race detector, synctest.Test alone crashes here.
+// Many goroutines fire timers that are due, in two bubbles at once. With the race detector,
+// synctest.Test alone crashes here.
 func TestBubbleOutlastsTimersThatFireTogether(t *testing.T) {
 	const processors = 4
 	before := runtime.GOMAXPROCS(processors)

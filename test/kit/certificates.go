@@ -31,7 +31,8 @@ func NewAuthority(t testing.TB) *Authority {
 	return a
 }
 
-// Issue writes a certificate for localhost, with its key, and returns the path of the file, a key store of type PEM.
+// Issue writes a certificate for localhost, with its key, and returns the path of the file, a key
+// store of type PEM.
 func (a *Authority) Issue(commonName string, until time.Time) string {
 	a.t.Helper()
 	return a.IssueFor(commonName, until, "localhost", "127.0.0.1")
@@ -40,7 +41,8 @@ func (a *Authority) Issue(commonName string, until time.Time) string {
 // IssueFor is like Issue, but issues the certificate for the given host names or addresses.
 func (a *Authority) IssueFor(commonName string, until time.Time, hosts ...string) string {
 	a.t.Helper()
-	pair, err := issue.Host(a.pair, pkix.Name{CommonName: commonName, Organization: []string{"Example"}}, hosts, a.pair.Cert.NotBefore, until)
+	pair, err := issue.Host(a.pair, pkix.Name{CommonName: commonName, Organization: []string{"Example"}},
+		hosts, a.pair.Cert.NotBefore, until)
 	if err != nil {
 		a.t.Fatal(err)
 	}

@@ -24,7 +24,8 @@ func Client(t testing.TB, addr string, options ...kgo.Opt) *kgo.Client {
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
 		kgo.RequestRetries(250), // five seconds; by default a leader or coordinator would have 400 ms to get ready
 		kgo.AlwaysRetryEOF(),    // a broker may stop before its first answer
-		// The leader of a new topic may not know it yet. By default a record fails after five tries, which here take about 150 ms.
+		// The leader of a new topic may not know it yet. By default a record fails after five
+		// tries, which here take about 150 ms.
 		kgo.UnknownTopicRetries(-1),
 	}, options...)
 	// Use dialAgain unless it conflicts with the caller's options, as it does with DialTLSConfig.
@@ -75,7 +76,9 @@ func Produce(t testing.TB, c *kgo.Client, records ...*kgo.Record) {
 func ReadPartition(t testing.TB, addr, topic string, partition int32, end int64, options ...kgo.Opt) []*kgo.Record {
 	t.Helper()
 	ctx := Context(t)
-	c := Client(t, addr, append([]kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {partition: kgo.NewOffset().AtStart()}})}, options...)...)
+	c := Client(t, addr, append([]kgo.Opt{
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {partition: kgo.NewOffset().AtStart()}}),
+	}, options...)...)
 	defer c.Close()
 	if end < 0 {
 		ends, err := kadm.NewClient(c).ListEndOffsets(ctx, topic)

@@ -49,15 +49,17 @@ func StartCluster(t testing.TB, o ClusterOptions) *Cluster {
 		}
 		client, quorum := FreePort(t), FreePort(t)
 		voters = append(voters, fmt.Sprintf("%d@localhost:%d", i+1, quorum))
-		options[i] = Options{Ours: !o.Apache, Apache: o.Apache, Fast: o.Apache, Dir: filepath.Join(root, fmt.Sprint(i+1)), Port: client, Extra: []string{
-			fmt.Sprintf("node.id=%d", i+1),
-			"process.roles=broker,controller",
-			"controller.listener.names=CONTROLLER",
-			fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", client, quorum),
-			fmt.Sprintf("offsets.topic.replication.factor=%d", o.Nodes),
-			"default.replication.factor=" + fmt.Sprint(o.Nodes),
-			"offsets.topic.num.partitions=6",
-		}}
+		options[i] = Options{
+			Ours: !o.Apache, Apache: o.Apache, Fast: o.Apache, Dir: filepath.Join(root, fmt.Sprint(i+1)), Port: client, Extra: []string{
+				fmt.Sprintf("node.id=%d", i+1),
+				"process.roles=broker,controller",
+				"controller.listener.names=CONTROLLER",
+				fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", client, quorum),
+				fmt.Sprintf("offsets.topic.replication.factor=%d", o.Nodes),
+				"default.replication.factor=" + fmt.Sprint(o.Nodes),
+				"offsets.topic.num.partitions=6",
+			},
+		}
 	}
 	c := &Cluster{Nodes: make([]*Server, o.Nodes)}
 	for _, v := range voters {

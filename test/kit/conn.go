@@ -64,7 +64,8 @@ func (c *Conn) Send(reqs ...kmsg.Request) {
 	c.Write(b)
 }
 
-// ReadFrame returns the next frame without its length. If the server has closed the connection, that is an error.
+// ReadFrame returns the next frame without its length. If the server has closed the connection,
+// that is an error.
 func (c *Conn) ReadFrame() ([]byte, error) {
 	_ = c.Net.SetReadDeadline(time.Now().Add(Patience))
 	frame, err := c.In.Read(1 << 30)

@@ -9,8 +9,8 @@ import (
 
 var unsafeInFileName = regexp.MustCompile(`[^\w.-]+`)
 
-// KeepIfFailed writes a whole log to a file in build/failed if the test fails. The test's output has room only for the end of a log,
-// and a rare failure may not come again.
+// KeepIfFailed writes a whole log to a file in build/failed if the test fails. The test's output
+// has room only for the end of a log, and a rare failure may not come again.
 func KeepIfFailed(t testing.TB, name string, log func() string) {
 	t.Cleanup(func() {
 		if !t.Failed() || log() == "" {

@@ -1,6 +1,7 @@
 package kit
 
-// Failer is the part of *testing.T that Must needs. The *rapid.T of a property test is also a Failer.
+// Failer is the part of *testing.T that Must needs. The *rapid.T of a property test is also a
+// Failer.
 type Failer interface {
 	Helper()
 	Fatal(args ...any)

@@ -24,7 +24,8 @@ const (
 
 var nextPort atomic.Int32
 
-// ownRange is the first port of this process's range. The file that claims it stays locked until the process ends.
+// ownRange is the first port of this process's range. The file that claims it stays locked until
+// the process ends.
 var ownRange = sync.OnceValues(func() (int, error) {
 	if s := os.Getenv("GREGOR_PORTS"); s != "" {
 		base, err := strconv.Atoi(s)

@@ -39,7 +39,8 @@ func AwaitText(t testing.TB, text func() string, parts ...string) {
 	}
 }
 
-// AwaitMatch waits until a regular expression matches in a text, and returns the match and its groups.
+// AwaitMatch waits until a regular expression matches in a text, and returns the match and its
+// groups.
 func AwaitMatch(t testing.TB, text func() string, pattern string) (match []string) {
 	t.Helper()
 	expression := regexp.MustCompile(pattern)

@@ -48,7 +48,8 @@ func Binary(t testing.TB) string {
 	return path
 }
 
-// Main runs a package's tests and removes the program that Binary built: func TestMain(m *testing.M) { kit.Main(m) }.
+// Main runs a package's tests and removes the program that Binary built: func TestMain(m
+// *testing.M) { kit.Main(m) }.
 func Main(m *testing.M) {
 	code := m.Run()
 	if claim != nil {

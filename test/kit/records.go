@@ -9,7 +9,8 @@ import (
 
 // ShowRecord writes a record as one line of text, to compare and to print.
 func ShowRecord(r *kgo.Record) string {
-	text := fmt.Sprintf("%s-%d@%d time=%d key=%s value=%s", r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli(), bytesOrNull(r.Key), bytesOrNull(r.Value))
+	text := fmt.Sprintf("%s-%d@%d time=%d key=%s value=%s",
+		r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli(), bytesOrNull(r.Key), bytesOrNull(r.Value))
 	for _, h := range r.Headers {
 		text += fmt.Sprintf(" %s:%s", h.Key, bytesOrNull(h.Value))
 	}

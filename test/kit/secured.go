@@ -37,7 +37,9 @@ func AdminPassword(t testing.TB, dir string) string {
 // Secured returns the options for a user of a cluster whose files gregor secure has made in dir.
 func Secured(t testing.TB, dir, user, password string) []kgo.Opt {
 	t.Helper()
-	return []kgo.Opt{kgo.DialTLSConfig(Trusting(t, filepath.Join(dir, "ca.pem"))), kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism())}
+	return []kgo.Opt{
+		kgo.DialTLSConfig(Trusting(t, filepath.Join(dir, "ca.pem"))), kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism()),
+	}
 }
 
 // SecureSettings returns the lines that gregor secure has written to dir for a node.

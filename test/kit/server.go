@@ -83,8 +83,10 @@ func (s *Server) startApache(t testing.TB) error {
 	if err != nil {
 		return err
 	}
-	s.apache, err = k.StartNode(ctx, reference.NodeOptions{Dir: s.Dir + ".apache", DataDir: s.Dir, Port: s.Port, NodeID: 1, Fast: s.options.Fast,
-		Extra: append([]string{"group.initial.rebalance.delay.ms=0"}, s.options.Extra...)})
+	s.apache, err = k.StartNode(ctx, reference.NodeOptions{
+		Dir: s.Dir + ".apache", DataDir: s.Dir, Port: s.Port, NodeID: 1, Fast: s.options.Fast,
+		Extra: append([]string{"group.initial.rebalance.delay.ms=0"}, s.options.Extra...),
+	})
 	if err != nil {
 		return err
 	}
@@ -108,7 +110,8 @@ func (s *Server) startOurs(t testing.TB) error {
 		return err
 	}
 	cmd := exec.Command(cmp.Or(s.options.Binary, Binary(t)), "server-start", config)
-	// A broker with tiered storage and no keys would ask the metadata service of the machine that runs the test.
+	// A broker with tiered storage and no keys would ask the metadata service of the machine that
+	// runs the test.
 	cmd.Env = append(cmd.Environ(), "AWS_EC2_METADATA_DISABLED=true")
 	cmd.Env = append(cmd.Env, s.options.Env...)
 	process, err := TryStartProcess(cmd)

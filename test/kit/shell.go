@@ -11,7 +11,8 @@ import (
 // and properties files.
 const OddName = "-Acme, Inc's \"größe\" $HOME ${HOME} `a` \\u *[a]? 5%s #1;&\nb "
 
-// Shell returns the process that runs a command as if it was pasted into sh. It skips the test on Windows.
+// Shell returns the process that runs a command as if it was pasted into sh. It skips the test on
+// Windows.
 func Shell(t testing.TB, command string) *exec.Cmd {
 	t.Helper()
 	if runtime.GOOS == "windows" {

@@ -28,8 +28,8 @@ func Context(t testing.TB) context.Context {
 	return ctx
 }
 
-// Poll repeats try until it succeeds, and returns its last error if the time is up first. Unlike the other functions here it
-// may be called from any goroutine.
+// Poll repeats try until it succeeds, and returns its last error if the time is up first. Unlike
+// the other functions here it may be called from any goroutine.
 func Poll(within time.Duration, try func() error) error {
 	deadline := time.Now().Add(within)
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
@@ -81,7 +81,8 @@ func Retry(t testing.TB, try func() error) {
 	})
 }
 
-// Receive returns the next value of a channel. what completes the sentence "waited in vain for ...".
+// Receive returns the next value of a channel. what completes the sentence "waited in vain for
+// ...".
 func Receive[T any](t testing.TB, what string, from <-chan T) T {
 	t.Helper()
 	timeout := time.NewTimer(Patience)

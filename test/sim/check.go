@@ -226,7 +226,8 @@ func (k *checker) controllerLeads(p *process, epoch int32, next int64) {
 	// only batches of later epochs.
 	for at := next; at < k.frontier; at = k.metadata[at].last + 1 {
 		if b := k.metadata[at]; b.epoch <= epoch {
-			w.failf("node %d leads the metadata log in epoch %d from offset %d, but offset %d of epoch %d is committed", p.n.id, epoch, next, at, b.epoch)
+			w.failf("node %d leads the metadata log in epoch %d from offset %d, but offset %d of epoch %d is committed",
+				p.n.id, epoch, next, at, b.epoch)
 			return
 		}
 	}
@@ -303,7 +304,8 @@ func (k *checker) leadsNow(p *process, s *partitionState, l *log.Log, epoch int3
 	w.note(p.n.id, "leads "+s.topic, int64(s.key.index), int64(epoch), l.EndOffset())
 	me, at := processKey{p.n.id, p.run}, leadership{s.key, epoch}
 	if other, ok := k.led[at]; ok && other != me {
-		w.failf("%s-%d is led in epoch %d by node %d (run %d) and by node %d (run %d)", s.topic, s.key.index, epoch, other.node, other.run, me.node, me.run)
+		w.failf("%s-%d is led in epoch %d by node %d (run %d) and by node %d (run %d)",
+			s.topic, s.key.index, epoch, other.node, other.run, me.node, me.run)
 	}
 	k.led[at] = me
 	// A node that learns of its leadership late may lack batches that a later leader committed.
@@ -312,7 +314,8 @@ func (k *checker) leadsNow(p *process, s *partitionState, l *log.Log, epoch int3
 		return
 	}
 	if end := l.EndOffset(); end < s.end() {
-		w.failf("node %d leads %s-%d in epoch %d with a log up to %d, but it was committed up to %d", p.n.id, s.topic, s.key.index, epoch, end, s.end())
+		w.failf("node %d leads %s-%d in epoch %d with a log up to %d, but it was committed up to %d",
+			p.n.id, s.topic, s.key.index, epoch, end, s.end())
 		return
 	}
 	list, err := batches(l, l.StartOffset(), s.end())
@@ -339,7 +342,8 @@ func (k *checker) compare(p *process, s *partitionState, v *replicaView, hw int6
 	for len(list) > 0 && leads && list[len(list)-1].base >= s.end() {
 		news := slices.IndexFunc(list, func(b batchInfo) bool { return b.base >= s.end() })
 		if list[news].base != s.end() {
-			w.failf("%s-%d on node %d: a batch begins at %d, it is committed up to %d", s.topic, s.key.index, p.n.id, list[news].base, s.end())
+			w.failf("%s-%d on node %d: a batch begins at %d, it is committed up to %d",
+				s.topic, s.key.index, p.n.id, list[news].base, s.end())
 			return
 		}
 		s.committed = append(s.committed, list[news:]...)
@@ -402,7 +406,8 @@ func (k *checker) isr(s *partitionState) {
 			n.lossy = false // from now on, missing records are no longer excused
 		}
 		if end, ok := k.logEnd(s, id); ok && end < hw {
-			k.c.w.failf("node %d is in the ISR of %s-%d with a log up to %d, but node %d, the leader, has committed up to %d", id, s.topic, s.key.index, end, mp.Leader, hw)
+			k.c.w.failf("node %d is in the ISR of %s-%d with a log up to %d, but node %d, the leader, has committed up to %d",
+				id, s.topic, s.key.index, end, mp.Leader, hw)
 		}
 	}
 }
@@ -488,14 +493,16 @@ func (k *checker) prefixes() {
 		for i := range logs {
 			for j := range i {
 				if a, b, ok := matches(logs[i], logs[j]); !ok {
-					k.c.w.failf("the logs of %s-%d on nodes %d and %d differ before a batch that both have: %+v, %+v", s.topic, s.key.index, of[i], of[j], a, b)
+					k.c.w.failf("the logs of %s-%d on nodes %d and %d differ before a batch that both have: %+v, %+v",
+						s.topic, s.key.index, of[i], of[j], a, b)
 				}
 			}
 		}
 	}
 }
 
-// matches checks that two logs which have the same offset in the same epoch are the same up to there.
+// matches checks that two logs which have the same offset in the same epoch are the same up to
+// there.
 func matches(a, b []batchInfo) (x, y batchInfo, ok bool) {
 	at := map[int64]int{}
 	for j := range b {
@@ -571,7 +578,8 @@ func (k *checker) finalPartition(s *partitionState) {
 				continue
 			}
 			leader, epoch := part.Leader()
-			w.tracef("node %d: leader %d, epoch %d, log %d to %d, high watermark %d, ISR %v", id, leader, epoch, part.Log().StartOffset(), part.Log().EndOffset(), part.Log().HighWatermark(), part.ISR())
+			w.tracef("node %d: leader %d, epoch %d, log %d to %d, high watermark %d, ISR %v",
+				id, leader, epoch, part.Log().StartOffset(), part.Log().EndOffset(), part.Log().HighWatermark(), part.ISR())
 		}
 		w.failf("%s-%d has not recovered: %+v", s.topic, s.key.index, mp)
 		return
@@ -584,7 +592,8 @@ func (k *checker) finalPartition(s *partitionState) {
 		}
 		l := part.Log()
 		if l.EndOffset() != s.end() || l.HighWatermark() != s.end() {
-			w.failf("%s-%d is committed up to %d; node %d has it up to %d, high watermark %d", s.topic, s.key.index, s.end(), id, l.EndOffset(), l.HighWatermark())
+			w.failf("%s-%d is committed up to %d; node %d has it up to %d, high watermark %d",
+				s.topic, s.key.index, s.end(), id, l.EndOffset(), l.HighWatermark())
 			return
 		}
 	}
@@ -616,7 +625,8 @@ func (k *checker) finalPartition(s *partitionState) {
 			continue
 		}
 		if b.sequence != next[b.producer] {
-			w.failf("%s-%d: producer %d has sequence %d at offset %d, expected %d", s.topic, s.key.index, b.producer, b.sequence, b.base, next[b.producer])
+			w.failf("%s-%d: producer %d has sequence %d at offset %d, expected %d",
+				s.topic, s.key.index, b.producer, b.sequence, b.base, next[b.producer])
 			return
 		}
 		next[b.producer] = b.sequence + int32(b.last-b.base) + 1

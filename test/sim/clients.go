@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// producer writes to one partition: with acks=all as an idempotent producer does, or else with acks=1 and no sequence.
+// producer writes to one partition: with acks=all as an idempotent producer does, or else with
+// acks=1 and no sequence.
 type producer struct {
 	c      *cluster
 	id     int32 // the client's network id, and also its producer id
@@ -88,8 +89,8 @@ func (p *producer) send(s *sending) {
 		at.produce(p.topic, p.index, batch, p.acks, reply)
 	}, func(answer error, err error) {
 		if errors.Is(answer, log.ErrOutOfOrderSequence) && s.sequence < p.highest {
-			// A later batch was acknowledged, so this one is in the log. After a restart the broker remembers only the last
-			// batch of a producer, as Kafka does.
+			// A later batch was acknowledged, so this one is in the log. After a restart the broker
+			// remembers only the last batch of a producer, as Kafka does.
 			answer = nil
 		}
 		if err = errors.Join(answer, err); err != nil {

@@ -60,7 +60,10 @@ type cluster struct {
 func newCluster(seed uint64, o Options) *cluster {
 	w := newWorld(seed, o.Trace)
 	c := &cluster{w: w, o: o}
-	c.net = &network{w: w, nodes: map[int32]*node{}, cut: map[[2]int32]bool{}, loss: o.Loss, delay: 2 * time.Millisecond, slow: o.Slow, slowBy: o.SlowBy, late: o.Late}
+	c.net = &network{
+		w: w, nodes: map[int32]*node{}, cut: map[[2]int32]bool{}, loss: o.Loss,
+		delay: 2 * time.Millisecond, slow: o.Slow, slowBy: o.SlowBy, late: o.Late,
+	}
 	c.check = newChecker(c)
 	for i := range o.Nodes {
 		n := &node{c: c, id: int32(i + 1), rate: 1}

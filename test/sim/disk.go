@@ -11,7 +11,8 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 )
 
-// disk is a file system that a node can lose power on in the middle of any operation that changes it.
+// disk is a file system that a node can lose power on in the middle of any operation that changes
+// it.
 type disk struct {
 	mem   *vfstest.Mem
 	fuse  int // the number of changes until the node crashes; 0 means never

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// story is a world whose faults are chosen, for a history that random faults reach too rarely. It has the partition a-0 on three of five
-// nodes, none of which is the first active controller.
+// story is a world whose faults are chosen, for a history that random faults reach too rarely. It
+// has the partition a-0 on three of five nodes, none of which is the first active controller.
 type story struct {
 	*cluster
 	t        *testing.T
@@ -28,7 +28,9 @@ func newStory(t *testing.T, seed uint64) *story {
 	s.await("all nodes run", s.healthy)
 	controller := s.nodes[0].proc.ctrl.Leader()
 	s.replicas = slices.DeleteFunc(slices.Clone(s.nodes), func(n *node) bool { return n.id == controller })[:3]
-	assignment := []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{s.replicas[0].id, s.replicas[1].id, s.replicas[2].id}}}
+	assignment := []kmsg.CreateTopicsRequestTopicReplicaAssignment{
+		{Replicas: []int32{s.replicas[0].id, s.replicas[1].id, s.replicas[2].id}},
+	}
 	s.askController(&kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 1000, Topics: []kmsg.CreateTopicsRequestTopic{
 		{Topic: "a", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assignment},
 	}})
@@ -62,8 +64,8 @@ func (s *story) writeAt(leader *node) {
 	s.await("the batch is written", func() bool { return p.sent > 0 })
 }
 
-// Two leaders fail with different uncommitted records. A third commits those of the first, and writes none. Then all nodes end. The
-// checker finds out if the second leader's later epoch wins.
+// Two leaders fail with different uncommitted records. A third commits those of the first, and
+// writes none. Then all nodes end. The checker finds out if the second leader's later epoch wins.
 func TestCommittedRecordsOutliveALaterEpoch(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(2, 20)) {
 		s := newStory(t, seed)

@@ -227,7 +227,8 @@ func (c *cluster) retention() {
 	}
 }
 
-// askController sends a request to the active controller as some node knows it, and does not care about the answer.
+// askController sends a request to the active controller as some node knows it, and does not care
+// about the answer.
 func (c *cluster) askController(req kmsg.Request) {
 	n := c.nodes[c.w.rnd.IntN(len(c.nodes))]
 	if n.proc != nil && !n.paused && n.proc.ctrl != nil && n.proc.ctrl.Leader() > 0 {

@@ -12,7 +12,8 @@ import (
 
 var mutantWorlds = flag.Int("sim.mutants", 0, "in how many worlds each mutation of the program has to be found; 0: leave them out")
 
-// mutation is a mistake that somebody could make. The checkers have to find it, in worlds that ask for it.
+// mutation is a mistake that somebody could make. The checkers have to find it, in worlds that ask
+// for it.
 type mutation struct {
 	name     string
 	file     string // below internal
@@ -20,13 +21,15 @@ type mutation struct {
 	args     string // of the simulation, besides the number of worlds; separated by "; ". A rare mistake names a test that finds it.
 }
 
-// Three mistakes were tried and not found in a thousand worlds. A voter that lost its disk and does not join above a leader
-// of its own epoch (raft.eventLoop.tickJoining) was found by another mix of faults than today's; that takes an election in the
-// very moment in which it joins. A voter that forgets its vote in a restart does no harm but
-// when two voters ask for votes in the same epoch, which pre-votes and their order all but rule out. A follower that is
-// taken into the ISR without the end of the last leader's epoch is kept out by the high watermark as well, unless the
-// leader has just been elected. The entry of a term that ended in the same turn is held back twice, by raft.eventLoop.fillEmpty and by
-// offsetsOf, so no single mistake shows; TestElectedAndDeposedInOneTurn fails without both.
+// Three mistakes were tried and not found in a thousand worlds. A voter that lost its disk and does
+// not join above a leader of its own epoch (raft.eventLoop.tickJoining) was found by another mix of
+// faults than today's; that takes an election in the very moment in which it joins. A voter that
+// forgets its vote in a restart does no harm but when two voters ask for votes in the same epoch,
+// which pre-votes and their order all but rule out. A follower that is taken into the ISR without
+// the end of the last leader's epoch is kept out by the high watermark as well, unless the leader
+// has just been elected. The entry of a term that ended in the same turn is held back twice, by
+// raft.eventLoop.fillEmpty and by offsetsOf, so no single mistake shows;
+// TestElectedAndDeposedInOneTurn fails without both.
 var mutations = []mutation{
 	{"acknowledge before the ISR has it", "storage/replica/leader.go",
 		"if ld.inMaximal(id) ||", "if false &&", ""},
@@ -39,7 +42,8 @@ var mutations = []mutation{
 	{"a broker that comes back stays in the ISR", "controller/registration.go",
 		"records = append(records, m.withoutPrevious(e, m.startOf(old, req))...)", "", ""},
 	{"elect any replica", "controller/partitionchange.go",
-		"return (slices.Contains(c.isr, id) || len(c.isr) == 0 && slices.Contains(c.elr, id)) && c.canLead(id)", "return c.canLead(id)", ""},
+		"return (slices.Contains(c.isr, id) || len(c.isr) == 0 && slices.Contains(c.elr, id)) && c.canLead(id)",
+		"return c.canLead(id)", ""},
 	{"elect the shortest log", "controller/completeness.go",
 		"return l.endOffset > other.endOffset", "return l.endOffset < other.endOffset", "-sim.power=2; -sim.faults=all down"},
 	{"do not wait for all reports", "controller/completeness.go",
@@ -54,17 +58,20 @@ var mutations = []mutation{
 	{"write the same batch twice", "storage/log/append.go",
 		"if err != nil || !b.HasProducerID() {", "if err != nil || true {", ""},
 	{"do not sync a partition's log", "storage/log/segment.go",
-		"if err := s.syncRecords(); err != nil || !sealed {", "if err := error(nil); err != nil || !sealed {", "-sim.power=1; -sim.faults=power,fuse,all down"},
+		"if err := s.syncRecords(); err != nil || !sealed {",
+		"if err := error(nil); err != nil || !sealed {", "-sim.power=1; -sim.faults=power,fuse,all down"},
 	{"a follower's session does not report new positions", "broker/fetch/session_read.go",
 		"added.options.Replica.Again = !p.newPosition", "added.options.Replica.Again = true", ""},
 
 	// What the simulation found, undone.
 	{"found: leave what a crash left in memory there", "storage/log/flush.go",
-		"if end := l.EndOffset(); n != math.MaxInt64", "if end := l.EndOffset(); false", "-sim.nodes=1; -sim.power=1; -sim.faults=fuse,power"},
+		"if end := l.EndOffset(); n != math.MaxInt64", "if end := l.EndOffset(); false",
+		"-sim.nodes=1; -sim.power=1; -sim.faults=fuse,power"},
 	{"found: do not ask again when the connection breaks", "storage/replica/fetcher/machine.go",
 		"if fp.state.isAsking() {", "if fp.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.every=400ms"},
 	{"found: a later epoch wins against committed records", "controller/completeness.go",
-		" || c.isOverruled(id, l, candidate) {", " || false && c.isOverruled(id, l, candidate) {", "-test.run=TestCommittedRecordsOutliveALaterEpoch"},
+		" || c.isOverruled(id, l, candidate) {", " || false && c.isOverruled(id, l, candidate) {",
+		"-test.run=TestCommittedRecordsOutliveALaterEpoch"},
 	{"found: leave the replicas of a replaced disk offline", "storage/replica/lost.go",
 		"case m.mayRefill(mp):", "case false && m.mayRefill(mp):", "-sim.power=2; -sim.faults=wipe"},
 }
@@ -85,7 +92,8 @@ func TestMutationsFit(t *testing.T) {
 	}
 }
 
-// TestMutants runs the simulation with one mistake at a time and looks whether it is found. It takes minutes.
+// TestMutants runs the simulation with one mistake at a time and looks whether it is found. It
+// takes minutes.
 func TestMutants(t *testing.T) {
 	if *mutantWorlds == 0 {
 		t.Skip("needs -sim.mutants=N")

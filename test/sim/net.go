@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// network carries closures between nodes. What is under way when the receiver's process ends is lost.
+// network carries closures between nodes. What is under way when the receiver's process ends is
+// lost.
 type network struct {
 	w      *World
 	nodes  map[int32]*node
@@ -68,7 +69,9 @@ func (n *network) send(from, to int32, what string, do func()) {
 
 // call simulates a request, for which serve runs at the receiver. The caller gets exactly one
 // result: the reply, or an error if the request times out or the receiver is down.
-func call[R any](n *network, from, to int32, what string, timeout time.Duration, serve func(p *process, reply func(R)), done func(R, error)) {
+func call[R any](
+	n *network, from, to int32, what string, timeout time.Duration, serve func(p *process, reply func(R)), done func(R, error),
+) {
 	var none R
 	var back *process
 	if f := n.nodes[from]; f != nil {

@@ -12,7 +12,8 @@ import (
 // electionTimeout is that of the voters of the metadata log.
 const electionTimeout = time.Second
 
-// openJournal opens this node's copy of the metadata log and lets it exchange messages with the others.
+// openJournal opens this node's copy of the metadata log and lets it exchange messages with the
+// others.
 func (p *process) openJournal(logger *slog.Logger) (*raft.Stepped, error) {
 	n, c := p.n, p.n.c
 	e, err := raft.OpenStepped(raft.Options{
@@ -80,7 +81,9 @@ func (p *process) fetchSnapshot() {
 func (c *cluster) voters() []journal.Voter {
 	var list []journal.Voter
 	for _, n := range c.nodes {
-		list = append(list, journal.Voter{ID: n.id, Endpoints: []journal.Endpoint{{Name: "CONTROLLER", Host: "localhost", Port: uint16(9000 + n.id)}}})
+		list = append(list, journal.Voter{
+			ID: n.id, Endpoints: []journal.Endpoint{{Name: "CONTROLLER", Host: "localhost", Port: uint16(9000 + n.id)}},
+		})
 	}
 	return list
 }

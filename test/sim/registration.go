@@ -87,7 +87,8 @@ func (r *registration) known(image *metadata.Image) bool {
 	return b != nil && b.Epoch == r.epoch
 }
 
-// logsKnown reports whether the controller has the first reports of this process. Until then the broker must not ask to be unfenced.
+// logsKnown reports whether the controller has the first reports of this process. Until then the
+// broker must not ask to be unfenced.
 func (r *registration) logsKnown() bool {
 	if r.reported {
 		return true
@@ -151,7 +152,8 @@ func (p *process) ask(req kmsg.Request, done func(kmsg.Response, error)) {
 	p.n.c.askNode(p.n.id, leader, req, done)
 }
 
-// askNode sends a request to the controller of one node. What arrives was encoded and decoded on the way.
+// askNode sends a request to the controller of one node. What arrives was encoded and decoded on
+// the way.
 func (c *cluster) askNode(from, to int32, req kmsg.Request, done func(kmsg.Response, error)) {
 	req = transcode(req)
 	call(c.net, from, to, kmsg.NameForKey(req.Key()), requestTimeout, func(p *process, reply func(kmsg.Response)) {

@@ -74,8 +74,8 @@ func (c *remote) close() {
 	})
 }
 
-// remote is a connection to a leader: requests and responses come in order, or it breaks. What was sent on a connection
-// that broke may still arrive, later than what is sent on the next one.
+// remote is a connection to a leader: requests and responses come in order, or it breaks. What was
+// sent on a connection that broke may still arrive, later than what is sent on the next one.
 type remote struct {
 	r     *replication
 	from  *process

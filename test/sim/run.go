@@ -70,7 +70,8 @@ type Result struct {
 }
 
 func (r Result) String() string {
-	return fmt.Sprintf("%d events, %d batches acknowledged, %d leaders of the metadata log, %d of partitions, hash %016x", r.Events, r.Acked, r.Epochs, r.Terms, r.Hash)
+	return fmt.Sprintf("%d events, %d batches acknowledged, %d leaders of the metadata log, %d of partitions, hash %016x",
+		r.Events, r.Acked, r.Epochs, r.Terms, r.Hash)
 }
 
 const (
@@ -78,8 +79,8 @@ const (
 	drain    = 10 * time.Second // the part of healTime in which producers still write
 )
 
-// Run simulates one world. The same seed and options always give the same result. crypto/rand must be seeded by the
-// caller, for Raft's election timeouts and for UUIDs.
+// Run simulates one world. The same seed and options always give the same result. crypto/rand must
+// be seeded by the caller, for Raft's election timeouts and for UUIDs.
 func Run(seed uint64, o Options) Result {
 	c := newCluster(seed, o)
 	w := c.w
@@ -117,7 +118,10 @@ func (c *cluster) startClients(topics []string, partitions int32) {
 		for i := range partitions {
 			for j := range 1 + c.w.rnd.IntN(2) {
 				id++
-				p := &producer{c: c, id: id, topic: topic, index: i, acks: replica.AcksAll, window: 1 + c.w.rnd.IntN(5), pause: c.w.between(20*time.Millisecond, 400*time.Millisecond)}
+				p := &producer{
+					c: c, id: id, topic: topic, index: i, acks: replica.AcksAll, window: 1 + c.w.rnd.IntN(5),
+					pause: c.w.between(20*time.Millisecond, 400*time.Millisecond),
+				}
 				if j == 1 {
 					p.acks = replica.AcksLeader
 				}
@@ -151,7 +155,8 @@ func (c *cluster) finish() {
 			continue // a leader may have forgotten the producer with its records, see finalPartition
 		}
 		if len(p.open) > 0 {
-			w.failf("producer %d of %s-%d still has %d batches that are not acknowledged; the first is at sequence %d", p.id, p.topic, p.index, len(p.open), p.open[0].sequence)
+			w.failf("producer %d of %s-%d still has %d batches that are not acknowledged; the first is at sequence %d",
+				p.id, p.topic, p.index, len(p.open), p.open[0].sequence)
 			return
 		}
 	}

@@ -30,7 +30,8 @@ func run(t *testing.T, seed uint64, o Options) Result {
 	return Run(seed, o)
 }
 
-// TestSeeds simulates worlds, each with other faults. A seed that fails is printed; -sim.seed and -sim.seeds=1 replay it.
+// TestSeeds simulates worlds, each with other faults. A seed that fails is printed; -sim.seed and
+// -sim.seeds=1 replay it.
 func TestSeeds(t *testing.T) {
 	n := *seeds
 	if testing.Short() {
@@ -45,7 +46,8 @@ func TestSeeds(t *testing.T) {
 			}
 			r := run(t, seed, o)
 			if r.Err != nil {
-				t.Errorf("seed %d: %v\n\t%v\n\tagain: go test ./test/sim -run TestSeeds -sim.seeds=1 -sim.seed=%d -sim.trace", seed, r.Err, r, seed)
+				t.Errorf("seed %d: %v\n\t%v\n\tagain: go test ./test/sim -run TestSeeds -sim.seeds=1 -sim.seed=%d -sim.trace",
+					seed, r.Err, r, seed)
 			} else if testing.Verbose() {
 				t.Log(r)
 			}

@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// history is the last run of each job. It outlasts the soak, so that several short soaks cover all jobs.
+// history is the last run of each job. It outlasts the soak, so that several short soaks cover all
+// jobs.
 type history struct {
 	path   string
 	commit string             // the commit that this soak tests
@@ -39,7 +40,8 @@ func readHistory(path, commit string) (*history, error) {
 	return h, nil
 }
 
-// note stores a result at once, because the soak may be killed during its next job. It keeps what a soak in another clone has stored.
+// note stores a result at once, because the soak may be killed during its next job. It keeps what a
+// soak in another clone has stored.
 func (h *history) note(r result) error {
 	if stored, err := readHistory(h.path, h.commit); err == nil {
 		for name, run := range stored.last {

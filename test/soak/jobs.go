@@ -46,17 +46,21 @@ var suites = []job{
 	{name: "mutants", kind: "mutants", command: "make mutants", once: true},
 }
 
-// onlyInSuites are the packages that do nothing without the switches and flags of their targets in the Makefile.
-var onlyInSuites = []string{"test/failures/faults", "test/interop", "test/release/upgrade", "test/release/packages", "test/features/console"}
+// onlyInSuites are the packages that do nothing without the switches and flags of their targets in
+// the Makefile.
+var onlyInSuites = []string{
+	"test/failures/faults", "test/interop", "test/release/upgrade", "test/release/packages", "test/features/console",
+}
 
 var (
-	// differsInSoak finds tests that take a seed, a size or a limit from test/kit, or that draw with rapid.
+	// differsInSoak finds tests that take a seed, a size or a limit from test/kit, or that draw
+	// with rapid.
 	differsInSoak = regexp.MustCompile(`\b(kit\.(Soak|SoakOnly|Size|Seed|Seeds|AtMost)|rapid\.Check)[(\[]`)
 	fuzzTarget    = regexp.MustCompile(`(?m)^func Fuzz`)
 )
 
-// findJobs returns the suites, and a job for each package that has tests for the soak or fuzz targets. It reads the sources,
-// so that nobody can forget to list a package.
+// findJobs returns the suites, and a job for each package that has tests for the soak or fuzz
+// targets. It reads the sources, so that nobody can forget to list a package.
 func findJobs(root string) ([]job, error) {
 	found := map[string]job{}
 	err := fs.WalkDir(os.DirFS(root), ".", func(path string, entry fs.DirEntry, err error) error {
@@ -93,7 +97,9 @@ func hasNoTests(dir string) bool {
 // jobsOf returns the jobs that the source of one test file gives rise to.
 func jobsOf(pkg string, source []byte) (jobs []job) {
 	if differsInSoak.Match(source) && !slices.Contains(onlyInSuites, pkg) {
-		jobs = append(jobs, job{name: "test " + pkg, kind: "tests", command: "go test ./" + pkg + " -count=1 -timeout 20m", narrow: narrowGo})
+		jobs = append(jobs, job{
+			name: "test " + pkg, kind: "tests", command: "go test ./" + pkg + " -count=1 -timeout 20m", narrow: narrowGo,
+		})
 	}
 	if fuzzTarget.Match(source) {
 		jobs = append(jobs, job{name: "fuzz " + pkg, kind: "fuzz", command: "test/fuzz 2s ./" + pkg})

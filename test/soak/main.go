@@ -1,5 +1,6 @@
-// Command soak runs the checks that are random, long or timed, for a given time. `make soak` starts it in the root of the
-// repository. It goes on after a failure, and at the end lists each one with the command that replays it.
+// Command soak runs the checks that are random, long or timed, for a given time. `make soak` starts
+// it in the root of the repository. It goes on after a failure, and at the end lists each one with
+// the command that replays it.
 //
 // Each check is a job. The soak runs one job at a time, starting with the job that ran longest ago.
 // A history in the user's cache stores when each job last ran and whether it passed, so several
@@ -49,7 +50,8 @@ func soak(duration time.Duration, only, logs string) error {
 	}
 	jobs = slices.DeleteFunc(jobs, func(j job) bool { return !wanted.MatchString(j.name) })
 	if len(jobs) == 0 {
-		return fmt.Errorf("no job has a name like %s; examples are faults, bench-short, test internal/storage/log and fuzz internal/protocol/wire", only)
+		return fmt.Errorf(
+			"no job has a name like %s; examples are faults, bench-short, test internal/storage/log and fuzz internal/protocol/wire", only)
 	}
 	if err := os.MkdirAll(logs, 0o755); err != nil {
 		return err
@@ -65,7 +67,8 @@ func soak(duration time.Duration, only, logs string) error {
 	return report(os.Stdout, jobs, earlier, r.run(interrupted, jobs, duration))
 }
 
-// historyOfUser reads the history from the user's cache, where it outlasts `make clean` and serves all clones.
+// historyOfUser reads the history from the user's cache, where it outlasts `make clean` and serves
+// all clones.
 func historyOfUser() (*history, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {

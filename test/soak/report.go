@@ -15,8 +15,9 @@ var (
 	failingInput = regexp.MustCompile(`go test -run=\S+`) // Go's advice after it has written an input to testdata
 )
 
-// report prints each failure with the command that replays it, and the jobs that have not run on this commit. It returns an error
-// unless something has run, all of that has passed, and no job has failed the last time that it ran.
+// report prints each failure with the command that replays it, and the jobs that have not run on
+// this commit. It returns an error unless something has run, all of that has passed, and no job has
+// failed the last time that it ran.
 func report(out io.Writer, jobs []job, h *history, results []result) error {
 	failed := 0
 	for _, r := range results {
@@ -31,7 +32,8 @@ func report(out io.Writer, jobs []job, h *history, results []result) error {
 		}
 	}
 	stillFailing, left := h.open(jobs)
-	fmt.Fprintf(out, "\n%d of %d jobs have passed on %s, in this soak or an earlier one.\n", len(jobs)-len(stillFailing)-len(left), len(jobs), h.commit)
+	fmt.Fprintf(out, "\n%d of %d jobs have passed on %s, in this soak or an earlier one.\n",
+		len(jobs)-len(stillFailing)-len(left), len(jobs), h.commit)
 	if len(left) > 0 {
 		fmt.Fprintf(out, "There was no time for: %s.\nThe next soak begins with the jobs that ran longest ago.\n", strings.Join(left, ", "))
 	}

@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// runner runs one job at a time, because some of them compare times and need the machine for themselves.
+// runner runs one job at a time, because some of them compare times and need the machine for
+// themselves.
 type runner struct {
 	out     io.Writer // gets a line for each job
 	logs    string    // the directory for the output of the jobs
@@ -28,7 +29,8 @@ type result struct {
 	err     error
 }
 
-// run starts jobs until the time is up. The last one runs to its end. A job that an interrupt has cut short does not count.
+// run starts jobs until the time is up. The last one runs to its end. A job that an interrupt has
+// cut short does not count.
 func (r runner) run(interrupted context.Context, jobs []job, duration time.Duration) (results []result) {
 	s := newSchedule(jobs, r.history)
 	for end := time.Now().Add(duration); time.Now().Before(end); {

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// schedule chooses the job that ran longest ago, in this soak or an earlier one. Among the jobs that have never run, the kind that
-// has had the least time goes next, so that a first short soak has some of each kind.
+// schedule chooses the job that ran longest ago, in this soak or an earlier one. Among the jobs
+// that have never run, the kind that has had the least time goes next, so that a first short soak
+// has some of each kind.
 type schedule struct {
 	jobs    []job // the jobs that may still run
 	history *history

@@ -28,7 +28,8 @@ func historyIn(t *testing.T, dir, commit string) *history {
 	return h
 }
 
-// The soak goes on after a failure, and prints for each one a command with the seed that the job had.
+// The soak goes on after a failure, and prints for each one a command with the seed that the job
+// had.
 func TestFailuresAreListedWithTheirReplays(t *testing.T) {
 	jobs := []job{
 		{name: "test a", kind: "a", once: true, narrow: narrowGo, command: `sh -c 'echo "--- FAIL: TestSeed$GREGOR_SEED (0s)"; exit 1'`},
@@ -71,8 +72,8 @@ func TestNothingRunIsNoPass(t *testing.T) {
 	}
 }
 
-// Quick jobs of one kind do not wait behind the slow jobs of another, each job runs before any runs again, and a job that no
-// seed changes is not repeated.
+// Quick jobs of one kind do not wait behind the slow jobs of another, each job runs before any runs
+// again, and a job that no seed changes is not repeated.
 func TestSchedule(t *testing.T) {
 	jobs := []job{{name: "S", kind: "slow"}, {name: "T", kind: "slow", once: true}, {name: "a", kind: "quick"}, {name: "b", kind: "quick"}}
 	if got, want := pass(t, jobs, historyIn(t, t.TempDir(), "abc"), 10), "SabTSabSab"; got != want {
@@ -93,7 +94,8 @@ func pass(t *testing.T, jobs []job, h *history, n int) (names string) {
 	return names
 }
 
-// Each soak goes on where the last one has ended, also on another commit. A job counts as passed only for its commit.
+// Each soak goes on where the last one has ended, also on another commit. A job counts as passed
+// only for its commit.
 func TestShortSoaksCoverAllJobs(t *testing.T) {
 	jobs := []job{{name: "a"}, {name: "b", once: true}, {name: "c"}}
 	dir := t.TempDir()

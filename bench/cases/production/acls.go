@@ -25,8 +25,10 @@ const aclTopics = 300
 func aclCases() []harness.Case {
 	config := warmHeap(cluster(1))
 	config.Login = true
-	return []harness.Case{{Name: "prod-acls", Title: "1,000 (N) and 10,000 ACLs of other users, half literal and half prefixed", Config: config,
-		Series: manyACLs, Main: describeCPU + at10N, Show: []string{describeCPU + atN, producerIDCPU + atN, producerIDCPU + at10N}}}
+	return []harness.Case{
+		{Name: "prod-acls", Title: "1,000 (N) and 10,000 ACLs of other users, half literal and half prefixed", Config: config,
+			Series: manyACLs, Main: describeCPU + at10N, Show: []string{describeCPU + atN, producerIDCPU + atN, producerIDCPU + at10N}},
+	}
 }
 
 func manyACLs(ctx context.Context, t *harness.Target) error {

@@ -20,9 +20,12 @@ const (
 )
 
 func backlogCases() []harness.Case {
-	return []harness.Case{{Name: "prod-backlog", Title: "the first read of 2 GB after a start, cold cache, 10 readers, beside 50 producers of 10,000 records/s",
-		Config: warmHeap(cluster(1)), Series: coldBacklog, Main: harness.CPUperGB,
-		Show: []string{harness.P99, harness.P99 + alone, harness.Cores + alone, harness.ReadMBps, diskMB, clientCores, jitCores}}}
+	return []harness.Case{
+		{Name: "prod-backlog",
+			Title:  "the first read of 2 GB after a start, cold cache, 10 readers, beside 50 producers of 10,000 records/s",
+			Config: warmHeap(cluster(1)), Series: coldBacklog, Main: harness.CPUperGB,
+			Show: []string{harness.P99, harness.P99 + alone, harness.Cores + alone, harness.ReadMBps, diskMB, clientCores, jitCores}},
+	}
 }
 
 // backlog is a set of topics filled with identical batches of 500 KB.
@@ -89,8 +92,8 @@ func fillBacklog(ctx context.Context, t *harness.Target, name string, batches in
 	return backlog{all, int64(batches * events.Count), len(all) * batches * len(batch)}, t.Node(0).Evict(name)
 }
 
-// read reads everything once. The readers have one thread, and their kernel throws the records away, so they do not delay the
-// producers of this process.
+// read reads everything once. The readers have one thread, and their kernel throws the records
+// away, so they do not delay the producers of this process.
 func (b backlog) read(ctx context.Context) error {
 	for _, topic := range load.ByTopic(b.partitions) {
 		readers := load.Fetch{Addrs: slices.Repeat([]string{topic[0].Leader}, len(topic)), Topic: topic[0].Topic, Readers: 1,
@@ -102,7 +105,8 @@ func (b backlog) read(ctx context.Context) error {
 	return nil
 }
 
-// measure has the producers write alone, and then beside the readers. The processor time is that for both kinds of client.
+// measure has the producers write alone, and then beside the readers. The processor time is that
+// for both kinds of client.
 func (b backlog) measure(ctx context.Context, t *harness.Target, traffic *load.Traffic) (harness.Figures, error) {
 	latencies, used, err := measureTraffic(t, traffic, batchesPerSecond, oneRound(ctx, t))
 	if err != nil {

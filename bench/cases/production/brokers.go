@@ -15,7 +15,9 @@ func brokerCases() []harness.Case {
 			Config: cluster(5), Series: idleBrokers, Main: harness.Cores, Show: []string{jitCores}},
 		{Name: "prod-brokers-30", Title: "30 idle brokers that lead 100 partitions each, RF 3", Fresh: true,
 			Config: cluster(30), Series: idleBrokers, Main: harness.Cores,
-			Except: map[string]string{harness.ApacheName: "runs only prod-brokers-5, because the heaps of 30 Java processes do not fit into 24 GB"}},
+			Except: map[string]string{
+				harness.ApacheName: "runs only prod-brokers-5, because the heaps of 30 Java processes do not fit into 24 GB",
+			}},
 	}
 }
 

@@ -28,7 +28,8 @@ const (
 	at10N = " at 10N"
 )
 
-// Cases returns the cases. Those that make many files are Fresh, so that their files are not removed before the run ends.
+// Cases returns the cases. Those that make many files are Fresh, so that their files are not
+// removed before the run ends.
 func Cases() []harness.Case {
 	all := slices.Concat(committedCases(), backlogCases(), compressionCases(), newTopicCases(), aclCases(), transactionCases(),
 		clientCases(), brokerCases(), partitionCases())
@@ -42,15 +43,19 @@ func Cases() []harness.Case {
 // Its JIT compiler threads are kept alive, because the processor time of an exited thread could not
 // be separated from the broker's.
 func cluster(nodes int, extra ...string) harness.Config {
-	// Java processes that start together on few processors can need more than the default minute to find their controller.
+	// Java processes that start together on few processors can need more than the default minute to
+	// find their controller.
 	lines := []string{"socket.listen.backlog.size=4096", "initial.broker.registration.timeout.ms=300000"}
 	if nodes > 1 {
 		lines = append(lines, "min.insync.replicas=2", "transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2")
 	}
-	return harness.Config{Nodes: nodes, Extra: append(lines, extra...), Java: []string{"-Xms2G", "-Xmx2G", "-XX:-UseDynamicNumberOfCompilerThreads"}}
+	return harness.Config{
+		Nodes: nodes, Extra: append(lines, extra...), Java: []string{"-Xms2G", "-Xmx2G", "-XX:-UseDynamicNumberOfCompilerThreads"},
+	}
 }
 
-// warmHeap has Java touch its heap at the start, so that no request pays for it. It is not for a case that measures the start.
+// warmHeap has Java touch its heap at the start, so that no request pays for it. It is not for a
+// case that measures the start.
 func warmHeap(c harness.Config) harness.Config {
 	c.Java = append(c.Java, "-XX:+AlwaysPreTouch")
 	return c
@@ -91,7 +96,8 @@ func writeEach(ctx context.Context, all []load.Partition) error {
 	return load.WriteEach(ctx, all, events.Batch(time.Now()))
 }
 
-// restartCold restarts the only broker without the segments of some topics in the page cache, and waits until it serves all.
+// restartCold restarts the only broker without the segments of some topics in the page cache, and
+// waits until it serves all.
 func restartCold(ctx context.Context, t *harness.Target, topicPrefix string, all []load.Partition) error {
 	node := t.Node(0)
 	if err := node.Shutdown(ctx); err != nil {

@@ -19,9 +19,13 @@ func clientCases() []harness.Case {
 		{Name: "prod-consumer", Title: "one consumer of 300 (N) and 3,000 partitions, 100 batches/s", Fresh: true,
 			Config: warmHeap(cluster(1, patient...)), Series: one.series, Main: batchCPU + at10N,
 			Show: []string{batchCPU + atN, harness.Deliver99 + at10N, clientCores + at10N, jitCores + at10N}},
-		{Name: "prod-clients", Title: "RF 3, 300 (N) and 3,000 partitions, 50 and 500 producers, two groups of six, 10,000 records/s", Fresh: true,
+		{Name: "prod-clients",
+			Title: "RF 3, 300 (N) and 3,000 partitions, 50 and 500 producers, two groups of six, 10,000 records/s", Fresh: true,
 			Config: warmHeap(cluster(3, patient...)), Series: many.series, Main: harness.Deliver99 + at10N,
-			Show: []string{harness.Deliver99 + atN, harness.Deliver50 + at10N, batchCPU + atN, batchCPU + at10N, clientCores + atN, clientCores + at10N, jitCores + at10N}},
+			Show: []string{
+				harness.Deliver99 + atN, harness.Deliver50 + at10N, batchCPU + atN,
+				batchCPU + at10N, clientCores + atN, clientCores + at10N, jitCores + at10N,
+			}},
 	}
 }
 

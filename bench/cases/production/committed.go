@@ -22,7 +22,8 @@ const (
 func committedCases() []harness.Case {
 	return []harness.Case{
 		{Name: "prod-committed", Title: "the first read_committed fetch after a start: 3 GB of transactions in one partition, cold cache",
-			Config: cluster(1), Series: firstCommittedFetch, Main: diskMB, Show: []string{harness.Millis, diskMB + ofNewest, harness.Millis + ofNewest}},
+			Config: cluster(1), Series: firstCommittedFetch, Main: diskMB,
+			Show: []string{harness.Millis, diskMB + ofNewest, harness.Millis + ofNewest}},
 		{Name: "prod-segments", Title: "each fetch of the oldest of 10,000 segments, after a start", Fresh: true,
 			Config: warmHeap(cluster(1)), Series: oldestSegment, Main: committedCPU, Show: []string{uncommittedCPU}},
 	}
@@ -89,7 +90,9 @@ func coldFetch(ctx context.Context, t *harness.Target, p load.Partition, offset 
 }
 
 func oldestSegment(ctx context.Context, t *harness.Target) error {
-	all, err := create(ctx, t, load.Topics{Name: "segments", Count: 1, Partitions: 1, Config: []string{"segment.ms", "1000", "retention.ms", "-1"}})
+	all, err := create(ctx, t, load.Topics{
+		Name: "segments", Count: 1, Partitions: 1, Config: []string{"segment.ms", "1000", "retention.ms", "-1"},
+	})
 	if err != nil {
 		return err
 	}
@@ -113,7 +116,8 @@ func oldestSegment(ctx context.Context, t *harness.Target) error {
 	}.measure(t)
 }
 
-// fillSegments writes batches of 16 KB. Their timestamps are further apart than segment.ms, so each gets a segment of its own.
+// fillSegments writes batches of 16 KB. Their timestamps are further apart than segment.ms, so each
+// gets a segment of its own.
 func fillSegments(ctx context.Context, p load.Partition, count int) error {
 	events, err := load.NewEvents(record.None, 16_000)
 	if err != nil {

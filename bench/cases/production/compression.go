@@ -21,8 +21,10 @@ const (
 )
 
 func compressionCases() []harness.Case {
-	return []harness.Case{{Name: "prod-compression", Title: "compressed batches of 1 MB of JSON: 4 connections, 5 in flight, 4 partitions", NoTopic: true,
-		Config: warmHeap(cluster(1)), Measure: compressions, Main: gzipCPU, Show: []string{zstdCPU, recompressCPU, recompressedKB}}}
+	return []harness.Case{
+		{Name: "prod-compression", Title: "compressed batches of 1 MB of JSON: 4 connections, 5 in flight, 4 partitions", NoTopic: true,
+			Config: warmHeap(cluster(1)), Measure: compressions, Main: gzipCPU, Show: []string{zstdCPU, recompressCPU, recompressedKB}},
+	}
 }
 
 type compression struct {
@@ -31,7 +33,9 @@ type compression struct {
 }
 
 func compressions(ctx context.Context, t *harness.Target) (harness.Figures, error) {
-	all := []compression{{gzipCPU, record.Gzip, record.Gzip}, {zstdCPU, record.Zstd, record.Zstd}, {recompressCPU, record.Snappy, record.Zstd}}
+	all := []compression{
+		{gzipCPU, record.Gzip, record.Gzip}, {zstdCPU, record.Zstd, record.Zstd}, {recompressCPU, record.Snappy, record.Zstd},
+	}
 	f := harness.Figures{}
 	for _, c := range all {
 		topic := harness.Topic{Name: t.Topic + "-" + c.sent.String(), Partitions: 4}

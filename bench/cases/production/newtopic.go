@@ -32,7 +32,8 @@ func newTopicCases() []harness.Case {
 func newTopicsAtFullLoad(ctx context.Context, t *harness.Target) (harness.Figures, error) {
 	const records = 128
 	others := load.Produce{Addrs: slices.Repeat(t.Addrs(), t.Case.Workload.Partitions), Topic: t.Topic, Acks: -1,
-		Batch: load.Batch(records, t.Size(1000, 10), time.Now().UnixMilli()), PerBatch: records, Conns: 3, InFlight: 5, Warmup: t.Warmup, Time: t.Time}
+		Batch:    load.Batch(records, t.Size(1000, 10), time.Now().UnixMilli()),
+		PerBatch: records, Conns: 3, InFlight: 5, Warmup: t.Warmup, Time: t.Time}
 	var f harness.Figures
 	var errCreate error
 	var creating sync.WaitGroup

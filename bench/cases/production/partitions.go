@@ -16,9 +16,15 @@ const (
 )
 
 func partitionCases() []harness.Case {
-	return []harness.Case{{Name: "prod-partitions", Title: "3,000 (N) and 30,000 partitions, RF 3: Metadata of all topics; one of three brokers stops and starts",
-		Fresh: true, Config: cluster(3), Series: manyPartitions, Main: metadataCPU + atN,
-		Show: []string{metadataCPU + at10N, shutdownTime + atN, shutdownTime + at10N, startTime + atN, startTime + at10N, leadsTime + atN, leadsTime + at10N}}}
+	return []harness.Case{
+		{Name: "prod-partitions",
+			Title: "3,000 (N) and 30,000 partitions, RF 3: Metadata of all topics; one of three brokers stops and starts",
+			Fresh: true, Config: cluster(3), Series: manyPartitions, Main: metadataCPU + atN,
+			Show: []string{
+				metadataCPU + at10N, shutdownTime + atN, shutdownTime + at10N,
+				startTime + atN, startTime + at10N, leadsTime + atN, leadsTime + at10N,
+			}},
+	}
 }
 
 func manyPartitions(ctx context.Context, t *harness.Target) error {
@@ -60,7 +66,8 @@ func measurePartitions(ctx context.Context, t *harness.Target, all []load.Partit
 	})
 }
 
-// restartLast stops and starts the last broker. In each round it leads its share, and has a batch to sync in each partition.
+// restartLast stops and starts the last broker. In each round it leads its share, and has a batch
+// to sync in each partition.
 func restartLast(ctx context.Context, t *harness.Target, all []load.Partition) (harness.Figures, error) {
 	if err := writeEach(ctx, all); err != nil {
 		return nil, err

@@ -24,8 +24,11 @@ const (
 )
 
 func transactionCases() []harness.Case {
-	return []harness.Case{{Name: "prod-transactions", Title: "one producer's transactions, back to back: RF 3, 4 of 30 partitions each, a read_committed consumer",
-		Config: warmHeap(cluster(3)), Series: backToBack, Main: harness.Commits, Show: []string{commitCPU, clientCores, jitCores}}}
+	return []harness.Case{
+		{Name: "prod-transactions",
+			Title:  "one producer's transactions, back to back: RF 3, 4 of 30 partitions each, a read_committed consumer",
+			Config: warmHeap(cluster(3)), Series: backToBack, Main: harness.Commits, Show: []string{commitCPU, clientCores, jitCores}},
+	}
 }
 
 // transactions counts the records of one topic.
@@ -47,7 +50,8 @@ func backToBack(ctx context.Context, t *harness.Target) error {
 	defer stopReading()
 	producers := make([]*kgo.Client, t.Size(settlingProducers, 2))
 	for i := range producers {
-		if producers[i], err = transactionalClient(ctx, t, fmt.Sprint("producer-", i), x.topic, kgo.ProducerLinger(time.Second)); err != nil {
+		if producers[i], err = transactionalClient(ctx, t, fmt.Sprint("producer-", i),
+			x.topic, kgo.ProducerLinger(time.Second)); err != nil {
 			return err
 		}
 		defer producers[i].Close()

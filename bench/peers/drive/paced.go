@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// pace sends each request when it is due, whatever the acknowledgements do: one thread for all connections, which take turns.
+// pace sends each request when it is due, whatever the acknowledgements do: one thread for all
+// connections, which take turns.
 func (l Load) pace(ctx context.Context, writers []*driven, start time.Time) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

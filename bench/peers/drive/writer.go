@@ -13,7 +13,8 @@ import (
 
 // Writer is a connection that sends requests. Send and Wait may be called from one goroutine each.
 type Writer interface {
-	// Send sends the next request. The first eight bytes of its records are the time it was due: Unix time in nanoseconds.
+	// Send sends the next request. The first eight bytes of its records are the time it was due:
+	// Unix time in nanoseconds.
 	Send(due time.Time) error
 	// Wait waits until all records of the oldest outstanding request are acknowledged.
 	Wait() error

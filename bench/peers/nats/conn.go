@@ -91,7 +91,8 @@ func (c *conn) next() (message, error) {
 	}
 }
 
-// message reads what follows "MSG subject sid [reply] bytes" or "HMSG subject sid [reply] headBytes bytes".
+// message reads what follows "MSG subject sid [reply] bytes" or "HMSG subject sid [reply] headBytes
+// bytes".
 func (c *conn) message(line []byte) (m message, err error) {
 	f := c.fields[:0]
 	for rest := bytes.TrimSpace(line); len(rest) > 0; {

@@ -12,8 +12,8 @@ import (
 	"gregor/bench/peers/drive"
 )
 
-// Fetch is a load of readers, each of which reads one stream from its start on: a pull consumer that acknowledges nothing,
-// which is how a Kafka consumer reads too.
+// Fetch is a load of readers, each of which reads one stream from its start on: a pull consumer
+// that acknowledges nothing, which is how a Kafka consumer reads too.
 type Fetch struct {
 	Streams
 	Readers int   // readers per stream

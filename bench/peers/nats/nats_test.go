@@ -42,7 +42,10 @@ func TestLoads(t *testing.T) {
 				t.Fatal(err)
 			}
 			record := bytes.Repeat([]byte("x"), 100)
-			p := Produce{Load: drive.Load{Conns: 2, InFlight: 4, PerRequest: 8, Time: time.Second}, Streams: streams, Mode: Mode(mode), Record: record}
+			p := Produce{
+				Load:    drive.Load{Conns: 2, InFlight: 4, PerRequest: 8, Time: time.Second},
+				Streams: streams, Mode: Mode(mode), Record: record,
+			}
 			made, err := p.Run(t.Context())
 			if err != nil {
 				t.Fatal(err)

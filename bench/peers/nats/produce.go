@@ -22,7 +22,8 @@ const (
 	Fast             // records form an endless batch (fast ingest), acknowledged periodically and in order
 )
 
-// Produce is a load of records for the streams, which take turns. The connections are to each server that leads streams.
+// Produce is a load of records for the streams, which take turns. The connections are to each
+// server that leads streams.
 type Produce struct {
 	drive.Load
 	Streams
@@ -60,7 +61,9 @@ func (p Produce) open(ctx context.Context, addr string, partitions []int, conn, 
 	if err != nil {
 		return nil, err
 	}
-	w := &writer{conn: c, mode: p.Mode, inbox: fmt.Sprintf("_INBOX.%d", conn), slots: drive.NewSlots(p.Slots(), p.PerRequest), count: p.Slots()}
+	w := &writer{
+		conn: c, mode: p.Mode, inbox: fmt.Sprintf("_INBOX.%d", conn), slots: drive.NewSlots(p.Slots(), p.PerRequest), count: p.Slots(),
+	}
 	if err := c.write("SUB " + w.inbox + ".> 1\r\n"); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
@@ -72,8 +75,10 @@ func (p Produce) open(ctx context.Context, addr string, partitions []int, conn, 
 			if p.Mode == Each {
 				f.add(fmt.Sprintf("PUB %s %s.", p.subject(partition), w.inbox), "", p.Record)
 			} else {
-				// The last token before the flow is the batch's name, which no other connection may have.
-				f.add(fmt.Sprintf("PUB %s %s.%d.%d-%d.%d.fail.", p.subject(partition), w.inbox, turn, conn, partition, p.PerRequest), ".1.$FI", p.Record)
+				// The last token before the flow is the batch's name, which no other connection may
+				// have.
+				f.add(fmt.Sprintf("PUB %s %s.%d.%d-%d.%d.fail.", p.subject(partition), w.inbox, turn, conn, partition, p.PerRequest),
+					".1.$FI", p.Record)
 			}
 		}
 		w.frames = append(w.frames, f)

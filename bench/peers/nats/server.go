@@ -28,7 +28,8 @@ type Server struct {
 	Addr, Name string
 }
 
-// Start starts a server, and returns when JetStream answers. A server of a cluster is ready when the others are: see Ready.
+// Start starts a server, and returns when JetStream answers. A server of a cluster is ready when
+// the others are: see Ready.
 func Start(ctx context.Context, o Options) (*Server, error) {
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return nil, err

@@ -2,7 +2,8 @@ package rabbitmq
 
 import "testing"
 
-// Confirms come in any order, some for all messages up to theirs; a request is done when all of its are, in order.
+// Confirms come in any order, some for all messages up to theirs; a request is done when all of its
+// are, in order.
 func TestConfirms(t *testing.T) {
 	c := newConfirms(3, 2) // requests 0, 1, 2 are messages 1-2, 3-4, 5-6
 	for i, step := range []struct {

@@ -2,7 +2,8 @@ package rabbitmq
 
 import "encoding/binary"
 
-// What both protocols have in common: big-endian numbers, and strings with their length before them.
+// What both protocols have in common: big-endian numbers, and strings with their length before
+// them.
 
 func u16(b []byte, v int) []byte { return binary.BigEndian.AppendUint16(b, uint16(v)) }
 func u32(b []byte, v int) []byte { return binary.BigEndian.AppendUint32(b, uint32(v)) }

@@ -11,8 +11,8 @@ import (
 	"gregor/bench/peers/drive"
 )
 
-// Publish is a load of persistent messages for the queues, which take turns: a request is that many messages for one queue,
-// written at once, and acknowledged when each of them is confirmed.
+// Publish is a load of persistent messages for the queues, which take turns: a request is that many
+// messages for one queue, written at once, and acknowledged when each of them is confirmed.
 type Publish struct {
 	drive.Load
 	Queues

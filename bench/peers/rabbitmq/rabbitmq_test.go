@@ -27,8 +27,8 @@ func start(t *testing.T) *Server {
 	return s
 }
 
-// free finds ports in a row that nobody listens on, below those that systems give to outgoing connections: the server takes
-// seconds until it listens.
+// free finds ports in a row that nobody listens on, below those that systems give to outgoing
+// connections: the server takes seconds until it listens.
 func free(t *testing.T, n int) int {
 	t.Helper()
 next:
@@ -113,7 +113,8 @@ func TestLoads(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got.Records < want || !c.framed && got.Bytes != size*got.Records || got.Bytes < size*got.Records || bytesEach < size*int(want) {
+			if got.Records < want || !c.framed && got.Bytes != size*got.Records ||
+				got.Bytes < size*got.Records || bytesEach < size*int(want) {
 				t.Errorf("read %+v of %d records, %d bytes of them", got, want, bytesEach)
 			}
 			if err := c.drop(); err != nil {

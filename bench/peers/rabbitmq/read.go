@@ -10,7 +10,8 @@ import (
 	"gregor/bench/peers/drive"
 )
 
-// Read is a load of readers, each of which reads one stream from its start on, chunk by chunk as the server stores them.
+// Read is a load of readers, each of which reads one stream from its start on, chunk by chunk as
+// the server stores them.
 type Read struct {
 	Streams
 	Readers int   // readers per stream

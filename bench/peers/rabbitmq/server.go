@@ -27,7 +27,8 @@ type Server struct {
 	epmd *harness.Process // Erlang's port mapper, which would otherwise outlive the server
 }
 
-// Start starts a server with the plugin for streams and without the one for management, whose statistics take time.
+// Start starts a server with the plugin for streams and without the one for management, whose
+// statistics take time.
 func Start(ctx context.Context, o Options) (_ *Server, err error) {
 	config := []string{
 		fmt.Sprintf("listeners.tcp.1 = 127.0.0.1:%d", o.Port),
@@ -39,7 +40,10 @@ func Start(ctx context.Context, o Options) (_ *Server, err error) {
 		"disk_free_limit.absolute = 500MB",
 		"heartbeat = 0",
 	}
-	files := map[string]string{"rabbitmq.conf": strings.Join(config, "\n") + "\n", "plugins": "[rabbitmq_stream].\n", ".erlang.cookie": "BENCHBENCHBENCHBENCH", "env": ""}
+	files := map[string]string{
+		"rabbitmq.conf": strings.Join(config, "\n") + "\n", "plugins": "[rabbitmq_stream].\n",
+		".erlang.cookie": "BENCHBENCHBENCHBENCH", "env": "",
+	}
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return nil, err
 	}

@@ -11,7 +11,8 @@ import (
 	"gregor/bench/peers/drive"
 )
 
-// Commands of the stream protocol, all of version 1: size, command, version, and a correlation id if it has an answer.
+// Commands of the stream protocol, all of version 1: size, command, version, and a correlation id
+// if it has an answer.
 const (
 	streamDeclarePublisher = 1
 	streamPublish          = 2

@@ -11,12 +11,13 @@ import (
 	"gregor/bench/peers/drive"
 )
 
-// Write is a load of records for the streams, which take turns: a request is a Publish of that many records for one stream.
+// Write is a load of records for the streams, which take turns: a request is a Publish of that many
+// records for one stream.
 type Write struct {
 	drive.Load
 	Streams
-	// Batched puts a request's records in one entry, which the server stores and confirms as one: the protocol's sub-entry
-	// batch, which is what a record batch is to Kafka.
+	// Batched puts a request's records in one entry, which the server stores and confirms as one:
+	// the protocol's sub-entry batch, which is what a record batch is to Kafka.
 	Batched bool
 	Record  []byte // each record; its first eight bytes are overwritten
 }

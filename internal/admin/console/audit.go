@@ -14,8 +14,9 @@ import (
 	"gregor/internal/registry/client"
 )
 
-// auditClient identifies the sender of a request for the audit log. The console records the browser's
-// address because the brokers see only the console's. user is empty if nobody is logged in.
+// auditClient identifies the sender of a request for the audit log. The console records the
+// browser's address because the brokers see only the console's. user is empty if nobody is logged
+// in.
 func auditClient(r *http.Request, user string) audit.Client {
 	client := audit.Client{ClientID: "gregor-console"}
 	if user != "" {
@@ -58,7 +59,8 @@ func (c *Console) auditAction(r *http.Request, user string, err error) {
 		e.Result = audit.Denied
 		e.Reason = denied.Error()
 	}
-	if status := client.Status(err); status == http.StatusUnauthorized || status == http.StatusForbidden || errors.Is(err, pages.ErrSharedLogin) {
+	if status := client.Status(err); status == http.StatusUnauthorized ||
+		status == http.StatusForbidden || errors.Is(err, pages.ErrSharedLogin) {
 		e.Result = audit.Denied
 	}
 	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() || errors.Is(err, client.ErrUnavailable) {

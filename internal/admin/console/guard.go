@@ -31,7 +31,8 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// console, the browser treats that site's requests as same-origin, and the origin check below
 	// passes.
 	case c.o.InsecureHost != nil && !c.o.InsecureHost(r):
-		http.Error(w, "The console does not answer under this name. Use localhost or its address, or add the name to web.allowed.hosts.", http.StatusForbidden)
+		http.Error(w, "The console does not answer under this name. Use localhost or its address, or add the name to web.allowed.hosts.",
+			http.StatusForbidden)
 	case c.open != nil && c.o.InsecureHost == nil && !config.IsLoopback((&url.URL{Host: r.Host}).Hostname()):
 		http.Error(w, "A console without login answers only as localhost. Use that name, or set web.console=login.", http.StatusForbidden)
 	case c.origins.Check(r) != nil || embedded(r):

@@ -22,9 +22,12 @@ import (
 // loginCooldown is the minimum pause after each login attempt, which slows down password guessing.
 const loginCooldown = 500 * time.Millisecond
 
-// PasswordMechanisms returns those of a listener's SASL mechanisms that the console can use, the strongest first.
+// PasswordMechanisms returns those of a listener's SASL mechanisms that the console can use, the
+// strongest first.
 func PasswordMechanisms(enabled []string) []string {
-	return slices.DeleteFunc([]string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}, func(m string) bool { return !slices.Contains(enabled, m) })
+	return slices.DeleteFunc([]string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}, func(m string) bool {
+		return !slices.Contains(enabled, m)
+	})
 }
 
 func mechanism(name, user, password string) sasl.Mechanism {
@@ -85,7 +88,8 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c.sessions.end(c.token(r))
-	schemas, _ := c.o.Registry.forUser(user, r.PostForm.Get("password"), c.schemaCache) // New has validated the options.
+	// New has validated the options.
+	schemas, _ := c.o.Registry.forUser(user, r.PostForm.Get("password"), c.schemaCache)
 	token, ok := c.sessions.add(user, kafka, schemas)
 	if !ok {
 		kafka.Close()

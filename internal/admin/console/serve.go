@@ -44,7 +44,8 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 		})
 		c.auditAction(r, s.user, refused)
 		if refused == nil && req.Answer == "" {
-			c.o.Logger.Info("console action", "action", req.Form.Get("action"), "page", r.URL.Path+view.With(req.Query), "user", view.Line(s.user, 100), "from", r.RemoteAddr)
+			c.o.Logger.Info("console action", "action", req.Form.Get("action"),
+				"page", r.URL.Path+view.With(req.Query), "user", view.Line(s.user, 100), "from", r.RemoteAddr)
 			http.Redirect(w, r, next, http.StatusSeeOther)
 			return
 		}

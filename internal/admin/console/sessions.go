@@ -58,7 +58,13 @@ func (all *sessions) add(user string, kafka *cluster.Client, schemas *pages.Sche
 		all.byToken = map[string]*session{}
 	}
 	token := rand.Text()
-	all.byToken[token] = &session{user: user, kafka: kafka, schemas: schemas, began: time.Now(), expiry: time.AfterFunc(sessionIdle, func() { all.end(token) })}
+	all.byToken[token] = &session{
+		user:    user,
+		kafka:   kafka,
+		schemas: schemas,
+		began:   time.Now(),
+		expiry:  time.AfterFunc(sessionIdle, func() { all.end(token) }),
+	}
 	return token, true
 }
 

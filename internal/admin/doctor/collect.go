@@ -161,7 +161,8 @@ func (v *visit) probe(ctx context.Context) {
 	}
 	if err != nil {
 		v.broker.Unreachable = v.Explain(err)
-		v.failed(errors.New("unreachable"), checkHealth, checkProblems, checkDisks, checkTiered, checkGroups, checkTransactions, checkSettings, checkClocks, checkFiles, inBundle)
+		v.failed(errors.New("unreachable"), checkHealth, checkProblems, checkDisks, checkTiered,
+			checkGroups, checkTransactions, checkSettings, checkClocks, checkFiles, inBundle)
 	}
 }
 

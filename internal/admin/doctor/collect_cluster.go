@@ -29,7 +29,8 @@ func (c *collector) readMetadata(resp *kmsg.MetadataResponse) {
 		c.addBroker(b.NodeID, b.Host, b.Port, b.Rack)
 	}
 	if len(resp.Brokers) == 0 {
-		c.recordGap("", errors.New("the metadata lists no broker"), checkListeners, checkHealth, checkProblems, checkDisks, checkGroups, checkTransactions, checkSettings, checkClocks, checkFiles)
+		c.recordGap("", errors.New("the metadata lists no broker"), checkListeners, checkHealth,
+			checkProblems, checkDisks, checkGroups, checkTransactions, checkSettings, checkClocks, checkFiles)
 	}
 	for _, t := range resp.Topics {
 		if t.Topic == nil || c.recordGap(named("topic", *t.Topic), kerr.ErrorForCode(t.ErrorCode), checksOfTopics()...) {
@@ -57,7 +58,9 @@ func (c *collector) addBroker(id int32, host string, port int32, rack *string) *
 	f := &c.facts
 	i, known := slices.BinarySearchFunc(f.Brokers, id, func(b *broker, id int32) int { return cmp.Compare(b.ID, id) })
 	if !known {
-		f.Brokers = slices.Insert(f.Brokers, i, &broker{ID: id, Host: host, Address: net.JoinHostPort(host, strconv.Itoa(int(port))), Rack: rack})
+		f.Brokers = slices.Insert(f.Brokers, i, &broker{
+			ID: id, Host: host, Address: net.JoinHostPort(host, strconv.Itoa(int(port))), Rack: rack,
+		})
 	}
 	return f.Brokers[i]
 }
@@ -90,9 +93,11 @@ func (c *collector) describeQuorum(ctx context.Context, conn *connection) error 
 	p, err := request.DescribeQuorum(ctx, conn, request.CodeOnly)
 	// A timeout also means that there is no active controller, because the broker holds the request
 	// while it looks for one.
-	if errors.Is(err, errTimeout) || errors.Is(err, kerr.RequestTimedOut) || errors.Is(err, kerr.NotController) || errors.Is(err, kerr.NotLeaderForPartition) {
+	if errors.Is(err, errTimeout) || errors.Is(err, kerr.RequestTimedOut) ||
+		errors.Is(err, kerr.NotController) || errors.Is(err, kerr.NotLeaderForPartition) {
 		c.facts.Quorum = &quorum{Leader: -1}
-		c.recordGap("", errors.New("without an active controller the metadata may be stale"), checkFenced, checkOffline, checkReplicas, checkMinISR)
+		c.recordGap("", errors.New("without an active controller the metadata may be stale"),
+			checkFenced, checkOffline, checkReplicas, checkMinISR)
 		return nil
 	}
 	if err != nil {

@@ -61,7 +61,9 @@ const (
 
 // listOffsets returns the offsets of partitions that the broker leads. A partition with an error is
 // omitted, and makes check incomplete.
-func (v *visit) listOffsets(ctx context.Context, led []ident.TopicPartition, timestamp int64, isolation int8, check string) (map[ident.TopicPartition]int64, error) {
+func (v *visit) listOffsets(
+	ctx context.Context, led []ident.TopicPartition, timestamp int64, isolation int8, check string,
+) (map[ident.TopicPartition]int64, error) {
 	if len(led) == 0 {
 		return nil, nil
 	}

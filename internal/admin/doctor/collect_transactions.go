@@ -25,7 +25,9 @@ func (v *visit) openTransactions(ctx context.Context, s *sample) error {
 			v.recordGap(named("topic", t.Topic), kerr.ErrorForCode(p.ErrorCode), checkTransactions)
 			for _, a := range p.ActiveProducers {
 				if a.CurrentTxnStartOffset >= 0 {
-					s.Open = append(s.Open, openTransaction{at(t.Topic, p.Partition), a.ProducerID, a.CurrentTxnStartOffset, a.LastTimestamp})
+					s.Open = append(s.Open, openTransaction{
+						at(t.Topic, p.Partition), a.ProducerID, a.CurrentTxnStartOffset, a.LastTimestamp,
+					})
 				}
 			}
 		}

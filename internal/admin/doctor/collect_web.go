@@ -65,7 +65,11 @@ func (v *visit) web(ctx context.Context) {
 		return
 	}
 	// Do not collect /debug/pprof/cmdline, because a command line may contain passwords.
-	for name, path := range map[string]string{"log.txt": "/debug/logs", "goroutines.txt": "/debug/pprof/goroutine?debug=1", "heap.pprof": "/debug/pprof/heap"} {
+	for name, path := range map[string]string{
+		"log.txt":        "/debug/logs",
+		"goroutines.txt": "/debug/pprof/goroutine?debug=1",
+		"heap.pprof":     "/debug/pprof/heap",
+	} {
 		body, code, err := s.get(ctx, path)
 		if code == http.StatusNotFound {
 			err = errors.New("no logs and profiles. Set web.debug.enable=true")

@@ -147,8 +147,8 @@ type transaction struct {
 	Partitions []ident.TopicPartition `json:"partitions"`
 }
 
-// clockOffset is how far a broker's clock is ahead of the local clock. It is a range, because the broker
-// read its clock at some point during the request.
+// clockOffset is how far a broker's clock is ahead of the local clock. It is a range, because the
+// broker read its clock at some point during the request.
 type clockOffset struct{ atLeast, atMost time.Duration }
 
 type fileUse struct{ open, limit float64 }

@@ -46,7 +46,8 @@ func judgeBalance(f *facts) (found findings) {
 			describeKind(health.Tally{Kind: health.MoveStalled}).Advice)
 	}
 	if len(b.running[0]) == 0 {
-		found.addAbout(affectedTopics(throttledTopics(f)), StatusNote, "Topics have the throttles of a reassignment, but none is running. They slow down replicas that catch up.",
+		found.addAbout(affectedTopics(throttledTopics(f)), StatusNote,
+			"Topics have the throttles of a reassignment, but none is running. They slow down replicas that catch up.",
 			"gregor balance --bootstrap-server HOST:PORT --cancel removes its own, and kafka-reassign-partitions --verify those of that tool.")
 	}
 	return found

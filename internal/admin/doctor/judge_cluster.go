@@ -9,7 +9,8 @@ func judgeListeners(f *facts) (found findings) {
 	owners := map[string]int32{}
 	for _, b := range f.Brokers {
 		if b.Unreachable != "" {
-			found.addNaming(Targets{Brokers: []int32{b.ID}}, StatusError, fmt.Sprintf("Broker %d cannot be reached at %s: %s.", b.ID, b.Address, b.Unreachable),
+			found.addNaming(Targets{Brokers: []int32{b.ID}}, StatusError,
+				fmt.Sprintf("Broker %d cannot be reached at %s: %s.", b.ID, b.Address, b.Unreachable),
 				"Start the broker. If it runs, check the firewall, and that its advertised.listeners has an address that clients can reach.")
 		}
 		if b.Fenced {
@@ -27,7 +28,8 @@ func judgeListeners(f *facts) (found findings) {
 func judgeFenced(f *facts) (found findings) {
 	for _, b := range f.Brokers {
 		if b.Fenced {
-			found.addNaming(Targets{Brokers: []int32{b.ID}}, StatusWarning, fmt.Sprintf("Broker %d is fenced: it leads no partitions, and clients do not see it.", b.ID),
+			found.addNaming(Targets{Brokers: []int32{b.ID}}, StatusWarning,
+				fmt.Sprintf("Broker %d is fenced: it leads no partitions, and clients do not see it.", b.ID),
 				"Start it. If it runs, read its log: it may be recovering, or cannot reach the controllers. "+
 					"If it is gone for good, move its replicas, then run kafka-cluster.sh unregister.")
 		}
@@ -57,7 +59,8 @@ func judgeQuorum(f *facts) (found findings) {
 		}
 	}
 	n := len(q.Voters)
-	found.addFor(behind, StatusWarning, fmt.Sprintf("Only %d of %d controllers are up to date, and the quorum needs %d.", n-len(behind), n, n/2+1),
+	found.addFor(behind, StatusWarning,
+		fmt.Sprintf("Only %d of %d controllers are up to date, and the quorum needs %d.", n-len(behind), n, n/2+1),
 		"Start those that are behind, or check their network and disks. Stop no other controller until they have caught up.")
 	if n > 0 && n%2 == 0 {
 		found.add(StatusNote, fmt.Sprintf("%d controllers survive no more failures than %d.", n, n-1),

@@ -40,15 +40,19 @@ func judgeGroups(f *facts) (found findings) {
 			found.addNaming(Targets{Groups: []string{name}}, StatusWarning, title+" is not ready, so it gets no tasks.",
 				"Check that its source topics exist and have matching numbers of partitions. The application's log has the reason.")
 		case before.rebalancing() && g.rebalancing():
-			found.addNaming(Targets{Groups: []string{name}}, severity, fmt.Sprintf("%s was rebalancing in both samples, %s apart.", title, f.interval),
+			found.addNaming(Targets{Groups: []string{name}}, severity,
+				fmt.Sprintf("%s was rebalancing in both samples, %s apart.", title, f.interval),
 				fmt.Sprintf("Look for a member that restarts or exceeds max.poll.interval.ms: %s --describe --members.", g.script()))
 		default:
 			stuck.Groups = []string{name}
-			found.addAbout(stuck, severity, fmt.Sprintf("%s has members and lag, but did not advance in %s for %s.", title, words.Count(len(stuck.lines), "partition"), f.interval),
-				fmt.Sprintf("Find the member with %s --describe, and read its log. If it rarely commits, use a longer --interval-ms.", g.script()))
+			found.addAbout(stuck, severity, fmt.Sprintf("%s has members and lag, but did not advance in %s for %s.",
+				title, words.Count(len(stuck.lines), "partition"), f.interval),
+				fmt.Sprintf("Find the member with %s --describe, and read its log. If it rarely commits, use a longer --interval-ms.",
+					g.script()))
 		}
 	}
-	found.addAbout(affected{idle, Targets{Groups: idle}}, StatusNote, "Groups without members have unread records.", "Start their consumers, or delete the groups that are no longer used.")
+	found.addAbout(affected{idle, Targets{Groups: idle}}, StatusNote, "Groups without members have unread records.",
+		"Start their consumers, or delete the groups that are no longer used.")
 	return found
 }
 

@@ -24,9 +24,11 @@ const (
 func judgeHealth(f *facts) (found findings) {
 	for _, b := range f.Brokers {
 		if why, refused := b.refusals["/health"]; refused {
-			found.add(StatusError, fmt.Sprintf("Broker %d is not healthy: %q.", b.ID, why), "Read its log, remove the cause, and restart it.")
+			found.add(StatusError, fmt.Sprintf("Broker %d is not healthy: %q.", b.ID, why),
+				"Read its log, remove the cause, and restart it.")
 		} else if why, refused := b.refusals["/ready"]; refused {
-			found.add(StatusWarning, fmt.Sprintf("Broker %d is not ready: %q.", b.ID, why), "Restart no other node until it is ready. If that takes long, read its log.")
+			found.add(StatusWarning, fmt.Sprintf("Broker %d is not ready: %q.", b.ID, why),
+				"Restart no other node until it is ready. If that takes long, read its log.")
 		}
 	}
 	return found
@@ -65,7 +67,8 @@ func judgeDisk(b *broker, d logDir, bytesPerSecond float64) (found findings) {
 	fullWithin := func(t time.Duration) bool { return bytesPerSecond > 0 && bytesPerSecond*t.Seconds() > free }
 	problem := fmt.Sprintf("Directory %q of %s has %s free (%.0f%%).", d.Path, b, words.Size(free), 100*share)
 	if fullWithin(diskNoteTime) {
-		problem += fmt.Sprintf(" At %s/s it is full in %s, unless retention deletes segments first.", words.Size(bytesPerSecond), roughly(free/bytesPerSecond))
+		problem += fmt.Sprintf(" At %s/s it is full in %s, unless retention deletes segments first.",
+			words.Size(bytesPerSecond), roughly(free/bytesPerSecond))
 	}
 	advice := spaceAdvice(b)
 	switch {

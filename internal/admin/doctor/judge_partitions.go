@@ -17,7 +17,8 @@ func judgeOffline(f *facts) (found findings) {
 			}
 		}
 	}
-	found.addAbout(offline, StatusError, fmt.Sprintf("%s without a leader: nobody can read or write there.", words.Count(len(offline.lines), "partition")),
+	found.addAbout(offline, StatusError,
+		fmt.Sprintf("%s without a leader: nobody can read or write there.", words.Count(len(offline.lines), "partition")),
 		"Start the brokers of the replicas, and check their disks. If they are gone for good, gregor recover --bootstrap-server HOST:PORT "+
 			"shows what would be lost without them. With --execute it elects leaders, as kafka-leader-election.sh --election-type unclean does.")
 	return found
@@ -41,7 +42,8 @@ func judgeReplicas(f *facts) (found findings) {
 		if slices.ContainsFunc(f.Brokers, func(b *broker) bool { return b.ID == id && b.Unreachable == "" }) {
 			advice = "After a restart or during a reassignment, wait. Otherwise check the broker's disks, network and replication throttles."
 		}
-		found.addAbout(behind[id], StatusWarning, fmt.Sprintf("Broker %d is out of sync in %s.", id, words.Count(len(behind[id].lines), "partition")), advice)
+		found.addAbout(behind[id], StatusWarning,
+			fmt.Sprintf("Broker %d is out of sync in %s.", id, words.Count(len(behind[id].lines), "partition")), advice)
 	}
 	return found
 }
@@ -73,11 +75,15 @@ func judgeMinISR(f *facts) (found findings) {
 		}
 	}
 	const addOrLower = "Add replicas with gregor balance --replication-factor, or lower min.insync.replicas with kafka-configs.sh."
-	found.addAbout(under, StatusError, fmt.Sprintf("%s below min.insync.replicas: writes with acks=all are refused.", words.Count(len(under.lines), "partition")),
+	found.addAbout(under, StatusError, fmt.Sprintf("%s below min.insync.replicas: writes with acks=all are refused.",
+		words.Count(len(under.lines), "partition")),
 		"Bring back the replicas that are out of sync. Lowering min.insync.replicas allows writes at once, with fewer copies.")
-	found.addAbout(affectedTopics(above), StatusWarning, "min.insync.replicas is above the replication factor: records cannot get that many copies.", addOrLower)
-	found.addAbout(affectedTopics(equal), StatusWarning, "min.insync.replicas equals the replication factor: writes with acks=all stop when one broker stops.", addOrLower)
-	found.addAbout(affectedTopics(weak), StatusNote, "min.insync.replicas is 1 with three or more replicas: acks=all may acknowledge a single copy.",
+	found.addAbout(affectedTopics(above), StatusWarning,
+		"min.insync.replicas is above the replication factor: records cannot get that many copies.", addOrLower)
+	found.addAbout(affectedTopics(equal), StatusWarning,
+		"min.insync.replicas equals the replication factor: writes with acks=all stop when one broker stops.", addOrLower)
+	found.addAbout(affectedTopics(weak), StatusNote,
+		"min.insync.replicas is 1 with three or more replicas: acks=all may acknowledge a single copy.",
 		"Set min.insync.replicas=2 with kafka-configs.sh, unless availability matters more than durability.")
 	found.addAbout(affectedTopics(single), StatusNote, "Topics with one replica are offline when their broker stops.",
 		"Add replicas with gregor balance --replication-factor if the records matter.")

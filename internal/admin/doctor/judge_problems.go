@@ -52,7 +52,11 @@ func describeKind(t health.Tally) health.Description {
 	if i := slices.IndexFunc(known, func(d health.Description) bool { return d.Kind == t.Kind }); i >= 0 {
 		return known[i]
 	}
-	return health.Description{Severity: t.Severity, Summary: t.Summary, Advice: "The node is newer than this program. Run the doctor of its version."}
+	return health.Description{
+		Severity: t.Severity,
+		Summary:  t.Summary,
+		Advice:   "The node is newer than this program. Run the doctor of its version.",
+	}
 }
 
 func statusOf(severity health.Severity) Status {

@@ -21,7 +21,9 @@ func openListeners(f *facts) (found findings) {
 		}
 	}
 	const advice = "Give the nodes a certificate or a login, and name those users in super.users instead."
-	found.addFor(open, StatusWarning, "User:ANONYMOUS is in super.users: everybody who reaches these listeners may do everything, whatever the ACLs say.", advice)
-	found.addFor(unsure, StatusNote, "User:ANONYMOUS is in super.users: these listeners are open to everybody, unless their own ssl.client.auth is required.", advice)
+	found.addFor(open, StatusWarning,
+		"User:ANONYMOUS is in super.users: everybody who reaches these listeners may do everything, whatever the ACLs say.", advice)
+	found.addFor(unsure, StatusNote,
+		"User:ANONYMOUS is in super.users: these listeners are open to everybody, unless their own ssl.client.auth is required.", advice)
 	return found
 }

@@ -10,7 +10,8 @@ import (
 )
 
 func judgeSettings(f *facts) findings {
-	return slices.Concat(openListeners(f), brokerContradictions(f), tooManyReplicas(f), cleanupDifferences(f), brokerDifferences(f), topicContradictions(f))
+	return slices.Concat(openListeners(f), brokerContradictions(f), tooManyReplicas(f),
+		cleanupDifferences(f), brokerDifferences(f), topicContradictions(f))
 }
 
 // above reports whether the setting first exceeds the setting second. A negative value means
@@ -63,7 +64,8 @@ func tooManyReplicas(f *facts) (found findings) {
 			n, _ := s.number(setting)
 			return n > int64(len(f.Brokers))
 		})
-		found.addFor(affected, StatusWarning, fmt.Sprintf("%s is above the number of brokers, %d: %s will fail.", setting, len(f.Brokers), user),
+		found.addFor(affected, StatusWarning,
+			fmt.Sprintf("%s is above the number of brokers, %d: %s will fail.", setting, len(f.Brokers), user),
 			fmt.Sprintf("Start more brokers, or lower %s.", setting))
 	}
 	check("default.replication.factor", "new topics")
@@ -91,7 +93,8 @@ func cleanupDifferences(f *facts) (found findings) {
 	}
 	for _, key := range differ.TopicKeys() {
 		if len(slices.Compact(values[key])) > 1 {
-			found.addFor(affected[key], StatusWarning, differ.BrokerKey(key)+" differs between brokers.", "Give it the same value on all brokers.")
+			found.addFor(affected[key], StatusWarning,
+				differ.BrokerKey(key)+" differs between brokers.", "Give it the same value on all brokers.")
 		}
 	}
 	return found
@@ -124,7 +127,8 @@ func brokerDifferences(f *facts) (found findings) {
 		}
 	}
 	if len(noRack) < len(f.Brokers) {
-		found.addFor(noRack, StatusWarning, "Some brokers have no rack: replicas may not be spread over racks.", "Set broker.rack on all brokers, or on none.")
+		found.addFor(noRack, StatusWarning, "Some brokers have no rack: replicas may not be spread over racks.",
+			"Set broker.rack on all brokers, or on none.")
 	}
 	return found
 }
@@ -133,7 +137,8 @@ func topicContradictions(f *facts) (found findings) {
 	found.addAbout(f.topicsWith(func(s settings) bool {
 		need, _ := s.number("min.insync.replicas")
 		return need > 1 && s["unclean.leader.election.enable"] == "true"
-	}), StatusWarning, "min.insync.replicas asks for durability, but unclean.leader.election.enable allows the loss of acknowledged records.",
+	}), StatusWarning,
+		"min.insync.replicas asks for durability, but unclean.leader.election.enable allows the loss of acknowledged records.",
 		"Set unclean.leader.election.enable=false with kafka-configs.sh.")
 	found.addAbout(f.topicsWith(func(s settings) bool { return s.above("max.message.bytes", "segment.bytes") }),
 		StatusNote, "max.message.bytes is above segment.bytes: a batch that is larger than a segment is refused.",

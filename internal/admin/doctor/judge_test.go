@@ -17,15 +17,23 @@ const nowMs = 1_000_000_000
 func healthy() *facts {
 	f := &facts{Time: time.UnixMilli(nowMs), interval: 10 * time.Second, Quorum: &quorum{Leader: 1}}
 	for id := int32(1); id <= 3; id++ {
-		b := &broker{ID: id, Address: fmt.Sprint("b:", id), Transactions: []transaction{}, settings: settings{}, clock: &clockOffset{}, files: &fileUse{10, 10000}}
+		b := &broker{
+			ID: id, Address: fmt.Sprint("b:", id), Transactions: []transaction{},
+			settings: settings{}, clock: &clockOffset{}, files: &fileUse{10, 10000},
+		}
 		for i := range b.Samples {
-			b.Samples[i] = sample{Time: f.Time.Add(time.Duration(i) * f.interval), Dirs: []logDir{{Path: "/d", TotalBytes: 100 << 30, FreeBytes: 50 << 30}}}
+			b.Samples[i] = sample{
+				Time: f.Time.Add(time.Duration(i) * f.interval), Dirs: []logDir{{Path: "/d", TotalBytes: 100 << 30, FreeBytes: 50 << 30}},
+			}
 		}
 		f.Brokers = append(f.Brokers, b)
 		f.Quorum.Voters = append(f.Quorum.Voters, voter{ID: id, CaughtUpMs: nowMs})
 	}
 	f.Brokers[0].ends = map[ident.TopicPartition]int64{at("t", 0): 10}
-	f.Topics = []*topic{{Name: "t", settings: settings{"min.insync.replicas": "2"}, Partitions: []partition{{at("t", 0), 1, []int32{1, 2, 3}, []int32{1, 2, 3}}}}}
+	f.Topics = []*topic{
+		{Name: "t", settings: settings{"min.insync.replicas": "2"},
+			Partitions: []partition{{at("t", 0), 1, []int32{1, 2, 3}, []int32{1, 2, 3}}}},
+	}
 	return f
 }
 
@@ -114,7 +122,9 @@ func TestEachFaultIsReportedByItsCheck(t *testing.T) {
 			f.Brokers[1].Transactions, f.gaps = nil, []gap{{checkTransactions, "broker 2", "why"}}
 		}, "transactions not checked", "broker 2: why."},
 		{"overdue", func() { coordinate(1e6) }, "transactions warning", "past their timeout"},
-		{"contradiction", func() { b.settings = settings{"broker.heartbeat.interval.ms": "9", "broker.session.timeout.ms": "8"} }, "settings warning", "fenced between"},
+		{"contradiction", func() {
+			b.settings = settings{"broker.heartbeat.interval.ms": "9", "broker.session.timeout.ms": "8"}
+		}, "settings warning", "fenced between"},
 		{"too few brokers", func() { b.settings["offsets.topic.replication.factor"] = "4" }, "settings warning", "groups will fail"},
 		{"difference", func() { b.settings["num.partitions"] = "4" }, "settings warning", "num.partitions differs"},
 		{"one rack", func() { b.Rack = new("a") }, "settings warning", "broker 2, broker 3"},
@@ -157,7 +167,9 @@ func (r Report) text() (text string) {
 
 func TestEveryKindIsAFinding(t *testing.T) {
 	for _, d := range health.Kinds() {
-		tally := health.Tally{Kind: d.Kind, Count: 1, Examples: []health.Example{{Subject: "orders-0", Detail: "the cause", AgeSeconds: 7200}}}
+		tally := health.Tally{
+			Kind: d.Kind, Count: 1, Examples: []health.Example{{Subject: "orders-0", Detail: "the cause", AgeSeconds: 7200}},
+		}
 		found := judgeProblems(&facts{Brokers: []*broker{{ID: 3, Problems: []health.Tally{tally}}}})
 		if len(found) != 1 || found[0].Advice != d.Advice || string(found[0].Severity) != string(d.Severity) {
 			t.Fatalf("%s gives %+v", d.Kind, found)
@@ -170,7 +182,8 @@ func TestEveryKindIsAFinding(t *testing.T) {
 
 func TestFindingsNameExactlyTheirPartitions(t *testing.T) {
 	f := healthy()
-	f.Topics[0].Partitions = append(f.Topics[0].Partitions, partition{at("t", 1), -1, []int32{1}, nil}, partition{at("t", 2), 1, []int32{1, 2}, []int32{1}})
+	f.Topics[0].Partitions = append(f.Topics[0].Partitions,
+		partition{at("t", 1), -1, []int32{1}, nil}, partition{at("t", 2), 1, []int32{1, 2}, []int32{1}})
 	f.Brokers[0].Problems = []health.Tally{{Kind: "new", Count: 2, Examples: []health.Example{{Subject: "t-0"}, {Subject: "/data/disk-1"}}}}
 	for index, found := range []findings{judgeProblems(f), judgeOffline(f), judgeReplicas(f)} {
 		if got, want := found[0].Targets.Partitions, at("t", int32(index)); len(got) != 1 || got[0] != want {

@@ -21,16 +21,18 @@ func judgeTransactions(f *facts) (found findings) {
 			}
 		}
 	}
-	found.addAbout(affected{overdue, Targets{Transactions: overdue}}, StatusWarning, "Transactions are past their timeout, and their coordinator has not ended them.",
+	found.addAbout(affected{overdue, Targets{Transactions: overdue}}, StatusWarning,
+		"Transactions are past their timeout, and their coordinator has not ended them.",
 		"Check that their partitions (kafka-transactions.sh describe) and __transaction_state have leaders and enough in-sync replicas.")
-	found.addAbout(hanging(f), StatusError, "Transactions hang: no coordinator knows them, and consumers with read_committed cannot pass them.",
+	found.addAbout(hanging(f), StatusError,
+		"Transactions hang: no coordinator knows them, and consumers with read_committed cannot pass them.",
 		"Confirm with kafka-transactions.sh find-hanging, as a user that may describe all transactional ids. "+
 			"Then run kafka-transactions.sh abort --topic TOPIC --partition N --start-offset OFFSET.")
 	return found
 }
 
-// hanging lists old transactions that are open in a partition and unknown to the coordinators. Age alone proves nothing,
-// because producers choose their timestamps.
+// hanging lists old transactions that are open in a partition and unknown to the coordinators. Age
+// alone proves nothing, because producers choose their timestamps.
 func hanging(f *facts) (list affected) {
 	for _, t := range f.Topics {
 		if t.Name == ident.TransactionsTopic && slices.ContainsFunc(t.Partitions, func(p partition) bool { return p.Leader < 0 }) {
@@ -52,7 +54,8 @@ func hanging(f *facts) (list affected) {
 			limitMs = defaultMaxTimeoutMs
 		}
 		for _, o := range b.Samples[1].Open {
-			if f.timeOnMs(b)-o.LastWriteMs > limitMs && !slices.Contains(known[o.ProducerID], o.TopicPartition) && slices.Contains(b.Samples[0].Open, o) {
+			if f.timeOnMs(b)-o.LastWriteMs > limitMs && !slices.Contains(known[o.ProducerID], o.TopicPartition) &&
+				slices.Contains(b.Samples[0].Open, o) {
 				list.addPartition(o.TopicPartition, fmt.Sprintf(" (producer %d, start offset %d)", o.ProducerID, o.StartOffset))
 			}
 		}

@@ -29,8 +29,14 @@ const (
 
 type entry = metadata.AccessControlEntryRecord
 
-func newEntry(n int, kind kmsg.ACLResourceType, name string, pattern kmsg.ACLResourcePatternType, principal, host string, op kmsg.ACLOperation, permission kmsg.ACLPermissionType) *entry {
-	return &entry{ID: metadata.UUID{byte(n >> 8), byte(n)}, ResourceType: int8(kind), ResourceName: name, PatternType: int8(pattern), Principal: principal, Host: host, Operation: int8(op), PermissionType: int8(permission)}
+func newEntry(
+	n int, kind kmsg.ACLResourceType, name string, pattern kmsg.ACLResourcePatternType,
+	principal, host string, op kmsg.ACLOperation, permission kmsg.ACLPermissionType,
+) *entry {
+	return &entry{
+		ID: metadata.UUID{byte(n >> 8), byte(n)}, ResourceType: int8(kind), ResourceName: name, PatternType: int8(pattern),
+		Principal: principal, Host: host, Operation: int8(op), PermissionType: int8(permission),
+	}
 }
 
 func added(all ...*entry) iter.Seq2[*entry, *entry] {
@@ -81,7 +87,8 @@ func TestDecideFollowsKafkasRules(t *testing.T) {
 		{client("User:bob", "::2"), read, topic, "*x", true},
 	} {
 		if got := x.Decide(c.who, c.op, c.kind, c.name).Allows(); got != c.want {
-			t.Errorf("%s from %s: %s of %s: %v, want %v", c.who.Principal, c.who.Addr, OperationName(c.op), Resource(c.kind, c.name), got, c.want)
+			t.Errorf("%s from %s: %s of %s: %v, want %v",
+				c.who.Principal, c.who.Addr, OperationName(c.op), Resource(c.kind, c.name), got, c.want)
 		}
 	}
 }
@@ -154,7 +161,10 @@ func TestIndexAgainstNaive(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(15, 300)) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		x, all := NewIndex(), naive{}
-		ops := []kmsg.ACLOperation{kmsg.ACLOperationAll, read, write, describe, kmsg.ACLOperationDelete, kmsg.ACLOperationAlterConfigs, kmsg.ACLOperationDescribeConfigs}
+		ops := []kmsg.ACLOperation{
+			kmsg.ACLOperationAll, read, write, describe, kmsg.ACLOperationDelete,
+			kmsg.ACLOperationAlterConfigs, kmsg.ACLOperationDescribeConfigs,
+		}
 		next := 0
 		for range 30 {
 			var changes [][2]*entry
@@ -167,8 +177,10 @@ func TestIndexAgainstNaive(t *testing.T) {
 			}
 			for range r.IntN(4) {
 				next++
-				e := newEntry(next, pick(r, topic, topic, topic, group, group, 99), pick(r, "a", "ab", "abc", "b", "ba", "*", "*"), pick(r, literal, prefixed),
-					pick(r, "User:a", "User:b", "User:*"), pick(r, "*", "*", "10.0.0.1", "10.0.0.0/8", "fe80::/16", "nowhere"), pick(r, ops...), pick(r, allow, allow, deny))
+				e := newEntry(next, pick(r, topic, topic, topic, group, group, 99),
+					pick(r, "a", "ab", "abc", "b", "ba", "*", "*"), pick(r, literal, prefixed),
+					pick(r, "User:a", "User:b", "User:*"), pick(r, "*", "*", "10.0.0.1", "10.0.0.0/8", "fe80::/16", "nowhere"),
+					pick(r, ops...), pick(r, allow, allow, deny))
 				changes = append(changes, [2]*entry{nil, e})
 				all = append(all, e)
 			}
@@ -185,7 +197,8 @@ func TestIndexAgainstNaive(t *testing.T) {
 				got := x.Decide(c, op, kind, name)
 				allowed, denied, guarded := all.decide(c, op, kind, name)
 				if got.Allows() != allowed || got.Denies() != denied || !denied && got.Guarded != guarded {
-					t.Fatalf("seed %d: %s of %s for %v: %+v, want allowed %v, denied %v, guarded %v\n%s", seed, OperationName(op), Resource(kind, name), c, got, allowed, denied, guarded, all)
+					t.Fatalf("seed %d: %s of %s for %v: %+v, want allowed %v, denied %v, guarded %v\n%s",
+						seed, OperationName(op), Resource(kind, name), c, got, allowed, denied, guarded, all)
 				}
 				if got, want := x.AllowsAny(c, write, kind), all.allowsAny(c, write, kind); got != want {
 					t.Fatalf("seed %d: WRITE of any %s for %v: %v, want %v\n%s", seed, kind, c, got, want, all)
@@ -193,7 +206,8 @@ func TestIndexAgainstNaive(t *testing.T) {
 				f := &Filter{
 					ResourceType: pick(r, kind, kmsg.ACLResourceTypeAny), ResourceName: pick(r, nil, &name, new("*")),
 					PatternType: pick(r, literal, prefixed, kmsg.ACLResourcePatternTypeAny, kmsg.ACLResourcePatternTypeMatch),
-					Principal:   pick(r, nil, &c.Principal), Operation: pick(r, op, kmsg.ACLOperationAny), PermissionType: kmsg.ACLPermissionTypeAny,
+					Principal:   pick(r, nil, &c.Principal), Operation: pick(r, op, kmsg.ACLOperationAny),
+					PermissionType: kmsg.ACLPermissionTypeAny,
 				}
 				if got, want := x.Select(f), all.selected(f); !slices.Equal(got, want) {
 					t.Fatalf("seed %d: %+v selects\n%swant\n%s", seed, f, naive(got), want)
@@ -310,7 +324,8 @@ func TestRangesAreParsedAsInKafka(t *testing.T) {
 	for text, want := range map[string]string{
 		"10.1.2.3/8": "10.1.2.3/8", "010.000.0.001/08": "10.0.0.1/8", "0.0.0.0/0": "0.0.0.0/0", "10.0.0.1/32": "10.0.0.1/32",
 		"fe80::/10": "fe80::/10", "::/0": "::/0",
-		"10.0.0.0/33": "", "10.0.0/8": "", "10.0.0.0/": "", "10.0.0.0/-1": "", "10.0.0.0/+8": "", "/8": "", "*/8": "", "256.0.0.0/8": "", "fe80::/129": "", "fe80::%eth0/10": "",
+		"10.0.0.0/33": "", "10.0.0/8": "", "10.0.0.0/": "", "10.0.0.0/-1": "", "10.0.0.0/+8": "",
+		"/8": "", "*/8": "", "256.0.0.0/8": "", "fe80::/129": "", "fe80::%eth0/10": "",
 		"10..0.0/8": "", "10.0.0.0/8/8": "",
 	} {
 		got, err := ParseRange(text)
@@ -326,7 +341,10 @@ func FuzzACL(f *testing.F) {
 	f.Add("*", "User:*", "*", int8(2), int8(4), int8(2), int8(2))
 	f.Add("", ":", "fe80::%x", int8(-1), int8(99), int8(-7), int8(0))
 	f.Fuzz(func(t *testing.T, name, principal, host string, kind, pattern, op, permission int8) {
-		e := &entry{ID: metadata.UUID{1}, ResourceType: kind, ResourceName: name, PatternType: pattern, Principal: principal, Host: host, Operation: op, PermissionType: permission}
+		e := &entry{
+			ID: metadata.UUID{1}, ResourceType: kind, ResourceName: name, PatternType: pattern,
+			Principal: principal, Host: host, Operation: op, PermissionType: permission,
+		}
 		x := NewIndex().With(added(e))
 		c := Client{principal, AddrOf("/" + host)}
 		d := x.Decide(c, kmsg.ACLOperation(op), topic, name)
@@ -341,7 +359,8 @@ func FuzzACL(f *testing.F) {
 				t.Errorf("%+v fits a client without an address", e)
 			}
 		}
-		if back := x.With(func(yield func(old, now *entry) bool) { yield(e, nil) }); back.Decide(c, kmsg.ACLOperation(op), topic, name).Guarded {
+		if back := x.With(func(yield func(old, now *entry) bool) { yield(e, nil) }); back.Decide(c,
+			kmsg.ACLOperation(op), topic, name).Guarded {
 			t.Errorf("%+v is still there", e)
 		}
 	})

@@ -28,8 +28,8 @@ func (x *Index) AllowsAny(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceT
 	return false
 }
 
-// isEffective reports whether an ALLOW ACL matches the client's address, and no DENY covers its whole
-// resource pattern.
+// isEffective reports whether an ALLOW ACL matches the client's address, and no DENY covers its
+// whole resource pattern.
 func (x *Index) isEffective(acl *metadata.AccessControlEntryRecord, c Client, op kmsg.ACLOperation) bool {
 	tree := x.tree(acl.ResourceType, acl.PatternType)
 	if from := hostsOf(acl.Host); tree == &x.unknown || !from.has(c.Addr) {
@@ -43,8 +43,8 @@ func (x *Index) isEffective(acl *metadata.AccessControlEntryRecord, c Client, op
 	return !denies(same) && !x.byType[acl.ResourceType].eachPrefix(acl.ResourceName, denies)
 }
 
-// matchExactly reports whether the rules contain an ALLOW or a DENY of op for the client. It ignores
-// implied operations.
+// matchExactly reports whether the rules contain an ALLOW or a DENY of op for the client. It
+// ignores implied operations.
 func (r rules) matchExactly(c Client, op kmsg.ACLOperation) (allowed, denied bool) {
 	principals := [...]string{c.Principal, anyPrincipal}
 	for _, principal := range principals {

@@ -35,7 +35,12 @@ func compareRights(a, b *metadata.AccessControlEntryRecord) int {
 
 // of yields the ACLs of a principal.
 func (p byPrincipal) of(principal string) iter.Seq[*metadata.AccessControlEntryRecord] {
-	first := &metadata.AccessControlEntryRecord{Principal: principal, ResourceType: math.MinInt8, Operation: math.MinInt8, PermissionType: math.MinInt8}
+	first := &metadata.AccessControlEntryRecord{
+		Principal:      principal,
+		ResourceType:   math.MinInt8,
+		Operation:      math.MinInt8,
+		PermissionType: math.MinInt8,
+	}
 	return func(yield func(*metadata.AccessControlEntryRecord) bool) {
 		p.AscendGreaterOrEqual(first, func(acl *metadata.AccessControlEntryRecord) bool {
 			return acl.Principal == principal && yield(acl)
@@ -44,7 +49,9 @@ func (p byPrincipal) of(principal string) iter.Seq[*metadata.AccessControlEntryR
 }
 
 // allowing yields the ACLs that allow a principal exactly this operation on resources of a type.
-func (p byPrincipal) allowing(principal string, op kmsg.ACLOperation, kind kmsg.ACLResourceType) iter.Seq[*metadata.AccessControlEntryRecord] {
+func (p byPrincipal) allowing(
+	principal string, op kmsg.ACLOperation, kind kmsg.ACLResourceType,
+) iter.Seq[*metadata.AccessControlEntryRecord] {
 	first := &metadata.AccessControlEntryRecord{
 		Principal: principal, ResourceType: int8(kind), Operation: int8(op), PermissionType: int8(kmsg.ACLPermissionTypeAllow),
 	}

@@ -52,8 +52,8 @@ func (x *Index) Decide(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceType
 	return d
 }
 
-// addPattern updates d with the rules of one resource pattern, and reports whether a rule denies the
-// operation.
+// addPattern updates d with the rules of one resource pattern, and reports whether a rule denies
+// the operation.
 func (d *Decision) addPattern(all rules, c Client, op kmsg.ACLOperation) (denied bool) {
 	d.Guarded = d.Guarded || len(all) > 0
 	return d.addRules(all.of(c.Principal), c.Addr, op) || c.Principal != anyPrincipal && d.addRules(all.of(anyPrincipal), c.Addr, op)
@@ -86,7 +86,8 @@ func implies(has, op kmsg.ACLOperation) bool {
 	}
 	switch op {
 	case kmsg.ACLOperationDescribe:
-		return has == kmsg.ACLOperationRead || has == kmsg.ACLOperationWrite || has == kmsg.ACLOperationDelete || has == kmsg.ACLOperationAlter
+		return has == kmsg.ACLOperationRead || has == kmsg.ACLOperationWrite ||
+			has == kmsg.ACLOperationDelete || has == kmsg.ACLOperationAlter
 	case kmsg.ACLOperationDescribeConfigs:
 		return has == kmsg.ACLOperationAlterConfigs
 	}

@@ -131,7 +131,8 @@ func (r rules) of(principal string) rules {
 	return r[first:last]
 }
 
-// eachPrefix calls look with the rules of each prefix of a name, the longest first, until look returns true.
+// eachPrefix calls look with the rules of each prefix of a name, the longest first, until look
+// returns true.
 func (p *patterns) eachPrefix(name string, look func(rules) bool) bool {
 	root := p.prefixed.Root()
 	for {

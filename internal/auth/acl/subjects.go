@@ -14,8 +14,8 @@ import (
 // subject's ACL.
 const SubjectPrefix = ":subject:"
 
-// TopicOfSubject returns T for the subjects T-key and T-value, and "" for all others. Subjects outside the default context begin with
-// a colon, so they have no topic.
+// TopicOfSubject returns T for the subjects T-key and T-value, and "" for all others. Subjects
+// outside the default context begin with a colon, so they have no topic.
 func TopicOfSubject(subject string) string {
 	topic, ok := strings.CutSuffix(subject, "-value")
 	if !ok {

@@ -46,7 +46,8 @@ func ResultOf(code int16) Result {
 	switch kerr.TypedErrorForCode(code) {
 	case nil:
 		return Success
-	case kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed,
+	case kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed,
+		kerr.GroupAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed,
 		kerr.DelegationTokenAuthorizationFailed, kerr.DelegationTokenOwnerMismatch, kerr.DelegationTokenRequestNotAllowed:
 		return Denied
 	case kerr.RequestTimedOut, kerr.NetworkException, kerr.UnknownServerError, kerr.KafkaStorageError, kerr.NotEnoughReplicasAfterAppend,
@@ -183,7 +184,9 @@ func (r *Resource) Size() int {
 // clip truncates the event's strings, except in Resources, and returns the event's estimated size.
 func (e *Event) clip() (size int) {
 	size = 8 * fieldBytes
-	for _, text := range []*string{&e.Principal, &e.Token, &e.TokenRequester, &e.ClientID, &e.ForwardedBy, &e.Mechanism, &e.Claimed, &e.Request, &e.Reason} {
+	for _, text := range []*string{
+		&e.Principal, &e.Token, &e.TokenRequester, &e.ClientID, &e.ForwardedBy, &e.Mechanism, &e.Claimed, &e.Request, &e.Reason,
+	} {
 		*text = Clip(*text)
 		size += len(*text)
 	}

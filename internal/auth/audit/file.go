@@ -20,7 +20,8 @@ type file struct {
 	settings Settings
 	log      *slog.Logger
 	faults   *health.Board
-	// handle is nil after a failed attempt to open the file again. It is atomic because Close may interrupt a Write to a pipe.
+	// handle is nil after a failed attempt to open the file again. It is atomic because Close may
+	// interrupt a Write to a pipe.
 	handle   atomic.Pointer[os.File]
 	stream   bool      // handle is stdout or stderr, and is never opened or closed
 	torn     bool      // the file ends with an incomplete line
@@ -161,7 +162,8 @@ func (f *file) appendTo(w io.Writer, lines [][]byte) (n, whole int, err error) {
 	return bytes.Count(text[first:written], []byte{'\n'}), whole, err
 }
 
-// rotate renames the file to NAME.1, and each old file to the next number. If that fails the file goes on growing, which loses nothing.
+// rotate renames the file to NAME.1, and each old file to the next number. If that fails the file
+// goes on growing, which loses nothing.
 func (f *file) rotate() {
 	if handle := f.handle.Load(); handle != nil {
 		_ = handle.Sync() // best effort: rotate even if the sync fails

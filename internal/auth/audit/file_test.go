@@ -14,10 +14,12 @@ import (
 	"gregor/test/kit"
 )
 
-// fileIn opens audit.log in a directory, with room for two lines of one letter and for two old files.
+// fileIn opens audit.log in a directory, with room for two lines of one letter and for two old
+// files.
 func fileIn(t *testing.T, dir string) (*file, *kit.Buffer) {
 	out := new(kit.Buffer)
-	f, err := openFile(Settings{File: filepath.Join(dir, "audit.log"), MaxFileBytes: 4, OldFiles: 2}, slog.New(slog.NewTextHandler(out, nil)))
+	f, err := openFile(Settings{File: filepath.Join(dir, "audit.log"), MaxFileBytes: 4, OldFiles: 2},
+		slog.New(slog.NewTextHandler(out, nil)))
 	kit.Must(t, err)
 	t.Cleanup(func() { _ = f.Close() })
 	return f, out

@@ -77,7 +77,8 @@ func (l *Log) ReportProblems(report health.Report) {
 	}
 }
 
-// Open opens the file and records the start of a node. Events for the topic wait until OpenTopic. A second call does nothing.
+// Open opens the file and records the start of a node. Events for the topic wait until OpenTopic. A
+// second call does nothing.
 func (l *Log) Open(node int32) error {
 	if l == nil || l.opened {
 		return nil

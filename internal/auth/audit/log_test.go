@@ -99,7 +99,8 @@ func TestOffCostsNothing(t *testing.T) {
 	l.Close()
 }
 
-// While the destination is away, floods fill only their own part of the queue, and all that is dropped is counted.
+// While the destination is away, floods fill only their own part of the queue, and all that is
+// dropped is counted.
 func TestFloodsDoNotPushOutOthers(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		defer func(old [lanes]int) { laneBytes = old }(laneBytes)
@@ -238,7 +239,9 @@ func TestUnavailableTopicLeavesTheStopItsTime(t *testing.T) {
 // For any client input, an event is one bounded line of printable JSON, and a short string is
 // preserved.
 func FuzzLine(f *testing.F) {
-	for _, text := range []string{"a\nb\r\"}\n{\"type\":\"stop\"}", "\xff\xc0", "\u0085\u2028\u202e\x7f\x1b[2J\U000e0001", "Zoë <&> 😀", strings.Repeat("€", 5000)} {
+	for _, text := range []string{
+		"a\nb\r\"}\n{\"type\":\"stop\"}", "\xff\xc0", "\u0085\u2028\u202e\x7f\x1b[2J\U000e0001", "Zoë <&> 😀", strings.Repeat("€", 5000),
+	} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

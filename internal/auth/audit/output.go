@@ -101,7 +101,8 @@ func (o *output) drain(ctx context.Context) {
 			continue
 		}
 		if now := time.Now(); now.After(warnAt) && ctx.Err() == nil {
-			o.log.Warn("cannot write the audit log: events wait in memory, and are dropped when the queue is full", "destination", o.name, "error", err.Error())
+			o.log.Warn("cannot write the audit log: events wait in memory, and are dropped when the queue is full",
+				"destination", o.name, "error", err.Error())
 			warned, warnAt = true, now.Add(warnEvery)
 		}
 		retries.Wait(ctx)

@@ -46,6 +46,7 @@ func (r *Receipt) Wait() {
 		return
 	}
 	for _, e := range r.events {
-		r.to.log.Warn("the audit log has not stored a change in time, so this line keeps the event", "destination", r.to.name, "event", string(e.line()))
+		r.to.log.Warn("the audit log has not stored a change in time, so this line keeps the event",
+			"destination", r.to.name, "event", string(e.line()))
 	}
 }

@@ -127,7 +127,8 @@ func (s *serverLogin) checkTicket(message []byte) ([]byte, error) {
 	return mutualReply(&req)
 }
 
-// verifyRequest decrypts the ticket and the authenticator, and checks their times and the types of all their keys.
+// verifyRequest decrypts the ticket and the authenticator, and checks their times and the types of
+// all their keys.
 func (a *Acceptor) verifyRequest(req *messages.APReq) error {
 	config := a.id.config
 	if err := config.checkEnctype("the ticket", req.Ticket.EncPart.EType); err != nil {
@@ -167,7 +168,8 @@ func mutualReply(req *messages.APReq) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	sealed, err := crypto.GetEncryptedData(asn1tools.AddASNAppTag(proof, asnAppTag.EncAPRepPart), req.Ticket.DecryptedEncPart.Key, keyusage.AP_REP_ENCPART, 0)
+	sealed, err := crypto.GetEncryptedData(asn1tools.AddASNAppTag(proof, asnAppTag.EncAPRepPart),
+		req.Ticket.DecryptedEncPart.Key, keyusage.AP_REP_ENCPART, 0)
 	if err != nil {
 		return nil, err
 	}

@@ -42,25 +42,37 @@ func manyKeys(t *testing.T) *keytab.Keytab {
 	return keys
 }
 
-// setUp writes krb5.conf with more lines in libdefaults, and a keytab. DIR in an option stands for their directory.
-func setUp(t *testing.T, keys *keytab.Keytab, lines string, options map[string]string, properties ...string) (Settings, []sasl.LoginModule) {
+// setUp writes krb5.conf with more lines in libdefaults, and a keytab. DIR in an option stands for
+// their directory.
+func setUp(
+	t *testing.T, keys *keytab.Keytab, lines string, options map[string]string, properties ...string,
+) (Settings, []sasl.LoginModule) {
 	dir := t.TempDir()
 	data, err := keys.Marshal()
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := map[string]string{"useKeyTab": "true", "keyTab": write(t, filepath.Join(dir, "my keytab"), string(data)), "principal": "kafka/host", "serviceName": "kafka"}
+	all := map[string]string{
+		"useKeyTab": "true", "keyTab": write(t, filepath.Join(dir, "my keytab"), string(data)),
+		"principal": "kafka/host", "serviceName": "kafka",
+	}
 	maps.Copy(all, options)
 	all["keyTab"] = strings.ReplaceAll(all["keyTab"], "DIR", dir)
-	conf := write(t, filepath.Join(dir, "krb5.conf"), "[libdefaults]\ndns_lookup_kdc = false\ndefault_realm = "+realm+"\n"+strings.ReplaceAll(lines, "DIR", dir))
-	return settingsOf(append(properties, ConfigKey, conf)...), []sasl.LoginModule{{Class: "com.sun.security.auth.module.Krb5LoginModule", Options: all}}
+	conf := write(t, filepath.Join(dir, "krb5.conf"),
+		"[libdefaults]\ndns_lookup_kdc = false\ndefault_realm = "+realm+"\n"+strings.ReplaceAll(lines, "DIR", dir))
+	return settingsOf(append(properties, ConfigKey, conf)...), []sasl.LoginModule{
+		{Class: "com.sun.security.auth.module.Krb5LoginModule", Options: all},
+	}
 }
 
 // firstMessage returns the first login message of the user ann. change may alter the authenticator
 // and the unencrypted part of the ticket.
-func firstMessage(t *testing.T, keys *keytab.Keytab, service string, enctype int32, change func(*messages.Ticket, *types.Authenticator)) []byte {
+func firstMessage(
+	t *testing.T, keys *keytab.Keytab, service string, enctype int32, change func(*messages.Ticket, *types.Authenticator),
+) []byte {
 	ann, now := types.NewPrincipalName(nametype.KRB_NT_PRINCIPAL, "ann"), time.Now().UTC()
-	issued, key, errTicket := messages.NewTicket(ann, realm, types.NewPrincipalName(nametype.KRB_NT_SRV_HST, service), realm, types.NewKrbFlags(),
+	issued, key, errTicket := messages.NewTicket(ann, realm,
+		types.NewPrincipalName(nametype.KRB_NT_SRV_HST, service), realm, types.NewKrbFlags(),
 		keys, enctype, 1, now, now, now.Add(time.Hour), now.Add(time.Hour))
 	authenticator, errAuthenticator := types.NewAuthenticator(realm, ann)
 	if change != nil {
@@ -105,7 +117,8 @@ func TestAcceptorHonoursKrb5ConfAndItsOptions(t *testing.T) {
 		{what: "AES-128", enctype: aes128},
 		{what: "a type that is not permitted", lines: "permitted_enctypes = aes -aes128-cts", enctype: aes128, want: "permitted_enctypes"},
 		{what: "a subkey", enctype: aes256, change: withSubkey},
-		{what: "a subkey that is not permitted", lines: "permitted_enctypes = aes256-cts", enctype: aes256, change: withSubkey, want: "subkey"},
+		{what: "a subkey that is not permitted", lines: "permitted_enctypes = aes256-cts",
+			enctype: aes256, change: withSubkey, want: "subkey"},
 		{what: "RC4", enctype: rc4, change: withSubkey, want: "allow_weak_crypto"},
 		{what: "RC4 where it is allowed", lines: "allow_weak_crypto = on", enctype: rc4, change: withSubkey},
 		{what: "a ticket with addresses", enctype: aes256, change: withAddress},
@@ -113,14 +126,18 @@ func TestAcceptorHonoursKrb5ConfAndItsOptions(t *testing.T) {
 		{what: "a late client and a small skew", lines: "clockskew = 1m", enctype: aes256, change: late, want: "clock skew"},
 		{what: "another version", enctype: aes256, change: func(t *messages.Ticket, _ *types.Authenticator) { t.EncPart.KVNO = 7 }},
 		{what: "a file: URL", options: map[string]string{"keyTab": "file://DIR/my%20keytab"}, enctype: aes256},
-		{what: "the default keytab", lines: "default_keytab_name = DIR/none FILE:DIR/my%20keytab", options: map[string]string{"keyTab": ""}, enctype: aes256},
+		{what: "the default keytab", lines: "default_keytab_name = DIR/none FILE:DIR/my%20keytab",
+			options: map[string]string{"keyTab": ""}, enctype: aes256},
 		{what: "another case", options: map[string]string{"principal": "kafka/HOST"}, enctype: aes256},
-		{what: "another case where it counts", options: map[string]string{"principal": "kafka/HOST"}, properties: []string{"jdk.security.krb5.name.case.sensitive", "true"},
-			enctype: aes256, want: "has no key of kafka/HOST"},
-		{what: "another realm", options: map[string]string{"principal": "kafka/host@" + otherRealm}, enctype: aes256, want: "has no key of kafka/host"},
+		{what: "another case where it counts", options: map[string]string{"principal": "kafka/HOST"},
+			properties: []string{"jdk.security.krb5.name.case.sensitive", "true"},
+			enctype:    aes256, want: "has no key of kafka/HOST"},
+		{what: "another realm", options: map[string]string{"principal": "kafka/host@" + otherRealm},
+			enctype: aes256, want: "has no key of kafka/host"},
 		{what: "Java's principal", properties: []string{"sun.security.krb5.principal", "http/host"}, service: "http", enctype: aes256},
 		{what: "any principal", options: map[string]string{"principal": "*"}, enctype: aes256},
-		{what: "any principal, and another service", options: map[string]string{"principal": "*"}, service: "http", enctype: aes256, want: "no key of the service kafka"},
+		{what: "any principal, and another service", options: map[string]string{"principal": "*"},
+			service: "http", enctype: aes256, want: "no key of the service kafka"},
 	} {
 		a, err := NewAcceptor(setUp(t, keys, test.lines, test.options, test.properties...))
 		if err == nil {

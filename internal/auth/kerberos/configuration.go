@@ -118,7 +118,8 @@ var durationForms = []*regexp.Regexp{
 	regexp.MustCompile(`^(?:(\d{1,4})d(?:ays?)?)?(?:(\d{1,6})h(?:ours?)?)?(?:(\d{1,7})m(?:in|inutes?)?)?(?:(\d{1,9})s(?:ec|econds?)?)?$`),
 }
 
-// parseDuration reads seconds (300, 0x12c), hours and minutes (10:30, 1-10:30:00), or units (1d 10h30m).
+// parseDuration reads seconds (300, 0x12c), hours and minutes (10:30, 1-10:30:00), or units (1d
+// 10h30m).
 func parseDuration(text string) (d time.Duration, ok bool) {
 	text = strings.ToLower(text)
 	number, base := text, 10

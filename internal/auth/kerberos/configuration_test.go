@@ -62,7 +62,9 @@ func TestFilesOfRealSystemsAreReadInAllEncodings(t *testing.T) {
 		}
 		text := string(data)
 		utf16 := "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
-		for i, saved := range []string{text, "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"), strings.ReplaceAll(text, "\n", "\r"), utf16, "# \xe4\n" + text} {
+		for i, saved := range []string{
+			text, "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"), strings.ReplaceAll(text, "\n", "\r"), utf16, "# \xe4\n" + text,
+		} {
 			if got := summary(settingsOf(ConfigKey, write(t, filepath.Join(t.TempDir(), "krb5.conf"), saved))); got != want {
 				t.Errorf("%s in form %d: got %s, want %s", name, i, got, want)
 			}
@@ -160,7 +162,8 @@ func TestEnctypeListsSelectOnlyAllowedTypes(t *testing.T) {
 
 func TestDurationsAndBooleansAreReadInAllSpellings(t *testing.T) {
 	for text, seconds := range map[string]time.Duration{
-		"0300": 300, "+30": 30, "0x12C": 300, "5m": 300, "1D 2h3m 4s": 93784, "10:30": 37800, "0:01:30": 90, "1-00:00:01": 86401, "2 minutes": 120,
+		"0300": 300, "+30": 30, "0x12C": 300, "5m": 300, "1D 2h3m 4s": 93784,
+		"10:30": 37800, "0:01:30": 90, "1-00:00:01": 86401, "2 minutes": 120,
 		"": -1, "-5": -1, "1 month": -1, "99999999999": -1,
 	} {
 		if got, ok := parseDuration(text); ok != (seconds >= 0) || ok && got != seconds*time.Second {
@@ -190,10 +193,12 @@ func TestHostGetsTheRealmOfItsClosestDomain(t *testing.T) {
 
 // FuzzProfile: no text makes the parser panic, or permits a weak type without allow_weak_crypto.
 func FuzzProfile(f *testing.F) {
-	f.Add("include x\n[libdefaults]*\nclockskew = \"1d\\t2h\"\npermitted_enctypes* = 'DEFAULT -rc4'\n[realms]\nA =\n{ kdc = [::1] a:1\nx = {\n}*\n}")
+	f.Add(
+		"include x\n[libdefaults]*\nclockskew = \"1d\\t2h\"\npermitted_enctypes* = 'DEFAULT -rc4'\n[realms]\nA =\n{ kdc = [::1] a:1\nx = {\n}*\n}")
 	f.Fuzz(func(t *testing.T, text string) {
 		c := configuration{Config: &config.Config{}, profile: newSection()}
-		if parseProfile(text, c.profile, func(string, bool) error { return nil }) != nil || c.readDefaults(c.profile.sub("libdefaults")) != nil {
+		if parseProfile(text, c.profile, func(string, bool) error { return nil }) != nil ||
+			c.readDefaults(c.profile.sub("libdefaults")) != nil {
 			return
 		}
 		kdcAddresses(listItems(c.profile.sub("realms").sub("A").value("kdc")))

@@ -42,7 +42,9 @@ func (id identity) cachePath() (string, error) {
 	}
 	kind, _, _ := strings.Cut(name, ":")
 	if slices.Contains([]string{"KCM", "KEYRING", "DIR", "API", "MEMORY", "MSLSA"}, kind) {
-		return "", fmt.Errorf("the tickets are in a cache of the kind %s, and only a file can be read; set KRB5CCNAME=FILE:/tmp/krb5cc_%d and run kinit", kind, os.Getuid())
+		return "", fmt.Errorf(
+			"the tickets are in a cache of the kind %s, and only a file can be read; set KRB5CCNAME=FILE:/tmp/krb5cc_%d and run kinit",
+			kind, os.Getuid())
 	}
 	return filePath(name), nil
 }

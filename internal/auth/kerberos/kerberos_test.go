@@ -34,14 +34,19 @@ func keysOf(t testing.TB, password string) *keytab.Keytab {
 func newAcceptor(t testing.TB, principal string, cut int) (*Acceptor, error) {
 	conf, file := filepath.Join(t.TempDir(), "krb5.conf"), filepath.Join(t.TempDir(), "keytab")
 	data, err := keysOf(t, "right").Marshal()
-	if err := errors.Join(err, os.WriteFile(file, data[:len(data)-cut], 0o600), os.WriteFile(conf, []byte("[libdefaults]\r\ndefault_realm = "+realm+"\r\n"), 0o600)); err != nil {
+	if err := errors.Join(err, os.WriteFile(file, data[:len(data)-cut], 0o600),
+		os.WriteFile(conf, []byte("[libdefaults]\r\ndefault_realm = "+realm+"\r\n"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	return NewAcceptor(func(name string) string { return map[string]string{ConfigKey: conf}[name] },
-		[]sasl.LoginModule{{Class: "com.sun.security.auth.module.Krb5LoginModule", Options: map[string]string{"useKeyTab": "true", "keyTab": file, "principal": principal}}})
+		[]sasl.LoginModule{
+			{Class: "com.sun.security.auth.module.Krb5LoginModule",
+				Options: map[string]string{"useKeyTab": "true", "keyTab": file, "principal": principal}},
+		})
 }
 
-// annWith is a client with a ticket as a KDC would issue it. Her authenticator always claims the server's realm.
+// annWith is a client with a ticket as a KDC would issue it. Her authenticator always claims the
+// server's realm.
 func annWith(t testing.TB, password, service, from string, valid time.Duration) *clientLogin {
 	ann, began := types.NewPrincipalName(nametype.KRB_NT_PRINCIPAL, "ann"), time.Now().UTC().Add(-2*time.Hour)
 	end := time.Now().UTC().Add(valid)
@@ -71,7 +76,8 @@ func TestOnlyAValidTicketLogsIn(t *testing.T) {
 		t.Fatal(err)
 	}
 	var sent [][]byte
-	if user, err := play(annWith(t, "right", "kafka/host", realm, time.Hour), a.Begin(), func(m []byte) { sent = append(sent, m) }); user != "ann" {
+	if user, err := play(annWith(t, "right", "kafka/host", realm, time.Hour),
+		a.Begin(), func(m []byte) { sent = append(sent, m) }); user != "ann" {
 		t.Fatalf("user %q: %v", user, err)
 	}
 	if _, _, err := a.Begin().Next(sent[0]); !strings.Contains(fmt.Sprint(err), "replay") {
@@ -111,7 +117,8 @@ func TestWrongKeytabIsRefused(t *testing.T) {
 }
 
 func TestRulesMapPrincipalsToUsers(t *testing.T) {
-	rules, err := parseRules(`RULE:[1:$1@$0](.*@A\.COM)s/@.*///L, RULE:[2:$1-$2](app-.*)s/\./_/g,RULE:[2:$2](db.*)s/\./_/U,RULE:[1:$1@$0](raw.*),DEFAULT`)
+	rules, err := parseRules(
+		`RULE:[1:$1@$0](.*@A\.COM)s/@.*///L, RULE:[2:$1-$2](app-.*)s/\./_/g,RULE:[2:$2](db.*)s/\./_/U,RULE:[1:$1@$0](raw.*),DEFAULT`)
 	if err != nil {
 		t.Fatal(err)
 	}

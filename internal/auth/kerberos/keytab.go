@@ -77,7 +77,8 @@ func (id identity) keyFor(t *messages.Ticket) (*keytab.Keytab, error) {
 	}
 	version, best := uint32(t.EncPart.KVNO), -1
 	for i, e := range keys.Entries {
-		named := strings.EqualFold(e.Principal.Realm, t.Realm) && slices.EqualFunc(e.Principal.Components, t.SName.NameString, strings.EqualFold)
+		named := strings.EqualFold(e.Principal.Realm, t.Realm) &&
+			slices.EqualFunc(e.Principal.Components, t.SName.NameString, strings.EqualFold)
 		if e.Key.KeyType != t.EncPart.EType || id.principal == anyPrincipal && !named {
 			continue
 		}

@@ -129,8 +129,8 @@ func (p *profileParser) line(line string) error {
 
 func (p *profileParser) current() *section { return p.open[len(p.open)-1] }
 
-// syntaxError returns a syntax error if this package uses the current section. Errors in other sections
-// are ignored, because those sections belong to other programs.
+// syntaxError returns a syntax error if this package uses the current section. Errors in other
+// sections are ignored, because those sections belong to other programs.
 func (p *profileParser) syntaxError(text string) error {
 	if !p.inUse {
 		return nil

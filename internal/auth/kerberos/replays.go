@@ -12,8 +12,8 @@ import (
 // permitted clock skew. Only logins with a valid ticket are stored.
 const maxLogins = 1 << 20
 
-// Replays remembers authenticators for as long as they are valid, so that a recorded login cannot be played again. The zero value is
-// ready for use.
+// Replays remembers authenticators for as long as they are valid, so that a recorded login cannot
+// be played again. The zero value is ready for use.
 type Replays struct {
 	mu                sync.Mutex
 	began             time.Time // start of the current period

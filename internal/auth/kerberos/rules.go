@@ -34,7 +34,8 @@ func parseRules(list string) (rules []rule, err error) {
 		}
 		m := ruleSyntax.FindStringSubmatch(text)
 		if m == nil {
-			return nil, fmt.Errorf("%s has the invalid rule %q; write DEFAULT, or a rule such as RULE:[1:$1@$0](.*@EXAMPLE.COM)s/@.*//", rulesKey, text)
+			return nil, fmt.Errorf("%s has the invalid rule %q; write DEFAULT, or a rule such as RULE:[1:$1@$0](.*@EXAMPLE.COM)s/@.*//",
+				rulesKey, text)
 		}
 		r := rule{parts: int(m[1][0] - '0'), format: m[2], to: m[5], letters: m[7]}
 		if r.pattern, err = javaregex.Compile(cmp.Or(m[3], ".*")); err != nil {

@@ -45,7 +45,8 @@ func readIdentity(s Settings, modules []sasl.LoginModule) (id identity, err erro
 	id.name, id.realm = types.ParseSPNString(id.principal)
 	id.realm = cmp.Or(id.realm, id.config.LibDefaults.DefaultRealm)
 	if id.realm == "" && id.principal != "" && id.principal != anyPrincipal {
-		return id, fmt.Errorf("the principal %s has no realm, and krb5.conf (%s) has no default_realm; write NAME@REALM", id.principal, ConfigKey)
+		return id, fmt.Errorf("the principal %s has no realm, and krb5.conf (%s) has no default_realm; write NAME@REALM",
+			id.principal, ConfigKey)
 	}
 	return id, nil
 }
@@ -59,8 +60,8 @@ func (id identity) String() string {
 
 func (id identity) has(option string) bool { return strings.EqualFold(id.options[option], "true") }
 
-// catchPanic calls f, and turns a panic into errMalformed. gokrb5 panics on some truncated input, so
-// untrusted bytes must be decoded inside catchPanic.
+// catchPanic calls f, and turns a panic into errMalformed. gokrb5 panics on some truncated input,
+// so untrusted bytes must be decoded inside catchPanic.
 func catchPanic(f func() error) (err error) {
 	defer func() {
 		if recover() != nil {

@@ -59,7 +59,8 @@ func (i *Initiator) ticketFor(host string) (ticket, error) {
 // host to, which must trust the client's realm directly.
 func (id identity) request(host string) (ticket, error) {
 	if len(id.config.LibDefaults.DefaultTGSEnctypeIDs) == 0 {
-		return ticket{}, errors.New("permitted_enctypes and default_tgs_enctypes in krb5.conf leave no type of AES, and only those are supported")
+		return ticket{},
+			errors.New("permitted_enctypes and default_tgs_enctypes in krb5.conf leave no type of AES, and only those are supported")
 	}
 	kdc, granting, err := id.login()
 	if err != nil {
@@ -85,7 +86,8 @@ func (id identity) request(host string) (ticket, error) {
 // exchange presents a ticket-granting ticket to a realm's KDC, and returns a ticket for the
 // service.
 func (id identity) exchange(kdc *client.Client, realm string, granting ticket, service types.PrincipalName) (ticket, error) {
-	if err := errors.Join(id.config.checkKDCs(realm), id.config.checkEnctype("the ticket-granting ticket", granting.key.KeyType)); err != nil {
+	if err := errors.Join(id.config.checkKDCs(realm),
+		id.config.checkEnctype("the ticket-granting ticket", granting.key.KeyType)); err != nil {
 		return ticket{}, err
 	}
 	_, r, err := kdc.TGSREQGenerateAndExchange(service, realm, granting.Ticket, granting.key, false)

@@ -21,7 +21,8 @@ import (
 
 const otherRealm = "OTHER.COM"
 
-// referringKDC is the KDC of two realms. The first refers every request for a service to the other. All its keys are the same.
+// referringKDC is the KDC of two realms. The first refers every request for a service to the other.
+// All its keys are the same.
 type referringKDC struct{ key types.EncryptionKey }
 
 func (k referringKDC) answer(request []byte) ([]byte, error) {
@@ -47,11 +48,13 @@ func (k referringKDC) answer(request []byte) ([]byte, error) {
 func (k referringKDC) issue(req messages.KDCReqBody, service types.PrincipalName, kind int, usage uint32) (messages.KDCRepFields, error) {
 	now := time.Now().UTC()
 	plain, err := (&messages.EncKDCRepPart{
-		Key: k.key, Nonce: req.Nonce, Flags: types.NewKrbFlags(), AuthTime: now, EndTime: now.Add(time.Hour), SRealm: req.Realm, SName: service,
+		Key: k.key, Nonce: req.Nonce, Flags: types.NewKrbFlags(), AuthTime: now,
+		EndTime: now.Add(time.Hour), SRealm: req.Realm, SName: service,
 	}).Marshal()
 	sealed, errSeal := crypto.GetEncryptedData(plain, k.key, usage, 1)
 	ticket := messages.Ticket{TktVNO: iana.PVNO, Realm: req.Realm, SName: service, EncPart: sealed} // a client cannot read it
-	return messages.KDCRepFields{PVNO: iana.PVNO, MsgType: kind, CRealm: realm, CName: req.CName, Ticket: ticket, EncPart: sealed}, errors.Join(err, errSeal)
+	return messages.KDCRepFields{PVNO: iana.PVNO, MsgType: kind, CRealm: realm,
+		CName: req.CName, Ticket: ticket, EncPart: sealed}, errors.Join(err, errSeal)
 }
 
 // startKDC starts a fake KDC, and returns the krb5.conf lines that point to it.
@@ -79,7 +82,8 @@ func startKDC(t *testing.T, keys *keytab.Keytab) string {
 			_, _ = conn.WriteTo(reply, from)
 		}
 	})
-	return fmt.Sprintf("udp_preference_limit = 4096\n[realms]\n%s = {\nkdc = %s\n}\n%s = {\nkdc = %[2]s\n}\n", realm, conn.LocalAddr(), otherRealm)
+	return fmt.Sprintf("udp_preference_limit = 4096\n[realms]\n%s = {\nkdc = %s\n}\n%s = {\nkdc = %[2]s\n}\n",
+		realm, conn.LocalAddr(), otherRealm)
 }
 
 func TestReferralsCanBeTurnedOff(t *testing.T) {

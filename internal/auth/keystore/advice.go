@@ -45,7 +45,8 @@ func (r *reader) convertPKCS12(cause string) error {
 	if r.wantsKeys {
 		return r.convert(cause, ".pem", " with "+r.Names.Type+"=PEM and "+r.Names.KeyPassword, command+" -in %s -out %s")
 	}
-	return r.convert(cause, ".pem", " with "+r.Names.Type+"=PEM, if all certificates in it are to be trusted", command+" -nokeys -in %s -out %s")
+	return r.convert(cause, ".pem", " with "+r.Names.Type+"=PEM, if all certificates in it are to be trusted",
+		command+" -nokeys -in %s -out %s")
 }
 
 // withConversion adds a conversion command to an unsupportedError. It returns other errors
@@ -81,7 +82,8 @@ func (r *reader) refuseDamagedBlock(b block) error {
 	if r.Path == "" || r.wantsKeys || b.lastLine <= b.firstLine {
 		return errors.New(cause + "; restore it")
 	}
-	return r.convert(cause, ".pem", ", if you cannot restore the block and do not need it", fmt.Sprintf("sed %d,%dd %%s >%%s", b.firstLine, b.lastLine))
+	return r.convert(cause, ".pem", ", if you cannot restore the block and do not need it",
+		fmt.Sprintf("sed %d,%dd %%s >%%s", b.firstLine, b.lastLine))
 }
 
 // needsNewKey is the error for a key or a certificate that no conversion makes usable.

@@ -48,7 +48,8 @@ type outline struct {
 	Signature asn1.RawValue
 }
 
-// readCertificate reads the certificate at the beginning of data. An error means that the bytes are damaged.
+// readCertificate reads the certificate at the beginning of data. An error means that the bytes are
+// damaged.
 func readCertificate(data []byte) (c *certificate, rest []byte, err error) {
 	if bytes.HasPrefix(data, []byte("-----")) { // some programs put PEM into a JKS store, and Java reads it
 		if b, _ := pem.Decode(data); b != nil {

@@ -10,7 +10,8 @@ import (
 	"gregor/test/kit/corpus"
 )
 
-// Each file of the corpus gives the keys, the trusted certificates or the refusal that the table has for it.
+// Each file of the corpus gives the keys, the trusted certificates or the refusal that the table
+// has for it.
 func TestCorpusMatchesItsVerdicts(t *testing.T) {
 	for _, c := range corpus.Cases(t) {
 		t.Run(c.String(), func(t *testing.T) {
@@ -27,7 +28,8 @@ func TestCorpusMatchesItsVerdicts(t *testing.T) {
 				t.Errorf("the message %q has the password", message)
 			}
 			javaUses := corpus.Usable(c.Java17) || corpus.Usable(c.Java25)
-			if javaUses && verdict == "refused" && !strings.Contains(message, " run: ") && !slices.Contains(beyondRepair, filepath.Base(c.Path)) {
+			if javaUses && verdict == "refused" && !strings.Contains(message, " run: ") &&
+				!slices.Contains(beyondRepair, filepath.Base(c.Path)) {
 				t.Errorf("Java uses the file, and the refusal %q has no command", message)
 			}
 		})
@@ -42,7 +44,8 @@ var beyondRepair = []string{"key-of-another.pem", "keytool-trust-brainpool.jks"}
 // A trust store that works in Apache Kafka trusts no more here.
 func TestCorpusTrustsNoMoreThanJava(t *testing.T) {
 	for _, c := range corpus.Cases(t) {
-		// Of several certificates in one line Kafka's regular expression finds only the last, although all were listed to be trusted.
+		// Of several certificates in one line Kafka's regular expression finds only the last,
+		// although all were listed to be trusted.
 		inOneLine := filepath.Base(c.Path) == "continued-several.properties"
 		if c.Use == "keys" || !corpus.Usable(c.Java25) || !corpus.Usable(c.Ours) || inOneLine {
 			continue

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// fuzzStore reads any content as both kinds of store. Without a password no MAC keeps the fuzzer from the entries.
+// fuzzStore reads any content as both kinds of store. Without a password no MAC keeps the fuzzer
+// from the entries.
 func fuzzStore(f *testing.F, seeds ...string) {
 	for _, name := range seeds {
 		f.Add(corpusFile(f, name), "secret")
@@ -15,7 +16,9 @@ func fuzzStore(f *testing.F, seeds ...string) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte, password string) {
 		for _, wantsKeys := range []bool{true, false} {
-			r := &reader{Store: Store{Path: "file", Password: password, KeyPassword: "secret"}, wantsKeys: wantsKeys, iterationsLeft: 20_000}
+			r := &reader{
+				Store: Store{Path: "file", Password: password, KeyPassword: "secret"}, wantsKeys: wantsKeys, iterationsLeft: 20_000,
+			}
 			all, err := r.parse(data)
 			if err != nil {
 				continue
@@ -45,11 +48,13 @@ func FuzzJKS(f *testing.F) {
 }
 
 func FuzzPKCS12(f *testing.F) {
-	fuzzStore(f, "keytool-all.p12", "openssl-plain.p12", "openssl-no-mac.p12", "openssl-legacy.p12", "go-pbmac1.p12", "keytool25-cacerts.p12", "nss.p12")
+	fuzzStore(f, "keytool-all.p12", "openssl-plain.p12", "openssl-no-mac.p12",
+		"openssl-legacy.p12", "go-pbmac1.p12", "keytool25-cacerts.p12", "nss.p12")
 }
 
 func FuzzPEM(f *testing.F) {
-	fuzzStore(f, "key-negative-serial.pem", "traditional-ec-3des.pem", "trust-settings.pem", "pkcs7-chain.pem", "escaped.properties", "trust-pkcs7.der")
+	fuzzStore(f, "key-negative-serial.pem", "traditional-ec-3des.pem",
+		"trust-settings.pem", "pkcs7-chain.pem", "escaped.properties", "trust-pkcs7.der")
 }
 
 func FuzzPrivateKey(f *testing.F) {

@@ -209,6 +209,7 @@ func deriveJCEKS(password string, salt []byte, iterations int) (key, iv []byte) 
 	if bytes.Equal(first, second) {
 		slices.Reverse(first)
 	}
-	out := append(rehash(md5.New(), first, []byte(password), iterations), rehash(md5.New(), slices.Clone(second), []byte(password), iterations)...)
+	out := append(rehash(md5.New(), first, []byte(password), iterations),
+		rehash(md5.New(), slices.Clone(second), []byte(password), iterations)...)
 	return out[:24], out[24:]
 }

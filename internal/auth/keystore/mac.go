@@ -68,7 +68,8 @@ func (r *reader) newPBMAC1(der []byte, password string) (hash.Hash, error) {
 	}
 	newHash := hashOfHMAC(parameters.MAC.Algorithm.String())
 	if newHash == nil || parameters.KDF.Algorithm.String() != oidPBKDF2 {
-		return nil, unsupportedError(fmt.Sprintf("its MAC has the algorithms %s and %s, which are not supported", parameters.KDF.Algorithm, parameters.MAC.Algorithm))
+		return nil, unsupportedError(fmt.Sprintf("its MAC has the algorithms %s and %s, which are not supported",
+			parameters.KDF.Algorithm, parameters.MAC.Algorithm))
 	}
 	if err := unmarshalBER(parameters.KDF.Parameters.FullBytes, &kdf); err != nil {
 		return nil, err

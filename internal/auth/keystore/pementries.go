@@ -75,7 +75,8 @@ func (r *reader) pemCertificates(blocks []block) ([]*certificate, error) {
 	// Kafka ignores PKCS7 blocks. A trust store that works in Kafka must not trust more
 	// certificates in gregor.
 	if !r.wantsKeys && len(certs) > 0 && len(bundled) > 0 {
-		r.warn("its PKCS7 blocks are not trusted, as in Apache Kafka; to trust them, replace them with what openssl pkcs7 -print_certs prints")
+		r.warn(
+			"its PKCS7 blocks are not trusted, as in Apache Kafka; to trust them, replace them with what openssl pkcs7 -print_certs prints")
 		return certs, nil
 	}
 	return append(certs, bundled...), nil

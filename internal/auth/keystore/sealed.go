@@ -31,7 +31,8 @@ func skipSealedObject(in *cryptobyte.String) bool {
 	return ok
 }
 
-// skipClasses skips the descriptions of a class and its superclasses, and returns the number of their fields.
+// skipClasses skips the descriptions of a class and its superclasses, and returns the number of
+// their fields.
 func skipClasses(in *cryptobyte.String) (fields int, ok bool) {
 	for {
 		var (

@@ -61,7 +61,8 @@ type entries struct {
 type keyEntry struct {
 	alias string
 	key   block
-	// own is the certificate that the store assigns to the key. It is nil if the store assigns none.
+	// own is the certificate that the store assigns to the key. It is nil if the store assigns
+	// none.
 	own *certificate
 	// certificates are the candidates for the key's chain.
 	certificates []*certificate
@@ -95,7 +96,8 @@ func (r *reader) read() (*entries, error) {
 	case "BCFKS":
 		return nil, r.refuseBCFKS()
 	case "PKCS11":
-		return nil, fmt.Errorf("%s=PKCS11 is not supported: keys in a hardware module cannot be used; use a file of the type PKCS12 or PEM", r.Names.Type)
+		return nil, fmt.Errorf("%s=PKCS11 is not supported: keys in a hardware module cannot be used; use a file of the type PKCS12 or PEM",
+			r.Names.Type)
 	}
 	if r.Path == "" {
 		if len(r.Certificates)+len(r.PrivateKey) > MaxBytes {

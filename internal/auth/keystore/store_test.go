@@ -31,7 +31,8 @@ func wantError(t *testing.T, err error, part string) {
 	}
 }
 
-// A program that embeds a broker does not get the godebug line of our go.mod. Its stores work all the same.
+// A program that embeds a broker does not get the godebug line of our go.mod. Its stores work all
+// the same.
 func TestNegativeSerialIsReadWithoutGODEBUG(t *testing.T) {
 	t.Setenv("GODEBUG", "x509negativeserial=0")
 	s := Store{Path: corpusPath("key-negative-serial.pem")}
@@ -68,7 +69,8 @@ func TestChangedStoreGivesNothingElse(t *testing.T) {
 			changed[i] ^= 1
 			for _, damaged := range [][]byte{changed, data[:i]} {
 				got, err := (&reader{Store: Store{Password: "secret"}, iterationsLeft: 1000}).parse(damaged)
-				// Some bytes of PKCS12 are outside the MAC and mean nothing, such as the empty parameters of its hash.
+				// Some bytes of PKCS12 are outside the MAC and mean nothing, such as the empty
+				// parameters of its hash.
 				if err == nil && (len(got.trusted) != len(want.trusted) || !bytes.Equal(got.trusted[0].raw, want.trusted[0].raw)) {
 					t.Fatalf("%s gives other certificates after damage to byte %d", name, i)
 				}
@@ -77,7 +79,8 @@ func TestChangedStoreGivesNothingElse(t *testing.T) {
 	}
 }
 
-// A certificate that is not in DER is left out of a trust store like any other that Go cannot read, and the rest is trusted.
+// A certificate that is not in DER is left out of a trust store like any other that Go cannot read,
+// and the rest is trusted.
 func TestCertificateInBERIsLeftOut(t *testing.T) {
 	text := corpusFile(t, "trust.pem")
 	first, rest := pem.Decode(text)
@@ -85,7 +88,8 @@ func TestCertificateInBERIsLeftOut(t *testing.T) {
 	first.Bytes = append(append([]byte{tagSequence, 0x80}, content...), 0, 0)
 	certs, warnings, err := Store{Certificates: string(pem.EncodeToMemory(first)) + string(rest)}.Trusted(x509.ExtKeyUsageClientAuth)
 	if err != nil || len(certs) != 1 || len(warnings) != 1 || !strings.Contains(warnings[0], `"CN=root" is not trusted`) {
-		t.Errorf("got %d certificates, the warnings %q and the error %v; want one certificate and a warning about the other", len(certs), warnings, err)
+		t.Errorf("got %d certificates, the warnings %q and the error %v; want one certificate and a warning about the other",
+			len(certs), warnings, err)
 	}
 }
 
@@ -106,13 +110,15 @@ func TestDamagedPEMIsReportedWithItsLine(t *testing.T) {
 	}
 }
 
-// A certificate with a # before its BEGIN line is not trusted. A comment that ends up in the same line does not hide one.
+// A certificate with a # before its BEGIN line is not trusted. A comment that ends up in the same
+// line does not hide one.
 func TestCommentedOutCertificateIsNotTrusted(t *testing.T) {
 	text := string(corpusFile(t, "trust.pem"))
 	for prefix, want := range map[string]int{"#": 1, "# ": 1, "# Our root ": 2, "#\n": 2} {
 		certs, warnings, err := Store{Certificates: prefix + text}.Trusted(x509.ExtKeyUsageServerAuth)
 		if err != nil || len(certs) != want || len(warnings) != 2-want {
-			t.Errorf("after %q: %d certificates, the warnings %q and the error %v; want %d certificates", prefix, len(certs), warnings, err, want)
+			t.Errorf("after %q: %d certificates, the warnings %q and the error %v; want %d certificates",
+				prefix, len(certs), warnings, err, want)
 		}
 	}
 }

@@ -57,7 +57,8 @@ func (r *reader) trustedCertificates(all *entries, usage x509.ExtKeyUsage) ([]*x
 			seen[string(c.raw)] = true
 			certs = append(certs, c.parsed)
 			if algorithm := c.parsed.PublicKeyAlgorithm; algorithm == x509.UnknownPublicKeyAlgorithm || algorithm == x509.DSA {
-				r.warn("peers with a certificate signed by %q are refused: its key is of the type %s, which Go cannot verify", c.name, keyTypeName(c.keyAlgorithm))
+				r.warn("peers with a certificate signed by %q are refused: its key is of the type %s, which Go cannot verify",
+					c.name, keyTypeName(c.keyAlgorithm))
 			}
 		}
 	}
@@ -65,9 +66,11 @@ func (r *reader) trustedCertificates(all *entries, usage x509.ExtKeyUsage) ([]*x
 	case usable:
 		return certs, nil
 	case first.parsed == nil:
-		return nil, fmt.Errorf("it holds no certificate that can be used: %q cannot be read: %w; the authority needs a new certificate", first.name, first.err)
+		return nil, fmt.Errorf("it holds no certificate that can be used: %q cannot be read: %w; the authority needs a new certificate",
+			first.name, first.err)
 	}
-	return nil, r.convert("the settings in its blocks TRUSTED CERTIFICATE allow none of them for TLS", ".pem", ", if they are to be trusted all the same",
+	return nil, r.convert("the settings in its blocks TRUSTED CERTIFICATE allow none of them for TLS",
+		".pem", ", if they are to be trusted all the same",
 		"openssl crl2pkcs7 -nocrl -certfile %s | openssl pkcs7 -print_certs -out %s")
 }
 
@@ -98,7 +101,8 @@ func (r *reader) refuseEmptyTrust(all *entries) error {
 	case all.locked:
 		return fmt.Errorf("its certificates are encrypted; set %s", r.Names.Password)
 	case len(all.unmarked) > 0:
-		return r.convertPKCS12("none of its certificates is marked as trusted (keytool sets that mark, openssl does not), so Java too would trust nobody")
+		return r.convertPKCS12(
+			"none of its certificates is marked as trusted (keytool sets that mark, openssl does not), so Java too would trust nobody")
 	}
 	return errors.New("it holds no certificate")
 }
@@ -121,13 +125,16 @@ func (r *reader) warnOfUntrusted(all *entries, anchors []*certificate) {
 			inChain[string(c.raw)] = true
 		}
 		if len(issuers) > 0 && !slices.ContainsFunc(issuers, isTrusted) {
-			r.warn("for a private key, only its own certificate %q is trusted, as in Java; to trust its authority %q too, add that with keytool -importcert",
+			r.warn(
+				"for a private key, only its own certificate %q is trusted, as in Java; to trust its authority %q too, add that with keytool -importcert",
 				key.own.name, issuers[len(issuers)-1].name)
 		}
 	}
 	for _, c := range all.unmarked {
 		if !isTrusted(c) && !inChain[string(c.raw)] {
-			r.warn("the certificate %q is not marked as trusted, so it is not trusted, as in Java; to trust it, add it with keytool -importcert", c.name)
+			r.warn(
+				"the certificate %q is not marked as trusted, so it is not trusted, as in Java; to trust it, add it with keytool -importcert",
+				c.name)
 		}
 	}
 }

@@ -39,7 +39,8 @@ type Client struct {
 // value of sasl.mechanism.inter.broker.protocol or sasl.mechanism.controller.protocol.
 func NewClient(v *config.Values, listener, mechanism string) (*Client, error) {
 	if !slices.Contains(sasl.Mechanisms, mechanism) {
-		return nil, fmt.Errorf("SASL mechanism %s for connections to listener %s is not supported; use %s", mechanism, listener, strings.Join(sasl.Mechanisms, ", "))
+		return nil, fmt.Errorf("SASL mechanism %s for connections to listener %s is not supported; use %s",
+			mechanism, listener, strings.Join(sasl.Mechanisms, ", "))
 	}
 	s := settings{v, listener, mechanism}
 	modules, err := s.modules()
@@ -121,7 +122,9 @@ func (c *Client) Login(ctx context.Context, conn net.Conn, host string) (session
 
 // Exchange is like Login, but leaves the I/O to the caller: ask must send a request and wait for
 // its response.
-func (c *Client) Exchange(ctx context.Context, host string, ask func(kmsg.Request) (kmsg.Response, error)) (session time.Duration, err error) {
+func (c *Client) Exchange(
+	ctx context.Context, host string, ask func(kmsg.Request) (kmsg.Response, error),
+) (session time.Duration, err error) {
 	hello := kmsg.NewPtrSASLHandshakeRequest()
 	hello.Version, hello.Mechanism = 1, c.mechanism
 	resp, err := ask(hello)
@@ -129,7 +132,8 @@ func (c *Client) Exchange(ctx context.Context, host string, ask func(kmsg.Reques
 		return 0, err
 	}
 	if h := resp.(*kmsg.SASLHandshakeResponse); h.ErrorCode == kerr.UnsupportedSaslMechanism.Code {
-		return 0, fmt.Errorf("%w: the other node does not offer the mechanism %s; it offers %s", ErrLogin, c.mechanism, strings.Join(h.SupportedMechanisms, ", "))
+		return 0, fmt.Errorf("%w: the other node does not offer the mechanism %s; it offers %s",
+			ErrLogin, c.mechanism, strings.Join(h.SupportedMechanisms, ", "))
 	} else if h.ErrorCode != 0 {
 		return 0, fmt.Errorf("%w: %w", ErrLogin, kerr.ErrorForCode(h.ErrorCode))
 	}

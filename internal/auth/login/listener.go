@@ -45,11 +45,13 @@ func NewListener(v *config.Values, name string, image func() *metadata.Image) (*
 	}
 	enabled, _ := mechanisms.([]string)
 	if len(enabled) == 0 {
-		return l, fmt.Errorf("listener %s: sasl.enabled.mechanisms is empty, so nobody could log in; set it to %s", name, strings.Join(sasl.Mechanisms, ", "))
+		return l, fmt.Errorf("listener %s: sasl.enabled.mechanisms is empty, so nobody could log in; set it to %s",
+			name, strings.Join(sasl.Mechanisms, ", "))
 	}
 	for _, mechanism := range enabled {
 		if !slices.Contains(sasl.Mechanisms, mechanism) {
-			return l, fmt.Errorf("listener %s: sasl.enabled.mechanisms has %s, which is not supported; use %s", name, mechanism, strings.Join(sasl.Mechanisms, ", "))
+			return l, fmt.Errorf("listener %s: sasl.enabled.mechanisms has %s, which is not supported; use %s",
+				name, mechanism, strings.Join(sasl.Mechanisms, ", "))
 		}
 		s := settings{v, name, mechanism}
 		lifetime, err := s.number("connections.max.reauth.ms")

@@ -20,7 +20,9 @@ const (
 
 func parse(t *testing.T, props map[string]string) *config.Values {
 	t.Helper()
-	all := map[string]string{"listeners": "CLIENTS://:9092", "listener.security.protocol.map": "CLIENTS:SASL_PLAINTEXT", "inter.broker.listener.name": "CLIENTS"}
+	all := map[string]string{
+		"listeners": "CLIENTS://:9092", "listener.security.protocol.map": "CLIENTS:SASL_PLAINTEXT", "inter.broker.listener.name": "CLIENTS",
+	}
 	for name, value := range props {
 		all[name] = value
 	}
@@ -37,10 +39,12 @@ func plainLogin(l *Listener, user, password string) bool {
 	return err == nil && as == user
 }
 
-// The login configuration of a listener is in its setting, or else in a file, which has a section for the listener or one for all.
+// The login configuration of a listener is in its setting, or else in a file, which has a section
+// for the listener or one for all.
 func TestPlainUsersComeFromTheSettingOrTheFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "jaas.conf")
-	if err := os.WriteFile(file, []byte(`KafkaServer { `+plainModule+`user_file="secret"; }; clients.KafkaServer { `+plainModule+`user_section="secret"; };`), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(`KafkaServer { `+plainModule+`user_file="secret"; }; clients.KafkaServer { `+
+		plainModule+`user_section="secret"; };`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, test := range []struct {
@@ -48,8 +52,12 @@ func TestPlainUsersComeFromTheSettingOrTheFile(t *testing.T) {
 		user  string
 	}{
 		{map[string]string{"java.security.auth.login.config": file}, "section"},
-		{map[string]string{"java.security.auth.login.config": file, "listener.name.clients.plain.sasl.jaas.config": plainModule + "\nuser_setting='secret';"}, "setting"},
-		{map[string]string{"java.security.auth.login.config": file, "listeners": "OTHER://:9092", "listener.security.protocol.map": "OTHER:SASL_PLAINTEXT", "inter.broker.listener.name": "OTHER"}, "file"},
+		{map[string]string{
+			"java.security.auth.login.config":              file,
+			"listener.name.clients.plain.sasl.jaas.config": plainModule + "\nuser_setting='secret';",
+		}, "setting"},
+		{map[string]string{"java.security.auth.login.config": file, "listeners": "OTHER://:9092",
+			"listener.security.protocol.map": "OTHER:SASL_PLAINTEXT", "inter.broker.listener.name": "OTHER"}, "file"},
 	} {
 		test.props["sasl.enabled.mechanisms"] = "PLAIN"
 		v := parse(t, test.props)
@@ -75,13 +83,16 @@ func TestPlainUsersComeFromTheSettingOrTheFile(t *testing.T) {
 func TestListenerSettingsAreValidated(t *testing.T) {
 	const jaas = "listener.name.clients.plain.sasl.jaas.config"
 	l, err := NewListener(parse(t, map[string]string{
-		"sasl.enabled.mechanisms": "GSSAPI", "listener.name.clients.sasl.enabled.mechanisms": "SCRAM-SHA-256,PLAIN", jaas: plainModule + "user_a=b;",
-		"connections.max.reauth.ms": "5000", "listener.name.clients.plain.connections.max.reauth.ms": "60000", "sasl.server.max.receive.size": "1000",
+		"sasl.enabled.mechanisms":                       "GSSAPI",
+		"listener.name.clients.sasl.enabled.mechanisms": "SCRAM-SHA-256,PLAIN", jaas: plainModule + "user_a=b;",
+		"connections.max.reauth.ms": "5000", "listener.name.clients.plain.connections.max.reauth.ms": "60000",
+		"sasl.server.max.receive.size": "1000",
 	}), "CLIENTS", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if l.Session(sasl.Plain) != time.Minute || l.Session(sasl.ScramSHA256) != 5*time.Second || l.MaxRequestBytes() != 1000 || !slices.Equal(l.Mechanisms(), []string{"SCRAM-SHA-256", "PLAIN"}) {
+	if l.Session(sasl.Plain) != time.Minute || l.Session(sasl.ScramSHA256) != 5*time.Second ||
+		l.MaxRequestBytes() != 1000 || !slices.Equal(l.Mechanisms(), []string{"SCRAM-SHA-256", "PLAIN"}) {
 		t.Errorf("%+v", l)
 	}
 	for _, test := range []struct {
@@ -94,7 +105,8 @@ func TestListenerSettingsAreValidated(t *testing.T) {
 		{map[string]string{"sasl.enabled.mechanisms": "PLAIN"}, jaas + " is not set"},
 		{map[string]string{"sasl.enabled.mechanisms": "PLAIN", "sasl.jaas.config": plainModule + "user_a=b;"}, jaas + " is not set"},
 		{map[string]string{"sasl.enabled.mechanisms": "PLAIN", jaas: `user_a="opensesame";`}, jaas + ": line 1, column 7"},
-		{map[string]string{"sasl.enabled.mechanisms": "PLAIN", "java.security.auth.login.config": "/missing"}, "java.security.auth.login.config: open /missing"},
+		{map[string]string{"sasl.enabled.mechanisms": "PLAIN", "java.security.auth.login.config": "/missing"},
+			"java.security.auth.login.config: open /missing"},
 	} {
 		l, err := NewListener(parse(t, test.props), "CLIENTS", nil)
 		if err == nil || !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "opensesame") {
@@ -106,14 +118,17 @@ func TestListenerSettingsAreValidated(t *testing.T) {
 	}
 }
 
-// A SCRAM user is in the metadata. Controllers also accept the user that the nodes themselves log in with, who may not be there yet.
+// A SCRAM user is in the metadata. Controllers also accept the user that the nodes themselves log
+// in with, who may not be there yet.
 func TestScramUsersComeFromTheMetadataOrTheNode(t *testing.T) {
 	password := func(name string) *metadata.UserScramCredentialRecord {
 		c, err := sasl.NewScramCredential(sasl.ScramSHA256, name+"-secret", []byte("salt"), sasl.MinIterations)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return &metadata.UserScramCredentialRecord{Name: name, Mechanism: 1, Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: c.Iterations}
+		return &metadata.UserScramCredentialRecord{
+			Name: name, Mechanism: 1, Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: c.Iterations,
+		}
 	}
 	delta := metadata.NewDelta(metadata.NewImage("cluster"))
 	if err := delta.Apply(password("alice")); err != nil {
@@ -121,9 +136,11 @@ func TestScramUsersComeFromTheMetadataOrTheNode(t *testing.T) {
 	}
 	image := delta.Image(1, 1)
 	v := parse(t, map[string]string{
-		"process.roles": "broker,controller", "node.id": "1", "controller.quorum.voters": "1@localhost:9093", "controller.listener.names": "CONTROLLER",
-		"listeners": "CLIENTS://:9092,CONTROLLER://:9093", "listener.security.protocol.map": "CLIENTS:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
-		"sasl.enabled.mechanisms": "SCRAM-SHA-256", "sasl.mechanism.controller.protocol": "SCRAM-SHA-256",
+		"process.roles": "broker,controller", "node.id": "1",
+		"controller.quorum.voters": "1@localhost:9093", "controller.listener.names": "CONTROLLER",
+		"listeners":                      "CLIENTS://:9092,CONTROLLER://:9093",
+		"listener.security.protocol.map": "CLIENTS:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+		"sasl.enabled.mechanisms":        "SCRAM-SHA-256", "sasl.mechanism.controller.protocol": "SCRAM-SHA-256",
 		"listener.name.controller.scram-sha-256.sasl.jaas.config": scramModule + `username="node" password="node-secret";`,
 		"listener.name.clients.scram-sha-256.sasl.jaas.config":    scramModule + `username="node" password="node-secret";`,
 	})

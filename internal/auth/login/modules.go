@@ -40,7 +40,8 @@ func (s settings) findModules(props map[string]string) (modules []sasl.LoginModu
 	}
 	modules, where, err = loginconfig.Section(props, strings.ToLower(s.listener)+"."+sasl.ServerSection, sasl.ServerSection)
 	if errors.Is(err, loginconfig.ErrNoFile) {
-		err = fmt.Errorf("%s %w (%s): one of them must have the users and passwords of %s", name, errNoModules, sasl.LoginConfigKey, s.mechanism)
+		err = fmt.Errorf("%s %w (%s): one of them must have the users and passwords of %s",
+			name, errNoModules, sasl.LoginConfigKey, s.mechanism)
 	}
 	return modules, where, err
 }

@@ -27,8 +27,10 @@ func (s settings) tokenChecker() (*oauth.Checker, error) {
 	// such a token, so a forgotten setting must not open the listener to the network. On a loopback
 	// listener, which is used for development, the module is optional.
 	if checker.Unsecured() && !hasModule && !s.onLoopback() {
-		return nil, fmt.Errorf("sasl.enabled.mechanisms has OAUTHBEARER, but sasl.oauthbearer.jwks.endpoint.url is not set. Set it to the keys of "+
-			"your identity provider, or for tokens that everybody can make set %ssasl.jaas.config to %q", s.prefix(), sasl.OAuthModule+" required;")
+		return nil, fmt.Errorf(
+			"sasl.enabled.mechanisms has OAUTHBEARER, but sasl.oauthbearer.jwks.endpoint.url is not set. Set it to the keys of "+
+				"your identity provider, or for tokens that everybody can make set %ssasl.jaas.config to %q",
+			s.prefix(), sasl.OAuthModule+" required;")
 	}
 	return checker, nil
 }
@@ -94,8 +96,11 @@ func oauthOptions(modules []sasl.LoginModule, err error) (map[string]string, err
 // mechanisms at once.
 func (s settings) refuseHandlers() error {
 	for _, key := range []string{oauth.ServerHandler, oauth.LoginHandler} {
-		if name, class := s.text(key); class != "" && !oauth.IsKnown(key, class) && !config.Lookup(config.ScopeBroker, key).IsBuiltIn(class) {
-			return fmt.Errorf("%s=%s is not supported, because this program cannot load Java classes; remove it to check and send the passwords of the login configuration and of kafka-configs", name, class)
+		if name, class := s.text(key); class != "" && !oauth.IsKnown(key, class) &&
+			!config.Lookup(config.ScopeBroker, key).IsBuiltIn(class) {
+			return fmt.Errorf(
+				"%s=%s is not supported, because this program cannot load Java classes; remove it to check and send the passwords of the login configuration and of kafka-configs",
+				name, class)
 		}
 	}
 	return nil

@@ -35,7 +35,8 @@ func newNodeUser(mechanism string, c sasl.Credentials) *nodeUser {
 		// Use the salt that an unknown user would get. A salt in another format would reveal that
 		// this user exists.
 		unknown := sasl.Decoy(mechanism, "", c.User, stored(&noUsers))
-		own, _ := sasl.NewScramCredential(mechanism, c.Password, unknown.Salt, unknown.Iterations) // fails only for an unknown mechanism
+		// fails only for an unknown mechanism
+		own, _ := sasl.NewScramCredential(mechanism, c.Password, unknown.Salt, unknown.Iterations)
 		return own
 	})}
 }

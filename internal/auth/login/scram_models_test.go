@@ -12,7 +12,9 @@ import (
 func withUser(t *testing.T, image *metadata.Image, name, storedKey string, iterations int32) *metadata.Image {
 	t.Helper()
 	delta := metadata.NewDelta(image)
-	user := &metadata.UserScramCredentialRecord{Name: name, Mechanism: 1, Salt: []byte("salt of " + name), StoredKey: []byte(storedKey), Iterations: iterations}
+	user := &metadata.UserScramCredentialRecord{
+		Name: name, Mechanism: 1, Salt: []byte("salt of " + name), StoredKey: []byte(storedKey), Iterations: iterations,
+	}
 	if err := delta.Apply(user); err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +76,8 @@ func TestUnknownNamesLookLikeAllKindsOfUsers(t *testing.T) {
 	}
 }
 
-// If an answer depended on a password, a stranger could compute it for each guess, and so find the password without any further login.
+// If an answer depended on a password, a stranger could compute it for each guess, and so find the
+// password without any further login.
 func TestAnswersToStrangersDependOnNoPassword(t *testing.T) {
 	answers := func(cluster, password string) (users, ids string) {
 		image := withUser(t, metadata.NewImage(cluster), "admin", password, 4096)
@@ -105,7 +108,9 @@ func TestAnswersToStrangersDependOnNoPassword(t *testing.T) {
 
 func TestUserOfAControllerLooksLikeAnUnknownOne(t *testing.T) {
 	stranger, _, _ := (&scramUsers{mechanism: sasl.ScramSHA256}).find("node", false)
-	controller := &scramUsers{mechanism: sasl.ScramSHA256, node: newNodeUser(sasl.ScramSHA256, sasl.Credentials{User: "node", Password: "p"})}
+	controller := &scramUsers{
+		mechanism: sasl.ScramSHA256, node: newNodeUser(sasl.ScramSHA256, sasl.Credentials{User: "node", Password: "p"}),
+	}
 	own, user, _ := controller.find("node", false)
 	if user != "node" || string(own.Salt) != string(stranger.Salt) {
 		t.Errorf("user %q has the salt %s, and would have %s if it did not exist", user, own.Salt, stranger.Salt)

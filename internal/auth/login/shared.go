@@ -117,7 +117,8 @@ func (s *Shared) CheckToken(listener, token string, allowUnsigned bool) (user st
 	case checker == nil:
 		return "", 0, errors.New("the listener has no valid settings for OAUTHBEARER")
 	case checker.Unsecured() && !allowUnsigned:
-		return "", 0, fmt.Errorf("listener %s checks no signatures, so its tokens do not count here; set sasl.oauthbearer.jwks.endpoint.url", listener)
+		return "", 0, fmt.Errorf(
+			"listener %s checks no signatures, so its tokens do not count here; set sasl.oauthbearer.jwks.endpoint.url", listener)
 	}
 	return checker.Check(token)
 }

@@ -60,7 +60,8 @@ func sharedOf(t *testing.T, live *config.Live, log *kit.Buffer) *Shared {
 	return s
 }
 
-// Settings that are in the metadata have passed no check of this node: a controller or an older version may have stored them.
+// Settings that are in the metadata have passed no check of this node: a controller or an older
+// version may have stored them.
 func TestStoredSettingsCannotTurnSignaturesOffOrLeaveTheList(t *testing.T) {
 	own, other := keysFile(t), keysFile(t)
 	part := func(text string) string { return base64.RawURLEncoding.EncodeToString([]byte(text)) }
@@ -153,14 +154,16 @@ func TestKerberosLoginCannotBePlayedAgainAtAnotherListener(t *testing.T) {
 	body, errBody := req.Marshal()
 	const kind = "\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01\x00" // a request of Kerberos 5 (RFC 4121, 4.1)
 	first, errFirst := asn1.Marshal(asn1.RawValue{Class: asn1.ClassApplication, IsCompound: true, Bytes: append([]byte(kind), body...)})
-	err := errors.Join(errKey, errMarshal, errTicket, errAuthenticator, errRequest, errBody, errFirst, os.WriteFile(dir+"/keytab", data, 0o600),
+	err := errors.Join(errKey, errMarshal, errTicket, errAuthenticator,
+		errRequest, errBody, errFirst, os.WriteFile(dir+"/keytab", data, 0o600),
 		os.WriteFile(dir+"/krb5.conf", []byte("[libdefaults]\ndefault_realm = "+realm), 0o600))
 	if err != nil {
 		t.Fatal(err)
 	}
 	login := `com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true principal="kafka/host" keyTab="` + dir + `/keytab";`
 	v := parse(t, map[string]string{
-		"java.security.krb5.conf": dir + "/krb5.conf", "listener.name.clients.gssapi.sasl.jaas.config": login, "listener.name.other.gssapi.sasl.jaas.config": login,
+		"java.security.krb5.conf": dir + "/krb5.conf", "listener.name.clients.gssapi.sasl.jaas.config": login,
+		"listener.name.other.gssapi.sasl.jaas.config": login,
 	})
 	s := sharedOf(t, config.NewLive(v), &kit.Buffer{})
 	play := func(listener string) error {

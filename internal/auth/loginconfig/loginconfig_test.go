@@ -167,7 +167,8 @@ func FuzzExpand(f *testing.F) {
 	})
 }
 
-// TestHomeFileNeedsJavaOptions: an embedded broker, which reads no variables, does not take its users from the home directory.
+// TestHomeFileNeedsJavaOptions: an embedded broker, which reads no variables, does not take its
+// users from the home directory.
 func TestHomeFileNeedsJavaOptions(t *testing.T) {
 	home := filepath.Dir(write(t, ".java.login.config", section("KafkaServer", "p=home")))
 	t.Setenv("HOME", home)

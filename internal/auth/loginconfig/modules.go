@@ -47,13 +47,17 @@ func Check(props map[string]string, modules []sasl.LoginModule) error {
 				return fmt.Errorf("%s is a setting, and has no effect as an option of a login module; move it into the properties", name)
 			}
 			if slices.ContainsFunc(foreignOptions, func(prefix string) bool { return strings.HasPrefix(strings.ToLower(name), prefix) }) {
-				return fmt.Errorf("the option %s of %q is for a Java class of another product, which this program cannot load; remove it, and use one of the login modules of Apache Kafka", name, m.Class)
+				return fmt.Errorf(
+					"the option %s of %q is for a Java class of another product, which this program cannot load; remove it, and use one of the login modules of Apache Kafka",
+					name, m.Class)
 			}
 		}
 	}
 	for _, m := range modules {
 		if !slices.Contains(known, strings.TrimSpace(m.Class)) {
-			return fmt.Errorf("the login module %q is not supported: %w; use Kafka's PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule, or Krb5LoginModule, with its full name", m.Class, ErrUnknownModule)
+			return fmt.Errorf(
+				"the login module %q is not supported: %w; use Kafka's PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule, or Krb5LoginModule, with its full name",
+				m.Class, ErrUnknownModule)
 		}
 	}
 	return nil
@@ -63,7 +67,9 @@ func Check(props map[string]string, modules []sasl.LoginModule) error {
 // is set, the disallowed list is ignored.
 func checkAllowed(props map[string]string, m sasl.LoginModule) error {
 	lists := func(text string) bool {
-		return slices.ContainsFunc(strings.Split(text, ","), func(class string) bool { return strings.TrimSpace(class) == strings.TrimSpace(m.Class) })
+		return slices.ContainsFunc(strings.Split(text, ","), func(class string) bool {
+			return strings.TrimSpace(class) == strings.TrimSpace(m.Class)
+		})
 	}
 	if allowed, ok := props[allowedKey]; ok {
 		if !lists(allowed) {

@@ -22,7 +22,8 @@ const (
 func (s Settings) address(name string) (*url.URL, error) {
 	u, err := url.Parse(s.get(name))
 	if err != nil || !isFile(u) && (u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
-		return nil, fmt.Errorf("%s is not a URL with http, https or file, such as https://login.example.com/keys or file:///etc/kafka/keys.json", name)
+		return nil, fmt.Errorf(
+			"%s is not a URL with http, https or file, such as https://login.example.com/keys or file:///etc/kafka/keys.json", name)
 	}
 	// Kafka checks a file: URL only against the URL list, and refuses it if that list is not set.
 	// Here an unset list allows everything, so fall back to the file list.
@@ -53,7 +54,8 @@ func filePath(u *url.URL) string {
 	if written == "" {
 		written = u.EscapedPath()
 	}
-	if rest := strings.TrimPrefix(written, "/"); filepath.VolumeName(rest) != "" { // a Windows URL such as file:///C:/keys.json
+	// A Windows URL such as file:///C:/keys.json.
+	if rest := strings.TrimPrefix(written, "/"); filepath.VolumeName(rest) != "" {
 		written = rest
 	}
 	decoded, err := url.PathUnescape(written)

@@ -108,7 +108,10 @@ func (c *Checker) Ready() error {
 func (c *Checker) Problem() (p health.Problem, found bool) {
 	k := c.keys()
 	if k == nil {
-		return health.Problem{Kind: health.DoubtfulSetting, Detail: "clients can log in as anybody, because tokens need no signature; set " + keysURL}, true
+		return health.Problem{
+			Kind:   health.DoubtfulSetting,
+			Detail: "clients can log in as anybody, because tokens need no signature; set " + keysURL,
+		}, true
 	}
 	p, found = k.problem()
 	if !found && len(k.warnings) > 0 {

@@ -38,7 +38,8 @@ func (e expectations) check(claims jwt.MapClaims) error {
 	// A token without an audience fails too. Otherwise a token that the provider issued for another
 	// service could be used to log in here.
 	if e.audience != nil && !slices.ContainsFunc(audience, func(a string) bool { return slices.Contains(e.audience, a) }) {
-		return fmt.Errorf("the token is for somebody else: %.100q, not %q (%s)", []string(audience[:min(len(audience), 10)]), e.audience, audienceKey)
+		return fmt.Errorf("the token is for somebody else: %.100q, not %q (%s)",
+			[]string(audience[:min(len(audience), 10)]), e.audience, audienceKey)
 	}
 	scopes, err := scopeOf(claims[e.scope])
 	if err != nil {
@@ -46,7 +47,11 @@ func (e expectations) check(claims jwt.MapClaims) error {
 	}
 	for _, scope := range e.scopes {
 		if !scopes[scope] {
-			return &sasl.TokenError{Status: "insufficient_scope", Scope: "[" + strings.Join(e.scopes, ", ") + "]", Reason: "the token lacks the scope " + scope}
+			return &sasl.TokenError{
+				Status: "insufficient_scope",
+				Scope:  "[" + strings.Join(e.scopes, ", ") + "]",
+				Reason: "the token lacks the scope " + scope,
+			}
 		}
 	}
 	return nil

@@ -21,7 +21,8 @@ func TestTokenMustNameTheAudience(t *testing.T) {
 	}
 }
 
-// A required scope counts for signed tokens too, and an expected issuer or audience also where unsigned tokens were chosen by name.
+// A required scope counts for signed tokens too, and an expected issuer or audience also where
+// unsigned tokens were chosen by name.
 func TestExpectationsCountForBothKindsOfTokens(t *testing.T) {
 	p := newProvider(t, "one")
 	keys := write(t, filepath.Join(t.TempDir(), "keys.json"), p.keys())
@@ -39,9 +40,12 @@ func TestExpectationsCountForBothKindsOfTokens(t *testing.T) {
 	if c, err = NewChecker(settingsOf(props), nil); err != nil {
 		t.Fatal(err)
 	}
-	for claims, want := range map[[2]string]bool{{"https://login", "kafka"}: true, {"other", "kafka"}: false, {"https://login", "other"}: false} {
+	for claims, want := range map[[2]string]bool{
+		{"https://login", "kafka"}: true, {"other", "kafka"}: false, {"https://login", "other"}: false,
+	} {
 		token, _ := makeUnsecured(map[string]string{
-			"unsecuredLoginStringClaim_sub": "alice", "unsecuredLoginStringClaim_iss": claims[0], "unsecuredLoginStringClaim_aud": claims[1],
+			"unsecuredLoginStringClaim_sub": "alice", "unsecuredLoginStringClaim_iss": claims[0],
+			"unsecuredLoginStringClaim_aud": claims[1],
 		}, time.Now())
 		if _, _, err := c.Check(token); (err == nil) != want {
 			t.Errorf("issuer and audience %q: got %v, want accepted=%v", claims, err, want)

@@ -69,7 +69,8 @@ func tlsSettings(s Settings, options map[string]string) (tls.Settings, error) {
 			allowed = slices.DeleteFunc(allowed, func(name string) bool { return !slices.Contains(chosen, name) })
 		}
 		if len(allowed) == 0 {
-			return nil, fmt.Errorf("%s and the option %s of the login configuration have nothing in common; remove one of them", property, key)
+			return nil, fmt.Errorf("%s and the option %s of the login configuration have nothing in common; remove one of them",
+				property, key)
 		}
 		own[key] = strings.Join(allowed, ",")
 	}

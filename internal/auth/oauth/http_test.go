@@ -93,7 +93,8 @@ func TestRedirectsStayInTheListAndInTLS(t *testing.T) {
 	secure, authority := secureServer(t, "127.0.0.1")
 	trust := map[string]string{"ssl.truststore.location": authority.File, "ssl.truststore.type": "PEM"}
 	url := plain.URL + "?" + target.URL
-	if err := get(t, url, map[string]string{AllowedURLs: url}, map[string]string{AllowedURLs: "*"}); !strings.Contains(fmt.Sprint(err), AllowedURLs) {
+	if err := get(t, url, map[string]string{AllowedURLs: url},
+		map[string]string{AllowedURLs: "*"}); !strings.Contains(fmt.Sprint(err), AllowedURLs) {
 		t.Errorf("out of the list: got %v, want an error that names it", err)
 	}
 	if err := get(t, secure+"?"+target.URL, nil, trust); !strings.Contains(fmt.Sprint(err), "from https to http") {
@@ -109,11 +110,15 @@ func TestRedirectsStayInTheListAndInTLS(t *testing.T) {
 	}
 }
 
-// Kafka takes only stores and protocols from the options, and Java's HTTP client always compares the host.
+// Kafka takes only stores and protocols from the options, and Java's HTTP client always compares
+// the host.
 func TestNoOptionAcceptsTheCertificateOfAnotherHost(t *testing.T) {
 	url, authority := secureServer(t, "other.example")
-	options := map[string]string{"ssl.truststore.location": authority.File, "ssl.truststore.type": "PEM", "ssl.endpoint.identification.algorithm": ""}
-	if err := get(t, url, nil, options); !strings.Contains(fmt.Sprint(err), "other.example") || strings.Contains(fmt.Sprint(err), "ssl.endpoint") {
+	options := map[string]string{
+		"ssl.truststore.location": authority.File, "ssl.truststore.type": "PEM", "ssl.endpoint.identification.algorithm": "",
+	}
+	if err := get(t, url, nil, options); !strings.Contains(fmt.Sprint(err), "other.example") ||
+		strings.Contains(fmt.Sprint(err), "ssl.endpoint") {
 		t.Errorf("got %v, want an error that names the other host, and not the option", err)
 	}
 }
@@ -155,11 +160,14 @@ func TestJavasPropertiesCountForTheProvider(t *testing.T) {
 		{"Java's store as an option", nil, java, "handshake"},
 		{"the store of the listeners", own, nil, "handshake"},
 		{"a version that the provider lacks", map[string]string{"https.protocols": "TLSv1.3"}, own, "protocol version"},
-		{"lists without a common version", map[string]string{"https.protocols": "TLSv1.3"}, map[string]string{"ssl.enabled.protocols": "TLSv1.2"}, "nothing in common"},
-		{"a proxy", map[string]string{"https.proxyHost": "127.0.0.1", "https.proxyPort": proxyPort, "http.nonProxyHosts": ""}, own, "teapot"},
+		{"lists without a common version", map[string]string{"https.protocols": "TLSv1.3"},
+			map[string]string{"ssl.enabled.protocols": "TLSv1.2"}, "nothing in common"},
+		{"a proxy", map[string]string{"https.proxyHost": "127.0.0.1", "https.proxyPort": proxyPort, "http.nonProxyHosts": ""},
+			own, "teapot"},
 		{"revocation, for a certificate without a CRL", map[string]string{"com.sun.net.ssl.checkRevocation": "true"}, own, "revo"},
 	} {
-		if err := get(t, url, test.props, test.options); (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
+		if err := get(t, url, test.props, test.options); (err == nil) != (test.want == "") ||
+			err != nil && !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: got %v, want the error %q", test.what, err, test.want)
 		}
 	}

@@ -66,7 +66,8 @@ func ecKey(t testing.TB, curve elliptic.Curve) (*ecdsa.PrivateKey, object) {
 func sign(t testing.TB, algorithm string, key any, header object) string {
 	t.Helper()
 	now := time.Now().Unix()
-	token := jwt.NewWithClaims(jwt.GetSigningMethod(algorithm), jwt.MapClaims{"sub": "alice", "iss": "https://login", "aud": "kafka", "iat": now, "exp": now + 3600})
+	token := jwt.NewWithClaims(jwt.GetSigningMethod(algorithm),
+		jwt.MapClaims{"sub": "alice", "iss": "https://login", "aud": "kafka", "iat": now, "exp": now + 3600})
 	token.Header = with(object{"alg": algorithm, "kid": "k"}, header)
 	text, err := token.SignedString(key)
 	if err != nil {
@@ -103,12 +104,14 @@ func TestWhichKeysVerifyWhichTokens(t *testing.T) {
 	}{
 		{"RSA", setOf(good), rs256, ""},
 		{"RSA with PSS", setOf(good), sign(t, "PS384", private, nil), ""},
-		{"P-521 without zeros in front", setOf(with(p521, object{"x": withoutZeros("x"), "y": withoutZeros("y")})), sign(t, "ES512", p521Private, nil), ""},
+		{"P-521 without zeros in front", setOf(with(p521, object{"x": withoutZeros("x"), "y": withoutZeros("y")})),
+			sign(t, "ES512", p521Private, nil), ""},
 		{"Ed25519", setOf(ed), sign(t, "EdDSA", edPrivate, nil), ""},
 		{"Ed25519 by its new name", setOf(with(ed, object{"alg": "Ed25519"})), sign(t, "EdDSA", edPrivate, nil), ""},
 		{"a zero in front", setOf(with(good, object{"n": b64(append([]byte{0}, private.N.Bytes()...)), "e": "AAEAAQ"})), rs256, ""},
 		{"the other alphabet, padded", setOf(with(good, object{"n": base64.StdEncoding.EncodeToString(private.N.Bytes())})), rs256, ""},
-		{"beside unknown and broken keys", setOf(object{"kty": "AKP"}, with(p256, object{"crv": "secp256k1"}), with(good, object{"n": "!"}), 5, nil, short, good), rs256, ""},
+		{"beside unknown and broken keys", setOf(object{"kty": "AKP"}, with(p256, object{"crv": "secp256k1"}),
+			with(good, object{"n": "!"}), 5, nil, short, good), rs256, ""},
 		{"two keys with one kid", setOf(otherP256, good, p256), es256, ""},
 		{"no kid in the token", setOf(otherP256, with(p256, object{"kid": "b"})), sign(t, "ES256", p256Private, object{"kid": nil}), ""},
 		{"no kid in the key", setOf(with(p256, object{"kid": nil})), es256, "fits its header"},
@@ -116,14 +119,16 @@ func TestWhichKeysVerifyWhichTokens(t *testing.T) {
 		{"a key for verifying", setOf(with(good, object{"use": "sig", "key_ops": []string{"verify"}, "alg": "RS256"})), rs256, ""},
 		{"use enc", setOf(with(good, object{"use": "enc"})), rs256, "not meant for signatures (use)"},
 		{"a use that is no text", setOf(with(good, object{"use": []string{"enc"}})), rs256, "not meant for signatures (use)"},
-		{"key_ops encrypt", setOf(with(good, object{"key_ops": []string{"encrypt", "wrapKey"}})), rs256, "not meant for signatures (key_ops)"},
+		{"key_ops encrypt", setOf(with(good, object{"key_ops": []string{"encrypt", "wrapKey"}})),
+			rs256, "not meant for signatures (key_ops)"},
 		{"alg RSA-OAEP", setOf(with(good, object{"alg": "RSA-OAEP-256"})), rs256, "not meant for signatures (alg)"},
 		{"another alg", setOf(with(good, object{"alg": "PS256"})), rs256, "fits its header"},
 		{"an alg of another curve", setOf(with(p256, object{"alg": "ES384"})), es256, `its algorithm is "ES384"`},
 		{"a token of another curve", setOf(p521), es256, "fits its header"},
 		{"a point beside the curve", setOf(with(p256, object{"y": otherP256["y"]})), es256, "not a point"},
 		{"1,024 bits", setOf(short), sign(t, "RS256", shortPrivate, nil), "it has 1024 bits"},
-		{"1,024 bits with zeros in front", setOf(with(short, object{"n": b64(shortPrivate.N.FillBytes(make([]byte, 256)))})), sign(t, "RS256", shortPrivate, nil), "it has 1024 bits"},
+		{"1,024 bits with zeros in front", setOf(with(short, object{"n": b64(shortPrivate.N.FillBytes(make([]byte, 256)))})),
+			sign(t, "RS256", shortPrivate, nil), "it has 1024 bits"},
 		{"the exponent 1", setOf(with(good, object{"e": "AQ"})), rs256, "not an RSA key"},
 		{"a secret key", setOf(oct), sign(t, "HS256", secret, nil), ""},
 		{"a secret key that is too short for the token", setOf(oct), sign(t, "HS512", secret, nil), "fits its header"},
@@ -131,8 +136,10 @@ func TestWhichKeysVerifyWhichTokens(t *testing.T) {
 		{"a public key as the secret", setOf(good), sign(t, "HS256", publicDER, nil), "fits its header"},
 		{"a public Ed25519 key as the secret", setOf(ed), sign(t, "HS256", []byte(edPublic), nil), "fits its header"},
 		{"x5t without x5c", setOf(with(good, object{"x5t": "AAAA"})), rs256, ""},
-		{"x5c, and its x5t in the token", setOf(with(good, object{"x5c": chain})), sign(t, "RS256", private, object{"kid": nil, "x5t": b64(thumbprint[:])}), ""},
-		{"x5c, and another x5t in the token", setOf(with(good, object{"x5c": chain})), sign(t, "RS256", private, object{"x5t": "AAAA"}), ""},
+		{"x5c, and its x5t in the token", setOf(with(good, object{"x5c": chain})),
+			sign(t, "RS256", private, object{"kid": nil, "x5t": b64(thumbprint[:])}), ""},
+		{"x5c, and another x5t in the token",
+			setOf(with(good, object{"x5c": chain})), sign(t, "RS256", private, object{"x5t": "AAAA"}), ""},
 		{"only x5c", setOf(object{"kty": "RSA", "kid": "k", "x5c": chain}), rs256, ""},
 		{"x5c of another key", setOf(with(p256, object{"x5c": chain})), es256, "has another key"},
 		{"its own key in the header", setOf(otherP256), sign(t, "ES256", p256Private, object{"jwk": p256}), "signature"},
@@ -150,11 +157,13 @@ func TestWhichKeysVerifyWhichTokens(t *testing.T) {
 	}
 }
 
-// FuzzKeySet: no text gives a key without an algorithm, a short RSA key, or a secret key from a server.
+// FuzzKeySet: no text gives a key without an algorithm, a short RSA key, or a secret key from a
+// server.
 func FuzzKeySet(f *testing.F) {
 	_, good := rsaKey(f, "rsa2048.pem")
 	_, p256 := ecKey(f, elliptic.P256())
-	f.Add(setOf(good, p256, object{"kty": "OKP", "crv": "Ed25519", "x": p256["x"]}, object{"kty": "oct", "k": p256["x"], "x5c": []string{"MAA="}}))
+	f.Add(setOf(good, p256, object{"kty": "OKP", "crv": "Ed25519", "x": p256["x"]},
+		object{"kty": "oct", "k": p256["x"], "x5c": []string{"MAA="}}))
 	f.Fuzz(func(t *testing.T, text string) {
 		usable, _, _ := parseKeySet(text, false)
 		for _, k := range usable {

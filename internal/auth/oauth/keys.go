@@ -214,7 +214,8 @@ func (k *keys) readOnDemand(old *keySet) {
 	}
 }
 
-// read reads the keys, and logs what has changed. It fails if it finds no usable key. The caller holds k.reading.
+// read reads the keys, and logs what has changed. It fails if it finds no usable key. The caller
+// holds k.reading.
 func (k *keys) read() error {
 	text, err := k.text()
 	if k.ctx.Err() != nil {
@@ -270,7 +271,8 @@ func (k *keys) replace(text string) error {
 	for _, reason := range skipped {
 		known := old != nil && slices.ContainsFunc(old.skipped, func(e error) bool { return e.Error() == reason.Error() })
 		if !known && !errors.Is(reason, errNotForSignatures) {
-			k.log.Warn("skipped a key of the identity provider; tokens that it signs are refused", "address", k.address.Redacted(), "error", reason.Error())
+			k.log.Warn("skipped a key of the identity provider; tokens that it signs are refused",
+				"address", k.address.Redacted(), "error", reason.Error())
 		}
 	}
 	return nil
@@ -322,7 +324,10 @@ func (k *keys) problem() (p health.Problem, found bool) {
 	}
 	for _, reason := range set.skipped {
 		if !errors.Is(reason, errNotForSignatures) {
-			return health.Problem{Kind: health.DoubtfulSetting, Detail: "a key of the identity provider is skipped: " + reason.Error()}, true
+			return health.Problem{
+				Kind:   health.DoubtfulSetting,
+				Detail: "a key of the identity provider is skipped: " + reason.Error(),
+			}, true
 		}
 	}
 	return p, false

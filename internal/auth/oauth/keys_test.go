@@ -228,14 +228,19 @@ func TestFilesAndAnswersAreReadAsPeopleSaveThem(t *testing.T) {
 		if !accepts(t, c, p) {
 			t.Errorf("form %d of an answer with keys is not read", i)
 		}
-		source, err := NewSource(settingsOf(map[string]string{tokenURL: write(t, filepath.Join(t.TempDir(), "token"), asSaved(token)[i])}), nil)
+		source, err := NewSource(settingsOf(map[string]string{tokenURL: write(t, filepath.Join(t.TempDir(), "token"), asSaved(token)[i])}),
+			nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got, err := source.Token(t.Context()); got != token || source.CheckFile() != nil {
 			t.Errorf("form %d of a token file: got %q and %v", i, got, err)
 		}
-		e := endpoint{address: c.keys().address, client: &http.Client{Transport: &falseServer{answer: asSaved(`{"access_token":"` + token + `"}`)[i]}}}
+		e := endpoint{
+			address: c.keys().address, client: &http.Client{
+				Transport: &falseServer{answer: asSaved(`{"access_token":"` + token + `"}`)[i]},
+			},
+		}
 		if got, err := e.token(t.Context()); got != token {
 			t.Errorf("form %d of an answer with a token: got %q and %v", i, got, err)
 		}
@@ -259,7 +264,8 @@ func TestKeyFileIsValidatedAndReloaded(t *testing.T) {
 		write(t, filepath.Join(dir, "other"), "opensesame"): "not a set of keys",
 		write(t, filepath.Join(dir, "empty"), setOf()):      "no key that can verify",
 	} {
-		if _, err := open(url); (err == nil) != (want == "") || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "opensesame")) {
+		if _, err := open(url); (err == nil) != (want == "") ||
+			err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "opensesame")) {
 			t.Errorf("%s: got %v, want the error %q", url, err, want)
 		}
 	}
@@ -299,7 +305,10 @@ func TestProviderThatFailsIsAProblem(t *testing.T) {
 		for _, step := range []struct {
 			answer string
 			want   health.Kind
-		}{{"", health.LoginUnavailable}, {p.keys(), ""}, {"no JSON", health.LoginKeysStale}, {setOf(), health.LoginUnavailable}, {p.keys(), ""}} {
+		}{
+			{"", health.LoginUnavailable}, {p.keys(), ""}, {"no JSON", health.LoginKeysStale},
+			{setOf(), health.LoginUnavailable}, {p.keys(), ""},
+		} {
 			server.set(step.answer, false)
 			pass(2 * time.Hour)
 			if got, _ := c.Problem(); got.Kind != step.want {

@@ -39,7 +39,8 @@ func newProvider(t testing.TB, id string) provider {
 func (p provider) keys() string {
 	public, _ := p.key.PublicKey.Bytes()
 	part := base64.RawURLEncoding.EncodeToString
-	return fmt.Sprintf(`{"keys":[{"kty":"EC","crv":"P-256","use":"sig","alg":"ES256","kid":%q,"x":%q,"y":%q}]}`, p.id, part(public[1:33]), part(public[33:]))
+	return fmt.Sprintf(`{"keys":[{"kty":"EC","crv":"P-256","use":"sig","alg":"ES256","kid":%q,"x":%q,"y":%q}]}`,
+		p.id, part(public[1:33]), part(public[33:]))
 }
 
 // token returns a valid token with the given claims changed. A nil value deletes the claim.
@@ -66,7 +67,9 @@ func settingsOf(props map[string]string) Settings { return Settings(tls.Properti
 
 func checker(t testing.TB, url string, props map[string]string) *Checker {
 	t.Helper()
-	all := map[string]string{keysURL: url, "sasl.oauthbearer.expected.audience": "x, kafka", "sasl.oauthbearer.expected.issuer": "https://login"}
+	all := map[string]string{
+		keysURL: url, "sasl.oauthbearer.expected.audience": "x, kafka", "sasl.oauthbearer.expected.issuer": "https://login",
+	}
 	for name, value := range props {
 		all[name] = value
 	}
@@ -95,7 +98,8 @@ func TestOnlyValidSignedTokensAreAccepted(t *testing.T) {
 		{"a good one", good, ""},
 		{"one of another key", other.token(t, nil), "signature"},
 		{"a cut one", good[:len(good)-5], "signature"},
-		{"one with other claims", good[:strings.Index(good, ".")] + other.token(t, jwt.MapClaims{"sub": "bob"})[strings.Index(good, "."):], "signature"},
+		{"one with other claims",
+			good[:strings.Index(good, ".")] + other.token(t, jwt.MapClaims{"sub": "bob"})[strings.Index(good, "."):], "signature"},
 		{"an unsigned token must", unsecuredToken(t, "alice"), "not valid"},
 		{"another issuer", p.token(t, jwt.MapClaims{"iss": "https://evil"}), "another issuer"},
 		{"no issuer", p.token(t, jwt.MapClaims{"iss": nil}), "another issuer"},
@@ -131,14 +135,23 @@ func TestInvalidSettingsAreRefused(t *testing.T) {
 		want  string
 	}{
 		{map[string]string{keysURL: "https://h/k"}, "sasl.oauthbearer.expected.audience is not set"},
-		{map[string]string{keysURL: "https://h/k", "sasl.oauthbearer.allow.unverified.audience": "true"}, "sasl.oauthbearer.expected.issuer is not set"},
-		{map[string]string{keysURL: "https://h/k", "sasl.oauthbearer.allow.unverified.audience": "true", "sasl.oauthbearer.allow.unverified.issuer": "true"}, ""},
-		{map[string]string{keysURL: "ftp://h/k", "sasl.oauthbearer.expected.audience": "a", "sasl.oauthbearer.expected.issuer": "i"}, keysURL + " is not a URL"},
+		{map[string]string{keysURL: "https://h/k", "sasl.oauthbearer.allow.unverified.audience": "true"},
+			"sasl.oauthbearer.expected.issuer is not set"},
+		{map[string]string{
+			keysURL: "https://h/k", "sasl.oauthbearer.allow.unverified.audience": "true",
+			"sasl.oauthbearer.allow.unverified.issuer": "true",
+		}, ""},
+		{map[string]string{keysURL: "ftp://h/k", "sasl.oauthbearer.expected.audience": "a", "sasl.oauthbearer.expected.issuer": "i"},
+			keysURL + " is not a URL"},
 		{map[string]string{server: javaPackage + "OAuthBearerValidatorCallbackHandler"}, keysURL + " is not set"},
 		{map[string]string{server: "com.example.Handler"}, server + "=com.example.Handler is not supported"},
 		{map[string]string{keysURL: "https://h/k", validatorClass: "com.example.V"}, validatorClass + "=com.example.V is not supported"},
-		{map[string]string{keysURL: "https://h/k", "sasl.oauthbearer.expected.audience": "a", "sasl.oauthbearer.expected.issuer": "i", AllowedURLs: "https://x, https://h/k"}, ""},
-		{map[string]string{keysURL: "https://h/k", "sasl.oauthbearer.expected.audience": "a", "sasl.oauthbearer.expected.issuer": "i", AllowedURLs: "https://h/"}, AllowedURLs},
+		{map[string]string{
+			keysURL: "https://h/k", "sasl.oauthbearer.expected.audience": "a",
+			"sasl.oauthbearer.expected.issuer": "i", AllowedURLs: "https://x, https://h/k",
+		}, ""},
+		{map[string]string{keysURL: "https://h/k", "sasl.oauthbearer.expected.audience": "a",
+			"sasl.oauthbearer.expected.issuer": "i", AllowedURLs: "https://h/"}, AllowedURLs},
 		{map[string]string{issuerKey: "i"}, issuerKey + " is set, but " + keysURL + " is not"},
 		{map[string]string{audienceKey: "a"}, audienceKey + " is set, but " + keysURL + " is not"},
 		{map[string]string{validatorClass: javaPackage + "BrokerJwtValidator"}, validatorClass + " is set, but"},
@@ -156,7 +169,8 @@ func TestInvalidSettingsAreRefused(t *testing.T) {
 		want           string
 	}{
 		{nil, nil, "does not say who logs in"},
-		{nil, map[string]string{"unsecuredLoginStringClaim_sub": "alice", "unsecuredLoginNumberClaim_x": "opensesame"}, "unsecuredLoginNumberClaim_x"},
+		{nil, map[string]string{"unsecuredLoginStringClaim_sub": "alice", "unsecuredLoginNumberClaim_x": "opensesame"},
+			"unsecuredLoginNumberClaim_x"},
 		{nil, map[string]string{"unsecuredLoginStringClaim_sub": "alice", "unsecuredLoginNumberClaim_exp": "1"}, "iat and exp"},
 		{map[string]string{tokenURL: "https://h/t"}, nil, "client.credentials.client.id"},
 		{map[string]string{tokenURL: "https://h/t", "sasl.oauthbearer.assertion.file": "/a"}, nil, "sasl.oauthbearer.assertion"},
@@ -166,7 +180,8 @@ func TestInvalidSettingsAreRefused(t *testing.T) {
 		{map[string]string{tokenURL: "https://h/t"}, map[string]string{"clientId": "a", "clientSecret": "opensesame"}, ""},
 	} {
 		_, err := NewSource(settingsOf(test.props), test.options)
-		if (err == nil) != (test.want == "") || err != nil && (!strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "opensesame")) {
+		if (err == nil) != (test.want == "") ||
+			err != nil && (!strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "opensesame")) {
 			t.Errorf("%v %v: %v, want %s", test.props, test.options, err, test.want)
 		}
 	}
@@ -195,7 +210,8 @@ func TestClaimsOfUnsecuredTokensAreChecked(t *testing.T) {
 		{nil, nil, -time.Minute, "future"},
 		{nil, map[string]string{"unsecuredValidatorRequiredScope": "a b"}, 0, "lacks the scope a"},
 		{map[string]string{"unsecuredLoginListClaim_scope": "|b|a"}, map[string]string{"unsecuredValidatorRequiredScope": "a b"}, 0, ""},
-		{map[string]string{"unsecuredLoginStringClaim_s": "a"}, map[string]string{"unsecuredValidatorRequiredScope": "a", "unsecuredValidatorScopeClaimName": "s"}, 0, ""},
+		{map[string]string{"unsecuredLoginStringClaim_s": "a"},
+			map[string]string{"unsecuredValidatorRequiredScope": "a", "unsecuredValidatorScopeClaimName": "s"}, 0, ""},
 		{nil, map[string]string{"unsecuredValidatorPrincipalClaimName": "name"}, 0, "claim name"},
 	} {
 		options := map[string]string{"unsecuredLoginStringClaim_sub": `Ελένη, "=`}
@@ -211,7 +227,8 @@ func TestClaimsOfUnsecuredTokensAreChecked(t *testing.T) {
 			t.Fatal(err)
 		}
 		user, _, err := u.check(token, now.Add(test.after))
-		if (err == nil) != (test.want == "") || err == nil && user != `Ελένη, "=` || err != nil && !strings.Contains(err.Error(), test.want) {
+		if (err == nil) != (test.want == "") || err == nil && user != `Ελένη, "=` ||
+			err != nil && !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%v %v: user %q, %v, want %s", test.login, test.server, user, err, test.want)
 		}
 	}
@@ -222,7 +239,8 @@ func TestClaimsOfUnsecuredTokensAreChecked(t *testing.T) {
 	}
 }
 
-// A client asks the provider once, again before the token expires, and goes on with the last one if there is no answer.
+// A client asks the provider once, again before the token expires, and goes on with the last one if
+// there is no answer.
 func TestSourceCachesAndRefreshesItsToken(t *testing.T) {
 	p := newProvider(t, "one")
 	var asked atomic.Int32
@@ -230,7 +248,8 @@ func TestSourceCachesAndRefreshesItsToken(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id, secret, _ := r.BasicAuth()
 		asked.Add(1)
-		if r.FormValue("grant_type") != "client_credentials" || r.FormValue("scope") != "a b" || id != "me" || secret != "opensesame" || life.Load() == 0 {
+		if r.FormValue("grant_type") != "client_credentials" || r.FormValue("scope") != "a b" ||
+			id != "me" || secret != "opensesame" || life.Load() == 0 {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
@@ -238,7 +257,10 @@ func TestSourceCachesAndRefreshesItsToken(t *testing.T) {
 	}))
 	defer server.Close()
 	newSource := func() *Source {
-		props := map[string]string{tokenURL: server.URL, "sasl.oauthbearer.scope": "a b", "sasl.oauthbearer.client.credentials.client.id": "me", "sasl.login.refresh.window.factor": "0"}
+		props := map[string]string{
+			tokenURL: server.URL, "sasl.oauthbearer.scope": "a b",
+			"sasl.oauthbearer.client.credentials.client.id": "me", "sasl.login.refresh.window.factor": "0",
+		}
 		s, err := NewSource(settingsOf(props), map[string]string{"clientSecret": "opensesame", "extension_x": "y"})
 		if err != nil {
 			t.Fatal(err)

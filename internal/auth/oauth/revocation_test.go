@@ -31,7 +31,8 @@ func TestAProviderWithARevokedCertificateIsNotAsked(t *testing.T) {
 	}
 	entries := []x509.RevocationListEntry{{SerialNumber: own.Cert.SerialNumber, RevocationTime: from}}
 	list, err := x509.CreateRevocationList(rand.Reader,
-		&x509.RevocationList{Number: big.NewInt(1), ThisUpdate: from, NextUpdate: until, RevokedCertificateEntries: entries}, ca.Cert, ca.Key)
+		&x509.RevocationList{Number: big.NewInt(1), ThisUpdate: from, NextUpdate: until, RevokedCertificateEntries: entries},
+		ca.Cert, ca.Key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +56,9 @@ func TestAProviderWithARevokedCertificateIsNotAsked(t *testing.T) {
 			}
 			return "", false
 		}
-		options := map[string]string{"ssl.truststore.type": "PEM", "ssl.truststore.certificates": string(ca.CertPEM()), "ssl.crl.location": c.location}
+		options := map[string]string{
+			"ssl.truststore.type": "PEM", "ssl.truststore.certificates": string(ca.CertPEM()), "ssl.crl.location": c.location,
+		}
 		client, _, err := newHTTP(settings, options)
 		if err != nil {
 			t.Fatal(err)

@@ -77,8 +77,14 @@ const javaPackage = "org.apache.kafka.common.security.oauthbearer."
 
 // classes lists, for each setting, the Kafka classes whose behavior this package implements.
 var classes = map[string][]string{
-	ServerHandler:  {"OAuthBearerValidatorCallbackHandler", "secured.OAuthBearerValidatorCallbackHandler", "internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"},
-	LoginHandler:   {"OAuthBearerLoginCallbackHandler", "secured.OAuthBearerLoginCallbackHandler", "internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler"},
+	ServerHandler: {
+		"OAuthBearerValidatorCallbackHandler", "secured.OAuthBearerValidatorCallbackHandler",
+		"internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler",
+	},
+	LoginHandler: {
+		"OAuthBearerLoginCallbackHandler", "secured.OAuthBearerLoginCallbackHandler",
+		"internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler",
+	},
 	retrieverClass: {"DefaultJwtRetriever", "ClientCredentialsJwtRetriever", "FileJwtRetriever"},
 	validatorClass: {"DefaultJwtValidator", "BrokerJwtValidator", "ClientJwtValidator"},
 }
@@ -93,7 +99,8 @@ func IsKnown(setting, class string) bool {
 func (s Settings) class(setting string) (string, error) {
 	class := strings.TrimPrefix(s.get(setting), "class ")
 	if class != "" && !IsKnown(setting, class) {
-		return "", fmt.Errorf("%s=%s is not supported, because this program cannot load Java classes; use %s%s", setting, class, javaPackage, strings.Join(classes[setting], ", "))
+		return "", fmt.Errorf("%s=%s is not supported, because this program cannot load Java classes; use %s%s",
+			setting, class, javaPackage, strings.Join(classes[setting], ", "))
 	}
 	return strings.TrimPrefix(class, javaPackage), nil
 }

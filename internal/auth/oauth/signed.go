@@ -19,16 +19,22 @@ type signed struct {
 
 // algorithms lists all accepted signature algorithms. Each key is further restricted to
 // key.algorithms.
-var algorithms = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "HS256", "HS384", "HS512"}
+var algorithms = []string{
+	"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "HS256", "HS384", "HS512",
+}
 
 func newSigned(s Settings, options map[string]string) (*signed, error) {
 	if s.get(keysURL) == "" {
 		return nil, fmt.Errorf("%s is not set: it must have the keys of your identity provider (JWKS)", keysURL)
 	}
 	if class, err := s.class(validatorClass); err != nil || class == "ClientJwtValidator" {
-		return nil, errors.Join(err, fmt.Errorf("%s must be a class that checks signatures: %sBrokerJwtValidator", validatorClass, javaPackage))
+		return nil, errors.Join(err,
+			fmt.Errorf("%s must be a class that checks signatures: %sBrokerJwtValidator", validatorClass, javaPackage))
 	}
-	c := &signed{expected: newExpectations(s, options, s.get("sasl.oauthbearer.scope.claim.name")), sub: s.get("sasl.oauthbearer.sub.claim.name")}
+	c := &signed{
+		expected: newExpectations(s, options, s.get("sasl.oauthbearer.scope.claim.name")),
+		sub:      s.get("sasl.oauthbearer.sub.claim.name"),
+	}
 	allowed := func(name string) bool { return strings.EqualFold(s.get(name), "true") }
 	if c.expected.audience == nil && !allowed("sasl.oauthbearer.allow.unverified.audience") {
 		return nil, errors.New(audienceKey + " is not set: it must have the name of this cluster in the tokens (claim aud). " +

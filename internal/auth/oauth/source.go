@@ -188,17 +188,20 @@ type endpoint struct {
 
 func newEndpoint(s Settings, options map[string]string, address *url.URL) (*endpoint, error) {
 	if s.get("sasl.oauthbearer.assertion.file") != "" || s.get("sasl.oauthbearer.assertion.claim.iss") != "" {
-		return nil, errors.New("sasl.oauthbearer.assertion.* is not supported; use sasl.oauthbearer.client.credentials.client.id and .client.secret")
+		return nil, errors.New(
+			"sasl.oauthbearer.assertion.* is not supported; use sasl.oauthbearer.client.credentials.client.id and .client.secret")
 	}
 	either := func(setting, name string) string {
 		return cmp.Or(s.get(setting), strings.TrimSpace(options[name]))
 	}
 	e := &endpoint{
 		address: address, id: either("sasl.oauthbearer.client.credentials.client.id", "clientId"),
-		secret: either("sasl.oauthbearer.client.credentials.client.secret", "clientSecret"), scope: either("sasl.oauthbearer.scope", "scope"),
+		secret: either("sasl.oauthbearer.client.credentials.client.secret", "clientSecret"),
+		scope:  either("sasl.oauthbearer.scope", "scope"),
 	}
 	if e.id == "" || e.secret == "" {
-		return nil, errors.New("sasl.oauthbearer.client.credentials.client.id and .client.secret must be set, to get a token from " + tokenURL)
+		return nil, errors.New(
+			"sasl.oauthbearer.client.credentials.client.id and .client.secret must be set, to get a token from " + tokenURL)
 	}
 	if strings.EqualFold(s.get("sasl.oauthbearer.header.urlencode"), "true") {
 		e.id, e.secret = url.QueryEscape(e.id), url.QueryEscape(e.secret)

@@ -14,7 +14,8 @@ import (
 func TestAProviderThatHangsLeavesTimeToLogInWithTheLastToken(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		token := newProvider(t, "one").token(t, nil)
-		s, err := NewSource(settingsOf(map[string]string{tokenURL: "http://127.0.0.1/token"}), map[string]string{"clientId": "me", "clientSecret": "x"})
+		s, err := NewSource(settingsOf(map[string]string{tokenURL: "http://127.0.0.1/token"}),
+			map[string]string{"clientId": "me", "clientSecret": "x"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -28,7 +29,8 @@ func TestAProviderThatHangsLeavesTimeToLogInWithTheLastToken(t *testing.T) {
 		for _, want := range []int{1, 1, 2} {
 			login, cancel := context.WithTimeout(t.Context(), 4*time.Second)
 			if got, err := s.Token(login); got != token || login.Err() != nil || asked != want {
-				t.Errorf("got the error %v, %v for the login, and %d requests; want the last token in time, and %d", err, login.Err(), asked, want)
+				t.Errorf("got the error %v, %v for the login, and %d requests; want the last token in time, and %d",
+					err, login.Err(), asked, want)
 			}
 			cancel()
 			pass(6 * time.Second)

@@ -72,7 +72,8 @@ func refuseChecksOfSignatures(s Settings) error {
 		asked = audienceKey
 	}
 	if asked != "" {
-		return fmt.Errorf("%s is set, but %s is not, so everybody could make a token. Set it to the keys of your identity provider (JWKS)", asked, keysURL)
+		return fmt.Errorf("%s is set, but %s is not, so everybody could make a token. Set it to the keys of your identity provider (JWKS)",
+			asked, keysURL)
 	}
 	return nil
 }
@@ -101,7 +102,8 @@ func (u *unsecured) check(token string, now time.Time) (user string, expires tim
 	case !now.Add(-u.skew).Before(expires):
 		return "", expires, fmt.Errorf("the token has expired at %s", expires.UTC().Format(time.RFC3339))
 	}
-	if issued, ok := timeOf(claims[issuedClaim]); claims[issuedClaim] != nil && (!ok || issued.After(now.Add(u.skew)) || !expires.After(issued)) {
+	if issued, ok := timeOf(claims[issuedClaim]); claims[issuedClaim] != nil &&
+		(!ok || issued.After(now.Add(u.skew)) || !expires.After(issued)) {
 		return "", expires, errors.New("the token was issued in the future, or after its end (claim iat)")
 	}
 	if err := u.expected.check(claims); err != nil {
@@ -160,7 +162,9 @@ func makeUnsecured(options map[string]string, now time.Time) (string, error) {
 	case claims[issuedClaim] != nil || claims[expiresClaim] != nil:
 		return "", errors.New("the login configuration cannot set the claims iat and exp; use unsecuredLoginLifetimeSeconds")
 	case strings.TrimSpace(user) == "":
-		return "", fmt.Errorf(`the login configuration does not say who logs in. Set sasl.oauthbearer.token.endpoint.url to get a token there, or make one for development with unsecuredLoginStringClaim_%s="alice"`, sub)
+		return "", fmt.Errorf(
+			`the login configuration does not say who logs in. Set sasl.oauthbearer.token.endpoint.url to get a token there, or make one for development with unsecuredLoginStringClaim_%s="alice"`,
+			sub)
 	}
 	claims[issuedClaim], claims[expiresClaim] = float64(now.UnixMilli())/1000, float64(now.UnixMilli())/1000+float64(seconds)
 	text, err := json.Marshal(claims)

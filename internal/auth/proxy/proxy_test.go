@@ -82,7 +82,9 @@ func TestTheVariablesCountOnlyWhenAskedFor(t *testing.T) {
 	if without.system != nil || r.system == nil {
 		t.Fatal("java.net.useSystemProxies does not decide whether the variables are read")
 	}
-	for variable, want := range map[string]string{"http://u:x@q": "http://u:x@q:80", "socks5h://q": "socks5://q:1080", "https://q": "use http://"} {
+	for variable, want := range map[string]string{
+		"http://u:x@q": "http://u:x@q:80", "socks5h://q": "socks5://q:1080", "https://q": "use http://",
+	} {
 		r.system = func(*http.Request) (*url.URL, error) { return url.Parse(variable) }
 		if got := route(t, r, "https://idp"); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", variable, got, want)
@@ -183,8 +185,12 @@ func TestRequestsGoThroughTheProxyAndOurHandshake(t *testing.T) {
 			{"\x05\x02\x00\x02", "\x05\x02"}, {"\x01\x01u\x01p", "\x01\x00"},
 			{"\x05\x01\x00\x01" + loopback + port(secure), "\x05\x00\x00\x01\x00\x00\x00\x00\x00\x00"},
 		}, "hello"},
-		"SOCKS 4":         {plain, "socksProxyVersion=4", []step{{"\x04\x01" + port(plain) + loopback + "\x00", "\x00\x5a000000"}}, "hello"},
-		"SOCKS 4 refuses": {plain, "socksProxyVersion=4", []step{{"\x04\x01" + port(plain) + loopback + "\x00", "\x00\x5b000000"}}, "code 91"},
+		"SOCKS 4": {
+			plain, "socksProxyVersion=4", []step{{"\x04\x01" + port(plain) + loopback + "\x00", "\x00\x5a000000"}}, "hello",
+		},
+		"SOCKS 4 refuses": {
+			plain, "socksProxyVersion=4", []step{{"\x04\x01" + port(plain) + loopback + "\x00", "\x00\x5b000000"}}, "code 91",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			prefix := "proxy"

@@ -104,7 +104,8 @@ func (s settings) address(scheme string, defaultPort int, prefixes ...string) (*
 	host := strings.Trim(s.text(prefixes[0]+"Host"), "[]")
 	if strings.ContainsAny(host, "/@ ") || strings.Contains(host, ":") && net.ParseIP(host) == nil {
 		// The value is not shown, because a URL may have a password.
-		return nil, fmt.Errorf("%sHost must be a host name or an address alone, such as proxy.example.com; the port goes into %[1]sPort", prefixes[0])
+		return nil, fmt.Errorf("%sHost must be a host name or an address alone, such as proxy.example.com; the port goes into %[1]sPort",
+			prefixes[0])
 	}
 	port := 0
 	for _, prefix := range prefixes {
@@ -142,7 +143,8 @@ func (r *Routes) systemProxyTo(target *url.URL) (*url.URL, error) {
 	if err != nil {
 		// Omit the original error, because it quotes the environment variable, which may contain a
 		// password.
-		return nil, fmt.Errorf("the variable %s_proxy cannot be used; it must be a URL such as http://proxy.example.com:3128", target.Scheme)
+		return nil, fmt.Errorf("the variable %s_proxy cannot be used; it must be a URL such as http://proxy.example.com:3128",
+			target.Scheme)
 	}
 	if found == nil {
 		return nil, nil

@@ -271,7 +271,8 @@ func (r *rig) expectLogged(part string, times int) {
 	}
 }
 
-// save replaces a file by a new one, so that the change is seen whatever the clock of the file system says.
+// save replaces a file by a new one, so that the change is seen whatever the clock of the file
+// system says.
 func save(t *testing.T, path string, content ...[]byte) string {
 	t.Helper()
 	if err := errors.Join(os.WriteFile(path+".new", bytes.Join(content, nil), 0o600), os.Rename(path+".new", path)); err != nil {

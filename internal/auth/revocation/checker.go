@@ -249,7 +249,8 @@ func (c *Checker) find(ctx context.Context, q *question) finding {
 	return f
 }
 
-// warn writes a warning, unless it has written the same message in the last minute. The last argument is the cause.
+// warn writes a warning, unless it has written the same message in the last minute. The last
+// argument is the cause.
 func (c *Checker) warn(message string, args ...any) {
 	c.mu.Lock()
 	due := time.Since(c.warned[message].at) >= warnEvery

@@ -144,7 +144,8 @@ func (f *files) report(faults []error) {
 		case err == nil && end.Sub(now) > end.Sub(l.header.ThisUpdate)/10:
 		case slices.ContainsFunc(f.inUse, func(other *list) bool { return other.replaces(l, now) }):
 		case err == nil:
-			warn("a revocation list expires soon, and then cannot confirm any certificate; replace it", l.source+" expires at "+formatTime(end))
+			warn("a revocation list expires soon, and then cannot confirm any certificate; replace it",
+				l.source+" expires at "+formatTime(end))
 		default:
 			warn("a revocation list is out of date, so it cannot confirm any certificate; replace it", l.source+" "+err.Error())
 		}

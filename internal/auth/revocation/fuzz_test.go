@@ -11,7 +11,8 @@ import (
 	"golang.org/x/crypto/ocsp"
 )
 
-// FuzzLists holds that no list makes a revoked certificate good, since none that the fuzzer can make is signed.
+// FuzzLists holds that no list makes a revoked certificate good, since none that the fuzzer can
+// make is signed.
 func FuzzLists(f *testing.F) {
 	ca := newAuthority("ca")
 	ann := ca.issue("ann")

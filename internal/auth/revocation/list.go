@@ -292,7 +292,8 @@ func readEntry(entries *cryptobyte.String) (e entry, ok bool) {
 	if !entries.ReadASN1(&fields, der.SEQUENCE) || !fields.ReadASN1Bytes(&e.serial, der.INTEGER) {
 		return e, false
 	}
-	// Some authorities pad serial numbers with zeros, which DER forbids. The entry must be found all the same.
+	// Some authorities pad serial numbers with zeros, which DER forbids. The entry must be found
+	// all the same.
 	for len(e.serial) > 1 && e.serial[0] == 0 && e.serial[1] < 0x80 {
 		e.serial = e.serial[1:]
 	}

@@ -105,7 +105,8 @@ func (q *question) checkConclusive(l *list, now time.Time) error {
 
 // sameSeries reports whether two CRLs have the same issuer, signing key and scope.
 func (l *list) sameSeries(other *list) bool {
-	return l.issuer == other.issuer && l.scope.encoded == other.scope.encoded && bytes.Equal(l.header.AuthorityKeyId, other.header.AuthorityKeyId)
+	return l.issuer == other.issuer && l.scope.encoded == other.scope.encoded &&
+		bytes.Equal(l.header.AuthorityKeyId, other.header.AuthorityKeyId)
 }
 
 // sameKind is like sameSeries, but also requires that both CRLs are full CRLs or both are delta

@@ -15,7 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// version1 signs a list without a version and without extensions, as openssl ca -gencrl does if it has no crlnumber.
+// version1 signs a list without a version and without extensions, as openssl ca -gencrl does if it
+// has no crlnumber.
 func (by *identity) version1(next time.Time, serials ...*big.Int) []byte {
 	algorithm := pkix.AlgorithmIdentifier{Algorithm: asn1.ObjectIdentifier{1, 2, 840, 10045, 4, 3, 2}}
 	content := struct {
@@ -31,7 +32,9 @@ func (by *identity) version1(next time.Time, serials ...*big.Int) []byte {
 	signed := kit.MustGet(asn1.Marshal(content))
 	digest := sha256.Sum256(signed)
 	signature := kit.MustGet(by.key.Sign(rand.Reader, digest[:], nil))
-	return kit.MustGet(asn1.Marshal([]any{asn1.RawValue{FullBytes: signed}, algorithm, asn1.BitString{Bytes: signature, BitLength: 8 * len(signature)}}))
+	return kit.MustGet(asn1.Marshal([]any{
+		asn1.RawValue{FullBytes: signed}, algorithm, asn1.BitString{Bytes: signature, BitLength: 8 * len(signature)},
+	}))
 }
 
 func TestListDecidesBetweenGoodRevokedAndUnknown(t *testing.T) {
@@ -49,11 +52,15 @@ func TestListDecidesBetweenGoodRevokedAndUnknown(t *testing.T) {
 		lists [][]byte
 		want  string
 	}{
-		"empty":               {[][]byte{ca.list()}, good},
-		"of another":          {[][]byte{ca.list(revoking(bob))}, good},
-		"listed":              {[][]byte{ca.list(revoking(bob), revoking(ann))}, revoked + "(key compromise), says the list "},
-		"on hold":             {[][]byte{ca.list(revoking(ann), entry(func(e *x509.RevocationListEntry) { e.ReasonCode = 6 }))}, revoked + "on hold"},
-		"listed for tomorrow": {[][]byte{ca.list(revoking(ann), entry(func(e *x509.RevocationListEntry) { e.RevocationTime = tomorrow }))}, good},
+		"empty":      {[][]byte{ca.list()}, good},
+		"of another": {[][]byte{ca.list(revoking(bob))}, good},
+		"listed":     {[][]byte{ca.list(revoking(bob), revoking(ann))}, revoked + "(key compromise), says the list "},
+		"on hold": {
+			[][]byte{ca.list(revoking(ann), entry(func(e *x509.RevocationListEntry) { e.ReasonCode = 6 }))}, revoked + "on hold",
+		},
+		"listed for tomorrow": {
+			[][]byte{ca.list(revoking(ann), entry(func(e *x509.RevocationListEntry) { e.RevocationTime = tomorrow }))}, good,
+		},
 
 		"version 1":            {[][]byte{ca.version1(tomorrow)}, good},
 		"version 1 and listed": {[][]byte{ca.version1(tomorrow, ann.cert.SerialNumber)}, revoked},

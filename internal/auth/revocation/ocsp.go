@@ -40,7 +40,8 @@ func (p *responderPolicy) findSigners(trusted []*x509.Certificate, formatName fu
 		return strings.EqualFold(plain.Replace(formatName(raw)), plain.Replace(name))
 	}
 	for _, c := range trusted {
-		if p.subject != "" && is(c.RawSubject, p.subject) || p.serial != nil && p.serial.Cmp(c.SerialNumber) == 0 && is(c.RawIssuer, p.issuer) {
+		if p.subject != "" && is(c.RawSubject, p.subject) ||
+			p.serial != nil && p.serial.Cmp(c.SerialNumber) == 0 && is(c.RawIssuer, p.issuer) {
 			signers = append(signers, c)
 		}
 	}

@@ -48,21 +48,27 @@ func TestAnswerDecidesBetweenGoodRevokedAndUnknown(t *testing.T) {
 		"try later":            {ocsp.TryLaterErrorResponse, unknown + "try later"},
 		"no answer":            {[]byte("<html>"), unknown + "damaged"},
 
-		"of an appointed responder":   {ca.issue("responder", asResponder).answer(ann, ocsp.Good), good},
-		"of the client itself":        {ann.answer(ann, ocsp.Good), unknown + "OCSPSigning"},
-		"of an expired responder":     {expired.answer(ann, ocsp.Good), unknown + "but not now"},
-		"of another's responder":      {other.issue("responder", asResponder).answer(ann, ocsp.Good), unknown + "has no certificate of"},
-		"of another key":              {newAuthority("ca").answer(ann, ocsp.Good, alone), unknown + "no valid signature"},
-		"with a weak signature":       {ca.answer(ann, ocsp.Good, func(r *ocsp.Response) { r.SignatureAlgorithm = x509.ECDSAWithSHA384 }), unknown + "SHA-384"},
+		"of an appointed responder": {ca.issue("responder", asResponder).answer(ann, ocsp.Good), good},
+		"of the client itself":      {ann.answer(ann, ocsp.Good), unknown + "OCSPSigning"},
+		"of an expired responder":   {expired.answer(ann, ocsp.Good), unknown + "but not now"},
+		"of another's responder":    {other.issue("responder", asResponder).answer(ann, ocsp.Good), unknown + "has no certificate of"},
+		"of another key":            {newAuthority("ca").answer(ann, ocsp.Good, alone), unknown + "no valid signature"},
+		"with a weak signature": {
+			ca.answer(ann, ocsp.Good, func(r *ocsp.Response) { r.SignatureAlgorithm = x509.ECDSAWithSHA384 }), unknown + "SHA-384",
+		},
 		"about another serial number": {ca.answer(ca.issue("bob"), ocsp.Good), unknown + "no response matching"},
 		"about another issuer":        {ca.answer(namesake, ocsp.Good), unknown + "another authority"},
 
-		"expired":              {ca.answer(ann, ocsp.Good, madeIn(-2*time.Hour)), unknown + "but not now"},
-		"expired, revoked":     {ca.answer(ann, ocsp.Revoked, madeIn(-2*time.Hour)), revoked},
-		"not valid yet":        {ca.answer(ann, ocsp.Good, madeIn(time.Hour)), unknown + "but not now"},
-		"without an end":       {ca.answer(ann, ocsp.Good, madeIn(-time.Minute), endless), good},
-		"old, without an end":  {ca.answer(ann, ocsp.Good, madeIn(-time.Hour), endless), unknown},
-		"an unknown extension": {ca.answer(ann, ocsp.Good, func(r *ocsp.Response) { r.ExtraExtensions = []pkix.Extension{critical(99, nil)} }), unknown + "critical"},
+		"expired":             {ca.answer(ann, ocsp.Good, madeIn(-2*time.Hour)), unknown + "but not now"},
+		"expired, revoked":    {ca.answer(ann, ocsp.Revoked, madeIn(-2*time.Hour)), revoked},
+		"not valid yet":       {ca.answer(ann, ocsp.Good, madeIn(time.Hour)), unknown + "but not now"},
+		"without an end":      {ca.answer(ann, ocsp.Good, madeIn(-time.Minute), endless), good},
+		"old, without an end": {ca.answer(ann, ocsp.Good, madeIn(-time.Hour), endless), unknown},
+		"an unknown extension": {
+			ca.answer(ann, ocsp.Good, func(r *ocsp.Response) {
+				r.ExtraExtensions = []pkix.Extension{critical(99, nil)}
+			}), unknown + "critical",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, askResponders)
@@ -154,7 +160,8 @@ func TestTheClockSkewOfAnswersCanBeSet(t *testing.T) {
 	}
 }
 
-// withNonce signs an answer again with an extension of the whole response, which package ocsp cannot write.
+// withNonce signs an answer again with an extension of the whole response, which package ocsp
+// cannot write.
 func (signer *identity) withNonce(answer []byte, nonce pkix.Extension) []byte {
 	var outer struct {
 		Status asn1.Enumerated

@@ -262,7 +262,8 @@ func TestRealServersHaveLimits(t *testing.T) {
 		{plain.URL + "/silent", "com.sun.security.crl.readtimeout=1ms", "timeout"},
 	} {
 		options := revocation.Options{Trusted: []*x509.Certificate{secure.Certificate()}}
-		checker := kit.MustGet(newChecker(io.Discard, options, fetchLists, "com.sun.security.crl.timeout=60", "com.sun.security.ocsp.timeout=60", c.setting))
+		checker := kit.MustGet(newChecker(io.Discard, options, fetchLists, "com.sun.security.crl.timeout=60",
+			"com.sun.security.ocsp.timeout=60", c.setting))
 		_, err := checker.Check(t.Context(), peer(ca.issue("ann", withPoints(c.url))))
 		if got := verdict(err); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %s, want %s", c.url, got, c.want)

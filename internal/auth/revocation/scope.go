@@ -10,7 +10,8 @@ import (
 	der "golang.org/x/crypto/cryptobyte/asn1"
 )
 
-// reasons is a set of reasons for a revocation. Bit n is flag n of RFC 5280's ReasonFlags, whose flag 0 is unused.
+// reasons is a set of reasons for a revocation. Bit n is flag n of RFC 5280's ReasonFlags, whose
+// flag 0 is unused.
 type reasons uint16
 
 const allReasons reasons = 0x1fe

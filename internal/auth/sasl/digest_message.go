@@ -11,11 +11,13 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// DIGEST-MD5 (RFC 2831), as ZooKeeper uses it: only to log in, without encryption. Its messages are directives with commas between them:
+// DIGEST-MD5 (RFC 2831), as ZooKeeper uses it: only to log in, without encryption. Its messages are
+// directives with commas between them:
 //
 //	realm="zk-sasl-md5",nonce="OA6MG9tEQGm2hh",charset=utf-8,algorithm=md5-sess
 //
-// The hash is weak by today's standards: anyone who sees a login can guess passwords. Use it over TLS.
+// The hash is weak by today's standards: anyone who sees a login can guess passwords. Use it over
+// TLS.
 
 // The realm and URI that Apache ZooKeeper hard-codes in both client and server.
 const (
@@ -84,7 +86,8 @@ func directiveValue(text string) (value, rest string, err error) {
 	return "", "", fmt.Errorf("%w: a quote is not closed", errDigest)
 }
 
-// digestText reads a message as UTF-8 or, from a client that does not know charset=utf-8, as Latin-1.
+// digestText reads a message as UTF-8 or, from a client that does not know charset=utf-8, as
+// Latin-1.
 func digestText(message []byte) string {
 	if utf8.Valid(message) {
 		return string(message)
@@ -133,7 +136,8 @@ func (l digestLogin) response(method, password string) string {
 	if l.authzid != "" {
 		session = append(session, []byte(l.authzid))
 	}
-	return string(hexSum(hexSum(session...), []byte(l.nonce), []byte(firstUse), []byte(l.cnonce), []byte("auth"), hexSum([]byte(method), []byte(l.uri))))
+	return string(hexSum(hexSum(session...), []byte(l.nonce), []byte(firstUse),
+		[]byte(l.cnonce), []byte("auth"), hexSum([]byte(method), []byte(l.uri))))
 }
 
 const (

@@ -51,7 +51,14 @@ func (s *digestServer) check(message []byte) (answer []byte, user string, err er
 	if err != nil {
 		return nil, "", err
 	}
-	l := digestLogin{user: values["username"], realm: values["realm"], nonce: s.nonce, cnonce: values["cnonce"], uri: values["digest-uri"], authzid: values["authzid"]}
+	l := digestLogin{
+		user:    values["username"],
+		realm:   values["realm"],
+		nonce:   s.nonce,
+		cnonce:  values["cnonce"],
+		uri:     values["digest-uri"],
+		authzid: values["authzid"],
+	}
 	s.claimed = l.user
 	qop, hasQOP := values["qop"]
 	switch {

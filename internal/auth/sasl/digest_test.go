@@ -15,7 +15,9 @@ func digestPassword(user string) (string, bool) {
 
 // TestDigestMatchesTheRFCExample is the example of RFC 2831.
 func TestDigestMatchesTheRFCExample(t *testing.T) {
-	l := digestLogin{user: "chris", realm: "elwood.innosoft.com", nonce: "OA6MG9tEQGm2hh", cnonce: "OA6MHXh6VqTrRk", uri: "imap/elwood.innosoft.com"}
+	l := digestLogin{
+		user: "chris", realm: "elwood.innosoft.com", nonce: "OA6MG9tEQGm2hh", cnonce: "OA6MHXh6VqTrRk", uri: "imap/elwood.innosoft.com",
+	}
 	if got := l.response(digestMethod, "secret"); got != "d388dad90d4bbd760a152321f2143af7" {
 		t.Errorf("the client proves %s", got)
 	}
@@ -26,21 +28,26 @@ func TestDigestMatchesTheRFCExample(t *testing.T) {
 
 func TestDigestNeedsTheRightPassword(t *testing.T) {
 	for user, password := range digestUsers {
-		got, err := exchange(NewDigestClient(Credentials{User: user, Password: password}, clientNonce), NewDigestServer("n", digestPassword))
+		got, err := exchange(NewDigestClient(Credentials{User: user, Password: password}, clientNonce),
+			NewDigestServer("n", digestPassword))
 		if got != user || err != nil {
 			t.Errorf("%s is logged in as %q, %v", user, got, err)
 		}
 	}
-	for _, c := range []Credentials{{User: "alice", Password: "wrong"}, {User: "nobody", Password: "alice-secret"}, {User: "nobody"}, {User: "alice"}} {
+	for _, c := range []Credentials{
+		{User: "alice", Password: "wrong"}, {User: "nobody", Password: "alice-secret"}, {User: "nobody"}, {User: "alice"},
+	} {
 		server := NewDigestServer("n", digestPassword)
 		got, err := exchange(NewDigestClient(c, clientNonce), server)
-		if got != "" || !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "wrong user or password") || server.Claimed() != c.User {
+		if got != "" || !errors.Is(err, ErrRefused) ||
+			!strings.Contains(err.Error(), "wrong user or password") || server.Claimed() != c.User {
 			t.Errorf("%+v is logged in as %q, %v", c, got, err)
 		}
 	}
 }
 
-// TestDigestServerAcceptsJavasClient has the client's message of Java's ZooKeeper, which also says whom it wants to act as.
+// TestDigestServerAcceptsJavasClient has the client's message of Java's ZooKeeper, which also says
+// whom it wants to act as.
 func TestDigestServerAcceptsJavasClient(t *testing.T) {
 	l := digestLogin{user: "alice", realm: digestRealm, nonce: "n", cnonce: "c", uri: digestURI, authzid: "alice"}
 	message := `charset=utf-8,username="alice",realm="zk-sasl-md5",nonce="n",nc=00000001,cnonce="c",digest-uri="zookeeper/zk-sasl-md5",maxbuf=65536,response=` +
@@ -104,7 +111,8 @@ func TestDigestClientRefusesBadServers(t *testing.T) {
 
 func FuzzDigestServer(f *testing.F) {
 	l := digestLogin{user: "alice", realm: digestRealm, nonce: "n", cnonce: "c", uri: digestURI}
-	f.Add([]byte(`username="alice",realm="zk-sasl-md5",nonce="n",nc=00000001,cnonce="c",digest-uri="zookeeper/zk-sasl-md5",response=` + l.response(digestMethod, "alice-secret")))
+	f.Add([]byte(`username="alice",realm="zk-sasl-md5",nonce="n",nc=00000001,cnonce="c",digest-uri="zookeeper/zk-sasl-md5",response=` +
+		l.response(digestMethod, "alice-secret")))
 	f.Add([]byte(`a=b , c = "d\"" ,,`))
 	f.Fuzz(func(t *testing.T, message []byte) {
 		server := NewDigestServer("n", digestPassword)
@@ -130,7 +138,8 @@ func FuzzDigestClient(f *testing.F) {
 		if err == nil {
 			// The server reads what the client wrote.
 			asked, _ := directives(challenge)
-			if got, err := directives(message); len(message) <= maxDigestBytes && (err != nil || got["nonce"] != asked["nonce"] || got["realm"] != asked["realm"]) {
+			if got, err := directives(message); len(message) <= maxDigestBytes &&
+				(err != nil || got["nonce"] != asked["nonce"] || got["realm"] != asked["realm"]) {
 				t.Errorf("%q is answered with %q, %v", challenge, message, err)
 			}
 		}

@@ -28,7 +28,8 @@ const (
 	DigestModule = "org.apache.zookeeper.server.auth.DigestLoginModule"
 )
 
-// ParseJAAS reads the value of sasl.jaas.config. The semicolon at its end may be missing, which Java does not allow.
+// ParseJAAS reads the value of sasl.jaas.config. The semicolon at its end may be missing, which
+// Java does not allow.
 func ParseJAAS(text string) (LoginModule, error) {
 	p := &jaasParser{text: text}
 	p.next()

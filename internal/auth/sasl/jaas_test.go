@@ -8,13 +8,17 @@ import (
 
 func TestJAASSettingYieldsItsOptions(t *testing.T) {
 	for text, want := range map[string]map[string]string{
-		PlainModule + ` required username="alice" password="secret";`:                    {"username": "alice", "password": "secret"},
-		ScramModule + ` REQUIRED username='a b' password='x"y=z;';`:                      {"username": "a b", "password": `x"y=z;`},
-		PlainModule + ` required password=p1-$x username=u;`:                             {"username": "u", "password": "p1-$x"},
-		PlainModule + ` required username="q\"u" password="back\\sl\ash\101\0601";`:      {"username": `q"u`, "password": "back\\sl\ashA01"},
-		PlainModule + " required\n  username=\"admin\" \\ = x\n user_alice = \"s\\t\" ;": {"username": "admin", "user_alice": "s\t", `\`: "x"},
-		" /* users */ " + PlainModule + ` required // all` + "\n" + `user_a="//";`:       {"user_a": "//"},
-		`"` + PlainModule + `" sufficient "user_b c"="ü" x="";`:                          {"user_b c": "ü", "x": ""},
+		PlainModule + ` required username="alice" password="secret";`: {"username": "alice", "password": "secret"},
+		ScramModule + ` REQUIRED username='a b' password='x"y=z;';`:   {"username": "a b", "password": `x"y=z;`},
+		PlainModule + ` required password=p1-$x username=u;`:          {"username": "u", "password": "p1-$x"},
+		PlainModule + ` required username="q\"u" password="back\\sl\ash\101\0601";`: {
+			"username": `q"u`, "password": "back\\sl\ashA01",
+		},
+		PlainModule + " required\n  username=\"admin\" \\ = x\n user_alice = \"s\\t\" ;": {
+			"username": "admin", "user_alice": "s\t", `\`: "x",
+		},
+		" /* users */ " + PlainModule + ` required // all` + "\n" + `user_a="//";`: {"user_a": "//"},
+		`"` + PlainModule + `" sufficient "user_b c"="ü" x="";`:                    {"user_b c": "ü", "x": ""},
 	} {
 		m, err := ParseJAAS(text)
 		if err != nil || !maps.Equal(m.Options, want) || m.Class != PlainModule && m.Class != ScramModule {
@@ -69,7 +73,8 @@ KafkaClient {};
 	if m := sections["KafkaServer"]; len(m) != 1 || m[0].Options["user_alice"] != "alice-secret" || len(m[0].Options) != 4 {
 		t.Errorf("%v", m)
 	}
-	if m := sections["sasl_plaintext.KafkaServer"]; len(m) != 2 || m[0].Options["username"] != "admin" || m[1].Options["user_bob"] != "{};" {
+	if m := sections["sasl_plaintext.KafkaServer"]; len(m) != 2 ||
+		m[0].Options["username"] != "admin" || m[1].Options["user_bob"] != "{};" {
 		t.Errorf("%v", m)
 	}
 	for text, want := range map[string]string{

@@ -62,7 +62,10 @@ func (s *oauthServer) Next(message []byte) (answer []byte, user string, err erro
 	}
 	s.claimed = user
 	if id != "" && id != user {
-		return nil, "", refuse("Authentication failed: Client requested an authorization id (%s) that is different from the token's principal name (%s)", id, user)
+		return nil, "",
+			refuse(
+				"Authentication failed: Client requested an authorization id (%s) that is different from the token's principal name (%s)",
+				id, user)
 	}
 	s.terms.ExpiresMs = expiresMs
 	return []byte{}, user, nil

@@ -61,7 +61,8 @@ func FuzzPlain(f *testing.F) {
 		if (err == nil) != (user != "") {
 			t.Errorf("user %q, %v", user, err)
 		}
-		if want, _ := passwords(user); err == nil && string(message) != "\x00"+user+"\x00"+want && string(message) != user+"\x00"+user+"\x00"+want {
+		if want, _ := passwords(user); err == nil && string(message) != "\x00"+user+"\x00"+want &&
+			string(message) != user+"\x00"+user+"\x00"+want {
 			t.Errorf("%q is accepted", message)
 		}
 	})

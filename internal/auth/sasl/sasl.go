@@ -18,8 +18,8 @@ var Mechanisms = []string{Plain, ScramSHA256, ScramSHA512, OAuthBearer, GSSAPI}
 
 // Server is a server's side of one login.
 type Server interface {
-	// Next takes a message from the client and returns the answer. The client is logged in when user is not "". After an error the
-	// exchange is over.
+	// Next takes a message from the client and returns the answer. The client is logged in when
+	// user is not "". After an error the exchange is over.
 	Next(message []byte) (answer []byte, user string, err error)
 	// Claimed returns the unverified user name that the client has sent, or "" if it has not sent
 	// one yet. It is for logging.

@@ -62,7 +62,8 @@ func (c *scramClient) prove(first string) ([]byte, error) {
 	case !strings.HasPrefix(values[0], c.nonce) || len(values[0]) == len(c.nonce) || !isNonce(values[0]):
 		return nil, errors.New("the server's nonce does not begin with the client's")
 	case err != nil || iterations < MinIterations || iterations > maxServerIterations:
-		return nil, fmt.Errorf("the server asks for %.20q iterations, but %d to %d are allowed", values[2], MinIterations, maxServerIterations)
+		return nil, fmt.Errorf("the server asks for %.20q iterations, but %d to %d are allowed",
+			values[2], MinIterations, maxServerIterations)
 	}
 	salted, err := saltPassword(c.newHash, c.credentials.Password, salt, int32(iterations))
 	if err != nil {

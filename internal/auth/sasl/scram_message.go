@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// SCRAM's messages are attributes with commas between them: a letter, "=" and a value. The first ones have a fixed order, and extensions
-// may follow.
+// SCRAM's messages are attributes with commas between them: a letter, "=" and a value. The first
+// ones have a fixed order, and extensions may follow.
 
 var errMessage = errors.New("not a SCRAM message")
 

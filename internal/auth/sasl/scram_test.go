@@ -21,7 +21,8 @@ const (
 	finalGot    = "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="
 )
 
-// stored are the passwords of the tests: that of each user is its name and "-secret", and a token's owner is alice.
+// stored are the passwords of the tests: that of each user is its name and "-secret", and a token's
+// owner is alice.
 func stored(t testing.TB, mechanism string, users ...string) ScramLookup {
 	t.Helper()
 	salt, err := decode64(exampleSalt)
@@ -106,7 +107,8 @@ func TestScramNeedsTheRightPassword(t *testing.T) {
 				t.Errorf("%s %q with a wrong password: user %q, %v", mechanism, name, user, err)
 			}
 		}
-		if user, err := login(Credentials{User: "comma, equals=", Password: "comma, equals=-secret", Token: true}); user != "alice" || err != nil {
+		if user, err := login(Credentials{User: "comma, equals=", Password: "comma, equals=-secret", Token: true}); user != "alice" ||
+			err != nil {
 			t.Errorf("%s with a token: user %q, %v", mechanism, user, err)
 		}
 	}
@@ -114,7 +116,9 @@ func TestScramNeedsTheRightPassword(t *testing.T) {
 
 // The server accepts an independent SCRAM implementation.
 func TestScramAcceptsAnIndependentClient(t *testing.T) {
-	for mechanism, auth := range map[string]scram.Auth{ScramSHA256: {User: "a=b", Pass: "a=b-secret"}, ScramSHA512: {User: "a=b", Pass: "a=b-secret"}} {
+	for mechanism, auth := range map[string]scram.Auth{
+		ScramSHA256: {User: "a=b", Pass: "a=b-secret"}, ScramSHA512: {User: "a=b", Pass: "a=b-secret"},
+	} {
 		client := auth.AsSha256Mechanism()
 		if mechanism == ScramSHA512 {
 			client = auth.AsSha512Mechanism()
@@ -154,7 +158,8 @@ func TestScramAcceptsARepeatedClientNonce(t *testing.T) {
 	}
 }
 
-// A user that does not exist gets the same messages as a wrong password, and the same salt each time.
+// A user that does not exist gets the same messages as a wrong password, and the same salt each
+// time.
 func TestScramUnknownUserLooksLikeAWrongPassword(t *testing.T) {
 	lookup := stored(t, ScramSHA256, "alice")
 	try := func(name string) (first string, told string) {
@@ -201,7 +206,8 @@ func TestMalformedScramMessagesAreRefused(t *testing.T) {
 		return err
 	}
 	for _, message := range []string{
-		"", "n", "n,,", "n,,n=,r=a", "n,,n=user", "n,,r=a,n=user", "n,,n=user,r=", "n,,n=us=er,r=a", "n,,n=user,r=a\x01", "n,,n=\xff,r=a", "n,,n=us\x00er,r=a",
+		"", "n", "n,,", "n,,n=,r=a", "n,,n=user", "n,,r=a,n=user", "n,,n=user,r=",
+		"n,,n=us=er,r=a", "n,,n=user,r=a\x01", "n,,n=\xff,r=a", "n,,n=us\x00er,r=a",
 		"p=tls-unique,,n=user,r=a", "x,,n=user,r=a", "n,b=user,n=user,r=a", "n,a=other,n=user,r=a", "n,,m=x,n=user,r=a",
 	} {
 		if err := first(message); !errors.Is(err, ErrRefused) {
@@ -212,8 +218,10 @@ func TestMalformedScramMessagesAreRefused(t *testing.T) {
 		t.Error(err)
 	}
 	for _, message := range []string{
-		"", strings.Replace(finalSent, "biws", "eSws", 1), strings.Replace(finalSent, "r=r", "r=R", 1), strings.Replace(finalSent, ",p=", ",q=", 1),
-		strings.Replace(finalSent, ",p=d", ",p=e", 1), finalSent[:len(finalSent)-4], "c=biws,r=" + clientNonce + serverNonce + ",p=", firstSent,
+		"", strings.Replace(finalSent, "biws", "eSws", 1),
+		strings.Replace(finalSent, "r=r", "r=R", 1), strings.Replace(finalSent, ",p=", ",q=", 1),
+		strings.Replace(finalSent, ",p=d", ",p=e", 1), finalSent[:len(finalSent)-4],
+		"c=biws,r=" + clientNonce + serverNonce + ",p=", firstSent,
 	} {
 		server := NewScramServer(ScramSHA256, serverNonce, stored(t, ScramSHA256))
 		if _, _, err := server.Next([]byte(firstSent)); err != nil {

@@ -16,7 +16,8 @@ const (
 )
 
 // ErrNoCredentials is returned if no login module contains a user name and a password.
-var ErrNoCredentials = errors.New(`the login configuration has no username and password, such as ` + ScramModule + ` required username="alice" password="...";`)
+var ErrNoCredentials = errors.New(`the login configuration has no username and password, such as ` +
+	ScramModule + ` required username="alice" password="...";`)
 
 // CredentialsOf returns the client credentials from the first module that has both a username and a
 // password option.
@@ -31,7 +32,8 @@ func CredentialsOf(modules ...LoginModule) (c Credentials, err error) {
 	return c, ErrNoCredentials
 }
 
-// PlainPasswords returns the users that may log in with PLAIN: the options user_NAME="password" of PlainLoginModule.
+// PlainPasswords returns the users that may log in with PLAIN: the options user_NAME="password" of
+// PlainLoginModule.
 func PlainPasswords(modules ...LoginModule) map[string]string {
 	users := map[string]string{}
 	for _, m := range modules {

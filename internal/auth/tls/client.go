@@ -109,7 +109,9 @@ func readClient(s Settings, r role, h revocationHistory) (read *clientConfig, er
 	algorithm, set := s("ssl.endpoint.identification.algorithm")
 	algorithm = strings.TrimSpace(algorithm)
 	if set && algorithm != "" && !strings.EqualFold(algorithm, "https") {
-		return nil, fmt.Errorf("ssl.endpoint.identification.algorithm=%s is not supported; use https, or leave it empty to accept a certificate of another host", algorithm)
+		return nil, fmt.Errorf(
+			"ssl.endpoint.identification.algorithm=%s is not supported; use https, or leave it empty to accept a certificate of another host",
+			algorithm)
 	}
 	read.checkHost = !set || algorithm != ""
 	read.config.NextProtos = read.suiteHints()

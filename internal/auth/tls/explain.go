@@ -101,7 +101,8 @@ func explain(err error) string {
 		if strings.Contains(alert, "protocol version") {
 			return "it refuses the connection: " + alert + "; compare ssl.enabled.protocols and ssl.protocol with its own"
 		}
-		return "it refuses the connection: " + alert + "; it may want a certificate from ssl.keystore that it trusts, or other ssl.cipher.suites; its log has the cause"
+		return "it refuses the connection: " + alert +
+			"; it may want a certificate from ssl.keystore that it trusts, or other ssl.cipher.suites; its log has the cause"
 	}
 	return err.Error()
 }
@@ -151,9 +152,11 @@ func (e *clientError) Subject() string { return e.subject }
 
 // clientCauses maps substrings of untyped crypto/tls errors to explanations.
 var clientCauses = [][2]string{
-	{"didn't provide a certificate", "it has shown no certificate, but ssl.client.auth is required; give it an ssl.keystore with one of an authority that this listener trusts"},
+	{"didn't provide a certificate",
+		"it has shown no certificate, but ssl.client.auth is required; give it an ssl.keystore with one of an authority that this listener trusts"},
 	{"unsupported versions", "it offers no protocol that this listener allows; compare ssl.enabled.protocols on both sides"},
-	{"no cipher suite supported", "it offers no cipher suite that this listener allows and has a key for; compare ssl.cipher.suites on both sides"},
+	{"no cipher suite supported",
+		"it offers no cipher suite that this listener allows and has a key for; compare ssl.cipher.suites on both sides"},
 	{"no key exchanges", "it offers no key exchange that this listener allows; compare jdk.tls.namedGroups on both sides"},
 	{"signature algorithms", "it accepts no signature that the key of this listener may make; add a key of another kind to ssl.keystore"},
 	{"failed to parse client certificate", "its certificate cannot be read; issue one that follows RFC 5280"},

@@ -12,7 +12,8 @@ import (
 // 7627).
 const extendedMasterSecret = 23
 
-// serverHandshake is the server's side of one handshake. Only the goroutine of the handshake uses it.
+// serverHandshake is the server's side of one handshake. Only the goroutine of the handshake uses
+// it.
 type serverHandshake struct {
 	server *serverConfig
 	ctx    context.Context
@@ -20,7 +21,8 @@ type serverHandshake struct {
 	// session ticket, and verify sets it for the next ticket.
 	issuers    []*x509.Certificate
 	clientCert *x509.Certificate // the client's certificate, verified or not
-	// checkedAfterwards is true if the caller of the handshake checks the client's signature scheme at the end.
+	// checkedAfterwards is true if the caller of the handshake checks the client's signature scheme
+	// at the end.
 	checkedAfterwards bool
 	selfTest          bool // see peer.selfTest
 }
@@ -28,7 +30,8 @@ type serverHandshake struct {
 // handshakeKey is the context key under which runHandshake stores the serverHandshake.
 type handshakeKey struct{}
 
-// runHandshake does the server's side of a handshake, and the checks that are possible only at its end.
+// runHandshake does the server's side of a handshake, and the checks that are possible only at its
+// end.
 func runHandshake(ctx context.Context, conn *tls.Conn, h *serverHandshake) error {
 	h.checkedAfterwards = true
 	err := conn.HandshakeContext(context.WithValue(ctx, handshakeKey{}, h))

@@ -25,8 +25,10 @@ func verifyHost(c *x509.Certificate, host string) error {
 	r := refuse("its certificate is for another host; connect to a name that is in the certificate", "%v", err)
 	switch {
 	case isAddress && len(c.IPAddresses) == 0:
-		r = refuse("its certificate has no IP address as a subject alternative name (SAN), and an address never counts in the common name; "+
-			"connect to a name that is in the certificate, or issue one with the address as a SAN", "it is for %s, not for %s", strings.Join(names, ", "), host)
+		r = refuse(
+			"its certificate has no IP address as a subject alternative name (SAN), and an address never counts in the common name; "+
+				"connect to a name that is in the certificate, or issue one with the address as a SAN",
+			"it is for %s, not for %s", strings.Join(names, ", "), host)
 	case !isAddress && len(c.DNSNames) == 0:
 		r = refuse("its certificate has no host as a subject alternative name (SAN), and its common name is another host; "+
 			"connect to a name that is in the certificate, or issue one with the host as a SAN", "it is for %s, not for %s", names[0], host)
@@ -34,7 +36,8 @@ func verifyHost(c *x509.Certificate, host string) error {
 	return r.because(err)
 }
 
-// matchesHost compares a name with a host. The name's first label may have one *, as in *.example.com and broker-*.example.com.
+// matchesHost compares a name with a host. The name's first label may have one *, as in
+// *.example.com and broker-*.example.com.
 func matchesHost(name, host string) bool {
 	name, host = strings.ToLower(name), strings.ToLower(strings.TrimSuffix(host, "."))
 	pattern, domain, _ := strings.Cut(name, ".")

@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// HTTPS returns the configuration for an HTTP server. It offers HTTP/2, and follows changes of the settings and stores.
+// HTTPS returns the configuration for an HTTP server. It offers HTTP/2, and follows changes of the
+// settings and stores.
 func (s *Server) HTTPS() *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		current, err := s.outer.GetConfigForClient(hello)

@@ -97,10 +97,12 @@ func (i *identity) storePEM() string {
 func settingsOf(own, authority *identity, more ...string) map[string]string {
 	all := map[string]string{}
 	if own != nil {
-		maps.Copy(all, props("ssl.keystore.type", "PEM", "ssl.keystore.key", own.storePEM(), "ssl.keystore.certificate.chain", own.storePEM()))
+		maps.Copy(all, props("ssl.keystore.type", "PEM", "ssl.keystore.key",
+			own.storePEM(), "ssl.keystore.certificate.chain", own.storePEM()))
 	}
 	if authority != nil {
-		maps.Copy(all, props("ssl.truststore.type", "PEM", "ssl.truststore.certificates", certificatesPEM(authority), "ssl.client.auth", "required"))
+		maps.Copy(all, props("ssl.truststore.type", "PEM", "ssl.truststore.certificates",
+			certificatesPEM(authority), "ssl.client.auth", "required"))
 	}
 	maps.Copy(all, props(more...))
 	return all
@@ -118,7 +120,8 @@ func showing(own *identity) *tls.Config {
 	return config
 }
 
-// visit connects a client of another program to a server. It returns what the client has got, and the server's error.
+// visit connects a client of another program to a server. It returns what the client has got, and
+// the server's error.
 func visit(t *testing.T, server *Server, config *tls.Config) (tls.ConnectionState, error) {
 	t.Helper()
 	near, far := memoryPipe()
@@ -135,7 +138,8 @@ func visit(t *testing.T, server *Server, config *tls.Config) (tls.ConnectionStat
 	return conn.ConnectionState(), <-done
 }
 
-// call connects a client to a server of another program. It returns what the server has got, and the client's error.
+// call connects a client to a server of another program. It returns what the server has got, and
+// the client's error.
 func call(t *testing.T, client *Client, config *tls.Config, host string) (tls.ConnectionState, error) {
 	t.Helper()
 	near, far := memoryPipe()
@@ -156,7 +160,8 @@ func quietServer(t *testing.T, settings map[string]string) *Server {
 	return mustServer(t, new(kit.Buffer), settings)
 }
 
-// wantError fails unless the error, or its explanation for the log, has the text. An empty text wants no error.
+// wantError fails unless the error, or its explanation for the log, has the text. An empty text
+// wants no error.
 func wantError(t *testing.T, what string, err error, want string) {
 	t.Helper()
 	got := ""

@@ -54,10 +54,12 @@ func (s *Server) Accept(conn net.Conn) *Conn {
 	return &Conn{Conn: tls.Server(out, s.outer), out: out, server: s, accepted: s.current.Load()}
 }
 
-// IsOutdated reports whether other settings or stores have come into force since the connection was accepted.
+// IsOutdated reports whether other settings or stores have come into force since the connection was
+// accepted.
 func (c *Conn) IsOutdated() bool { return c.accepted != c.server.current.Load() }
 
-// HandshakeContext does the handshake. Its error has the methods Explanation and Subject, for the log.
+// HandshakeContext does the handshake. Its error has the methods Explanation and Subject, for the
+// log.
 func (c *Conn) HandshakeContext(ctx context.Context) error {
 	err := runHandshake(ctx, c.Conn, &serverHandshake{})
 	if errors.As(err, new(*refusal)) {
@@ -121,8 +123,8 @@ func (c *Conn) Close() error {
 	return c.out.Conn.Close()
 }
 
-// batchingConn batches the TLS records of one Write into one socket write. crypto/tls would write each
-// record of 16 KB separately.
+// batchingConn batches the TLS records of one Write into one socket write. crypto/tls would write
+// each record of 16 KB separately.
 type batchingConn struct {
 	net.Conn
 	in io.Reader

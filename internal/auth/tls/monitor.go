@@ -138,7 +138,8 @@ func (m *Monitor) remind() {
 	for _, p := range problems {
 		last := m.reminded[p.Subject]
 		if now.Sub(last) >= remindEvery {
-			m.log.Warn("a certificate has expired or expires soon; renew it, because new connections fail from then on", "name", p.Subject, "validity", p.Detail)
+			m.log.Warn("a certificate has expired or expires soon; renew it, because new connections fail from then on",
+				"name", p.Subject, "validity", p.Detail)
 			last = now
 		}
 		reminded[p.Subject] = last
@@ -232,5 +233,6 @@ func (c *Client) condition() condition {
 	return condition{verifiers: []*verifier{current.verifier}, warnings: current.warnings.texts, refused: c.refused.Load()}
 }
 
-// Reload reads the settings and stores again if they have changed. Each new connection does that too.
+// Reload reads the settings and stores again if they have changed. Each new connection does that
+// too.
 func (c *Client) Reload() { c.latest() }

@@ -42,24 +42,40 @@ func TestWhichCertificatesAreAProblem(t *testing.T) {
 	renewed := certify(nil, "ending", ending.key, asAuthority, lasting(1000))
 	var public []*identity
 	for i := range 150 {
-		public = append(public, newAuthority(nil, fmt.Sprint("public ", i), lasting(10*i-20), func(c *x509.Certificate) { c.NotBefore = time.Unix(0, 0) }))
+		public = append(public, newAuthority(nil, fmt.Sprint("public ", i), lasting(10*i-20), func(c *x509.Certificate) {
+			c.NotBefore = time.Unix(0, 0)
+		}))
 	}
 	for name, c := range map[string]struct {
 		own     *identity
 		trusted []*identity
 		want    []string
 	}{
-		"31 days":                    {newIdentity(root, "own", lasting(31)), []*identity{root}, nil},
-		"29 days":                    {newIdentity(root, "own", lasting(29)), []*identity{root}, []string{"certificate_expiring certificate CN=own"}},
-		"2 days":                     {newIdentity(root, "own", lasting(2)), []*identity{root}, []string{"certificate_expiry_imminent certificate CN=own"}},
-		"expired":                    {newIdentity(root, "own", expired), []*identity{root}, []string{"certificate_expiry_imminent certificate CN=own"}},
-		"an intermediate authority":  {newIdentity(newAuthority(root, "middle", lasting(20)), "own", lasting(365)), []*identity{root}, []string{"certificate_expiring authority CN=middle"}},
-		"the own authority":          {newIdentity(ending, "own", lasting(365)), []*identity{root, ending}, []string{"certificate_expiry_imminent authority CN=ending"}},
-		"the same in a public store": {newIdentity(ending, "own", lasting(365)), append(public, ending), []string{"certificate_expiry_imminent authority CN=ending"}},
-		"the only authority":         {own, []*identity{ending}, []string{"certificate_expiry_imminent authority CN=ending"}},
-		"a renewed authority":        {newIdentity(ending, "own", lasting(365)), []*identity{ending, renewed}, nil},
-		"a forgotten authority":      {own, []*identity{root, old}, []string{"certificate_expiring authority CN=old"}},
-		"a public store":             {own, append([]*identity{root}, public...), nil},
+		"31 days": {newIdentity(root, "own", lasting(31)), []*identity{root}, nil},
+		"29 days": {
+			newIdentity(root, "own", lasting(29)), []*identity{root}, []string{"certificate_expiring certificate CN=own"},
+		},
+		"2 days": {
+			newIdentity(root, "own", lasting(2)), []*identity{root}, []string{"certificate_expiry_imminent certificate CN=own"},
+		},
+		"expired": {
+			newIdentity(root, "own", expired), []*identity{root}, []string{"certificate_expiry_imminent certificate CN=own"},
+		},
+		"an intermediate authority": {
+			newIdentity(newAuthority(root, "middle", lasting(20)), "own", lasting(365)),
+			[]*identity{root}, []string{"certificate_expiring authority CN=middle"},
+		},
+		"the own authority": {
+			newIdentity(ending, "own", lasting(365)), []*identity{root, ending},
+			[]string{"certificate_expiry_imminent authority CN=ending"},
+		},
+		"the same in a public store": {
+			newIdentity(ending, "own", lasting(365)), append(public, ending), []string{"certificate_expiry_imminent authority CN=ending"},
+		},
+		"the only authority":    {own, []*identity{ending}, []string{"certificate_expiry_imminent authority CN=ending"}},
+		"a renewed authority":   {newIdentity(ending, "own", lasting(365)), []*identity{ending, renewed}, nil},
+		"a forgotten authority": {own, []*identity{root, old}, []string{"certificate_expiring authority CN=old"}},
+		"a public store":        {own, append([]*identity{root}, public...), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			settings := settingsOf(c.own, root, "ssl.truststore.certificates", certificatesPEM(c.trusted...))

@@ -104,7 +104,8 @@ func tryHandshake(client *clientConfig, server *serverConfig) error {
 	return nil
 }
 
-// memoryConn is one end of a connection in memory. Unlike with net.Pipe, both ends may write at once, as when one sends an alert.
+// memoryConn is one end of a connection in memory. Unlike with net.Pipe, both ends may write at
+// once, as when one sends an alert.
 type memoryConn struct {
 	net.Conn // an unused net.Pipe end, which supplies the remaining methods
 	in       <-chan []byte

@@ -34,7 +34,8 @@ func TestChangeBetweenNodesMustWorkWithOldSettings(t *testing.T) {
 		{"the last two, without client.auth", settingsOf(ofOld, old, append(trustBoth, "ssl.client.auth", "none")...),
 			settingsOf(ofNext, next, "ssl.client.auth", "none"), "the new settings could not connect"},
 		{"a renewal that comes too late", settingsOf(newIdentity(old, "node", expired), old), settingsOf(ofOld, old), ""},
-		{"too late, and of another authority", settingsOf(newIdentity(old, "node", expired), old), settingsOf(ofNext, old), "does not have"},
+		{"too late, and of another authority",
+			settingsOf(newIdentity(old, "node", expired), old), settingsOf(ofNext, old), "does not have"},
 		{"a node that trusts only the others", settingsOf(ofOld, next), settingsOf(newIdentity(old, "node"), next), ""},
 	} {
 		server := kit.MustGet(NewNodeServer(Properties(c.from), slog.New(slog.DiscardHandler)))
@@ -42,18 +43,22 @@ func TestChangeBetweenNodesMustWorkWithOldSettings(t *testing.T) {
 	}
 }
 
-// A node that starts has its properties, and then gets the dynamic settings, however many steps they are ahead.
+// A node that starts has its properties, and then gets the dynamic settings, however many steps
+// they are ahead.
 func TestNodeCatchesUpWithDynamicSettings(t *testing.T) {
 	old, next := newAuthority(nil, "old"), newAuthority(nil, "next")
 	settings := settingsOf(newIdentity(old, "node"), old)
-	server := kit.MustGet(NewNodeServer(func(key string) (string, bool) { return Properties(settings)(key) }, slog.New(slog.DiscardHandler)))
+	server := kit.MustGet(NewNodeServer(func(key string) (string, bool) {
+		return Properties(settings)(key)
+	}, slog.New(slog.DiscardHandler)))
 	settings = settingsOf(newIdentity(next, "node"), next)
 	server.Reload()
 	_, err := visit(t, server, showing(newIdentity(next, "node")))
 	wantError(t, "a node of the new authority", err, "")
 }
 
-// A file that would cut the node off is used neither by its server nor by its client. One that is not valid yet is used when it is.
+// A file that would cut the node off is used neither by its server nor by its client. One that is
+// not valid yet is used when it is.
 func TestFileThatWouldCutTheNodeOffIsNotUsed(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		root := newAuthority(nil, "root")
@@ -70,7 +75,8 @@ func TestFileThatWouldCutTheNodeOffIsNotUsed(t *testing.T) {
 			asClient := kit.MustGet(call(t, server.Client(), other, "localhost")).PeerCertificates[0]
 			asServer := kit.MustGet(visit(t, server, other)).PeerCertificates[0]
 			if !asClient.Equal(want.cert) || !asServer.Equal(want.cert) {
-				t.Errorf("%s: the right certificate is shown as a client: %v, as a server: %v", what, asClient.Equal(want.cert), asServer.Equal(want.cert))
+				t.Errorf("%s: the right certificate is shown as a client: %v, as a server: %v",
+					what, asClient.Equal(want.cert), asServer.Equal(want.cert))
 			}
 		}
 		writeStore(t, path, newIdentity(newAuthority(nil, "other"), "node").storePEM())
@@ -88,8 +94,8 @@ func TestFileThatWouldCutTheNodeOffIsNotUsed(t *testing.T) {
 	})
 }
 
-// Files that work with themselves are used, as a restart would use them. Otherwise the node would go on trusting an authority that was
-// removed, and showing a certificate until it has expired.
+// Files that work with themselves are used, as a restart would use them. Otherwise the node would
+// go on trusting an authority that was removed, and showing a certificate until it has expired.
 func TestFilesThatWorkWithEachOtherAreUsed(t *testing.T) {
 	old, next := newIdentity(nil, "node"), newIdentity(nil, "node")
 	path := filepath.Join(t.TempDir(), "node.pem")

@@ -54,8 +54,10 @@ func (v *verifier) search(certs []*x509.Certificate, refused error) ([]*x509.Cer
 	if v.roots == nil && !errors.As(refused, new(x509.UnknownAuthorityError)) {
 		return nil, explainChain(leaf, v.usage, refused)
 	}
-	return nil, refuse("its certificate is signed by an authority that "+v.trustStore+" does not have; add the authority there, or its intermediate "+
-		"certificates to the key store of the other side", "%s, issued by %s", shortName(leaf.RawSubject), shortName(leaf.RawIssuer)).because(refused)
+	return nil, refuse("its certificate is signed by an authority that "+v.trustStore+
+		" does not have; add the authority there, or its intermediate "+
+		"certificates to the key store of the other side", "%s, issued by %s",
+		shortName(leaf.RawSubject), shortName(leaf.RawIssuer)).because(refused)
 }
 
 func bySubject(certs []*x509.Certificate) map[string][]*x509.Certificate {
@@ -67,14 +69,16 @@ func bySubject(certs []*x509.Certificate) map[string][]*x509.Certificate {
 	return index
 }
 
-// extend returns a valid chain that begins with path, or nil. Each certificate of path is signed by the next.
+// extend returns a valid chain that begins with path, or nil. Each certificate of path is signed by
+// the next.
 func (s *pathSearch) extend(path []*x509.Certificate) []*x509.Certificate {
 	last := path[len(path)-1]
 	issuer := nameKey(last.RawIssuer)
 	anchors := s.verifier.anchors[issuer]
 	if s.verifier.roots == nil && usesSHA1(last) && issuer != nameKey(last.RawSubject) {
-		s.note(path, refuseCertificate(last, "its certificate or that of an intermediate authority is signed with SHA-1, which is not secure; "+
-			"issue a new one, or put the authority into ssl.truststore and set "+allowSHA1+"=true"))
+		s.note(path, refuseCertificate(last,
+			"its certificate or that of an intermediate authority is signed with SHA-1, which is not secure; "+
+				"issue a new one, or put the authority into ssl.truststore and set "+allowSHA1+"=true"))
 	}
 	for i, parent := range slices.Concat(anchors, s.sent[issuer]) {
 		if slices.ContainsFunc(path, parent.Equal) || s.checks == maxSignatureChecks {
@@ -115,15 +119,17 @@ func usesSHA1(c *x509.Certificate) bool {
 // checkSignature checks only that the key of parent has signed c. It accepts SHA-1.
 func checkSignature(c, parent *x509.Certificate) error {
 	if _, ok := schemeOf(c); !ok {
-		return refuse("its certificate or that of an intermediate authority is signed with an algorithm that is not secure or not supported; "+
-			"issue a new one with SHA-256 and RSA or ECDSA", "%s: %v", shortName(c.RawSubject), c.SignatureAlgorithm)
+		return refuse(
+			"its certificate or that of an intermediate authority is signed with an algorithm that is not secure or not supported; "+
+				"issue a new one with SHA-256 and RSA or ECDSA", "%s: %v", shortName(c.RawSubject), c.SignatureAlgorithm)
 	}
 	if err := checkRSASize(parent); err != nil {
 		return err
 	}
 	if err := parent.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature); err != nil {
 		return refuse("its certificate is signed by an authority that is not trusted, although one of the same name is known; "+
-			"probably the authority was recreated: give both sides the same one", "%s, issued by %s: %v", shortName(c.RawSubject), shortName(c.RawIssuer), err).
+			"probably the authority was recreated: give both sides the same one",
+			"%s, issued by %s: %v", shortName(c.RawSubject), shortName(c.RawIssuer), err).
 			because(x509.UnknownAuthorityError{Cert: c})
 	}
 	return nil
@@ -134,7 +140,8 @@ func checkSignature(c, parent *x509.Certificate) error {
 func checkRSASize(c *x509.Certificate) error {
 	key, ok := c.PublicKey.(*rsa.PublicKey)
 	if ok && key.N.BitLen() < 1024 {
-		return refuse("its certificate or that of an authority has an RSA key that is too short to be secure; issue one with 2048 bits or more",
+		return refuse(
+			"its certificate or that of an authority has an RSA key that is too short to be secure; issue one with 2048 bits or more",
 			"%s: %d bits", shortName(c.RawSubject), key.N.BitLen())
 	}
 	return nil
@@ -154,10 +161,12 @@ func (v *verifier) validate(chain []*x509.Certificate) error {
 		case !isAnchor && !validAt(c, now):
 			return refuseDates(c, "the certificate of an intermediate authority")
 		case !isAnchor && !isAuthority(c):
-			return refuseCertificate(c, "its certificate is signed by a certificate that is no authority: the signer needs basicConstraints with CA:TRUE, and the key usage keyCertSign")
+			return refuseCertificate(c,
+				"its certificate is signed by a certificate that is no authority: the signer needs basicConstraints with CA:TRUE, and the key usage keyCertSign")
 		case isAnchor && c.Version >= 3 && !isAuthority(c) && !v.allowNonCAAnchor:
-			return refuseCertificate(c, "its certificate is signed by a trusted one that is no authority; issue that one again with the same key, "+
-				"basicConstraints with CA:TRUE and the key usage keyCertSign, or set jdk.security.allowNonCaAnchor=true")
+			return refuseCertificate(c,
+				"its certificate is signed by a trusted one that is no authority; issue that one again with the same key, "+
+					"basicConstraints with CA:TRUE and the key usage keyCertSign, or set jdk.security.allowNonCaAnchor=true")
 		}
 	}
 	if err := verifyStandIns(chain, v.usage, now); err != nil {
@@ -179,7 +188,12 @@ func isAuthority(c *x509.Certificate) bool {
 func verifyStandIns(chain []*x509.Certificate, usage x509.ExtKeyUsage, now time.Time) error {
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	signature := ed25519.Sign(key, nil)
-	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage}, CurrentTime: now}
+	options := x509.VerifyOptions{
+		Roots:         x509.NewCertPool(),
+		Intermediates: x509.NewCertPool(),
+		KeyUsages:     []x509.ExtKeyUsage{usage},
+		CurrentTime:   now,
+	}
 	copies := make([]x509.Certificate, len(chain))
 	for i, original := range chain {
 		copies[i] = *original
@@ -228,7 +242,8 @@ func explainChain(leaf *x509.Certificate, usage x509.ExtKeyUsage, err error) err
 		if err := checkUsage(leaf, usage, x509.KeyUsageDigitalSignature); err != nil {
 			return err
 		}
-		return refuseCertificate(leaf, "the extended key usage of its authority does not allow this side of TLS; issue the authority's certificate with serverAuth and clientAuth")
+		return refuseCertificate(leaf,
+			"the extended key usage of its authority does not allow this side of TLS; issue the authority's certificate with serverAuth and clientAuth")
 	}
 	var unknown x509.UnknownAuthorityError
 	text := err.Error()
@@ -237,5 +252,6 @@ func explainChain(leaf *x509.Certificate, usage x509.ExtKeyUsage, err error) err
 	if errors.As(err, &unknown) {
 		text = strings.TrimPrefix(text, x509.UnknownAuthorityError{}.Error()+" ")
 	}
-	return refuse("its certificate breaks a rule of its authority, or has a critical extension that is not supported", "%s: %s", shortName(leaf.RawSubject), text)
+	return refuse("its certificate breaks a rule of its authority, or has a critical extension that is not supported",
+		"%s: %s", shortName(leaf.RawSubject), text)
 }

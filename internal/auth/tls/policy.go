@@ -26,11 +26,13 @@ type roleProperties struct{ protocols, suites, schemes, maxChainLength string }
 func (r role) properties() roleProperties {
 	if r == asServer {
 		return roleProperties{
-			"jdk.tls.server.protocols", "jdk.tls.server.cipherSuites", "jdk.tls.server.SignatureSchemes", "jdk.tls.server.maxInboundCertificateChainLength",
+			"jdk.tls.server.protocols", "jdk.tls.server.cipherSuites", "jdk.tls.server.SignatureSchemes",
+			"jdk.tls.server.maxInboundCertificateChainLength",
 		}
 	}
 	return roleProperties{
-		"jdk.tls.client.protocols", "jdk.tls.client.cipherSuites", "jdk.tls.client.SignatureSchemes", "jdk.tls.client.maxInboundCertificateChainLength",
+		"jdk.tls.client.protocols", "jdk.tls.client.cipherSuites", "jdk.tls.client.SignatureSchemes",
+		"jdk.tls.client.maxInboundCertificateChainLength",
 	}
 }
 
@@ -61,7 +63,9 @@ func readPolicy(s Settings, r role, w *warnings) (*policy, error) {
 		return nil, err
 	}
 	p.needsExtendedSecret = !legacy
-	for _, read := range []func(Settings, *warnings) error{p.readVersions, p.readSuites, p.readContextProtocol, p.readGroups, p.readSchemes} {
+	for _, read := range []func(Settings, *warnings) error{
+		p.readVersions, p.readSuites, p.readContextProtocol, p.readGroups, p.readSchemes,
+	} {
 		if err := read(s, w); err != nil {
 			return nil, err
 		}

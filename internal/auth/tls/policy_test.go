@@ -41,23 +41,31 @@ func TestListenerUsesOnlyAllowedAlgorithms(t *testing.T) {
 		client                func(*tls.Config)
 		gets, refused, warned string
 	}{
-		{[]string{"ssl.enabled.protocols", "TLSv1.2 , TLSv1.1,TLSv9"}, usual, "TLS 1.2", "", "TLSv1.1 is not supported, because it is not secure; TLSv9 is not known"},
+		{[]string{"ssl.enabled.protocols", "TLSv1.2 , TLSv1.1,TLSv9"}, usual, "TLS 1.2",
+			"", "TLSv1.1 is not supported, because it is not secure; TLSv9 is not known"},
 		{[]string{"ssl.enabled.protocols", "TLSv1.3"}, only12(), "", "compare ssl.enabled.protocols", ""},
 		{[]string{"ssl.protocol", "TLSv1.2"}, usual, "TLS 1.3", "", ""},
 		{[]string{"ssl.protocol", "SSL", "ssl.client.auth", " None "}, usual, "TLS 1.3", "", ""},
 		{[]string{"jdk.tls.server.protocols", `"TLSv1.3"`}, only12(), "", "no protocol", ""},
 		{[]string{"jdk.tls.client.protocols", "TLSv1.3"}, only12(), "TLS 1.2", "", ""},
 		{[]string{"jdk.tls.server.protocols", "TLSv1.3", "ssl.enabled.protocols", "TLSv1.2"}, usual, "TLS 1.2", "", "does not count where"},
-		{[]string{disabledInTLS, "tlsv1.2", "ssl.enabled.protocols", "TLSv1.2,TLSv1.3"}, only12(), "", "no protocol", "TLSv1.2 is disabled"},
-		{[]string{"ssl.cipher.suites", "SSL_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,TLS_EMPTY_RENEGOTIATION_INFO_SCSV"}, usual, aes256In12, "", ""},
-		{[]string{"ssl.cipher.suites", aes256In12 + ",TLS_ECDHE_ECDSA_WITH_RC4_128_SHA"}, only12(tls.TLS_ECDHE_ECDSA_WITH_RC4_128_SHA), "", "compare ssl.cipher.suites", "RC4_128_SHA is not supported"},
-		{[]string{"ssl.cipher.suites", aes256 + ",TLS_DHE_RSA_WITH_AES_256_GCM_SHA384"}, usual, aes256, "", "TLS_DHE_RSA_WITH_AES_256_GCM_SHA384 is not known"},
+		{[]string{disabledInTLS, "tlsv1.2", "ssl.enabled.protocols", "TLSv1.2,TLSv1.3"},
+			only12(), "", "no protocol", "TLSv1.2 is disabled"},
+		{[]string{"ssl.cipher.suites", "SSL_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,TLS_EMPTY_RENEGOTIATION_INFO_SCSV"},
+			usual, aes256In12, "", ""},
+		{[]string{"ssl.cipher.suites", aes256In12 + ",TLS_ECDHE_ECDSA_WITH_RC4_128_SHA"},
+			only12(tls.TLS_ECDHE_ECDSA_WITH_RC4_128_SHA), "", "compare ssl.cipher.suites", "RC4_128_SHA is not supported"},
+		{[]string{"ssl.cipher.suites", aes256 + ",TLS_DHE_RSA_WITH_AES_256_GCM_SHA384"},
+			usual, aes256, "", "TLS_DHE_RSA_WITH_AES_256_GCM_SHA384 is not known"},
 		{[]string{"jdk.tls.server.cipherSuites", "TLS_CHACHA20_POLY1305_SHA256"}, usual, "TLS_CHACHA20", "", ""},
-		{[]string{"ssl.cipher.suites", aes256, "jdk.tls.namedGroups", "secp384r1,ffdhe3072"}, usual, aes256 + " CurveP384", "", "ffdhe3072"}, // needs a second ClientHello
+		// needs a second ClientHello
+		{[]string{"ssl.cipher.suites", aes256, "jdk.tls.namedGroups", "secp384r1,ffdhe3072"},
+			usual, aes256 + " CurveP384", "", "ffdhe3072"},
 		{[]string{disabledInTLS, defaultsOfJDK25, "jdk.certpath.disabledAlgorithms", defaultsForChains}, usual, "TLS 1.3", "", ""},
 		{[]string{disabledInTLS, defaultsOfJDK25}, only12(tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA), "AES_128_CBC", "", ""},
 		{[]string{disabledInTLS, "TLS_*_CBC_*"}, only12(tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA), "", "no cipher suite", ""},
-		{[]string{disabledInTLS, strictPolicy, "jdk.disabled.namedCurves", "x25519, X9.62 c2tnb191v1"}, usual, aes256 + " SecP256r1MLKEM768", "", ""},
+		{[]string{disabledInTLS, strictPolicy, "jdk.disabled.namedCurves", "x25519, X9.62 c2tnb191v1"},
+			usual, aes256 + " SecP256r1MLKEM768", "", ""},
 		{[]string{disabledInTLS, strictPolicy}, only12(), aes256In12, "", ""},
 		{[]string{"jdk.tls.allowLegacyMasterSecret", "false"}, only12(), "TLS 1.2", "", ""},
 	} {
@@ -127,7 +135,8 @@ func TestClientUsesOnlyAllowedAlgorithms(t *testing.T) {
 	}
 }
 
-// A client with one suite of TLS 1.3 gets it from a server of this package, and leaves a server that chooses another.
+// A client with one suite of TLS 1.3 gets it from a server of this package, and leaves a server
+// that chooses another.
 func TestClientEnforcesItsTLS13Suite(t *testing.T) {
 	root := newAuthority(nil, "root")
 	own := newIdentity(root, "server")
@@ -145,13 +154,16 @@ func TestSignatureSchemesAreEnforced(t *testing.T) {
 		return settingsOf(own, own, "jdk.tls."+side+".SignatureSchemes", list)
 	}
 	// A peer of Go signs with rsa_pss_rsae_sha256 unless it is told otherwise.
-	for list, want := range map[string]string{"rsa_pss_rsae_sha256": "", "rsa_pss_rsae_sha384": "does not allow here; set the same on both sides (rsa_pss_rsae_sha256)"} {
+	for list, want := range map[string]string{
+		"rsa_pss_rsae_sha256": "", "rsa_pss_rsae_sha384": "does not allow here; set the same on both sides (rsa_pss_rsae_sha256)",
+	} {
 		_, err := visit(t, quietServer(t, schemes("server", list)), showing(own))
 		wantError(t, "a server with "+list, err, want)
 		_, err = call(t, mustClient(t, schemes("client", list)), showing(own), "localhost")
 		wantError(t, "a client with "+list, err, want)
 	}
-	serverErr, clientErr := handshakeOverTCP(t, quietServer(t, schemes("server", "rsa_pss_rsae_sha384")), mustClient(t, schemes("client", "rsa_pss_rsae_sha384")))
+	serverErr, clientErr := handshakeOverTCP(t, quietServer(t, schemes("server", "rsa_pss_rsae_sha384")),
+		mustClient(t, schemes("client", "rsa_pss_rsae_sha384")))
 	if serverErr != nil || clientErr != nil {
 		t.Errorf("with the same list on both sides: server: %v, client: %v", serverErr, clientErr)
 	}
@@ -176,7 +188,8 @@ func TestEachSidePresentsAKeyThatThePeerCanUse(t *testing.T) {
 	forOutside := func(c *x509.Certificate) { c.DNSNames = []string{"outside.test"} }
 	forClients := func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth} }
 	pairs := []tls.Certificate{
-		newIdentity(other, "expired", expired).pair(), newIdentity(other, "for clients", forClients).pair(), newIdentity(root, "inside").pair(),
+		newIdentity(other, "expired", expired).pair(),
+		newIdentity(other, "for clients", forClients).pair(), newIdentity(root, "inside").pair(),
 		certify(root, "outside", curveKey(elliptic.P384()), forOutside).pair(), certify(root, "rsa", shortRSAKey()).pair(),
 	}
 	server := quietServer(t, settingsOf(root, nil))
@@ -196,7 +209,8 @@ func TestEachSidePresentsAKeyThatThePeerCanUse(t *testing.T) {
 	}
 	for want, authority := range map[string]*identity{"inside": root, "for clients": other} {
 		request := &tls.CertificateRequestInfo{
-			AcceptableCAs: [][]byte{authority.cert.RawSubject}, Version: tls.VersionTLS13, SignatureSchemes: []tls.SignatureScheme{tls.ECDSAWithP256AndSHA256},
+			AcceptableCAs: [][]byte{authority.cert.RawSubject}, Version: tls.VersionTLS13,
+			SignatureSchemes: []tls.SignatureScheme{tls.ECDSAWithP256AndSHA256},
 		}
 		if got := clientKey(pairs, request).Leaf.Subject.CommonName; got != want {
 			t.Errorf("the client shows %s, want %s", got, want)
@@ -204,7 +218,8 @@ func TestEachSidePresentsAKeyThatThePeerCanUse(t *testing.T) {
 	}
 }
 
-// The listener of an HTTP server chooses an allowed suite too, also if it must ask for a second ClientHello.
+// The listener of an HTTP server chooses an allowed suite too, also if it must ask for a second
+// ClientHello.
 func TestHTTPSChoosesAnAllowedTLS13Suite(t *testing.T) {
 	server := quietServer(t, settingsOf(newIdentity(nil, "server"), nil, "ssl.cipher.suites", aes256, "jdk.tls.namedGroups", "secp384r1"))
 	near, far := memoryPipe()
@@ -218,7 +233,8 @@ func TestHTTPSChoosesAnAllowedTLS13Suite(t *testing.T) {
 	}
 }
 
-// Go's client always offers the extended master secret, so the test takes it out of the ClientHello.
+// Go's client always offers the extended master secret, so the test takes it out of the
+// ClientHello.
 func TestLegacyMasterSecretCanBeRefused(t *testing.T) {
 	own := newIdentity(nil, "server")
 	for value, want := range map[string]string{"true": "", "false": "without the extended master secret"} {

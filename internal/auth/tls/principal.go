@@ -39,7 +39,9 @@ func ParsePrincipalRules(text string) (*PrincipalRules, error) {
 		}
 		m := oneRule.FindStringSubmatch(rest)
 		if m == nil {
-			return nil, fmt.Errorf("ssl.principal.mapping.rules: invalid rule %q; write DEFAULT or RULE:pattern/replacement/, followed by L or U for lower or upper case", rest)
+			return nil, fmt.Errorf(
+				"ssl.principal.mapping.rules: invalid rule %q; write DEFAULT or RULE:pattern/replacement/, followed by L or U for lower or upper case",
+				rest)
 		}
 		rest = rest[len(m[0]):]
 		r := rule{to: m[3], lower: m[4] == "L", upper: m[4] == "U"}

@@ -5,13 +5,15 @@ import (
 	"testing"
 )
 
-// The names are those of Apache Kafka 4.4.0's SslPrincipalMapper. A wanted text that begins with "!" is part of an error.
+// The names are those of Apache Kafka 4.4.0's SslPrincipalMapper. A wanted text that begins with
+// "!" is part of an error.
 func TestPrincipalRulesMatchKafka(t *testing.T) {
 	for _, c := range [][3]string{
 		{"", "CN=x,O=y", "CN=x,O=y"},
 		{"RULE:^CN=(.*?),OU=ServiceUsers.*$/$1/,DEFAULT", "CN=serviceuser,OU=ServiceUsers,O=Unknown", "serviceuser"},
 		{"RULE:^CN=(.*?),OU=ServiceUsers.*$/$1/,DEFAULT", "CN=x", "CN=x"},
-		{"RULE:^CN=(.*?), *OU=(.*?), *O=(.*?)$/$1@$2/L, RULE:^.*[Cc][Nn]=([a-zA-Z0-9.]*).*$/$1/L", "CN=AdminUser,OU=Admin,O=Unknown", "adminuser@admin"},
+		{"RULE:^CN=(.*?), *OU=(.*?), *O=(.*?)$/$1@$2/L, RULE:^.*[Cc][Nn]=([a-zA-Z0-9.]*).*$/$1/L",
+			"CN=AdminUser,OU=Admin,O=Unknown", "adminuser@admin"},
 		{"RULE:^.*[Cc][Nn]=([a-zA-Z0-9.]*).*$/$1/U", "cn=Bob.x,O=y", "BOB.X"},
 		{"RULE:.*/x/", "CN=a", "xx"},
 		{"RULE:^CN=(.*)$/$2$1/", "CN=a", "$2a"},
@@ -34,7 +36,8 @@ func TestPrincipalRulesMatchKafka(t *testing.T) {
 		if err == nil {
 			got, err = p.apply(c[1])
 		}
-		if want, isError := strings.CutPrefix(c[2], "!"); isError != (err != nil) || isError && !strings.Contains(err.Error(), want) || !isError && got != want {
+		if want, isError := strings.CutPrefix(c[2], "!"); isError != (err != nil) ||
+			isError && !strings.Contains(err.Error(), want) || !isError && got != want {
 			t.Errorf("%q of %q: %q, %v; want %q", c[0], c[1], got, err, c[2])
 		}
 	}

@@ -99,7 +99,8 @@ func (p *policy) readSuites(s Settings, w *warnings) error {
 		c.MinVersion = tls.VersionTLS13
 	}
 	if c.MinVersion > c.MaxVersion {
-		return fmt.Errorf("%s (%s) has no suite of the protocols that are enabled; see ssl.enabled.protocols", key, strings.Join(names, ","))
+		return fmt.Errorf("%s (%s) has no suite of the protocols that are enabled; see ssl.enabled.protocols",
+			key, strings.Join(names, ","))
 	}
 	if len(p.suites13) == len(allSuites13) {
 		p.suites13 = nil

@@ -134,7 +134,8 @@ func (w *revocationWatch) begin(conn net.Conn, certs []*x509.Certificate, curren
 	}
 	checker := func() *revocation.Checker { return current().revocation }
 	w.stop = revocation.Watch(checker, chains, func(err *revocation.RevokedError) {
-		log.Warn("connection closed, because the certificate of the peer is revoked", "address", conn.RemoteAddr().String(), "error", err.Error())
+		log.Warn("connection closed, because the certificate of the peer is revoked",
+			"address", conn.RemoteAddr().String(), "error", err.Error())
 		w.closeRevoked(conn)
 	})
 	return nil

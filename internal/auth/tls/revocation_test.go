@@ -43,7 +43,8 @@ func newRevokingAuthority(t *testing.T) *revokingAuthority {
 func (a *revokingAuthority) revoke(certs ...*x509.Certificate) {
 	list := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: time.Now(), NextUpdate: time.Now().Add(time.Hour)}
 	for _, c := range certs {
-		list.RevokedCertificateEntries = append(list.RevokedCertificateEntries, x509.RevocationListEntry{SerialNumber: c.SerialNumber, RevocationTime: time.Now()})
+		list.RevokedCertificateEntries = append(list.RevokedCertificateEntries,
+			x509.RevocationListEntry{SerialNumber: c.SerialNumber, RevocationTime: time.Now()})
 	}
 	signer := *a.pair.Cert
 	signer.KeyUsage = x509.KeyUsageCRLSign
@@ -70,7 +71,8 @@ func (a *revokingAuthority) member(name string) (tls.Settings, *issue.Pair) {
 	}), pair
 }
 
-// acceptInMemory returns the client's end of a connection to the server, and the result of the server's handshake.
+// acceptInMemory returns the client's end of a connection to the server, and the result of the
+// server's handshake.
 func acceptInMemory(t *testing.T, server *tls.Server) (net.Conn, <-chan error) {
 	// A relay holds what both ends write at the same time, as a socket does.
 	near, relayNear := net.Pipe()
@@ -130,7 +132,8 @@ func TestAnOpenConnectionEndsWhenEitherSideIsRevoked(t *testing.T) {
 	}
 }
 
-// The server takes connections over that were authenticated while the broker started. It learns of a revocation before or after that.
+// The server takes connections over that were authenticated while the broker started. It learns of
+// a revocation before or after that.
 func TestALateOwnerOfAConnectionLearnsOfItsRevocation(t *testing.T) {
 	for _, takenOverAfter := range []time.Duration{0, time.Minute} {
 		kit.Bubble(t, func(t *testing.T) {
@@ -175,7 +178,8 @@ func TestAResumedSessionIsCheckedForRevocation(t *testing.T) {
 			}
 			fullHandshakes := 0
 			config := &gotls.Config{
-				InsecureSkipVerify: true, ServerName: "localhost", MaxVersion: version, ClientSessionCache: gotls.NewLRUClientSessionCache(1),
+				InsecureSkipVerify: true, ServerName: "localhost", MaxVersion: version,
+				ClientSessionCache: gotls.NewLRUClientSessionCache(1),
 				GetClientCertificate: func(*gotls.CertificateRequestInfo) (*gotls.Certificate, error) {
 					fullHandshakes++
 					return &gotls.Certificate{Certificate: [][]byte{ann.Cert.Raw}, PrivateKey: ann.Key}, nil

@@ -56,7 +56,8 @@ type serverConfig struct {
 	client              *clientConfig // nil unless the server comes from NewNodeServer
 }
 
-// NewServer reads the settings of a listener, and the stores that they name. It calls s again from time to time, on any goroutine.
+// NewServer reads the settings of a listener, and the stores that they name. It calls s again from
+// time to time, on any goroutine.
 func NewServer(s Settings, log *slog.Logger) (*Server, error) { return newServer(s, log, false) }
 
 func newServer(s Settings, log *slog.Logger, betweenNodes bool) (*Server, error) {
@@ -99,7 +100,8 @@ func (s *Server) read(settings Settings) (*serverConfig, error) {
 
 func readServer(s Settings, h revocationHistory) (read *serverConfig, err error) {
 	if !s.HasKeyStore() && s.text(javaKeyStore.path) != "" {
-		return nil, fmt.Errorf("ssl.keystore.location is not set: a TLS listener needs a certificate, and as in Kafka it does not use %s", javaKeyStore.path)
+		return nil, fmt.Errorf("ssl.keystore.location is not set: a TLS listener needs a certificate, and as in Kafka it does not use %s",
+			javaKeyStore.path)
 	}
 	if !s.HasKeyStore() {
 		return nil, errors.New("ssl.keystore.location is not set: a TLS listener needs a certificate")
@@ -206,7 +208,8 @@ func (s *Server) Reload() {
 	// settings have already passed Check.
 	if onlyFiles := read.values == old.values; onlyFiles && s.betweenNodes {
 		if err := checkWithOld(old, read); err != nil {
-			s.log.Warn("the changed TLS stores are in force, but new connections between nodes fail until all nodes have them", "error", err.Error())
+			s.log.Warn("the changed TLS stores are in force, but new connections between nodes fail until all nodes have them",
+				"error", err.Error())
 		}
 	}
 	s.log.Info("TLS settings and stores reloaded", "subject", DN(read.leaves[0].RawSubject), "valid_until", read.leaves[0].NotAfter)
@@ -240,7 +243,8 @@ func checkSuccessors(old, next []*x509.Certificate, s Settings) error {
 
 func checkSuccessor(old, next *x509.Certificate, s Settings) error {
 	if !strings.EqualFold(s.text("ssl.allow.dn.changes"), "true") && !sameName(old.RawSubject, next.RawSubject) {
-		return fmt.Errorf("the new certificate is for %s, and the one in use for %s; set ssl.allow.dn.changes=true, or restart the broker", DN(next.RawSubject), DN(old.RawSubject))
+		return fmt.Errorf("the new certificate is for %s, and the one in use for %s; set ssl.allow.dn.changes=true, or restart the broker",
+			DN(next.RawSubject), DN(old.RawSubject))
 	}
 	if strings.EqualFold(s.text("ssl.allow.san.changes"), "true") {
 		return nil
@@ -248,7 +252,9 @@ func checkSuccessor(old, next *x509.Certificate, s Settings) error {
 	names := alternativeNames(next)
 	for _, name := range alternativeNames(old) {
 		if !slices.Contains(names, name) {
-			return fmt.Errorf("the new certificate lacks the alternative name %s of the one in use; set ssl.allow.san.changes=true, or restart the broker", name)
+			return fmt.Errorf(
+				"the new certificate lacks the alternative name %s of the one in use; set ssl.allow.san.changes=true, or restart the broker",
+				name)
 		}
 	}
 	return nil

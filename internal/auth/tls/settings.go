@@ -21,7 +21,8 @@ func Properties(props map[string]string) Settings {
 // because they cannot change at run time.
 var keys = [...]string{
 	"ssl.allow.dn.changes", "ssl.allow.san.changes", allowSHA1, "ssl.cipher.suites", "ssl.client.auth", "ssl.enabled.protocols",
-	"ssl.endpoint.identification.algorithm", "ssl.key.password", "ssl.keystore.certificate.chain", "ssl.keystore.key", "ssl.keystore.location",
+	"ssl.endpoint.identification.algorithm", "ssl.key.password", "ssl.keystore.certificate.chain",
+	"ssl.keystore.key", "ssl.keystore.location",
 	"ssl.keystore.password", "ssl.keystore.type", "ssl.principal.mapping.rules", "ssl.protocol", "ssl.truststore.certificates",
 	"ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.type",
 }
@@ -39,7 +40,9 @@ func (s Settings) state() (st state) {
 			st.values[i] = "=" + value
 		}
 	}
-	st.stamps = [4]stamp{s.keyStore().stamp(), s.trustStore().stamp(), s.javaStore(javaKeyStore).stamp(), s.javaStore(javaTrustStore).stamp()}
+	st.stamps = [4]stamp{
+		s.keyStore().stamp(), s.trustStore().stamp(), s.javaStore(javaKeyStore).stamp(), s.javaStore(javaTrustStore).stamp(),
+	}
 	st.revocation = s.revocationState()
 	return st
 }

@@ -53,7 +53,8 @@ func (s *store) content() keystore.Store {
 		names = keystore.Names{Type: s.setting + "Type", Password: s.setting + "Password", KeyPassword: s.setting + "Password"}
 	}
 	return keystore.Store{
-		Type: s.kind, Path: s.path, Password: s.password, KeyPassword: s.keyPassword, Certificates: s.certs, PrivateKey: s.key, Names: names,
+		Type: s.kind, Path: s.path, Password: s.password, KeyPassword: s.keyPassword,
+		Certificates: s.certs, PrivateKey: s.key, Names: names,
 	}
 }
 
@@ -74,7 +75,8 @@ func (s *store) keyPairs() ([]tls.Certificate, error) {
 // trusted loads the certificates that the store trusts for peers with the given usage.
 func (s *store) trusted(usage x509.ExtKeyUsage) ([]*x509.Certificate, error) {
 	if s.path != "" && s.certs != "" {
-		return nil, s.wrapError(errors.New("ssl.truststore.certificates is set too, so it is not clear whom to trust; remove one of the two"))
+		return nil, s.wrapError(
+			errors.New("ssl.truststore.certificates is set too, so it is not clear whom to trust; remove one of the two"))
 	}
 	certs, warnings, err := s.content().Trusted(usage)
 	if err != nil {
@@ -98,7 +100,8 @@ func (s Settings) checkNoTrustStore(usage x509.ExtKeyUsage) error {
 		}
 	}
 	if s.text("ssl.truststore.password") != "" {
-		return errors.New("ssl.truststore.password is set, but ssl.truststore.location is not; set that, or remove the password to trust the authorities of the system")
+		return errors.New(
+			"ssl.truststore.password is set, but ssl.truststore.location is not; set that, or remove the password to trust the authorities of the system")
 	}
 	return nil
 }

@@ -14,7 +14,8 @@ func corpusFile(name string) string {
 	return filepath.Join("..", "keystore", "testdata", "corpus", name)
 }
 
-// A key store that serves as a trust store lets in its own certificate, and no other of its authority. The log says so.
+// A key store that serves as a trust store lets in its own certificate, and no other of its
+// authority. The log says so.
 func TestKeyStoreAsTrustStoreTrustsOnlyItsOwnCertificate(t *testing.T) {
 	for _, name := range []string{"openssl-default.p12", "keytool.p12", "keytool.jks", "keytool.jceks"} {
 		var log kit.Buffer
@@ -51,7 +52,8 @@ func TestNoFallbackToTheSystem(t *testing.T) {
 		{props("ssl.truststore.location", corpusFile("keytool-trust-empty.jks")), "it holds no certificate", false},
 		{props("ssl.truststore.location", corpusFile("keytool-trust.p12")), "set ssl.truststore.password", false},
 		{props("ssl.truststore.location", corpusFile("missing")), "no such file", false},
-		{props("ssl.truststore.location", corpusFile("keytool-trust.jks"), "ssl.truststore.certificates", read(t, "ca.pem")), "remove one of the two", false},
+		{props("ssl.truststore.location", corpusFile("keytool-trust.jks"), "ssl.truststore.certificates", read(t, "ca.pem")),
+			"remove one of the two", false},
 	} {
 		_, clientErr := NewClient(Properties(c.settings))
 		all := props("ssl.keystore.type", "PEM", "ssl.keystore.location", file("server.pem"))

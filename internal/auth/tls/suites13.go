@@ -21,7 +21,8 @@ func (p *policy) checkSuite(state *tls.ConnectionState) error {
 	if p.suites13 == nil || state.Version != tls.VersionTLS13 || slices.Contains(p.suites13, state.CipherSuite) {
 		return nil
 	}
-	return refuse("it has chosen a cipher suite that ssl.cipher.suites or jdk.tls.disabledAlgorithms does not allow here; set the same suites on both sides",
+	return refuse(
+		"it has chosen a cipher suite that ssl.cipher.suites or jdk.tls.disabledAlgorithms does not allow here; set the same suites on both sides",
 		"%s", tls.CipherSuiteName(state.CipherSuite))
 }
 

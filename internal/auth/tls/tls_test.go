@@ -61,11 +61,13 @@ func handshake(t *testing.T, server *Server, client *Client, host string) (serve
 
 var serverStores = map[string]map[string]string{
 	"keytool's PKCS12 under Java's default type": props("ssl.keystore.location", file("server.p12"), "ssl.keystore.password", "secret"),
-	"PKCS12 of openssl":                          props("ssl.keystore.location", file("server-openssl.p12"), "ssl.keystore.password", "secret", "ssl.keystore.type", "PKCS12"),
+	"PKCS12 of openssl": props("ssl.keystore.location",
+		file("server-openssl.p12"), "ssl.keystore.password", "secret", "ssl.keystore.type", "PKCS12"),
 	"JKS with a password for the key": props("ssl.keystore.location", file("server.jks"), "ssl.keystore.password", "storesecret",
 		"ssl.key.password", "keysecret", "ssl.keystore.type", "JKS"),
-	"PEM":                props("ssl.keystore.location", file("server.pem"), "ssl.keystore.type", "PEM"),
-	"PEM, encrypted key": props("ssl.keystore.location", file("server-encrypted.pem"), "ssl.keystore.type", "PEM", "ssl.key.password", "secret"),
+	"PEM": props("ssl.keystore.location", file("server.pem"), "ssl.keystore.type", "PEM"),
+	"PEM, encrypted key": props("ssl.keystore.location", file("server-encrypted.pem"),
+		"ssl.keystore.type", "PEM", "ssl.key.password", "secret"),
 }
 
 var trustStores = map[string]map[string]string{
@@ -77,7 +79,8 @@ var trustStores = map[string]map[string]string{
 
 // Every form of store that people have works at either end, also for the certificates of clients.
 func TestEveryStoreFormatWorksAtBothEnds(t *testing.T) {
-	inline := props("ssl.keystore.type", "PEM", "ssl.keystore.certificate.chain", read(t, "server.pem"), "ssl.keystore.key", read(t, "server.pem"))
+	inline := props("ssl.keystore.type", "PEM", "ssl.keystore.certificate.chain",
+		read(t, "server.pem"), "ssl.keystore.key", read(t, "server.pem"))
 	serverStores["in the properties"] = inline
 	trustStores["in the properties"] = props("ssl.truststore.type", "PEM", "ssl.truststore.certificates", read(t, "ca.pem"))
 	for keyName, keys := range serverStores {
@@ -128,9 +131,11 @@ func TestWrongSettingsAreRefusedByName(t *testing.T) {
 		{props("ssl.keystore.location", file("server.pem")), "ssl.keystore.type is JKS; set that to PEM"},
 		{props("ssl.keystore.location", file("server.p12"), "ssl.keystore.type", "PEM"), "it is a PKCS12 file"},
 		{props("ssl.keystore.location", file("server-encrypted.pem"), "ssl.keystore.type", "PEM"), "set ssl.key.password"},
-		{props("ssl.keystore.location", file("server-encrypted.pem"), "ssl.keystore.type", "PEM", "ssl.key.password", "x"), "wrong password"},
+		{props("ssl.keystore.location", file("server-encrypted.pem"), "ssl.keystore.type", "PEM", "ssl.key.password", "x"),
+			"wrong password"},
 		{props("ssl.keystore.location", file("ca.pem"), "ssl.keystore.type", "PEM"), "it holds no private key"},
-		{props("ssl.keystore.certificate.chain", read(t, "ca.pem"), "ssl.keystore.key", read(t, "server.pem")), "does not belong to the certificate"},
+		{props("ssl.keystore.certificate.chain", read(t, "ca.pem"), "ssl.keystore.key", read(t, "server.pem")),
+			"does not belong to the certificate"},
 		{props("ssl.keystore.location", file("trust.jks"), "ssl.keystore.password", "secret"), "it holds no private key"},
 		{props("ssl.client.auth", "yes"), "must be none, requested or required"},
 		{props("ssl.enabled.protocols", "TLSv1"), "TLSv1 is not supported"},
@@ -168,7 +173,8 @@ func mustClient(t *testing.T, settings map[string]string) *Client {
 
 // A client that cannot connect is told the cause.
 func TestHandshakeErrorsNameTheCause(t *testing.T) {
-	pem := props("ssl.keystore.location", file("server.pem"), "ssl.keystore.type", "PEM", "ssl.truststore.location", file("ca.pem"), "ssl.truststore.type", "PEM")
+	pem := props("ssl.keystore.location", file("server.pem"), "ssl.keystore.type",
+		"PEM", "ssl.truststore.location", file("ca.pem"), "ssl.truststore.type", "PEM")
 	server := mustServer(t, new(kit.Buffer), pem)
 	trust := props("ssl.truststore.location", file("ca.pem"), "ssl.truststore.type", "PEM")
 	for _, c := range []struct {
@@ -179,7 +185,8 @@ func TestHandshakeErrorsNameTheCause(t *testing.T) {
 		{"the certificate's host", "localhost", trust, ""},
 		{"its address", "127.0.0.1", trust, ""},
 		{"another host", "example.org", trust, "connect to a name that is in the certificate"},
-		{"another host, not looked at", "example.org", props("ssl.truststore.location", file("ca.pem"), "ssl.truststore.type", "PEM", "ssl.endpoint.identification.algorithm", ""), ""},
+		{"another host, not looked at", "example.org", props("ssl.truststore.location", file("ca.pem"),
+			"ssl.truststore.type", "PEM", "ssl.endpoint.identification.algorithm", ""), ""},
 		{"another authority", "localhost", props(), "an authority that ssl.truststore does not have"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -194,13 +201,15 @@ func TestHandshakeErrorsNameTheCause(t *testing.T) {
 		for k, v := range pem {
 			required[k] = v
 		}
-		if serverErr, clientErr := handshake(t, mustServer(t, new(kit.Buffer), required), mustClient(t, trust), "localhost"); serverErr == nil || clientErr == nil {
+		if serverErr, clientErr := handshake(t, mustServer(t, new(kit.Buffer), required),
+			mustClient(t, trust), "localhost"); serverErr == nil || clientErr == nil {
 			t.Errorf("server: %v, client: %v", serverErr, clientErr)
 		}
 		// Before TLS 1.3 the refusal comes during the handshake.
 		older := props("ssl.enabled.protocols", "TLSv1.2", "ssl.truststore.location", file("ca.pem"), "ssl.truststore.type", "PEM")
 		const want = "refuses the connection: handshake failure; it may want a certificate"
-		if _, err := handshake(t, mustServer(t, new(kit.Buffer), required), mustClient(t, older), "localhost"); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := handshake(t, mustServer(t, new(kit.Buffer), required), mustClient(t, older), "localhost"); err == nil ||
+			!strings.Contains(err.Error(), want) {
 			t.Errorf("%v; want %q", err, want)
 		}
 	})

@@ -10,14 +10,16 @@ import (
 	"gregor/test/kit"
 )
 
-// pemStores returns the settings of a key store and a trust store of type PEM, and more settings as pairs.
+// pemStores returns the settings of a key store and a trust store of type PEM, and more settings as
+// pairs.
 func pemStores(keyStore, trustStore string, more ...string) map[string]string {
 	return props(append(more,
-		"ssl.keystore.type", "PEM", "ssl.keystore.location", keyStore, "ssl.truststore.type", "PEM", "ssl.truststore.location", trustStore)...)
+		"ssl.keystore.type", "PEM", "ssl.keystore.location", keyStore,
+		"ssl.truststore.type", "PEM", "ssl.truststore.location", trustStore)...)
 }
 
-// handshakeOverTCP returns the error of each side. On a pipe without a buffer, an alert would block while the other side
-// still writes.
+// handshakeOverTCP returns the error of each side. On a pipe without a buffer, an alert would block
+// while the other side still writes.
 func handshakeOverTCP(t *testing.T, server *Server, client *Client) (serverErr, clientErr error) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -41,8 +43,8 @@ func handshakeOverTCP(t *testing.T, server *Server, client *Client) (serverErr, 
 	return <-done, clientErr
 }
 
-// The principal comes from the client's certificate, so a server takes only a valid certificate of an authority that it
-// trusts, also if it does not require one.
+// The principal comes from the client's certificate, so a server takes only a valid certificate of
+// an authority that it trusts, also if it does not require one.
 func TestClientCertificateIsVerified(t *testing.T) {
 	trusted, other := kit.NewAuthority(t), kit.NewAuthority(t)
 	later := time.Now().Add(time.Hour)

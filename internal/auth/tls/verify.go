@@ -69,7 +69,8 @@ func newVerifier(s Settings, p *policy, h revocationHistory, w *warnings) (v *ve
 	return v, v.readRevocation(s, h, w)
 }
 
-// readTrust reads ssl.truststore, or else Java's trust store. The system's authorities count only if neither is named.
+// readTrust reads ssl.truststore, or else Java's trust store. The system's authorities count only
+// if neither is named.
 func (v *verifier) readTrust(s Settings, w *warnings) (err error) {
 	store := s.trustStore()
 	v.trustStore = store.setting
@@ -148,7 +149,8 @@ func (v *verifier) chains(p peer) ([][]*x509.Certificate, error) {
 		return [][]*x509.Certificate{p.resumed}, nil
 	}
 	if len(p.certs) > v.maxChainLength {
-		return nil, refuse("it sends more certificates than jdk.tls.maxCertificateChainLength allows", "%d, and the limit is %d", len(p.certs), v.maxChainLength)
+		return nil, refuse("it sends more certificates than jdk.tls.maxCertificateChainLength allows",
+			"%d, and the limit is %d", len(p.certs), v.maxChainLength)
 	}
 	options := x509.VerifyOptions{Roots: v.roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{v.usage}}
 	for _, c := range p.certs[1:] {

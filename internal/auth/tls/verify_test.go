@@ -21,7 +21,8 @@ import (
 	"gregor/test/kit"
 )
 
-// trustCase is a certificate, the one that is trusted, and the error that both a server and a client must give for it.
+// trustCase is a certificate, the one that is trusted, and the error that both a server and a
+// client must give for it.
 type trustCase struct {
 	name          string
 	shown, anchor *identity
@@ -56,7 +57,8 @@ func constrainedTo(list int, organization string, critical bool) change {
 	}
 	name := kit.MustGet(asn1.Marshal(pkix.Name{Organization: []string{organization}}.ToRDNSequence()))
 	subtree := wrap(asn1.ClassUniversal, asn1.TagSequence, wrap(asn1.ClassContextSpecific, tagDirectory, name))
-	return withExtension(oidNameConstraints, critical, wrap(asn1.ClassUniversal, asn1.TagSequence, wrap(asn1.ClassContextSpecific, list, subtree)))
+	return withExtension(oidNameConstraints, critical,
+		wrap(asn1.ClassUniversal, asn1.TagSequence, wrap(asn1.ClassContextSpecific, list, subtree)))
 }
 
 // inVersion1 re-encodes a root as an X.509 version 1 certificate, without extensions.
@@ -67,7 +69,9 @@ func inVersion1(root *identity) *identity {
 	signed := kit.MustGet(asn1.Marshal(fields))
 	sum := sha256.Sum256(signed)
 	signature := kit.MustGet(root.key.Sign(rand.Reader, sum[:], crypto.SHA256))
-	raw := kit.MustGet(asn1.Marshal([]any{asn1.RawValue{FullBytes: signed}, fields[1], asn1.BitString{Bytes: signature, BitLength: 8 * len(signature)}}))
+	raw := kit.MustGet(asn1.Marshal([]any{
+		asn1.RawValue{FullBytes: signed}, fields[1], asn1.BitString{Bytes: signature, BitLength: 8 * len(signature)},
+	}))
 	return &identity{cert: kit.MustGet(x509.ParseCertificate(raw)), key: root.key}
 }
 
@@ -91,7 +95,8 @@ func TestSHA1NeedsItsSetting(t *testing.T) {
 	})
 }
 
-// A chain is refused for the same faults whether Go verifies its signatures or, with SHA-1, this package does.
+// A chain is refused for the same faults whether Go verifies its signatures or, with SHA-1, this
+// package does.
 func TestNoCheckOfAChainIsLost(t *testing.T) {
 	root := newAuthority(nil, "root")
 	forMail := func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageEmailProtection} }
@@ -103,7 +108,9 @@ func TestNoCheckOfAChainIsLost(t *testing.T) {
 	for _, signature := range []change{func(*x509.Certificate) {}, withSHA1} {
 		var cases []trustCase
 		add := func(name string, by *identity, want string, changes ...change) {
-			cases = append(cases, trustCase{name, newIdentity(by, "ann", append(changes, signature)...), root, []string{allowSHA1, "true"}, want})
+			cases = append(cases, trustCase{
+				name, newIdentity(by, "ann", append(changes, signature)...), root, []string{allowSHA1, "true"}, want,
+			})
 		}
 		add("right", below(), "")
 		add("another authority", newAuthority(nil, "other"), "an authority that ssl.truststore does not have")
@@ -131,7 +138,9 @@ func TestNoCheckOfAChainIsLost(t *testing.T) {
 		add("a critical constraint of another kind", below(ofOtherKind), "unhandled critical extension")
 		lastRoot := newAuthority(nil, "root", noneBelow)
 		tooLong := newIdentity(newAuthority(lastRoot, "middle"), "ann", signature)
-		cases = append(cases, trustCase{"too long a path for the root", tooLong, lastRoot, []string{allowSHA1, "true"}, "too many intermediates"})
+		cases = append(cases, trustCase{
+			"too long a path for the root", tooLong, lastRoot, []string{allowSHA1, "true"}, "too many intermediates",
+		})
 		checkTrust(t, cases)
 	}
 }
@@ -170,12 +179,15 @@ func TestDisabledAlgorithmsInCertificatesAreRefused(t *testing.T) {
 		{"the key of a leaf", certify(root, "ann", rsaRoot.key), root, []string{inChains, "RSA keySize < 2048"}, "RSA keySize < 2048"},
 		{"the key of a root", belowRSA, rsaRoot, []string{"jdk.tls.disabledAlgorithms", "RSA keySize < 2048"}, "RSA keySize < 2048"},
 		{"a key that is long enough", belowRSA, rsaRoot, []string{inChains, "RSA keySize < 1024"}, ""},
-		{"a curve", p384, root, []string{inChains, "include jdk.disabled.namedCurves", "jdk.disabled.namedCurves", "NIST P-384"}, "NIST P-384"},
+		{"a curve", p384, root,
+			[]string{inChains, "include jdk.disabled.namedCurves", "jdk.disabled.namedCurves", "NIST P-384"}, "NIST P-384"},
 		{"a signature", leaf, root, []string{inChains, "SHA-256 usage TLSClient TLSServer"}, "SHA-256"},
 		{"a signature for another use", leaf, root, []string{inChains, "SHA256 usage SignedJAR"}, ""},
-		{"a scheme", belowRSA, rsaRoot, []string{"jdk.tls.disabledAlgorithms", "rsa_pkcs1_sha256 usage CertificateSignature"}, "rsa_pkcs1_sha256"},
+		{"a scheme", belowRSA, rsaRoot,
+			[]string{"jdk.tls.disabledAlgorithms", "rsa_pkcs1_sha256 usage CertificateSignature"}, "rsa_pkcs1_sha256"},
 		{"a scheme that is not listed", belowRSA, rsaRoot, []string{
-			"jdk.tls.client.SignatureSchemes", "ecdsa_secp256r1_sha256", "jdk.tls.server.SignatureSchemes", "ecdsa_secp256r1_sha256"}, "does not have rsa_pkcs1_sha256"},
+			"jdk.tls.client.SignatureSchemes", "ecdsa_secp256r1_sha256", "jdk.tls.server.SignatureSchemes",
+			"ecdsa_secp256r1_sha256"}, "does not have rsa_pkcs1_sha256"},
 	})
 }
 
@@ -208,7 +220,8 @@ func TestJavaTrustStoreIsTheFallback(t *testing.T) {
 		{"its authority", newIdentity(root, "ann"), nil, java, ""},
 		{"another one", newIdentity(other, "ann"), nil, java, "that javax.net.ssl.trustStore does not have"},
 		{"Kafka's store wins", newIdentity(root, "ann"), other, java, "that ssl.truststore does not have"},
-		{"NONE", newIdentity(root, "ann"), nil, append(java, "javax.net.ssl.trustStore", "NONE"), "that javax.net.ssl.trustStore does not have"},
+		{"NONE", newIdentity(root, "ann"), nil, append(java, "javax.net.ssl.trustStore", "NONE"),
+			"that javax.net.ssl.trustStore does not have"},
 	})
 	for want, settings := range map[string][]string{
 		"no such file":            {"javax.net.ssl.trustStore", path + ".missing"},
@@ -269,7 +282,9 @@ func TestTicketLetsNobodyInWhoIsRefusedNow(t *testing.T) {
 			}
 			long := func(c *x509.Certificate) { c.NotAfter = time.Now().AddDate(1, 0, 0) }
 			soonExpired, removed := withTicket(newIdentity(middle, "ann")), withTicket(newIdentity(root, "bob", long))
-			soonDenied := withTicket(newIdentity(root, "eve", long, func(c *x509.Certificate) { c.SignatureAlgorithm = x509.ECDSAWithSHA512 }))
+			soonDenied := withTicket(newIdentity(root, "eve", long, func(c *x509.Certificate) {
+				c.SignatureAlgorithm = x509.ECDSAWithSHA512
+			}))
 
 			time.Sleep(2 * time.Minute)
 			_, err := visit(t, server, soonExpired)
@@ -336,7 +351,8 @@ func FuzzNameConstraints(f *testing.F) {
 	})
 }
 
-// An authority vouches for no host outside its name constraints, in whatever way a certificate names the host.
+// An authority vouches for no host outside its name constraints, in whatever way a certificate
+// names the host.
 func TestNameConstraintsHoldForTheHost(t *testing.T) {
 	root := newAuthority(nil, "root", func(c *x509.Certificate) {
 		c.PermittedDNSDomains, c.ExcludedDNSDomains = []string{"example.com"}, []string{"kafka.example.com"}
@@ -363,12 +379,15 @@ func TestNameConstraintsHoldForTheHost(t *testing.T) {
 	}
 }
 
-// As in Java, name constraints do not count for a common name that is no host name, or for an empty subject.
+// As in Java, name constraints do not count for a common name that is no host name, or for an empty
+// subject.
 func TestNameConstraintsLeaveOtherNamesAlone(t *testing.T) {
 	root := newAuthority(nil, "root")
 	ofHosts := newAuthority(root, "middle", func(c *x509.Certificate) { c.PermittedDNSDomains = []string{"example.com"} })
 	server := quietServer(t, settingsOf(newIdentity(root, "server"), root))
-	for name, want := range map[string]string{"svc_orders": "", "system:node:a": "", "Jörg": "", "Ann Lee": "", "orders-1": "name constraints"} {
+	for name, want := range map[string]string{
+		"svc_orders": "", "system:node:a": "", "Jörg": "", "Ann Lee": "", "orders-1": "name constraints",
+	} {
 		_, err := visit(t, server, showing(newIdentity(ofHosts, name, func(c *x509.Certificate) { c.DNSNames = nil })))
 		wantError(t, name, err, want)
 	}
@@ -376,7 +395,8 @@ func TestNameConstraintsLeaveOtherNamesAlone(t *testing.T) {
 	checkTrust(t, []trustCase{{"an empty subject", newIdentity(ofSales, ""), root, nil, ""}})
 }
 
-// A stranger's name of thousands of parts is not taken apart, neither for the search nor for each message.
+// A stranger's name of thousands of parts is not taken apart, neither for the search nor for each
+// message.
 func TestHugeNameCostsLittle(t *testing.T) {
 	root := newAuthority(nil, "root")
 	v := quietServer(t, settingsOf(newIdentity(root, "server"), root)).current.Load().verifier
@@ -392,7 +412,8 @@ func TestHugeNameCostsLittle(t *testing.T) {
 	}
 }
 
-// Certificates that all sign each other have as many paths as orders, and the search tries only a few.
+// Certificates that all sign each other have as many paths as orders, and the search tries only a
+// few.
 func TestSearchIsLimited(t *testing.T) {
 	root, loop := newAuthority(nil, "root"), newAuthority(nil, "loop")
 	var sent []*x509.Certificate

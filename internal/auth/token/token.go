@@ -9,7 +9,8 @@ import (
 	"encoding/base64"
 )
 
-// SecretKey is the setting with the secret that all nodes share. Without it there are no delegation tokens.
+// SecretKey is the setting with the secret that all nodes share. Without it there are no delegation
+// tokens.
 const SecretKey = "delegation.token.secret.key"
 
 // HMAC returns the HMAC of the token with this id.

@@ -23,8 +23,9 @@ type Time struct {
 // wall clock do not change its age.
 func (t Time) MonotonicOf(wallMs int64) int64 { return t.MonotonicMs - (t.WallMs - wallMs) }
 
-// originMs is the monotonic time of a new Clock. It is far from zero, so that zero can mean "long ago". It is also decades from
-// today's timestamps, so that a test notices when the two clocks are mixed up.
+// originMs is the monotonic time of a new Clock. It is far from zero, so that zero can mean "long
+// ago". It is also decades from today's timestamps, so that a test notices when the two clocks are
+// mixed up.
 const originMs = 1 << 40
 
 // Clock reads both clocks. It can be copied, and used by several goroutines.

@@ -124,7 +124,8 @@ func (b *Board) Problems() []Problem {
 		w.look(func(p Problem) { all = append(all, p) })
 	}
 	slices.SortFunc(all, func(p, q Problem) int {
-		return cmp.Or(cmp.Compare(p.Kind, q.Kind), cmp.Compare(p.Subject, q.Subject), p.Since.Compare(q.Since), cmp.Compare(p.Detail, q.Detail))
+		return cmp.Or(cmp.Compare(p.Kind, q.Kind), cmp.Compare(p.Subject, q.Subject),
+			p.Since.Compare(q.Since), cmp.Compare(p.Detail, q.Detail))
 	})
 	return slices.CompactFunc(all, func(p, q Problem) bool { return p.Kind == q.Kind && p.Subject == q.Subject })
 }

@@ -73,7 +73,8 @@ func TestSummaryHasAGracePeriodAndLimits(t *testing.T) {
 		t.Errorf("with a grace period: %+v", patient)
 	}
 	many := got[1]
-	if detail := many.Examples[0].Detail; many.Count != 1000 || len(many.Examples) != MaxExamples || len(detail) > 1010 || !utf8.ValidString(detail) {
+	if detail := many.Examples[0].Detail; many.Count != 1000 ||
+		len(many.Examples) != MaxExamples || len(detail) > 1010 || !utf8.ValidString(detail) {
 		t.Errorf("%d problems, %d examples, %d bytes of detail", many.Count, len(many.Examples), len(detail))
 	}
 	if got[2].Kind != "none" || got[2].Count != 0 {

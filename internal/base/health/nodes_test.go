@@ -18,7 +18,8 @@ func TestNodesAreCutToTheirLimit(t *testing.T) {
 			t.Fatalf("within %d bytes: got %d bytes with %d nodes (%v), want %d nodes", c.limit, len(text), len(got), err, c.nodes)
 		}
 		if first := got[0].Problems[0]; first.Count != many.Count || len(first.Examples) != c.examples {
-			t.Errorf("within %d bytes: got the count %d and %d examples, want %d and %d", c.limit, first.Count, len(first.Examples), many.Count, c.examples)
+			t.Errorf("within %d bytes: got the count %d and %d examples, want %d and %d",
+				c.limit, first.Count, len(first.Examples), many.Count, c.examples)
 		}
 	}
 }

@@ -59,7 +59,11 @@ func Summarize(kinds []Description, problems []Problem, now time.Time) []Tally {
 		t := &tallies[i]
 		t.Count++
 		if len(t.Examples) < MaxExamples {
-			t.Examples = append(t.Examples, Example{Subject: shortenSubject(p.Subject), Detail: shorten(p.Detail), AgeSeconds: int64(age.Seconds())})
+			t.Examples = append(t.Examples, Example{
+				Subject:    shortenSubject(p.Subject),
+				Detail:     shorten(p.Detail),
+				AgeSeconds: int64(age.Seconds()),
+			})
 		}
 	}
 	return tallies

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// OfPort finds the process that listens at a TCP port. It looks up the socket's inode in /proc/net, and then the
-// process that has it open. It cannot find processes of other users.
+// OfPort finds the process that listens at a TCP port. It looks up the socket's inode in /proc/net,
+// and then the process that has it open. It cannot find processes of other users.
 func OfPort(port int) (Process, bool) {
 	inodes := map[string]bool{}
 	for _, file := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
@@ -19,7 +19,8 @@ func OfPort(port int) (Process, bool) {
 			continue
 		}
 		for line := range strings.Lines(string(text)) {
-			// Columns: sl local_address rem_address st tx:rx tr:tm retrnsmt uid timeout inode. State 0A is LISTEN.
+			// Columns: sl local_address rem_address st tx:rx tr:tm retrnsmt uid timeout inode.
+			// State 0A is LISTEN.
 			f := strings.Fields(line)
 			if len(f) > 9 && f[3] == "0A" && strings.HasSuffix(f[1], fmt.Sprintf(":%04X", port)) {
 				inodes["socket:["+f[9]+"]"] = true

@@ -102,5 +102,6 @@ func tooLong(pattern, text string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("the pattern %s takes too long for %q: it has a repetition inside a repetition, or the like. Simplify it", pattern, text)
+	return fmt.Errorf("the pattern %s takes too long for %q: it has a repetition inside a repetition, or the like. Simplify it",
+		pattern, text)
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// testdata/matches.txt has the answers of java.util.regex. A pattern that matches more here than in Java could delete other
-// topics than Kafka's tool does.
+// testdata/matches.txt has the answers of java.util.regex. A pattern that matches more here than in
+// Java could delete other topics than Kafka's tool does.
 func TestMatchesWhatJavaMatches(t *testing.T) {
 	text, err := os.ReadFile("testdata/matches.txt")
 	if err != nil {
@@ -75,7 +75,8 @@ func TestSplitCutsAsJavaDoes(t *testing.T) {
 	}
 }
 
-// A pattern that needs exponential time ends with an error, and none at all where package regexp can run it.
+// A pattern that needs exponential time ends with an error, and none at all where package regexp
+// can run it.
 func TestSlowPatternsFinishOrTimeOut(t *testing.T) {
 	text := strings.Repeat("a", 60)
 	p, err := Compile("(a+)+b")
@@ -95,7 +96,9 @@ func TestSlowPatternsFinishOrTimeOut(t *testing.T) {
 }
 
 func FuzzCompile(f *testing.F) {
-	for _, seed := range []string{"a", "(?!ord).*", "[a-z&&[^a]]", `\p{Alnum}+`, `\Q.\E`, "(?<n>a)\\k<n>", "a{2,3}+", "(?x: a # b\n)", "[&&a]", `\`, "(?x)[a- "} {
+	for _, seed := range []string{
+		"a", "(?!ord).*", "[a-z&&[^a]]", `\p{Alnum}+`, `\Q.\E`, "(?<n>a)\\k<n>", "a{2,3}+", "(?x: a # b\n)", "[&&a]", `\`, "(?x)[a- ",
+	} {
 		f.Add(seed, "abc")
 	}
 	f.Fuzz(func(t *testing.T, pattern, text string) {

@@ -22,7 +22,8 @@ var (
 var posix = map[string]runeSet{
 	"Lower": lower, "Upper": upper, "Alpha": union(lower, upper), "Digit": digits, "Alnum": union(digits, lower, upper),
 	"ASCII": rangeOf(0, 0x7f), "Punct": intersect(graph, union(digits, lower, upper).negate()), "Graph": graph, "Print": rangeOf(' ', '~'),
-	"Blank": setOf(" \t"), "Cntrl": union(rangeOf(0, 0x1f), setOf("\x7f")), "XDigit": union(digits, rangeOf('a', 'f'), rangeOf('A', 'F')), "Space": blanks,
+	"Blank": setOf(" \t"), "Cntrl": union(rangeOf(0, 0x1f), setOf("\x7f")),
+	"XDigit": union(digits, rangeOf('a', 'f'), rangeOf('A', 'F')), "Space": blanks,
 	"L1": rangeOf(0, 0xff), "all": rangeOf(0, unicode.MaxRune),
 }
 

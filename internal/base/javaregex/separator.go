@@ -32,7 +32,8 @@ func CompileSeparator(text string) (*Separator, error) {
 	return s, err
 }
 
-// Split cuts the text where the pattern matches, as Pattern.split does: without the empty parts at the end.
+// Split cuts the text where the pattern matches, as Pattern.split does: without the empty parts at
+// the end.
 func (s *Separator) Split(text string) ([]string, error) {
 	cuts, err := s.find(text)
 	if err != nil {

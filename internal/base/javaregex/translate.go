@@ -82,7 +82,8 @@ func (t *translator) skipFree() rune {
 	for t.flags.comments {
 		switch c := t.peekAt(0); {
 		case c == '#':
-			for c := t.peekAt(0); c != end && c != '\n' && (t.flags.unixLines || !slices.Contains([]rune("\r\u0085\u2028\u2029"), c)); c = t.peekAt(0) {
+			for c := t.peekAt(0); c != end && c != '\n' &&
+				(t.flags.unixLines || !slices.Contains([]rune("\r\u0085\u2028\u2029"), c)); c = t.peekAt(0) {
 				t.at++
 			}
 		case c != end && strings.ContainsRune(" \t\n\v\f\r", c):

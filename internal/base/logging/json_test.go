@@ -20,7 +20,8 @@ func TestAMessageBecomesOneJSONObject(t *testing.T) {
 	log := logs.Part("broker").With("node", 1)
 	log.Debug("below the level")
 	logs.Set("broker", "TRACE")
-	log.Log(t.Context(), levelTrace, "two\nlines \xff", "level", "forged", "error", errors.New("why"), "took", time.Second, "who", login{"ann", "hunter2"})
+	log.Log(t.Context(), levelTrace, "two\nlines \xff", "level", "forged", "error", errors.New("why"),
+		"took", time.Second, "who", login{"ann", "hunter2"})
 	var got map[string]any
 	if err := json.Unmarshal(out.Bytes(), &got); err != nil || bytes.Count(out.Bytes(), []byte("\n")) != 1 {
 		t.Fatalf("not one line of JSON (%v): %s", err, &out)

@@ -92,7 +92,8 @@ func NewLimiter(size int, report func(LeftOut)) *Limiter {
 func NewLogLimiter(log *slog.Logger) *Limiter {
 	const linesPerShare = 50
 	return NewLimiter(linesPerShare, func(left LeftOut) {
-		log.Info("lines were left out of the log", "source", left.Source.String(), "kind", left.Class, "repeated", left.Repeats, "others", left.Excess)
+		log.Info("lines were left out of the log",
+			"source", left.Source.String(), "kind", left.Class, "repeated", left.Repeats, "others", left.Excess)
 	})
 }
 

@@ -39,7 +39,8 @@ func limiterOf(t *testing.T, size int) (*Limiter, func() []LeftOut) {
 	}
 }
 
-// Each repetition is counted once: by the next line, or by a report if the line does not occur again.
+// Each repetition is counted once: by the next line, or by a report if the line does not occur
+// again.
 func TestRepeatsAreCounted(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		l, reported := limiterOf(t, 5)

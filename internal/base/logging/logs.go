@@ -21,7 +21,10 @@ const (
 var levelNames = []struct {
 	name  string
 	level slog.Level
-}{{"TRACE", levelTrace}, {"DEBUG", slog.LevelDebug}, {"INFO", slog.LevelInfo}, {"WARN", slog.LevelWarn}, {"ERROR", slog.LevelError}, {"FATAL", levelFatal}}
+}{
+	{"TRACE", levelTrace}, {"DEBUG", slog.LevelDebug}, {"INFO", slog.LevelInfo},
+	{"WARN", slog.LevelWarn}, {"ERROR", slog.LevelError}, {"FATAL", levelFatal},
+}
 
 // ParseLevel parses the name of a log4j level, in upper or lower case.
 func ParseLevel(name string) (slog.Level, error) {

@@ -14,7 +14,8 @@ func TestLinesHaveKafkasFormat(t *testing.T) {
 	logs := New(&b, slog.LevelInfo)
 	l := logs.Part("broker").With("listener", "PLAINTEXT").WithGroup("peer")
 	l.Info("line one\nline two \"x\"", "addr", "127.0.0.1:5", "error", errors.New("two words"), slog.Group("g", "n", 1), "empty", "")
-	want := regexp.MustCompile(`^\[\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}\] INFO \[broker\] line one\\nline two "x" listener=PLAINTEXT peer.addr=127.0.0.1:5 peer.error="two words" peer.g.n=1 peer.empty=""\n$`)
+	want := regexp.MustCompile(
+		`^\[\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}\] INFO \[broker\] line one\\nline two "x" listener=PLAINTEXT peer.addr=127.0.0.1:5 peer.error="two words" peer.g.n=1 peer.empty=""\n$`)
 	if !want.Match(b.Bytes()) {
 		t.Errorf("%s", b.Bytes())
 	}

@@ -16,7 +16,8 @@ const (
 	// MaxRepeated limits how many elements the expansion of counted repetitions, such as {1,249},
 	// may add. This bounds the memory of the compiled expression.
 	MaxRepeated = 100_000
-	// MaxDepth limits the nesting of groups. The parser copies the contents of a group once for each group around it.
+	// MaxDepth limits the nesting of groups. The parser copies the contents of a group once for
+	// each group around it.
 	MaxDepth = 64
 	// MaxOperators limits the classes and operators in one branch of an alternation. The parser
 	// factors out the common prefix of the branches one class at a time, and copies the remainder
@@ -24,7 +25,8 @@ const (
 	MaxOperators = 256
 	// MaxUnicodeClasses limits classes such as \pL. The parser copies and sorts a table for each.
 	MaxUnicodeClasses = 100
-	// MaxFoldedRanges limits ranges that end beyond ASCII if case is ignored. The parser visits each character in them.
+	// MaxFoldedRanges limits ranges that end beyond ASCII if case is ignored. The parser visits
+	// each character in them.
 	MaxFoldedRanges = 8
 )
 
@@ -51,7 +53,8 @@ type Expression struct {
 	cost int
 }
 
-// Parse reads an expression, and checks it against the limits. The error is a [SyntaxError] or a [LimitError].
+// Parse reads an expression, and checks it against the limits. The error is a [SyntaxError] or a
+// [LimitError].
 func Parse(text string) (*Expression, error) {
 	if err := checkText(text); err != nil {
 		return nil, err
@@ -118,7 +121,8 @@ func checkText(text string) error {
 	return nil
 }
 
-// withoutCaptures removes the capturing groups from a tree, in place. They do not change what matches.
+// withoutCaptures removes the capturing groups from a tree, in place. They do not change what
+// matches.
 func withoutCaptures(re *syntax.Regexp) *syntax.Regexp {
 	for re.Op == syntax.OpCapture {
 		re = re.Sub[0]

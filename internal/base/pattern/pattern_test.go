@@ -91,7 +91,10 @@ func TestStoredExpressionsHaveNoLimit(t *testing.T) {
 
 func randomExpression(random *rand.Rand, depth int) string {
 	if depth == 0 {
-		leaves := []string{"a", "b", "ab", "aab", "aaaa", ".", "[ab]", "[^a]", `\.`, `\b`, `\B`, "^", "$", "(?m:^)", "(?m:$)", "(?i:A)", "(?s:.)", "é", "()"}
+		leaves := []string{
+			"a", "b", "ab", "aab", "aaaa", ".", "[ab]", "[^a]", `\.`, `\b`,
+			`\B`, "^", "$", "(?m:^)", "(?m:$)", "(?i:A)", "(?s:.)", "é", "()",
+		}
 		return leaves[random.IntN(len(leaves))]
 	}
 	left := randomExpression(random, random.IntN(depth))
@@ -105,7 +108,8 @@ func randomExpression(random *rand.Rand, depth int) string {
 	return left + randomExpression(random, depth-1)
 }
 
-// compare checks that a matcher agrees with package regexp, and that no character takes more steps than the cost allows.
+// compare checks that a matcher agrees with package regexp, and that no character takes more steps
+// than the cost allows.
 func compare(t *testing.T, text string, names ...string) {
 	e, err := Parse(text)
 	if err != nil {
@@ -122,7 +126,8 @@ func compare(t *testing.T, text string, names ...string) {
 		}
 		s := m.start
 		for _, r := range name {
-			// One more for the end of the program. Where one part ends and the next begins, a match is in both.
+			// One more for the end of the program. Where one part ends and the next begins, a match
+			// is in both.
 			if places := len(m.expand(s, r)); places > 2*e.Cost()+1 {
 				t.Fatalf("%s has the cost %d, but a match of %q is at %d places", text, e.Cost(), name, places)
 			}

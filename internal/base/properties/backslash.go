@@ -10,7 +10,8 @@ import (
 type Written struct {
 	Key  string
 	Line int
-	// Text is the value before its escapes are replaced. A continued line is joined with the next one.
+	// Text is the value before its escapes are replaced. A continued line is joined with the next
+	// one.
 	Text string
 	// TakesNextLine is set if a trailing backslash has joined the value with a line that looks like
 	// a separate setting or a comment. That is probably a mistake.
@@ -34,7 +35,12 @@ func AsWritten(data []byte) map[string]Written {
 		}
 		key, value := split(line)
 		key = Unescape(key)
-		settings[key] = Written{Key: key, Line: number, Text: value, TakesNextLine: continuedBySetting().MatchString(text[lines.begin:lines.at])}
+		settings[key] = Written{
+			Key:           key,
+			Line:          number,
+			Text:          value,
+			TakesNextLine: continuedBySetting().MatchString(text[lines.begin:lines.at]),
+		}
 	}
 }
 

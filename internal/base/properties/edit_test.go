@@ -7,7 +7,8 @@ import (
 )
 
 func TestWithoutKeepsCommentsAndOtherEntries(t *testing.T) {
-	got, err := Without([]byte("\xef\xbb\xbf# one\r\na=1,\\\r\n  2\r\n\r\n# two\r\nb : 3\r\na=4"), func(key string) bool { return key == "a" })
+	got, err := Without([]byte("\xef\xbb\xbf# one\r\na=1,\\\r\n  2\r\n\r\n# two\r\nb : 3\r\na=4"),
+		func(key string) bool { return key == "a" })
 	if want := "# one\n\n# two\nb : 3\n\n"; got != want || err != nil {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}

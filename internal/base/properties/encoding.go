@@ -13,8 +13,9 @@ import (
 // ErrEncoding is returned for a file that is not text or has an unsupported encoding.
 var ErrEncoding = errors.New("unsupported character encoding")
 
-// Decode converts a text file to UTF-8. A byte-order mark gives the encoding; UTF-16 without one is recognized by its zero
-// bytes. Anything that is not valid UTF-8 is read as ISO 8859-1, which Java uses for all files.
+// Decode converts a text file to UTF-8. A byte-order mark gives the encoding; UTF-16 without one is
+// recognized by its zero bytes. Anything that is not valid UTF-8 is read as ISO 8859-1, which Java
+// uses for all files.
 func Decode(data []byte) (string, error) {
 	if rest, ok := bytes.CutPrefix(data, []byte("\xef\xbb\xbf")); ok {
 		data = rest
@@ -40,8 +41,9 @@ func DecodeLatin1[T string | []byte](text T) string {
 	return string(runes)
 }
 
-// utf16Order returns the byte order of a UTF-16 file and its text without the byte-order mark, or nil. Without a
-// mark, every second byte of the first characters must be zero: keys, separators and comment signs are ASCII.
+// utf16Order returns the byte order of a UTF-16 file and its text without the byte-order mark, or
+// nil. Without a mark, every second byte of the first characters must be zero: keys, separators and
+// comment signs are ASCII.
 func utf16Order(data []byte) (binary.ByteOrder, []byte) {
 	switch {
 	case len(data) < 2:

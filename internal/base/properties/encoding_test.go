@@ -34,14 +34,15 @@ func latin1Of(text string) []byte {
 func TestAllEncodingsYieldTheSameProperties(t *testing.T) {
 	want := map[string]string{"log.dirs": "/data/Übung,/data/b", "node.id": "7"}
 	for name, data := range map[string][]byte{
-		"UTF-8":                    []byte(sample),
-		"UTF-8 with a mark":        []byte("\ufeff" + sample),
-		"ISO 8859-1":               latin1Of(sample),
-		"UTF-16LE with a mark":     utf16Of(sample, binary.LittleEndian, true),
-		"UTF-16BE with a mark":     utf16Of(sample, binary.BigEndian, true),
-		"UTF-16LE without a mark":  utf16Of(sample, binary.LittleEndian, false),
-		"UTF-16BE without a mark":  utf16Of(sample, binary.BigEndian, false),
-		"UTF-16LE, CRLF, no mark":  utf16Of(strings.ReplaceAll(strings.ReplaceAll(sample, "\r\n", "\n"), "\n", "\r\n"), binary.LittleEndian, false),
+		"UTF-8":                   []byte(sample),
+		"UTF-8 with a mark":       []byte("\ufeff" + sample),
+		"ISO 8859-1":              latin1Of(sample),
+		"UTF-16LE with a mark":    utf16Of(sample, binary.LittleEndian, true),
+		"UTF-16BE with a mark":    utf16Of(sample, binary.BigEndian, true),
+		"UTF-16LE without a mark": utf16Of(sample, binary.LittleEndian, false),
+		"UTF-16BE without a mark": utf16Of(sample, binary.BigEndian, false),
+		"UTF-16LE, CRLF, no mark": utf16Of(strings.ReplaceAll(strings.ReplaceAll(sample, "\r\n", "\n"), "\n", "\r\n"),
+			binary.LittleEndian, false),
 		"ISO 8859-1 and only CRs":  latin1Of(strings.ReplaceAll(strings.ReplaceAll(sample, "\r\n", "\n"), "\n", "\r")),
 		"an escape of the old way": []byte(strings.ReplaceAll(sample, "Ü", `\u00dc`)),
 	} {
@@ -71,7 +72,8 @@ func TestMalformedFilesAreRefused(t *testing.T) {
 	}
 }
 
-// FuzzParse: no file causes a panic, and the result is the same after writing it with escapes and parsing it again.
+// FuzzParse: no file causes a panic, and the result is the same after writing it with escapes and
+// parsing it again.
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(sample))
 	f.Add(utf16Of(sample, binary.BigEndian, false))
@@ -84,7 +86,8 @@ func FuzzParse(f *testing.F) {
 		var text strings.Builder
 		escape := func(s string) {
 			for _, u := range utf16.Encode([]rune(s)) {
-				text.WriteString(`\u` + string("0123456789abcdef"[u>>12]) + string("0123456789abcdef"[u>>8&15]) + string("0123456789abcdef"[u>>4&15]) + string("0123456789abcdef"[u&15]))
+				text.WriteString(`\u` + string("0123456789abcdef"[u>>12]) + string("0123456789abcdef"[u>>8&15]) +
+					string("0123456789abcdef"[u>>4&15]) + string("0123456789abcdef"[u&15]))
 			}
 		}
 		for k, v := range props {

@@ -22,8 +22,8 @@ const (
 	kept        = 400
 )
 
-// TestFilesAreParsedAsInJava compares Parse with java.util.Properties. Each line of the file has the text of a properties file and
-// Java's result.
+// TestFilesAreParsedAsInJava compares Parse with java.util.Properties. Each line of the file has
+// the text of a properties file and Java's result.
 func TestFilesAreParsedAsInJava(t *testing.T) {
 	if *java > 0 {
 		writeAnswers(t, *java)

@@ -1,6 +1,6 @@
-// Package properties reads Java properties files like java.util.Properties: with its separators, comments, escapes
-// and continued lines. Only the encoding differs. Java reads all files as ISO 8859-1. This package uses a byte-order
-// mark, and reads valid UTF-8 as UTF-8.
+// Package properties reads Java properties files like java.util.Properties: with its separators,
+// comments, escapes and continued lines. Only the encoding differs. Java reads all files as ISO
+// 8859-1. This package uses a byte-order mark, and reads valid UTF-8 as UTF-8.
 package properties
 
 import (
@@ -11,11 +11,12 @@ import (
 	"unicode/utf16"
 )
 
-// ErrSyntax is returned for a file that Java refuses too: \u is not followed by four hexadecimal digits.
+// ErrSyntax is returned for a file that Java refuses too: \u is not followed by four hexadecimal
+// digits.
 var ErrSyntax = errors.New("not a properties file")
 
-// Parse returns the keys and their values. If a key occurs twice, the last value wins. Blanks at the end of a value
-// are part of it, as in Java, and a line such as "=x" has the key "".
+// Parse returns the keys and their values. If a key occurs twice, the last value wins. Blanks at
+// the end of a value are part of it, as in Java, and a line such as "=x" has the key "".
 //
 // The error wraps [ErrSyntax] or [ErrEncoding] and names the line.
 func Parse(data []byte) (map[string]string, error) {
@@ -60,7 +61,8 @@ func ParseInOrder(data []byte) ([]Pair, error) {
 
 const blanks = " \t\f"
 
-// reader returns the logical lines of a text: without comments and empty lines, and with continued lines joined.
+// reader returns the logical lines of a text: without comments and empty lines, and with continued
+// lines joined.
 type reader struct {
 	text  string
 	at    int
@@ -99,8 +101,8 @@ func (r *reader) next() (line string, number int, ok bool) {
 	return joined.String(), number, joined.Len() > 0
 }
 
-// skipLine moves to the end of the line. It reports whether the line is continued: whether it ends with a backslash
-// that is not escaped.
+// skipLine moves to the end of the line. It reports whether the line is continued: whether it ends
+// with a backslash that is not escaped.
 func (r *reader) skipLine() (continued bool) {
 	for ; r.at < len(r.text) && r.text[r.at] != '\n' && r.text[r.at] != '\r'; r.at++ {
 		continued = r.text[r.at] == '\\' && !continued
@@ -119,8 +121,8 @@ func (r *reader) lineEnd() {
 	}
 }
 
-// split splits a logical line after its key: at the first '=', ':' or blank that is not escaped. Blanks around the
-// separator belong to neither part.
+// split splits a logical line after its key: at the first '=', ':' or blank that is not escaped.
+// Blanks around the separator belong to neither part.
 func split(line string) (key, value string) {
 	end := len(line)
 	for i := 0; i < len(line); i++ {

@@ -1,4 +1,5 @@
-// Package tagged reads the tagged fields (KIP-482) that gregor adds to Kafka's messages. Apache Kafka ignores them.
+// Package tagged reads the tagged fields (KIP-482) that gregor adds to Kafka's messages. Apache
+// Kafka ignores them.
 package tagged
 
 import "github.com/twmb/franz-go/pkg/kmsg"

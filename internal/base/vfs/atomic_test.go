@@ -27,7 +27,9 @@ func TestAPowerFailureAtAnyStepLeavesTheOldOrTheNewContent(t *testing.T) {
 }
 
 func TestAFailedReplacementLeavesNoTemporaryFile(t *testing.T) {
-	for op, want := range map[vfs.Op]string{vfs.OpCreate: "f=old", vfs.OpWrite: "f=old", vfs.OpSync: "f=old", vfs.OpRename: "f=old", vfs.OpSyncDir: "f=new"} {
+	for op, want := range map[vfs.Op]string{
+		vfs.OpCreate: "f=old", vfs.OpWrite: "f=old", vfs.OpSync: "f=old", vfs.OpRename: "f=old", vfs.OpSyncDir: "f=new",
+	} {
 		m, _ := memWith("f", "old")
 		err := vfs.ReplaceFile(&vfs.Fault{FS: m, Hook: failing(op, vfs.ErrFault)}, "f", []byte("new"), vfs.Synced)
 		wantError(t, "with a failed "+string(op), err, vfs.ErrFault)

@@ -18,7 +18,8 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 )
 
-// step is one operation. Those on an open file or a lock count back from the one that was opened last.
+// step is one operation. Those on an open file or a lock count back from the one that was opened
+// last.
 type step struct {
 	Op       string
 	Name, To string
@@ -27,7 +28,8 @@ type step struct {
 	Bytes    int
 }
 
-// side is one of the two file systems that are compared, with all that was opened in it. Closed files and locks stay in the lists.
+// side is one of the two file systems that are compared, with all that was opened in it. Closed
+// files and locks stay in the lists.
 type side struct {
 	fsys interface {
 		vfs.FS
@@ -49,12 +51,15 @@ func kind(err error) string {
 		return fmt.Sprintf("%s is locked by %d", filepath.Base(locked.Path), locked.PID)
 	}
 	var kinds []error
-	for _, k := range []error{io.EOF, fs.ErrNotExist, fs.ErrExist, fs.ErrPermission, fs.ErrInvalid, syscall.ENOTDIR, syscall.EISDIR, syscall.EINVAL} {
+	for _, k := range []error{
+		io.EOF, fs.ErrNotExist, fs.ErrExist, fs.ErrPermission, fs.ErrInvalid, syscall.ENOTDIR, syscall.EISDIR, syscall.EINVAL,
+	} {
 		if errors.Is(err, k) {
 			kinds = append(kinds, k)
 		}
 	}
-	// The system call that syncs a closed file reports EBADF, and package os reports ErrClosed for the other operations.
+	// The system call that syncs a closed file reports EBADF, and package os reports ErrClosed for
+	// the other operations.
 	if errors.Is(err, fs.ErrClosed) || errors.Is(err, syscall.EBADF) {
 		kinds = append(kinds, fs.ErrClosed)
 	}
@@ -163,7 +168,8 @@ func (s *side) opened(f vfs.File, err error) string {
 	return kind(err)
 }
 
-// closeAll closes the files and locks. It returns what could be read through each file, which may have lost its name.
+// closeAll closes the files and locks. It returns what could be read through each file, which may
+// have lost its name.
 func (s *side) closeAll() (seen string) {
 	for _, f := range s.files {
 		seen += s.doWithFile(f, step{Op: "ReadAt", Bytes: 6000}) + "\n"
@@ -181,7 +187,8 @@ func (s *side) isDeliberatelyDifferent(st step) bool {
 	return err == nil && (st.Op == "Open" && info.IsDir() || st.Op == "SyncDir" && !info.IsDir())
 }
 
-// prelude leaves the directories a and a/a, the open file a/b and the locked file b, so that few random steps find nothing.
+// prelude leaves the directories a and a/a, the open file a/b and the locked file b, so that few
+// random steps find nothing.
 var prelude = []step{{Op: "MkdirAll", Name: "a/a"}, {Op: "Create", Name: "a/b"}, {Op: "WriteAt", Bytes: 10}, {Op: "Lock", Name: "b"}}
 
 // compare takes the same steps in memory and in a new directory below dir.
@@ -205,7 +212,8 @@ func compare(t failer, dir string, steps []step) {
 	wantEqual(t, "the used bytes without any file", m.Used(), 0)
 }
 
-// TestMemAnswersAsLinux checks that random operations have the same results, errors and effects in memory and on disk.
+// TestMemAnswersAsLinux checks that random operations have the same results, errors and effects in
+// memory and on disk.
 func TestMemAnswersAsLinux(t *testing.T) {
 	ops := rapid.SampledFrom([]string{
 		"WriteAt", "Rename", "ReadAt", "OpenWrite", "Truncate", "Remove", "MkdirAll", "Lock", "Create", "Open", "Reopen", "RemoveAll",
@@ -237,22 +245,26 @@ func TestMemAnswersAsLinuxInRareCases(t *testing.T) {
 	lock := func(name string) step { return step{Op: "Lock", Name: name} }
 	rename := func(from, to string) step { return step{Op: "Rename", Name: from, To: to} }
 	for name, steps := range map[string][]step{
-		"an open file is removed":      {{Op: "Remove", Name: "a/b"}, write, read, {Op: "Truncate", At: 2}},
-		"an open file is replaced":     {rename("b", "a/b"), write, read},
-		"an open file is renamed":      {rename("a", "c"), write, {Op: "Size"}},
-		"a file shrinks and grows":     {{Op: "Truncate", At: 3}, {Op: "Truncate", At: 15}, read, write, read},
-		"nothing is read or written":   {{Op: "WriteAt", At: 99}, {Op: "ReadAt", At: 99}},
-		"an offset is negative":        {{Op: "WriteAt", At: -1, Bytes: 1}, {Op: "ReadAt", At: -1, Bytes: 1}, {Op: "Truncate", At: -1}},
-		"a file is only for reading":   {{Op: "Open", Name: "a/b"}, write, {Op: "Truncate"}, {Op: "Sync"}},
-		"a file is closed":             {{Op: "Close"}, write, read, {Op: "Truncate"}, {Op: "Sync"}, {Op: "Size"}, {Op: "Close"}},
-		"a file is in the path":        {{Op: "Stat", Name: "b/a"}, {Op: "Create", Name: "b/a"}, {Op: "MkdirAll", Name: "b"}, {Op: "RemoveAll", Name: "b/a"}},
+		"an open file is removed":    {{Op: "Remove", Name: "a/b"}, write, read, {Op: "Truncate", At: 2}},
+		"an open file is replaced":   {rename("b", "a/b"), write, read},
+		"an open file is renamed":    {rename("a", "c"), write, {Op: "Size"}},
+		"a file shrinks and grows":   {{Op: "Truncate", At: 3}, {Op: "Truncate", At: 15}, read, write, read},
+		"nothing is read or written": {{Op: "WriteAt", At: 99}, {Op: "ReadAt", At: 99}},
+		"an offset is negative":      {{Op: "WriteAt", At: -1, Bytes: 1}, {Op: "ReadAt", At: -1, Bytes: 1}, {Op: "Truncate", At: -1}},
+		"a file is only for reading": {{Op: "Open", Name: "a/b"}, write, {Op: "Truncate"}, {Op: "Sync"}},
+		"a file is closed":           {{Op: "Close"}, write, read, {Op: "Truncate"}, {Op: "Sync"}, {Op: "Size"}, {Op: "Close"}},
+		"a file is in the path": {
+			{Op: "Stat", Name: "b/a"}, {Op: "Create", Name: "b/a"}, {Op: "MkdirAll", Name: "b"}, {Op: "RemoveAll", Name: "b/a"},
+		},
 		"a directory replaces a file":  {rename("a", "b")},
 		"a file replaces a directory":  {rename("b", "a/a"), rename("a/b", "a")},
 		"a directory replaces another": {{Op: "MkdirAll", Name: "c"}, rename("c", "a"), rename("a", "c")},
 		"a directory moves into it":    {rename("a", "a/c"), rename("a", "a")},
 		"a locked file is removed":     {lock("b"), {Op: "Remove", Name: "b"}, lock("b")},
 		"a locked file is renamed":     {rename("b", "c"), lock("c"), lock("b")},
-		"a lock is closed twice":       {{Op: "Unlock"}, lock("b"), {Op: "Unlock", Back: 1}, lock("b"), {Op: "NoteBoot", Back: 1, Bytes: 3}},
+		"a lock is closed twice": {
+			{Op: "Unlock"}, lock("b"), {Op: "Unlock", Back: 1}, lock("b"), {Op: "NoteBoot", Back: 1, Bytes: 3},
+		},
 		"a boot id gets shorter":       {{Op: "NoteBoot", Bytes: 30}, {Op: "NoteBoot", Bytes: 3}},
 		"a disk has no such directory": {{Op: "FreeBytes", Name: "c"}, {Op: "OpenDisk", Name: "c"}},
 	} {

@@ -13,7 +13,8 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 )
 
-// naiveNode is a file or directory with a page cache in which each byte is a page. It shares no code with Mem.
+// naiveNode is a file or directory with a page cache in which each byte is a page. It shares no
+// code with Mem.
 type naiveNode struct {
 	cache, disk []byte
 	dirty       []bool // for each byte of cache
@@ -65,8 +66,9 @@ func (n *naiveNode) syncAll() {
 	}
 }
 
-// explains reports whether a power failure can leave of n what is found at a path. A nil n stands for nothing. If lucky is false,
-// only what was synced may be there. Otherwise each name and each byte may also be the new one.
+// explains reports whether a power failure can leave of n what is found at a path. A nil n stands
+// for nothing. If lucky is false, only what was synced may be there. Otherwise each name and each
+// byte may also be the new one.
 func (n *naiveNode) explains(fsys vfs.FS, name string, lucky bool) bool {
 	info, err := fsys.Stat(name)
 	if n == nil || err != nil {
@@ -207,7 +209,8 @@ func (c *crashModel) mkdir(*rapid.T) {
 	}
 }
 
-// TestCrashAgainstNaiveModel checks after each random step that a power failure keeps all that was synced, and invents nothing.
+// TestCrashAgainstNaiveModel checks after each random step that a power failure keeps all that was
+// synced, and invents nothing.
 func TestCrashAgainstNaiveModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		mem, f := memWith("/f", "")

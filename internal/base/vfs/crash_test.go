@@ -20,19 +20,24 @@ func outcomes(crash func(*rand.Rand) *vfstest.Mem) []string {
 	return slices.Sorted(maps.Keys(seen))
 }
 
-// TestCrashLosesWhatWasNotSynced checks that power failures leave each of the listed states and no other. Each history begins with
-// the durable file f. The first state is the one with nothing but what was synced.
+// TestCrashLosesWhatWasNotSynced checks that power failures leave each of the listed states and no
+// other. Each history begins with the durable file f. The first state is the one with nothing but
+// what was synced.
 func TestCrashLosesWhatWasNotSynced(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		history func(m *vfstest.Mem, f vfs.File)
 		want    []string
 	}{
-		{"an append", func(_ *vfstest.Mem, f vfs.File) { must(f.WriteAt([]byte("12"), 3)) }, []string{"f=old", "f=old1", "f=old12", "f=old\x00\x00"}},
+		{"an append", func(_ *vfstest.Mem, f vfs.File) {
+			must(f.WriteAt([]byte("12"), 3))
+		}, []string{"f=old", "f=old1", "f=old12", "f=old\x00\x00"}},
 		{"an overwrite", func(_ *vfstest.Mem, f vfs.File) { must(f.WriteAt([]byte("new"), 0)) }, []string{"f=old", "f=new"}},
 		{"a truncation", func(_ *vfstest.Mem, f vfs.File) { check(f.Truncate(1)) }, []string{"f=old", "f=o"}},
 		{"an extension", func(_ *vfstest.Mem, f vfs.File) { check(f.Truncate(4)) }, []string{"f=old", "f=old\x00"}},
-		{"a synced overwrite", func(m *vfstest.Mem, _ vfs.File) { check(vfs.WriteFile(m, "f", []byte("new"), vfs.Synced)) }, []string{"f=new"}},
+		{"a synced overwrite", func(m *vfstest.Mem, _ vfs.File) {
+			check(vfs.WriteFile(m, "f", []byte("new"), vfs.Synced))
+		}, []string{"f=new"}},
 		{"a synced file in an unsynced directory", func(m *vfstest.Mem, _ vfs.File) {
 			check(vfs.WriteFile(m, "g", []byte("x"), vfs.Synced))
 		}, []string{"f=old", "f=old g=x"}},
@@ -72,7 +77,9 @@ func TestCrashLosesWhatWasNotSynced(t *testing.T) {
 		{"a replacement without syncs", func(m *vfstest.Mem, _ vfs.File) {
 			check(vfs.ReplaceFile(m, "f", []byte("x"), vfs.Unsynced))
 		}, []string{"f=old", "f=x", "f=", "f=\x00"}},
-		{"a replacement with syncs", func(m *vfstest.Mem, _ vfs.File) { check(vfs.ReplaceFile(m, "f", []byte("x"), vfs.Synced)) }, []string{"f=x"}},
+		{"a replacement with syncs", func(m *vfstest.Mem, _ vfs.File) {
+			check(vfs.ReplaceFile(m, "f", []byte("x"), vfs.Synced))
+		}, []string{"f=x"}},
 		{"a sync of the disk", func(m *vfstest.Mem, _ vfs.File) {
 			check(m.MkdirAll("d"))
 			check(vfs.WriteFile(m, "d/g", []byte("x"), vfs.Unsynced))
@@ -91,9 +98,12 @@ func TestCrashLosesWhatWasNotSynced(t *testing.T) {
 	}
 }
 
-// TestCrashKeepsBlocksInAnyOrder checks that each of two overwritten blocks survives as a whole, and independently of the other.
+// TestCrashKeepsBlocksInAnyOrder checks that each of two overwritten blocks survives as a whole,
+// and independently of the other.
 func TestCrashKeepsBlocksInAnyOrder(t *testing.T) {
-	for block, crash := range map[int]func(*vfstest.Mem, *rand.Rand) *vfstest.Mem{64: (*vfstest.Mem).Crash, 512: (*vfstest.Mem).CrashSectors} {
+	for block, crash := range map[int]func(*vfstest.Mem, *rand.Rand) *vfstest.Mem{
+		64: (*vfstest.Mem).Crash, 512: (*vfstest.Mem).CrashSectors,
+	} {
 		a, b := strings.Repeat("a", block), strings.Repeat("b", block)
 		m, f := memWith("f", a+a)
 		must(f.WriteAt([]byte(b+b), 0))
@@ -104,7 +114,8 @@ func TestCrashKeepsBlocksInAnyOrder(t *testing.T) {
 	}
 }
 
-// TestCrashRepeatsWithItsSeed checks that a seed decides what survives, so that a failed test can be replayed.
+// TestCrashRepeatsWithItsSeed checks that a seed decides what survives, so that a failed test can
+// be replayed.
 func TestCrashRepeatsWithItsSeed(t *testing.T) {
 	m := vfstest.NewMem(nil)
 	for _, name := range strings.Fields("a b c d e f g h i j k l") {
@@ -117,8 +128,8 @@ func TestCrashRepeatsWithItsSeed(t *testing.T) {
 	}
 }
 
-// TestCrashGivesAnotherMachine checks that the result of a crash is durable, has another boot id and no locks, and shares nothing
-// with the file system before.
+// TestCrashGivesAnotherMachine checks that the result of a crash is durable, has another boot id
+// and no locks, and shares nothing with the file system before.
 func TestCrashGivesAnotherMachine(t *testing.T) {
 	m, f := memWith("f", "old")
 	must(m.Lock("lock"))
@@ -135,7 +146,8 @@ func TestCrashGivesAnotherMachine(t *testing.T) {
 	}
 }
 
-// TestKillKeepsWhatWasWritten checks that the end of a process frees its locks, and neither loses nor syncs anything.
+// TestKillKeepsWhatWasWritten checks that the end of a process frees its locks, and neither loses
+// nor syncs anything.
 func TestKillKeepsWhatWasWritten(t *testing.T) {
 	m, f := memWith("f", "old")
 	boot, lock := m.BootID(), must(m.Lock("lock"))

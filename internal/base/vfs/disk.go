@@ -9,8 +9,8 @@ type Disk interface {
 	// disk was opened.
 	Sync() error
 
-	// Reliable reports whether Sync is certain to return write errors. If not, the files must also be synced one by one, which
-	// is then fast.
+	// Reliable reports whether Sync is certain to return write errors. If not, the files must also
+	// be synced one by one, which is then fast.
 	Reliable() bool
 
 	Close() error

@@ -1,6 +1,6 @@
-// Package vfs is the interface through which a node reaches its files. [OS] is the real file system.
-// Tests use vfstest.Mem, which keeps only synced data after a simulated power failure, and [Fault],
-// which injects errors.
+// Package vfs is the interface through which a node reaches its files. [OS] is the real file
+// system. Tests use vfstest.Mem, which keeps only synced data after a simulated power failure, and
+// [Fault], which injects errors.
 //
 // Names are ordinary paths of the operating system. Errors are the errors of package os, so
 // errors.Is finds fs.ErrNotExist and the like.

@@ -43,8 +43,8 @@ type LostSync struct{ Err error }
 func (e *LostSync) Error() string { return e.Err.Error() }
 func (e *LostSync) Unwrap() error { return e.Err }
 
-// Fault is a file system that asks Hook before each operation. If the hook returns an error, the operation is skipped and returns that
-// error.
+// Fault is a file system that asks Hook before each operation. If the hook returns an error, the
+// operation is skipped and returns that error.
 type Fault struct {
 	FS
 	Hook func(op Op, name string) error

@@ -21,8 +21,8 @@ func failing(kind vfs.Op, err error) func(vfs.Op, string) error {
 
 func errorOf[T any](_ T, err error) error { return err }
 
-// TestFaultAsksBeforeEachOperation checks that the hook is asked once with the kind and the name, that its error prevents the
-// operation, and that the operation is done as without Fault otherwise.
+// TestFaultAsksBeforeEachOperation checks that the hook is asked once with the kind and the name,
+// that its error prevents the operation, and that the operation is done as without Fault otherwise.
 func TestFaultAsksBeforeEachOperation(t *testing.T) {
 	for _, c := range []struct {
 		op      vfs.Op
@@ -84,7 +84,8 @@ func TestFaultPassesErrorsOn(t *testing.T) {
 	wantLocked(t, errorOf(fault.Lock("lock")), "lock")
 }
 
-// TestAShortWriteStoresItsFirstBytes checks that the first bytes reach the file, and that the caller learns their number and the error.
+// TestAShortWriteStoresItsFirstBytes checks that the first bytes reach the file, and that the
+// caller learns their number and the error.
 func TestAShortWriteStoresItsFirstBytes(t *testing.T) {
 	for n, want := range map[int]string{0: "ab", 2: "a12", 9: "a123"} {
 		m, _ := memWith("f", "ab")
@@ -97,7 +98,8 @@ func TestAShortWriteStoresItsFirstBytes(t *testing.T) {
 	}
 }
 
-// TestSyncAfterAFailedSync checks that after a LostSync only bytes that are written again reach the disk, and after another error all do.
+// TestSyncAfterAFailedSync checks that after a LostSync only bytes that are written again reach the
+// disk, and after another error all do.
 func TestSyncAfterAFailedSync(t *testing.T) {
 	for _, c := range []struct {
 		name    string

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 )
 
-// TestReplaceFileLeavesOnlyTheNewContent checks that the new content replaces a longer one, and that no temporary file stays.
+// TestReplaceFileLeavesOnlyTheNewContent checks that the new content replaces a longer one, and
+// that no temporary file stays.
 func TestReplaceFileLeavesOnlyTheNewContent(t *testing.T) {
 	onBoth(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		name := filepath.Join(dir, "f")
@@ -23,7 +24,8 @@ func TestReplaceFileLeavesOnlyTheNewContent(t *testing.T) {
 	})
 }
 
-// TestReplaceFileIsAtomic checks that the failure of any step is reported, and that a power failure then leaves the old or the new content.
+// TestReplaceFileIsAtomic checks that the failure of any step is reported, and that a power failure
+// then leaves the old or the new content.
 func TestReplaceFileIsAtomic(t *testing.T) {
 	for _, op := range []vfs.Op{vfs.OpCreate, vfs.OpWrite, vfs.OpSync, vfs.OpRename, vfs.OpSyncDir} {
 		m, _ := memWith("f", "old")
@@ -37,7 +39,8 @@ func TestReplaceFileIsAtomic(t *testing.T) {
 	}
 }
 
-// TestRewriteInSeveralParts checks that a range that is larger than the buffer is written once, and keeps its content.
+// TestRewriteInSeveralParts checks that a range that is larger than the buffer is written once, and
+// keeps its content.
 func TestRewriteInSeveralParts(t *testing.T) {
 	text := strings.Repeat("1234567", vfs.RewriteBytes/7+10)
 	m, _ := memWith("f", text)

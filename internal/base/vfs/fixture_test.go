@@ -18,7 +18,8 @@ type failer interface {
 	Fatalf(format string, args ...any)
 }
 
-// must panics, and so fails the test with the place of the call, if a step fails that only prepares what is tested.
+// must panics, and so fails the test with the place of the call, if a step fails that only prepares
+// what is tested.
 func must[T any](value T, err error) T {
 	check(err)
 	return value

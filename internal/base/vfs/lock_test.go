@@ -16,7 +16,8 @@ func wantLocked(t *testing.T, err error, name string) {
 	}
 }
 
-// TestLockExcludes checks that a lock has one holder until it is closed, also if others open and close its file.
+// TestLockExcludes checks that a lock has one holder until it is closed, also if others open and
+// close its file.
 func TestLockExcludes(t *testing.T) {
 	onBoth(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		name := filepath.Join(dir, "lock")
@@ -32,7 +33,8 @@ func TestLockExcludes(t *testing.T) {
 	})
 }
 
-// TestLockKeepsTheBootID checks that only NoteBoot changes the boot id, and that nothing of a longer one stays.
+// TestLockKeepsTheBootID checks that only NoteBoot changes the boot id, and that nothing of a
+// longer one stays.
 func TestLockKeepsTheBootID(t *testing.T) {
 	onBoth(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		name := filepath.Join(dir, "lock")
@@ -48,7 +50,9 @@ func TestLockKeepsTheBootID(t *testing.T) {
 
 // TestOwnerOfForeignFiles checks that a file without a valid process id names no process.
 func TestOwnerOfForeignFiles(t *testing.T) {
-	for text, want := range map[string]vfs.Owner{"": {}, "text": {}, "-5\n": {}, "\x00\x00": {}, "12": {PID: 12}, "12\r\nboot\r\n  ": {12, "boot"}} {
+	for text, want := range map[string]vfs.Owner{
+		"": {}, "text": {}, "-5\n": {}, "\x00\x00": {}, "12": {PID: 12}, "12\r\nboot\r\n  ": {12, "boot"},
+	} {
 		m, _ := memWith("lock", text)
 		wantEqual(t, fmt.Sprintf("the owner in %q", text), vfs.ReadOwner(m, "lock"), want)
 	}

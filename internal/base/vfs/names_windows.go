@@ -9,8 +9,9 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// systemPath returns a path with the prefix \\?\, which makes Windows pass it to the file system unchanged. Without the prefix a name
-// such as aux.events-0 is a device, and a path may have only 260 characters.
+// systemPath returns a path with the prefix \\?\, which makes Windows pass it to the file system
+// unchanged. Without the prefix a name such as aux.events-0 is a device, and a path may have only
+// 260 characters.
 func systemPath(name string) string {
 	if name == "" {
 		return name
@@ -36,11 +37,13 @@ func IsBadName(err error) bool {
 	return isOneOf(err, windows.ERROR_INVALID_NAME, windows.ERROR_BAD_PATHNAME, windows.ERROR_FILENAME_EXCED_RANGE, windows.ERROR_DIRECTORY)
 }
 
-// IsInUse reports whether an error says that another program, such as a virus scanner, has a file open. A rename is denied while its
-// target or a file in the renamed directory is open, even if only a slow reader of this process has it.
+// IsInUse reports whether an error says that another program, such as a virus scanner, has a file
+// open. A rename is denied while its target or a file in the renamed directory is open, even if
+// only a slow reader of this process has it.
 func IsInUse(err error) bool {
 	_, isRename := errors.AsType[*os.LinkError](err)
-	return isOneOf(err, windows.ERROR_SHARING_VIOLATION, windows.ERROR_DELETE_PENDING) || isRename && errors.Is(err, windows.ERROR_ACCESS_DENIED)
+	return isOneOf(err, windows.ERROR_SHARING_VIOLATION, windows.ERROR_DELETE_PENDING) ||
+		isRename && errors.Is(err, windows.ERROR_ACCESS_DENIED)
 }
 
 func isOneOf(err error, targets ...error) bool {

@@ -12,7 +12,8 @@ type Origin struct {
 	Device uint64
 }
 
-// OriginOf returns the origin of a file. It does not open the file on Unix, where closing it would release the locks of this process.
+// OriginOf returns the origin of a file. It does not open the file on Unix, where closing it would
+// release the locks of this process.
 func OriginOf(fsys FS, name string) (Origin, error) {
 	info, err := fsys.Stat(name)
 	if err != nil {

@@ -25,8 +25,8 @@ func datasync(f *os.File) error {
 	}
 }
 
-// Lock implements FS. The lock belongs to the open file (F_OFD_SETLK), so two nodes in one process exclude each other,
-// and it conflicts with the POSIX locks that Apache Kafka's Java takes.
+// Lock implements FS. The lock belongs to the open file (F_OFD_SETLK), so two nodes in one process
+// exclude each other, and it conflicts with the POSIX locks that Apache Kafka's Java takes.
 func (OS) Lock(name string) (Lock, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// TestDescriptorServesSendfile checks that the descriptor of a removed file can be sent from, and that no child process inherits it.
+// TestDescriptorServesSendfile checks that the descriptor of a removed file can be sent from, and
+// that no child process inherits it.
 func TestDescriptorServesSendfile(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "f")
 	check(vfs.WriteFile(vfs.OS{}, name, []byte("0123456789"), vfs.Unsynced))
@@ -31,7 +32,8 @@ func TestDescriptorServesSendfile(t *testing.T) {
 	wantEqual(t, "the bytes that were sent", string(must(io.ReadAll(in))), "23456")
 }
 
-// TestLockConflictsWithJava checks that our lock and a POSIX lock, which Apache Kafka takes, exclude each other.
+// TestLockConflictsWithJava checks that our lock and a POSIX lock, which Apache Kafka takes,
+// exclude each other.
 func TestLockConflictsWithJava(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "lock")
 	java := must(os.Create(name))
@@ -45,7 +47,8 @@ func TestLockConflictsWithJava(t *testing.T) {
 	wantLocked(t, errorOf(vfs.OS{}.Lock(name)), name)
 }
 
-// TestSyncReachesTheKernel checks that Sync and SyncDir make their system calls, which a pipe refuses, and report the error.
+// TestSyncReachesTheKernel checks that Sync and SyncDir make their system calls, which a pipe
+// refuses, and report the error.
 func TestSyncReachesTheKernel(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "pipe")
 	check(unix.Mkfifo(name, 0o600))
@@ -55,8 +58,8 @@ func TestSyncReachesTheKernel(t *testing.T) {
 	wantError(t, "SyncDir", vfs.OS{}.SyncDir(name), unix.EINVAL)
 }
 
-// TestDiskSyncReachesTheKernel checks that the sync of a disk makes its system call and reports the error. It uses /proc, since the
-// sync of a real disk would wait for the writes of all other tests.
+// TestDiskSyncReachesTheKernel checks that the sync of a disk makes its system call and reports the
+// error. It uses /proc, since the sync of a real disk would wait for the writes of all other tests.
 func TestDiskSyncReachesTheKernel(t *testing.T) {
 	d := must(vfs.OS{}.OpenDisk("/proc"))
 	wantEqual(t, "whether a file system that is not known to report errors is reliable", d.Reliable(), false)
@@ -65,16 +68,19 @@ func TestDiskSyncReachesTheKernel(t *testing.T) {
 	wantError(t, "the sync of a closed disk", d.Sync(), unix.EBADF)
 }
 
-// TestKernelReleasesAreComparedByNumber checks that releases are compared by number, and that an unreadable one counts as old.
+// TestKernelReleasesAreComparedByNumber checks that releases are compared by number, and that an
+// unreadable one counts as old.
 func TestKernelReleasesAreComparedByNumber(t *testing.T) {
 	for release, want := range map[string]bool{
-		"5.8.0": true, "5.10.0-generic": true, "6.1.0-13-amd64": true, "10.0": true, "5.7.19": false, "4.18.0-553.el8": false, "6": false, "": false,
+		"5.8.0": true, "5.10.0-generic": true, "6.1.0-13-amd64": true, "10.0": true,
+		"5.7.19": false, "4.18.0-553.el8": false, "6": false, "": false,
 	} {
 		wantEqual(t, "whether "+release+" is at least 5.8", vfs.AtLeast(release, 5, 8), want)
 	}
 }
 
-// TestTheBootIDIsAUUID checks that the boot id is the kernel's UUID without the end of its line, so that it comes back the same from a lock file.
+// TestTheBootIDIsAUUID checks that the boot id is the kernel's UUID without the end of its line, so
+// that it comes back the same from a lock file.
 func TestTheBootIDIsAUUID(t *testing.T) {
 	if id := (vfs.OS{}).BootID(); !regexp.MustCompile(`^[0-9a-f-]{36}$`).MatchString(id) {
 		t.Errorf("got the boot id %q, want a UUID", id)

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// TestOpenFileOutlastsItsName checks on every system that a file can be renamed and removed while it is read, as segments are.
+// TestOpenFileOutlastsItsName checks on every system that a file can be renamed and removed while
+// it is read, as segments are.
 func TestOpenFileOutlastsItsName(t *testing.T) {
 	onBoth(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		name := filepath.Join(dir, "f")
@@ -34,7 +35,8 @@ func TestFreeSpaceIsPartOfTheTotal(t *testing.T) {
 	})
 }
 
-// TestMemIsStricter checks the two refusals that the package comment lists, and that nobody gets a descriptor for sendfile.
+// TestMemIsStricter checks the two refusals that the package comment lists, and that nobody gets a
+// descriptor for sendfile.
 func TestMemIsStricter(t *testing.T) {
 	m, f := memWith("f", "")
 	check(m.MkdirAll("d"))
@@ -44,7 +46,8 @@ func TestMemIsStricter(t *testing.T) {
 	wantEqual(t, "whether a file has a descriptor", ok, false)
 }
 
-// TestTimedReportsEachSync checks that each way to open a file for writing reports its syncs, and passes their errors on.
+// TestTimedReportsEachSync checks that each way to open a file for writing reports its syncs, and
+// passes their errors on.
 func TestTimedReportsEachSync(t *testing.T) {
 	syncs := 0
 	fsys, name := vfs.Timed{Synced: func(time.Duration) { syncs++ }}, filepath.Join(t.TempDir(), "f")

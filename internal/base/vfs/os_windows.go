@@ -37,8 +37,8 @@ func openFile(name string, flag int, _ os.FileMode) (*os.File, error) {
 	return os.NewFile(uintptr(h), name), nil
 }
 
-// Rename implements FS. Windows refuses while a reader or a virus scanner has the target or a file in the directory open, so Rename
-// tries again for a while.
+// Rename implements FS. Windows refuses while a reader or a virus scanner has the target or a file
+// in the directory open, so Rename tries again for a while.
 func (OS) Rename(oldName, newName string) error {
 	pauses := backoff.Backoff{First: time.Millisecond, Max: time.Minute}
 	for {

@@ -84,7 +84,8 @@ func writeOwner(f *os.File, boot string) error {
 	return err
 }
 
-// RestoreOwner puts the id of an earlier process back into a lock file that the caller holds and is about to release.
+// RestoreOwner puts the id of an earlier process back into a lock file that the caller holds and is
+// about to release.
 func RestoreOwner(fsys FS, name string, pid int) error {
 	f, err := fsys.Reopen(name)
 	if err != nil {

@@ -29,7 +29,8 @@ func CreatePrivate(fsys FS, name string) (File, error) {
 	}
 	defer func() { _ = created.Close() }()
 	// Open the file again through fsys, whose wrappers must see the writes and syncs. A user who
-	// may write to the directory can put another file under the name in between, so compare the two.
+	// may write to the directory can put another file under the name in between, so compare the
+	// two.
 	f, err := fsys.Reopen(name)
 	if err != nil {
 		return nil, err

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// Nobody else can read a private file, also not through a descriptor that was opened while its name was that of a public one.
+// Nobody else can read a private file, also not through a descriptor that was opened while its name
+// was that of a public one.
 func TestPrivateFileCannotBeReadByOthers(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "secret")
 	early, err := os.Create(name)

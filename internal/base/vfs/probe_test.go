@@ -12,7 +12,9 @@ import (
 func TestCheckUnlockedSeesALockAndCreatesNoFile(t *testing.T) {
 	dir := t.TempDir()
 	name := filepath.Join(dir, ".lock")
-	for _, fsys := range []vfs.FS{vfs.OS{}, vfstest.NewMem(nil), &vfs.Fault{FS: vfstest.NewMem(nil), Hook: func(vfs.Op, string) error { return nil }}} {
+	for _, fsys := range []vfs.FS{
+		vfs.OS{}, vfstest.NewMem(nil), &vfs.Fault{FS: vfstest.NewMem(nil), Hook: func(vfs.Op, string) error { return nil }},
+	} {
 		if err := errors.Join(fsys.MkdirAll(dir), vfs.CheckUnlocked(fsys, name)); err != nil {
 			t.Fatal(err)
 		}

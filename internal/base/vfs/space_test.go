@@ -8,7 +8,8 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 )
 
-// TestAFullDiskStoresOnlyWhatFits checks that a write puts in what fits and reports ErrNoSpace, and that the bytes of a file can still be replaced.
+// TestAFullDiskStoresOnlyWhatFits checks that a write puts in what fits and reports ErrNoSpace, and
+// that the bytes of a file can still be replaced.
 func TestAFullDiskStoresOnlyWhatFits(t *testing.T) {
 	for _, c := range []struct {
 		name      string
@@ -37,7 +38,8 @@ func TestAFullDiskStoresOnlyWhatFits(t *testing.T) {
 	}
 }
 
-// TestSpaceIsFreed checks that space returns with a truncation, and with a removal once the file is no longer open.
+// TestSpaceIsFreed checks that space returns with a truncation, and with a removal once the file is
+// no longer open.
 func TestSpaceIsFreed(t *testing.T) {
 	m, f := memWith("f", "0123456789")
 	m.SetLimit(100)
@@ -70,7 +72,8 @@ func TestSpaceIsFreed(t *testing.T) {
 	wantFree("after the killed process used that file", 100)
 }
 
-// TestMemStampsFiles checks that a file has the time of its last change, by the given clock. Retention by time relies on it.
+// TestMemStampsFiles checks that a file has the time of its last change, by the given clock.
+// Retention by time relies on it.
 func TestMemStampsFiles(t *testing.T) {
 	now := int64(1)
 	m := vfstest.NewMem(func() time.Time { return time.Unix(now, 0) })

@@ -43,8 +43,8 @@ type FS interface {
 	// Open opens an existing file for reading only.
 	Open(name string) (File, error)
 
-	// OpenWrite opens a file for reading and writing and creates it if it is missing. A new file's directory entry is
-	// durable only after SyncDir.
+	// OpenWrite opens a file for reading and writing and creates it if it is missing. A new file's
+	// directory entry is durable only after SyncDir.
 	OpenWrite(name string) (File, error)
 
 	// Reopen opens an existing file for reading and writing.

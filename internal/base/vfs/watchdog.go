@@ -10,7 +10,8 @@ import (
 // WatchdogFile is the file that a Watchdog writes. Its content means nothing.
 const WatchdogFile = ".gregor_watchdog"
 
-// A Watchdog counts ticks instead of measuring time, so that a pause of the whole process is not blamed on the disk.
+// A Watchdog counts ticks instead of measuring time, so that a pause of the whole process is not
+// blamed on the disk.
 const (
 	ticksPerTimeout = 10
 	ticksPerProbe   = 2

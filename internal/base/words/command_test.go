@@ -9,8 +9,10 @@ import (
 )
 
 func TestShellsReadTheArgumentsOfACommand(t *testing.T) {
-	args := []string{"", "my cluster", "it's", "$HOME", "${HOME}", "`echo a`", `a\nb`, "{a,b}", "[::1]:9092", "User:CN=a b,O=c", "=ls", "größe",
-		"-a\n1%s\\'", "a\tb\n\n", "\n", "\u202e"}
+	args := []string{
+		"", "my cluster", "it's", "$HOME", "${HOME}", "`echo a`", `a\nb`, "{a,b}", "[::1]:9092", "User:CN=a b,O=c", "=ls", "größe",
+		"-a\n1%s\\'", "a\tb\n\n", "\n", "\u202e",
+	}
 	for b := 1; b < 256; b++ {
 		character := string([]byte{byte(b)})
 		args = append(args, character, "a"+character+"1")

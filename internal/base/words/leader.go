@@ -15,5 +15,6 @@ func NoLeader(topic string, partition int32, replicas []int32, isRunning func(br
 	case len(replicas):
 		return fmt.Sprintf("%s: no broker with a replica runs. Start %s.", fact, Named("broker", down))
 	}
-	return fmt.Sprintf("%s: the running replicas may lack records. Start %s, or run gregor doctor for other ways.", fact, Named("broker", down))
+	return fmt.Sprintf("%s: the running replicas may lack records. Start %s, or run gregor doctor for other ways.",
+		fact, Named("broker", down))
 }

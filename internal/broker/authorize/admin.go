@@ -17,18 +17,23 @@ func OnNewTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response))
 	req := r.(*kmsg.CreateTopicsRequest)
 	var denied []kmsg.CreateTopicsRequestTopic
 	if !c.SeesCluster(toCreate) {
-		req.Topics, denied = response.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return isFromTrash(t) || c.May(toCreate, topics, t.Topic) })
+		req.Topics, denied = response.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool {
+			return isFromTrash(t) || c.May(toCreate, topics, t.Topic)
+		})
 	}
 	var deniedRestores []kmsg.CreateTopicsRequestTopic
 	// A restore makes the records of an old topic readable under a name that the client chooses. If
 	// Create were enough, a client could restore another user's topic under a name that it may
 	// read.
-	req.Topics, deniedRestores = response.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return !IsRestore(t) || c.MayCluster(toAlter) })
+	req.Topics, deniedRestores = response.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool {
+		return !IsRestore(t) || c.MayCluster(toAlter)
+	})
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.CreateTopicsResponse)
 		for i := range r.Topics {
 			if t := &r.Topics[i]; t.ErrorCode == 0 && !c.Sees(toDescribeConfigs, topics, t.Topic) {
-				t.ConfigErrorCode, t.NumPartitions, t.ReplicationFactor, t.Configs = topicDenied, -1, -1, []kmsg.CreateTopicsResponseTopicConfig{}
+				t.ConfigErrorCode, t.NumPartitions, t.ReplicationFactor, t.Configs =
+					topicDenied, -1, -1, []kmsg.CreateTopicsResponseTopicConfig{}
 			}
 		}
 		for _, t := range denied {
@@ -49,7 +54,9 @@ func OnNewTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response))
 // IsRestore reports whether t restores an earlier topic, from the trash or from remote storage. The
 // new topic gets the id, and with it the records, of the earlier topic.
 func IsRestore(t *kmsg.CreateTopicsRequestTopic) bool {
-	return isFromTrash(t) || slices.ContainsFunc(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == metadata.RestoreKey })
+	return isFromTrash(t) || slices.ContainsFunc(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool {
+		return c.Name == metadata.RestoreKey
+	})
 }
 
 // onLiveTopics authorizes the deletion of topics that are not in the trash. It requires Delete on
@@ -71,7 +78,8 @@ func onLiveTopics(c *Caller, req *kmsg.DeleteTopicsRequest) (amend func(kmsg.Res
 		switch {
 		case c.May(toDelete, topics, *name):
 			return true
-		case image.Topic(*name) == nil && c.Sees(toDescribe, topics, *name): // a client that may describe a topic may know that it does not exist
+		case image.Topic(*name) == nil && c.Sees(toDescribe, topics, *name):
+			// A client that may describe a topic may know that it does not exist.
 			return deny(name, [16]byte{}, kerr.UnknownTopicOrPartition)
 		}
 		return deny(name, [16]byte{}, kerr.TopicAuthorizationFailed)
@@ -141,29 +149,37 @@ func OnConfigs(op kmsg.ACLOperation) Rule {
 		}
 		switch req := r.(type) {
 		case *kmsg.DescribeConfigsRequest:
-			kept, denied := response.Split(req.Resources, func(r *kmsg.DescribeConfigsRequestResource) bool { return may(r.ResourceType, r.ResourceName) })
+			kept, denied := response.Split(req.Resources, func(r *kmsg.DescribeConfigsRequestResource) bool {
+				return may(r.ResourceType, r.ResourceName)
+			})
 			req.Resources = kept
 			return nil, func(resp kmsg.Response) {
 				all := &resp.(*kmsg.DescribeConfigsResponse).Resources
 				for i, r := range denied {
 					out := kmsg.NewDescribeConfigsResponseResource()
-					out.ResourceType, out.ResourceName, out.ErrorCode, out.ErrorMessage = r.ResourceType, r.ResourceName, errs[i].Code, new(Denial(errs[i]))
+					out.ResourceType, out.ResourceName, out.ErrorCode, out.ErrorMessage =
+						r.ResourceType, r.ResourceName, errs[i].Code, new(Denial(errs[i]))
 					*all = append(*all, out)
 				}
 			}
 		case *kmsg.AlterConfigsRequest:
-			kept, denied := response.Split(req.Resources, func(r *kmsg.AlterConfigsRequestResource) bool { return may(r.ResourceType, r.ResourceName) })
+			kept, denied := response.Split(req.Resources, func(r *kmsg.AlterConfigsRequestResource) bool {
+				return may(r.ResourceType, r.ResourceName)
+			})
 			req.Resources = kept
 			return nil, func(resp kmsg.Response) {
 				all := &resp.(*kmsg.AlterConfigsResponse).Resources
 				for i, r := range denied {
 					out := kmsg.NewAlterConfigsResponseResource()
-					out.ResourceType, out.ResourceName, out.ErrorCode, out.ErrorMessage = r.ResourceType, r.ResourceName, errs[i].Code, new(Denial(errs[i]))
+					out.ResourceType, out.ResourceName, out.ErrorCode, out.ErrorMessage =
+						r.ResourceType, r.ResourceName, errs[i].Code, new(Denial(errs[i]))
 					*all = append(*all, out)
 				}
 			}
 		case *kmsg.IncrementalAlterConfigsRequest:
-			kept, denied := response.Split(req.Resources, func(r *kmsg.IncrementalAlterConfigsRequestResource) bool { return may(r.ResourceType, r.ResourceName) })
+			kept, denied := response.Split(req.Resources, func(r *kmsg.IncrementalAlterConfigsRequestResource) bool {
+				return may(r.ResourceType, r.ResourceName)
+			})
 			req.Resources = kept
 			return nil, func(resp kmsg.Response) {
 				all := &resp.(*kmsg.IncrementalAlterConfigsResponse).Resources

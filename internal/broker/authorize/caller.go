@@ -10,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Rule authorizes a request. If it returns a refusal, that is the response to the whole request. Otherwise it has removed the denied
-// parts from the request, and amend, unless it is nil, adds their errors to the response.
+// Rule authorizes a request. If it returns a refusal, that is the response to the whole request.
+// Otherwise it has removed the denied parts from the request, and amend, unless it is nil, adds
+// their errors to the response.
 type Rule func(c *Caller, req kmsg.Request) (refusal kmsg.Response, amend func(kmsg.Response))
 
 // Node gives the rules access to the node that serves a request.
@@ -42,7 +43,8 @@ type Caller struct {
 	Forwarded bool
 }
 
-// May reports whether the client may do something with a resource. A denial is logged. Without an authorizer everybody may do everything.
+// May reports whether the client may do something with a resource. A denial is logged. Without an
+// authorizer everybody may do everything.
 func (c Caller) May(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
 	if c.Authorizer == nil {
 		return true

@@ -22,7 +22,9 @@ func (silentNode) LogDenial(Caller, kmsg.ACLOperation, kmsg.ACLResourceType, str
 func (silentNode) SchemaRegistry() (topic, group string) { return "_schemas", "schema-registry" }
 
 func TestClusterActionLetsABrokerUseTheTopicsOfTieredStorageAndTheRegistry(t *testing.T) {
-	entry := func(principal string, permission kmsg.ACLPermissionType, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) metadata.Record {
+	entry := func(
+		principal string, permission kmsg.ACLPermissionType, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string,
+	) metadata.Record {
 		return &metadata.AccessControlEntryRecord{
 			ID: ident.NewUUID(), ResourceType: int8(kind), ResourceName: name, PatternType: int8(kmsg.ACLResourcePatternTypeLiteral),
 			Principal: principal, Host: "*", Operation: int8(op), PermissionType: int8(permission),
@@ -33,7 +35,9 @@ func TestClusterActionLetsABrokerUseTheTopicsOfTieredStorageAndTheRegistry(t *te
 	isBroker := entry("User:broker", kmsg.ACLPermissionTypeAllow, toAct, kmsg.ACLResourceTypeCluster, acl.ClusterName)
 	denied := entry("User:*", kmsg.ACLPermissionTypeDeny, write, topic, ident.RemoteLogTopic)
 	guarded := entry("User:other", kmsg.ACLPermissionTypeAllow, write, topic, ident.RemoteLogTopic)
-	serves := &metadata.RegisterBrokerRecord{Features: []metadata.RecordFeature{{Name: "gregor.schema.registry._schemas", MaxSupportedVersion: 1}}}
+	serves := &metadata.RegisterBrokerRecord{
+		Features: []metadata.RecordFeature{{Name: "gregor.schema.registry._schemas", MaxSupportedVersion: 1}},
+	}
 	for name, c := range map[string]struct {
 		acls           []metadata.Record
 		allowUnguarded bool
@@ -42,10 +46,14 @@ func TestClusterActionLetsABrokerUseTheTopicsOfTieredStorageAndTheRegistry(t *te
 		topic          string
 		want           bool
 	}{
-		"produce":             {[]metadata.Record{isBroker}, false, kmsg.Produce, write, ident.RemoteLogTopic, true},
-		"fetch":               {[]metadata.Record{isBroker}, false, kmsg.Fetch, kmsg.ACLOperationRead, ident.RemoteLogTopic, true},
-		"list offsets":        {[]metadata.Record{isBroker}, false, kmsg.ListOffsets, kmsg.ACLOperationDescribe, ident.RemoteLogTopic, true},
-		"delete records":      {[]metadata.Record{isBroker}, false, kmsg.DeleteRecords, kmsg.ACLOperationDelete, ident.RemoteLogTopic, false},
+		"produce": {[]metadata.Record{isBroker}, false, kmsg.Produce, write, ident.RemoteLogTopic, true},
+		"fetch":   {[]metadata.Record{isBroker}, false, kmsg.Fetch, kmsg.ACLOperationRead, ident.RemoteLogTopic, true},
+		"list offsets": {
+			[]metadata.Record{isBroker}, false, kmsg.ListOffsets, kmsg.ACLOperationDescribe, ident.RemoteLogTopic, true,
+		},
+		"delete records": {
+			[]metadata.Record{isBroker}, false, kmsg.DeleteRecords, kmsg.ACLOperationDelete, ident.RemoteLogTopic, false,
+		},
 		"fetch schemas":       {[]metadata.Record{isBroker}, false, kmsg.Fetch, kmsg.ACLOperationRead, "_schemas", true},
 		"produce schemas":     {[]metadata.Record{isBroker}, false, kmsg.Produce, write, "_schemas", false},
 		"schemas of others":   {nil, false, kmsg.Fetch, kmsg.ACLOperationRead, "_schemas", false},
@@ -65,7 +73,9 @@ func TestClusterActionLetsABrokerUseTheTopicsOfTieredStorageAndTheRegistry(t *te
 		authorizer := acl.New(nil, c.allowUnguarded)
 		image := delta.Image(0, 0)
 		authorizer.Publish(delta, image)
-		caller := Caller{Node: silentNode{image: image}, Authorizer: authorizer, Client: acl.Client{Principal: "User:broker"}, Key: int16(c.key)}
+		caller := Caller{
+			Node: silentNode{image: image}, Authorizer: authorizer, Client: acl.Client{Principal: "User:broker"}, Key: int16(c.key),
+		}
 		if got := caller.May(c.op, topic, c.topic); got != c.want {
 			t.Errorf("%s: allowed is %t, want %t", name, got, c.want)
 		}

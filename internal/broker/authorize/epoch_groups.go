@@ -44,22 +44,30 @@ func (c Caller) MayDescribeAll(names []string) bool {
 func OnSharedTopics(c *Caller, request kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	text := new(Denial(kerr.TopicAuthorizationFailed))
 	if req, ok := request.(*kmsg.DeleteShareGroupOffsetsRequest); ok {
-		kept, denied := response.Split(req.Topics, func(t *kmsg.DeleteShareGroupOffsetsRequestTopic) bool { return c.May(toRead, topics, t.Topic) })
+		kept, denied := response.Split(req.Topics, func(t *kmsg.DeleteShareGroupOffsetsRequestTopic) bool {
+			return c.May(toRead, topics, t.Topic)
+		})
 		req.Topics = kept
 		return nil, func(resp kmsg.Response) {
 			for r := resp.(*kmsg.DeleteShareGroupOffsetsResponse); r.ErrorCode == 0 && len(denied) > 0; denied = denied[1:] {
-				r.Topics = append(r.Topics, kmsg.DeleteShareGroupOffsetsResponseTopic{Topic: denied[0].Topic, ErrorCode: topicDenied, ErrorMessage: text})
+				r.Topics = append(r.Topics, kmsg.DeleteShareGroupOffsetsResponseTopic{
+					Topic: denied[0].Topic, ErrorCode: topicDenied, ErrorMessage: text,
+				})
 			}
 		}
 	}
 	req := request.(*kmsg.AlterShareGroupOffsetsRequest)
-	kept, denied := response.Split(req.Topics, func(t *kmsg.AlterShareGroupOffsetsRequestTopic) bool { return c.May(toRead, topics, t.Topic) })
+	kept, denied := response.Split(req.Topics, func(t *kmsg.AlterShareGroupOffsetsRequestTopic) bool {
+		return c.May(toRead, topics, t.Topic)
+	})
 	req.Topics = kept
 	return nil, func(resp kmsg.Response) {
 		for r := resp.(*kmsg.AlterShareGroupOffsetsResponse); r.ErrorCode == 0 && len(denied) > 0; denied = denied[1:] {
 			t := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: denied[0].Topic}
 			for _, p := range denied[0].Partitions {
-				t.Partitions = append(t.Partitions, kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: topicDenied, ErrorMessage: text})
+				t.Partitions = append(t.Partitions, kmsg.AlterShareGroupOffsetsResponseTopicPartition{
+					Partition: p.Partition, ErrorCode: topicDenied, ErrorMessage: text,
+				})
 			}
 			r.Topics = append(r.Topics, t)
 		}

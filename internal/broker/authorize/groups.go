@@ -42,7 +42,8 @@ func OnGroups(op kmsg.ACLOperation) Rule {
 	}
 }
 
-// OnListedGroups leaves out the groups that the client may not describe, unless it may describe the cluster.
+// OnListedGroups leaves out the groups that the client may not describe, unless it may describe the
+// cluster.
 func OnListedGroups(c *Caller, _ kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	if c.SeesCluster(toDescribe) {
 		return nil, nil
@@ -102,7 +103,9 @@ func OnOffsets(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	if req.Version < 8 {
 		return c.onOffsetsOfOne(req)
 	}
-	kept, deniedGroups := response.Split(req.Groups, func(g *kmsg.OffsetFetchRequestGroup) bool { return c.May(toDescribe, groups, g.Group) })
+	kept, deniedGroups := response.Split(req.Groups, func(g *kmsg.OffsetFetchRequestGroup) bool {
+		return c.May(toDescribe, groups, g.Group)
+	})
 	req.Groups = kept
 	everything, deniedTopics := make([]bool, len(kept)), make([][]kmsg.OffsetFetchRequestGroupTopic, len(kept))
 	for i := range kept {
@@ -142,7 +145,9 @@ func (c *Caller) onOffsetsOfOne(req *kmsg.OffsetFetchRequest) (kmsg.Response, fu
 	if req.Topics == nil {
 		return nil, func(resp kmsg.Response) {
 			r := resp.(*kmsg.OffsetFetchResponse)
-			r.Topics = slices.DeleteFunc(r.Topics, func(t kmsg.OffsetFetchResponseTopic) bool { return !c.Sees(toDescribe, topics, t.Topic) })
+			r.Topics = slices.DeleteFunc(r.Topics, func(t kmsg.OffsetFetchResponseTopic) bool {
+				return !c.Sees(toDescribe, topics, t.Topic)
+			})
 		}
 	}
 	kept, denied := response.Split(req.Topics, func(t *kmsg.OffsetFetchRequestTopic) bool { return c.May(toDescribe, topics, t.Topic) })

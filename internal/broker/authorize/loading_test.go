@@ -10,10 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A controller that has not loaded the ACLs serves super users, and tells other brokers to ask again.
+// A controller that has not loaded the ACLs serves super users, and tells other brokers to ask
+// again.
 func TestControllerWithoutACLsDeniesNoBroker(t *testing.T) {
 	authorizer := acl.New([]string{"User:super"}, true)
-	for _, key := range []kmsg.Key{kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.AlterPartition, kmsg.AllocateProducerIDs, kmsg.AssignReplicasToDirs, kmsg.Envelope} {
+	for _, key := range []kmsg.Key{
+		kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.AlterPartition,
+		kmsg.AllocateProducerIDs, kmsg.AssignReplicasToDirs, kmsg.Envelope,
+	} {
 		ask := func(principal string) kmsg.Response {
 			refused, _ := OnCluster(toAct)(&Caller{Authorizer: authorizer, Client: acl.Client{Principal: principal}}, key.Request())
 			return refused

@@ -87,7 +87,8 @@ func clusterRefusal(req kmsg.Request, op kmsg.ACLOperation) kmsg.Response {
 		}
 		return resp
 	case *kmsg.CreateACLsRequest, *kmsg.DeleteACLsRequest, *kmsg.ElectLeadersRequest, *kmsg.AlterPartitionAssignmentsRequest,
-		*kmsg.ListPartitionReassignmentsRequest, *kmsg.AlterUserSCRAMCredentialsRequest, *kmsg.UpdateFeaturesRequest, *kmsg.UnregisterBrokerRequest,
+		*kmsg.ListPartitionReassignmentsRequest, *kmsg.AlterUserSCRAMCredentialsRequest,
+		*kmsg.UpdateFeaturesRequest, *kmsg.UnregisterBrokerRequest,
 		*kmsg.UnregisterControllerRequest:
 		return response.WithCode(controller.RefusalText(req, err, text), err)
 	}
@@ -146,14 +147,15 @@ func refuseMarkers(req *kmsg.WriteTxnMarkersRequest, err *kerr.Error) kmsg.Respo
 func refuseMoves(req *kmsg.AlterReplicaLogDirsRequest, err *kerr.Error) kmsg.Response {
 	resp := kmsg.NewPtrAlterReplicaLogDirsResponse()
 	for _, d := range req.Dirs {
-		resp.Topics = append(resp.Topics, response.AnswerAll(d.Topics, func(t *kmsg.AlterReplicaLogDirsRequestDirTopic) kmsg.AlterReplicaLogDirsResponseTopic {
-			out := kmsg.NewAlterReplicaLogDirsResponseTopic()
-			out.Topic = t.Topic
-			out.Partitions = response.AnswerAll(t.Partitions, func(p *int32) kmsg.AlterReplicaLogDirsResponseTopicPartition {
-				return kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: *p, ErrorCode: err.Code}
-			})
-			return out
-		})...)
+		resp.Topics = append(resp.Topics,
+			response.AnswerAll(d.Topics, func(t *kmsg.AlterReplicaLogDirsRequestDirTopic) kmsg.AlterReplicaLogDirsResponseTopic {
+				out := kmsg.NewAlterReplicaLogDirsResponseTopic()
+				out.Topic = t.Topic
+				out.Partitions = response.AnswerAll(t.Partitions, func(p *int32) kmsg.AlterReplicaLogDirsResponseTopicPartition {
+					return kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: *p, ErrorCode: err.Code}
+				})
+				return out
+			})...)
 	}
 	return resp
 }

@@ -48,7 +48,8 @@ func OnCluster(op kmsg.ACLOperation) Rule {
 // applied any metadata. The broker must get a retriable error, since it treats a denial as final.
 func (c Caller) mustRetry(req kmsg.Request) bool {
 	switch kmsg.Key(req.Key()) {
-	case kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.AlterPartition, kmsg.AllocateProducerIDs, kmsg.AssignReplicasToDirs, kmsg.Envelope:
+	case kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.AlterPartition,
+		kmsg.AllocateProducerIDs, kmsg.AssignReplicasToDirs, kmsg.Envelope:
 		return c.Authorizer != nil && c.Authorizer.Index() == nil && !c.SeesCluster(toAct)
 	}
 	return false

@@ -50,9 +50,10 @@ func listOffsetsOf(req *kmsg.ListOffsetsRequest, may func(string) bool) func(kms
 		r.Topics = append(r.Topics, response.AnswerAll(denied, func(t *kmsg.ListOffsetsRequestTopic) kmsg.ListOffsetsResponseTopic {
 			out := kmsg.NewListOffsetsResponseTopic()
 			out.Topic = t.Topic
-			out.Partitions = response.AnswerAll(t.Partitions, func(p *kmsg.ListOffsetsRequestTopicPartition) kmsg.ListOffsetsResponseTopicPartition {
-				return response.ListOffsetsError(p.Partition, topicDenied)
-			})
+			out.Partitions = response.AnswerAll(t.Partitions,
+				func(p *kmsg.ListOffsetsRequestTopicPartition) kmsg.ListOffsetsResponseTopicPartition {
+					return response.ListOffsetsError(p.Partition, topicDenied)
+				})
 			return out
 		})...)
 	}
@@ -87,9 +88,10 @@ func (c *Caller) offsetCommitOf(req *kmsg.OffsetCommitRequest, may func(string) 
 func offsetCommitError(t *kmsg.OffsetCommitRequestTopic, code int16) kmsg.OffsetCommitResponseTopic {
 	out := kmsg.NewOffsetCommitResponseTopic()
 	out.Topic, out.TopicID = t.Topic, t.TopicID
-	out.Partitions = response.AnswerAll(t.Partitions, func(p *kmsg.OffsetCommitRequestTopicPartition) kmsg.OffsetCommitResponseTopicPartition {
-		return kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code}
-	})
+	out.Partitions = response.AnswerAll(t.Partitions,
+		func(p *kmsg.OffsetCommitRequestTopicPartition) kmsg.OffsetCommitResponseTopicPartition {
+			return kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code}
+		})
 	return out
 }
 
@@ -113,9 +115,10 @@ func (c *Caller) txnOffsetCommitOf(req *kmsg.TxnOffsetCommitRequest, may func(st
 func txnOffsetCommitError(t *kmsg.TxnOffsetCommitRequestTopic, code int16) kmsg.TxnOffsetCommitResponseTopic {
 	out := kmsg.NewTxnOffsetCommitResponseTopic()
 	out.Topic, out.TopicID = t.Topic, t.TopicID
-	out.Partitions = response.AnswerAll(t.Partitions, func(p *kmsg.TxnOffsetCommitRequestTopicPartition) kmsg.TxnOffsetCommitResponseTopicPartition {
-		return kmsg.TxnOffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code}
-	})
+	out.Partitions = response.AnswerAll(t.Partitions,
+		func(p *kmsg.TxnOffsetCommitRequestTopicPartition) kmsg.TxnOffsetCommitResponseTopicPartition {
+			return kmsg.TxnOffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code}
+		})
 	return out
 }
 
@@ -133,9 +136,10 @@ func offsetDeleteOf(req *kmsg.OffsetDeleteRequest, may func(string) bool) func(k
 		r.Topics = append(r.Topics, response.AnswerAll(denied, func(t *kmsg.OffsetDeleteRequestTopic) kmsg.OffsetDeleteResponseTopic {
 			out := kmsg.NewOffsetDeleteResponseTopic()
 			out.Topic = t.Topic
-			out.Partitions = response.AnswerAll(t.Partitions, func(p *kmsg.OffsetDeleteRequestTopicPartition) kmsg.OffsetDeleteResponseTopicPartition {
-				return kmsg.OffsetDeleteResponseTopicPartition{Partition: p.Partition, ErrorCode: topicDenied}
-			})
+			out.Partitions = response.AnswerAll(t.Partitions,
+				func(p *kmsg.OffsetDeleteRequestTopicPartition) kmsg.OffsetDeleteResponseTopicPartition {
+					return kmsg.OffsetDeleteResponseTopicPartition{Partition: p.Partition, ErrorCode: topicDenied}
+				})
 			return out
 		})...)
 	}
@@ -152,9 +156,10 @@ func deleteRecordsOf(req *kmsg.DeleteRecordsRequest, may func(string) bool) func
 		r.Topics = append(r.Topics, response.AnswerAll(denied, func(t *kmsg.DeleteRecordsRequestTopic) kmsg.DeleteRecordsResponseTopic {
 			out := kmsg.NewDeleteRecordsResponseTopic()
 			out.Topic = t.Topic
-			out.Partitions = response.AnswerAll(t.Partitions, func(p *kmsg.DeleteRecordsRequestTopicPartition) kmsg.DeleteRecordsResponseTopicPartition {
-				return kmsg.DeleteRecordsResponseTopicPartition{Partition: p.Partition, LowWatermark: -1, ErrorCode: topicDenied}
-			})
+			out.Partitions = response.AnswerAll(t.Partitions,
+				func(p *kmsg.DeleteRecordsRequestTopicPartition) kmsg.DeleteRecordsResponseTopicPartition {
+					return kmsg.DeleteRecordsResponseTopicPartition{Partition: p.Partition, LowWatermark: -1, ErrorCode: topicDenied}
+				})
 			return out
 		})...)
 	}
@@ -168,14 +173,19 @@ func describeProducersOf(req *kmsg.DescribeProducersRequest, may func(string) bo
 	req.Topics = kept
 	return func(resp kmsg.Response) {
 		r := resp.(*kmsg.DescribeProducersResponse)
-		r.Topics = append(r.Topics, response.AnswerAll(denied, func(t *kmsg.DescribeProducersRequestTopic) kmsg.DescribeProducersResponseTopic {
-			out := kmsg.NewDescribeProducersResponseTopic()
-			out.Topic = t.Topic
-			out.Partitions = response.AnswerAll(t.Partitions, func(p *int32) kmsg.DescribeProducersResponseTopicPartition {
-				return kmsg.DescribeProducersResponseTopicPartition{Partition: *p, ErrorCode: topicDenied, ErrorMessage: new(Denial(kerr.TopicAuthorizationFailed))}
-			})
-			return out
-		})...)
+		r.Topics = append(r.Topics,
+			response.AnswerAll(denied, func(t *kmsg.DescribeProducersRequestTopic) kmsg.DescribeProducersResponseTopic {
+				out := kmsg.NewDescribeProducersResponseTopic()
+				out.Topic = t.Topic
+				out.Partitions = response.AnswerAll(t.Partitions, func(p *int32) kmsg.DescribeProducersResponseTopicPartition {
+					return kmsg.DescribeProducersResponseTopicPartition{
+						Partition:    *p,
+						ErrorCode:    topicDenied,
+						ErrorMessage: new(Denial(kerr.TopicAuthorizationFailed)),
+					}
+				})
+				return out
+			})...)
 	}
 }
 
@@ -187,14 +197,18 @@ func offsetForLeaderEpochOf(req *kmsg.OffsetForLeaderEpochRequest, may func(stri
 	req.Topics = kept
 	return func(resp kmsg.Response) {
 		r := resp.(*kmsg.OffsetForLeaderEpochResponse)
-		r.Topics = append(r.Topics, response.AnswerAll(denied, func(t *kmsg.OffsetForLeaderEpochRequestTopic) kmsg.OffsetForLeaderEpochResponseTopic {
-			out := kmsg.NewOffsetForLeaderEpochResponseTopic()
-			out.Topic = t.Topic
-			out.Partitions = response.AnswerAll(t.Partitions, func(p *kmsg.OffsetForLeaderEpochRequestTopicPartition) kmsg.OffsetForLeaderEpochResponseTopicPartition {
-				return kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: p.Partition, ErrorCode: topicDenied, LeaderEpoch: -1, EndOffset: -1}
-			})
-			return out
-		})...)
+		r.Topics = append(r.Topics,
+			response.AnswerAll(denied, func(t *kmsg.OffsetForLeaderEpochRequestTopic) kmsg.OffsetForLeaderEpochResponseTopic {
+				out := kmsg.NewOffsetForLeaderEpochResponseTopic()
+				out.Topic = t.Topic
+				out.Partitions = response.AnswerAll(t.Partitions,
+					func(p *kmsg.OffsetForLeaderEpochRequestTopicPartition) kmsg.OffsetForLeaderEpochResponseTopicPartition {
+						return kmsg.OffsetForLeaderEpochResponseTopicPartition{
+							Partition: p.Partition, ErrorCode: topicDenied, LeaderEpoch: -1, EndOffset: -1,
+						}
+					})
+				return out
+			})...)
 	}
 }
 

@@ -13,9 +13,9 @@ func isFromTrash(t *kmsg.CreateTopicsRequestTopic) bool {
 	return found
 }
 
-// OnDeletedTopics requires Delete on the cluster or on each topic of a DeleteTopics request. Purging a
-// topic from the trash requires Alter on the cluster instead, so that Delete alone cannot destroy
-// data beyond recovery.
+// OnDeletedTopics requires Delete on the cluster or on each topic of a DeleteTopics request.
+// Purging a topic from the trash requires Alter on the cluster instead, so that Delete alone cannot
+// destroy data beyond recovery.
 func OnDeletedTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
 	req := r.(*kmsg.DeleteTopicsRequest)
 	var purges []kmsg.DeleteTopicsRequestTopic
@@ -32,7 +32,8 @@ func OnDeletedTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Respon
 		r := resp.(*kmsg.DeleteTopicsResponse)
 		for _, t := range purges {
 			r.Topics = append(r.Topics, kmsg.DeleteTopicsResponseTopic{
-				TopicID: t.TopicID, ErrorCode: kerr.ClusterAuthorizationFailed.Code, ErrorMessage: new("Emptying the trash needs Alter on the cluster."),
+				TopicID: t.TopicID, ErrorCode: kerr.ClusterAuthorizationFailed.Code,
+				ErrorMessage: new("Emptying the trash needs Alter on the cluster."),
 			})
 		}
 	}

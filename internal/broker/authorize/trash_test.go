@@ -33,7 +33,9 @@ func (g guardedController) Request(_ context.Context, req kmsg.Request) (kmsg.Re
 }
 
 func TestRestoringAndEmptyingNeedAlterOnTheClusterAndNothingElse(t *testing.T) {
-	for op, want := range map[kmsg.ACLOperation]error{toCreate: kerr.ClusterAuthorizationFailed, toDelete: kerr.ClusterAuthorizationFailed, toAlter: nil} {
+	for op, want := range map[kmsg.ACLOperation]error{
+		toCreate: kerr.ClusterAuthorizationFailed, toDelete: kerr.ClusterAuthorizationFailed, toAlter: nil,
+	} {
 		delta := metadata.NewDelta(metadata.NewImage("cluster"))
 		err := delta.Apply(&metadata.AccessControlEntryRecord{
 			ID: ident.NewUUID(), ResourceType: int8(kmsg.ACLResourceTypeCluster), ResourceName: acl.ClusterName,

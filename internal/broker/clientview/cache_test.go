@@ -22,7 +22,8 @@ func after(t *testing.T, image *metadata.Image, records ...metadata.Record) *met
 	return delta.Image(image.Offset()+1, 1)
 }
 
-// cluster has the topics "a" and "b" on two brokers. Broker 1 leads, and only broker 2 has the listener OUTSIDE.
+// cluster has the topics "a" and "b" on two brokers. Broker 1 leads, and only broker 2 has the
+// listener OUTSIDE.
 func cluster(t *testing.T) *metadata.Image {
 	records := []metadata.Record{
 		&metadata.RegisterBrokerRecord{BrokerID: 1, EndPoints: []metadata.RecordEndpoint{{Name: "INSIDE"}}},

@@ -39,7 +39,9 @@ type fixture struct {
 
 // newFixture makes the topic with these replicas, which are all in sync.
 func newFixture(t *testing.T, partitions int32, replicas []int32, options replica.Options) *fixture {
-	dirs, err := logdirs.Open(logdirs.Options{Paths: []string{"/data"}, ClusterID: ident.NewUUID().String(), NodeID: 1, FS: vfstest.NewMem(time.Now)})
+	dirs, err := logdirs.Open(logdirs.Options{
+		Paths: []string{"/data"}, ClusterID: ident.NewUUID().String(), NodeID: 1, FS: vfstest.NewMem(time.Now),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -95,7 +97,8 @@ func (f *fixture) replica(partition int32) *replica.Partition {
 	return p
 }
 
-// fetchBody returns a consumer's request without a session. It asks partition i for offsets[i], and waits for one byte.
+// fetchBody returns a consumer's request without a session. It asks partition i for offsets[i], and
+// waits for one byte.
 func fetchBody(maxWait time.Duration, offsets ...int64) *kmsg.FetchRequest {
 	body := kmsg.NewPtrFetchRequest()
 	body.Version = testVersion
@@ -140,7 +143,8 @@ func (f *fixture) sendOn(r *testRequest, body *kmsg.FetchRequest) *testRequest {
 	return r
 }
 
-// testRequest is a request of a sender who may do everything, unless it is denied. To end it twice is a panic.
+// testRequest is a request of a sender who may do everything, unless it is denied. To end it twice
+// is a panic.
 type testRequest struct {
 	t          *testing.T
 	sent       time.Time
@@ -158,7 +162,9 @@ type testRequest struct {
 	session int32
 	first   wire.FetchPartition
 	all     []wire.FetchPartition // their records are closed
-	answer  string                // the partitions with records or an error: "0: records, 2: OFFSET_OUT_OF_RANGE"; "dropped" without a response
+	// The partitions with records or an error: "0: records, 2: OFFSET_OUT_OF_RANGE"; "dropped"
+	// without a response.
+	answer string
 }
 
 func (r *testRequest) Listener() string                    { return "PLAINTEXT" }

@@ -46,7 +46,8 @@ func (c *Call) reportAgainElsewhere(keys []ident.PartitionKey) {
 	}
 }
 
-// dropSuperseded ends a request, with its session and its connection, because the follower has gone on to a newer connection.
+// dropSuperseded ends a request, with its session and its connection, because the follower has gone
+// on to a newer connection.
 func (c *Call) dropSuperseded(answers []wire.FetchPartition) {
 	closeRecords(answers)
 	c.releaseParts()

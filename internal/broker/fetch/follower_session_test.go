@@ -9,8 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A request of a connection that the follower has given up arrives late, with an old position. The follower's current session corrects
-// that with its next request, although it names no partition.
+// A request of a connection that the follower has given up arrives late, with an old position. The
+// follower's current session corrects that with its next request, although it names no partition.
 func TestLateRequestDoesNotKeepAnOldPosition(t *testing.T) {
 	const otherFollower = 3
 	for _, late := range []string{"in the old session", "for a new session", "without a session"} {
@@ -75,7 +75,9 @@ func TestFollowerNeedNotRepeatItsPositionAfterAnError(t *testing.T) {
 		f.send(early).expect("0: UNKNOWN_LEADER_EPOCH, 1: UNKNOWN_TOPIC_OR_PARTITION", 0)
 		f.publish(
 			&metadata.PartitionChangeRecord{TopicID: testTopicID, Leader: 1, LeaderRecoveryState: -1},
-			&metadata.PartitionRecord{TopicID: testTopicID, PartitionID: 1, Replicas: replicas, ISR: replicas, Leader: 1, LeaderEpoch: testEpoch},
+			&metadata.PartitionRecord{
+				TopicID: testTopicID, PartitionID: 1, Replicas: replicas, ISR: replicas, Leader: 1, LeaderEpoch: testEpoch,
+			},
 		)
 		f.produce(1)
 		f.send(followerBody(session, 2, 0)).expect("1: records", 0)

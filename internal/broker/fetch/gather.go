@@ -52,9 +52,10 @@ func eachPosition(body *kmsg.FetchRequest, f func(ident.PartitionKey, position))
 // part is one partition of a request. Keep the struct small: a request without a session may have
 // thousands of parts.
 type part struct {
-	key       ident.PartitionKey
-	replica   *replica.Partition // nil if the partition is unknown
-	err       error              // why the partition is not read: it is unknown or denied, or the remote tier has failed
+	key     ident.PartitionKey
+	replica *replica.Partition // nil if the partition is unknown
+	// why the partition is not read: it is unknown or denied, or the remote tier has failed
+	err       error
 	options   replica.ReadOptions
 	inSession *sessionPartition // the session's entry; nil without a session
 	// positions is the session's count of position updates for this partition at the time of the
@@ -76,7 +77,8 @@ func (p *part) refuse(why error) {
 // denied reports whether the client may not read the partition.
 func (p *part) denied() bool { return p.err == error(kerr.TopicAuthorizationFailed) }
 
-// unknown reports whether the partition does not exist for this client. A long poll does not wait for it, but may wait for the others.
+// unknown reports whether the partition does not exist for this client. A long poll does not wait
+// for it, but may wait for the others.
 func (p *part) unknown() bool {
 	if p.err == nil {
 		return false

@@ -112,7 +112,8 @@ func (p *poll) resume() {
 	}
 }
 
-// Run implements [Task]. It reads the partitions again, and answers unless remote records are still missing.
+// Run implements [Task]. It reads the partitions again, and answers unless remote records are still
+// missing.
 func (p *poll) Run() {
 	p.unregister()
 	c := p.call

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// forEachSender runs a test in a bubble for each kind of sender. ask sends a request that waits for a second, from offsets with a
-// maximum for each partition.
+// forEachSender runs a test in a bubble for each kind of sender. ask sends a request that waits for
+// a second, from offsets with a maximum for each partition.
 func forEachSender(t *testing.T, segmentBytes int, test func(f *fixture, ask func(minBytes, maxBytes int, offsets ...int64) *testRequest)) {
 	for _, sender := range []string{"consumer", "read_committed", "follower"} {
 		for _, inSession := range []bool{false, true} {
@@ -27,9 +27,11 @@ func forEachSender(t *testing.T, segmentBytes int, test func(f *fixture, ask fun
 					}
 					cfg := log.DefaultConfig()
 					cfg.SegmentBytes = segmentBytes
-					f := newFixture(t, 2, replicas, replica.Options{TopicConfig: func(string, map[string]string) (replica.TopicConfig, error) {
-						return replica.TopicConfig{Log: cfg, MinInSyncReplicas: 1}, nil
-					}})
+					f := newFixture(t, 2, replicas, replica.Options{
+						TopicConfig: func(string, map[string]string) (replica.TopicConfig, error) {
+							return replica.TopicConfig{Log: cfg, MinInSyncReplicas: 1}, nil
+						},
+					})
 					test(f, func(minBytes, maxBytes int, offsets ...int64) *testRequest {
 						body := bodyOf(sender, minBytes, maxBytes, offsets...)
 						if inSession {

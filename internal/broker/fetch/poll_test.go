@@ -8,7 +8,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A connection may close or drain while its request still registers the long poll. The request ends once, and leaves no waiter.
+// A connection may close or drain while its request still registers the long poll. The request ends
+// once, and leaves no waiter.
 func TestPollEndsDuringItsRegistration(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t, 2, []int32{1, testFollower}, replica.Options{})
@@ -34,8 +35,9 @@ func TestPollEndsDuringItsRegistration(t *testing.T) {
 	})
 }
 
-// A request may end its long poll after the next request of the session has arrived. Then it must not answer what the
-// next one asks for: the follower would ignore that response, and the leader would wait for a new position.
+// A request may end its long poll after the next request of the session has arrived. Then it must
+// not answer what the next one asks for: the follower would ignore that response, and the leader
+// would wait for a new position.
 func TestOlderRequestDoesNotAnswerForANewerOne(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t, 1, []int32{1, testFollower}, replica.Options{})

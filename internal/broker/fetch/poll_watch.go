@@ -22,9 +22,10 @@ func roleOf(partition *replica.Partition) role {
 // decide whether a change ends the poll.
 type watch struct {
 	replica.Watch
-	tally      atomic.Pointer[tally] // counts bytes towards min.bytes; nil until a poll with min.bytes > 1 finds records
-	role       role                  // the replica's leader and epoch before the last read
-	awaitsTier bool                  // the requested records are in the remote tier, and cannot be read yet
+	// counts bytes towards min.bytes; nil until a poll with min.bytes > 1 finds records
+	tally      atomic.Pointer[tally]
+	role       role // the replica's leader and epoch before the last read
+	awaitsTier bool // the requested records are in the remote tier, and cannot be read yet
 }
 
 // start registers waiter for the changes of a partition, unless it is already registered.

@@ -130,7 +130,8 @@ func (c *Call) fail(p *part, answer *wire.FetchPartition, err error) {
 	kafkaError, _ := response.KafkaError(err)
 	switch {
 	case kafkaError == kerr.UnknownServerError:
-		c.service.Logger.Error("request failed", "request", "Fetch", "topic", p.key.Topic, "partition", p.key.Partition, "error", err.Error())
+		c.service.Logger.Error("request failed", "request", "Fetch",
+			"topic", p.key.Topic, "partition", p.key.Partition, "error", err.Error())
 	case kafkaError == kerr.KafkaStorageError && c.version < versionStorageError:
 		// Older clients do not know this error, and would not look for another leader.
 		kafkaError = kerr.NotLeaderForPartition

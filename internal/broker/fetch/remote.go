@@ -56,5 +56,6 @@ func (c *Call) waitForTier(found *readResult) {
 	}
 }
 
-// RemoteExpired returns how many requests were answered without their remote records because RemoteWait had passed.
+// RemoteExpired returns how many requests were answered without their remote records because
+// RemoteWait had passed.
 func (s *Service) RemoteExpired() int64 { return s.remoteExpired.Load() }

@@ -84,7 +84,8 @@ func oneBatch() []byte {
 	return b.Build()
 }
 
-// withTier runs a test on three partitions. 0 and 1 have a remote part, and 2 is empty. Afterwards nothing may be left over.
+// withTier runs a test on three partitions. 0 and 1 have a remote part, and 2 is empty. Afterwards
+// nothing may be left over.
 func withTier(t *testing.T, replicas []int32, test func(*fixture, *testTier)) {
 	kit.Bubble(t, func(t *testing.T) {
 		tier := &testTier{atHand: map[int32]bool{}, waiting: map[*func()]bool{}}
@@ -122,7 +123,8 @@ func (f *fixture) produce(partition int32) {
 	synctest.Wait()
 }
 
-// Each case asks for remote records of partitions 0 and 1, and for local ones of partition 2. Something happens every 100 ms.
+// Each case asks for remote records of partitions 0 and 1, and for local ones of partition 2.
+// Something happens every 100 ms.
 func TestRemoteFetchEndsAtTheRightTime(t *testing.T) {
 	const (
 		ms           = time.Millisecond
@@ -162,7 +164,8 @@ func TestRemoteFetchEndsAtTheRightTime(t *testing.T) {
 		{"a failure is told when the wait is over", time.Minute, 1, "failure", nil, storageError, 500 * ms, 0},
 		{"or when the client's is", 50 * ms, 1, "failure", nil, storageError, 50 * ms, 0},
 		{"also if the tier tries again meanwhile", time.Minute, 1, "nothing", []string{"failure", "index"}, storageError, 500 * ms, 0},
-		{"local records do not wait for a failure", time.Minute, 1, "failure", []string{"produce"}, storageError + ", 2: records", 100 * ms, 0},
+		{"local records do not wait for a failure",
+			time.Minute, 1, "failure", []string{"produce"}, storageError + ", 2: records", 100 * ms, 0},
 		{"a shutdown ends the wait", time.Minute, 1, "nothing", []string{"index", "drain"}, "", 200 * ms, 0},
 		{"so does the end of the connection", time.Minute, 1, "nothing", []string{"index", "close"}, "dropped", 200 * ms, 0},
 	} {

@@ -12,11 +12,13 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// Request is a Fetch request on its connection. The service ends it exactly once, with ReplyFetch, Drop or DropConn.
+// Request is a Fetch request on its connection. The service ends it exactly once, with ReplyFetch,
+// Drop or DropConn.
 type Request interface {
 	// Listener returns the name of the connection's listener.
 	Listener() string
-	// Connection returns the number of the connection. Connections that were opened later have higher numbers.
+	// Connection returns the number of the connection. Connections that were opened later have
+	// higher numbers.
 	Connection() uint64
 	// MayReplicate reports whether the sender may fetch as a follower.
 	MayReplicate() bool
@@ -26,7 +28,8 @@ type Request interface {
 	MayRead(byID bool, topic string, id [16]byte) bool
 	// Access returns the current inputs of MayRead: the client's identity and the ACLs.
 	Access() Access
-	// MaxBytes returns the most bytes of records that a response may have, whatever the request asks for.
+	// MaxBytes returns the most bytes of records that a response may have, whatever the request
+	// asks for.
 	MaxBytes(follower bool) int
 	// Throttle charges a response with size bytes of records to the client's quota, and returns the
 	// throttle time. If send is false, the client gets a response without partitions, as in Kafka,
@@ -40,11 +43,12 @@ type Request interface {
 	Ahead() int
 	// Release frees the request's buffer. The request body must not be used afterwards.
 	Release()
-	// OnEnd registers functions that must not block: closed is called if the connection closes, draining if the server shuts down.
-	// If that has already happened, OnEnd calls the function at once.
+	// OnEnd registers functions that must not block: closed is called if the connection closes,
+	// draining if the server shuts down. If that has already happened, OnEnd calls the function at
+	// once.
 	OnEnd(closed, draining func())
-	// Resume runs a task on a worker, which may block until the client has read the response. It returns false if the server is
-	// closed, and with it the connection.
+	// Resume runs a task on a worker, which may block until the client has read the response. It
+	// returns false if the server is closed, and with it the connection.
 	Resume(Task) bool
 	// AllowBlocking permits ReplyFetch to block. It is called only from a task that Resume has
 	// started.
@@ -95,7 +99,8 @@ type Service struct {
 	remoteExpired atomic.Int64
 }
 
-// New returns a service without sessions. It needs no Close: its long polls end with their connections.
+// New returns a service without sessions. It needs no Close: its long polls end with their
+// connections.
 func New(o Options) *Service {
 	if o.RemoteWait == nil {
 		o.RemoteWait = func() time.Duration { return defaultRemoteWait }

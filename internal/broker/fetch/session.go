@@ -52,7 +52,8 @@ type view struct {
 	brokerEpoch int64 // the follower's broker epoch; 0 for a consumer
 }
 
-// sessionPartition is a partition of a session: the requested position, and the offsets in the last response.
+// sessionPartition is a partition of a session: the requested position, and the offsets in the last
+// response.
 type sessionPartition struct {
 	session *session
 	key     ident.PartitionKey

@@ -19,7 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// consumer is a client with a session on all partitions. Each batch has one record, and it takes one from each answer.
+// consumer is a client with a session on all partitions. Each batch has one record, and it takes
+// one from each answer.
 type consumer struct {
 	f     *fixture
 	full  *kmsg.FetchRequest // what it would ask for without a session
@@ -141,7 +142,8 @@ func TestUnusedSessionsGiveUpTheirWatches(t *testing.T) {
 	})
 }
 
-// Two appends between a read and its long poll make the partition give up its watch. The poll counts them, and learns of the third.
+// Two appends between a read and its long poll make the partition give up its watch. The poll
+// counts them, and learns of the third.
 func TestLongPollWatchesWhatHasChangedBeforeIt(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t, 1, []int32{1}, replica.Options{})
@@ -243,7 +245,8 @@ func TestSessionAgreesWithFullFetches(t *testing.T) {
 
 func (h *history) oneIn(n int) bool { return h.rnd.IntN(n) == 0 }
 
-// step makes some changes, at times during a request that has little room, exceeds its quota or loses its connection.
+// step makes some changes, at times during a request that has little room, exceeds its quota or
+// loses its connection.
 func (h *history) step() {
 	h.changeConsumer()
 	if h.oneIn(2) {
@@ -306,7 +309,9 @@ func (h *history) changeBroker() {
 		}
 	default:
 		follower := &replica.ReplicaRead{ID: testFollower, BrokerEpoch: followerEpoch}
-		_, _ = p.Read(replica.ReadOptions{Offset: p.Log().EndOffset(), LeaderEpoch: replica.NoEpoch, LastFetchedEpoch: replica.NoEpoch, Replica: follower})
+		_, _ = p.Read(replica.ReadOptions{
+			Offset: p.Log().EndOffset(), LeaderEpoch: replica.NoEpoch, LastFetchedEpoch: replica.NoEpoch, Replica: follower,
+		})
 	}
 }
 

@@ -68,8 +68,9 @@ func (c *Call) gatherChanged(wholeBacklog bool) (unread int) {
 	return len(s.backlog)
 }
 
-// addFromSession appends a partition of the session to c.parts, and watches it. Its replica is looked up again: it may have been moved
-// away and back, or deleted and created again. The caller holds the session's mutex.
+// addFromSession appends a partition of the session to c.parts, and watches it. Its replica is
+// looked up again: it may have been moved away and back, or deleted and created again. The caller
+// holds the session's mutex.
 func (c *Call) addFromSession(p *sessionPartition) {
 	added := c.add(p.key, p.position, p)
 	added.positions = p.positions

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A replica on a new disk joins the ISR only after an answer without an error. If all records are remote, that answer has no records,
-// and the same offsets as the error before it.
+// A replica on a new disk joins the ISR only after an answer without an error. If all records are
+// remote, that answer has no records, and the same offsets as the error before it.
 func TestFirstAnswerAfterAnErrorIsSent(t *testing.T) {
 	var p sessionPartition
 	answer := wire.FetchPartition{ErrorCode: kerr.OffsetMovedToTieredStorage.Code, HighWatermark: 16, PreferredReadReplica: -1}

@@ -14,7 +14,8 @@ const (
 	ShareCoordinator = 2 // from FindCoordinator version 6
 )
 
-// LastProducerVersion is the last version of AddPartitionsToTxn that producers send themselves, for one transaction.
+// LastProducerVersion is the last version of AddPartitionsToTxn that producers send themselves, for
+// one transaction.
 const LastProducerVersion = 3
 
 // NotRequested is the value of an authorized operations field (KIP-430) that the request did not

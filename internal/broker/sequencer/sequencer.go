@@ -34,7 +34,8 @@ type Sequencer struct {
 	turns turns
 }
 
-// New returns a Sequencer that appends only to the topic of this name. find returns partition 0 of a topic.
+// New returns a Sequencer that appends only to the topic of this name. find returns partition 0 of
+// a topic.
 func New(topic string, find func(topicID metadata.UUID) (Partition, error)) *Sequencer {
 	return &Sequencer{topic: topic, find: find}
 }
@@ -88,7 +89,8 @@ func (s *Sequencer) check(req *Request) (Partition, error) {
 		return nil, err
 	}
 	if partition.Topic() != s.topic {
-		return nil, fmt.Errorf("the leader of %s has schema.registry.topic=%s; give all brokers the same value (%w)", partition.Topic(), s.topic, kerr.InvalidTopicException)
+		return nil, fmt.Errorf("the leader of %s has schema.registry.topic=%s; give all brokers the same value (%w)",
+			partition.Topic(), s.topic, kerr.InvalidTopicException)
 	}
 	return partition, nil
 }

@@ -44,10 +44,12 @@ func TestFailedAppendSaysWhetherItMayBeStored(t *testing.T) {
 		"another offset":   {stalled{"_schemas", log.ErrUnexpectedOffset}, valid, Outcome{kerr.OffsetNotAvailable.Code, false}},
 		"too few replicas": {stalled{"_schemas", replica.ErrNotEnoughReplicas}, valid, Outcome{kerr.NotEnoughReplicas.Code, false}},
 		"another topic":    {stalled{topic: "orders"}, valid, Outcome{kerr.InvalidTopicException.Code, false}},
-		"no epoch":         {schemas, Request{Head{Step: Append, LeaderEpoch: replica.NoEpoch}, batch}, Outcome{kerr.InvalidRequest.Code, false}},
-		"no batch":         {schemas, Request{valid.Head, nil}, Outcome{kerr.InvalidRequest.Code, false}},
-		"two batches":      {schemas, Request{valid.Head, slices.Concat(batch, batch)}, Outcome{kerr.InvalidRequest.Code, false}},
-		"an unknown step":  {schemas, Request{Head{Step: 9}, batch}, Outcome{kerr.InvalidRequest.Code, false}},
+		"no epoch": {
+			schemas, Request{Head{Step: Append, LeaderEpoch: replica.NoEpoch}, batch}, Outcome{kerr.InvalidRequest.Code, false},
+		},
+		"no batch":        {schemas, Request{valid.Head, nil}, Outcome{kerr.InvalidRequest.Code, false}},
+		"two batches":     {schemas, Request{valid.Head, slices.Concat(batch, batch)}, Outcome{kerr.InvalidRequest.Code, false}},
+		"an unknown step": {schemas, Request{Head{Step: 9}, batch}, Outcome{kerr.InvalidRequest.Code, false}},
 	} {
 		kit.Bubble(t, func(t *testing.T) {
 			s := New("_schemas", func(metadata.UUID) (Partition, error) { return c.partition, nil })

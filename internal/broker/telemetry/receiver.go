@@ -129,7 +129,8 @@ func (r *Receiver) Subscriptions(c Client, maxBytes int32, nowMs int64) *kmsg.Ge
 	// Unlike Kafka, do not ask the client for delta values. Only the latest push is stored, so its
 	// sums must be cumulative.
 	return &kmsg.GetTelemetrySubscriptionsResponse{
-		ClientInstanceID: c.Instance, SubscriptionID: in.id, PushIntervalMillis: in.intervalMs, TelemetryMaxBytes: maxBytes, RequestedMetrics: in.metrics,
+		ClientInstanceID: c.Instance, SubscriptionID: in.id, PushIntervalMillis: in.intervalMs,
+		TelemetryMaxBytes: maxBytes, RequestedMetrics: in.metrics,
 		AcceptedCompressionTypes: []int8{int8(record.Zstd), int8(record.LZ4), int8(record.Gzip), int8(record.Snappy)},
 	}
 }

@@ -40,7 +40,8 @@ func TestClientSubscribesAndPushes(t *testing.T) {
 		map[string]string{"metrics": "*", "interval.ms": "100", "match": "client_id=app"})
 	c := Client{Instance: ident.NewUUID(), ID: "app-1"}
 	got := r.Subscriptions(c, 100, 0)
-	if fmt.Sprint(got.RequestedMetrics, got.PushIntervalMillis) != "[a b c] 1000" || r.Subscriptions(c, 100, 1).ErrorCode != kerr.ThrottlingQuotaExceeded.Code {
+	if fmt.Sprint(got.RequestedMetrics, got.PushIntervalMillis) != "[a b c] 1000" ||
+		r.Subscriptions(c, 100, 1).ErrorCode != kerr.ThrottlingQuotaExceeded.Code {
 		t.Fatalf("%+v", got)
 	}
 	push := func(nowMs int64, codec int8, metrics []byte, last bool, want *kerr.Error) {
@@ -70,7 +71,8 @@ func TestMemoryIsBounded(t *testing.T) {
 	r, metrics := subscribed(t, &Receiver{}, map[string]string{"metrics": "*"}), make([]byte, size)
 	for range 100 {
 		c := Client{Instance: ident.NewUUID()}
-		if err := r.Receive(c, &kmsg.PushTelemetryRequest{SubscriptionID: r.Subscriptions(c, size, 0).SubscriptionID, Metrics: metrics}, size, 0); err != nil {
+		if err := r.Receive(c, &kmsg.PushTelemetryRequest{SubscriptionID: r.Subscriptions(c, size, 0).SubscriptionID, Metrics: metrics},
+			size, 0); err != nil {
 			t.Fatal(err)
 		}
 	}

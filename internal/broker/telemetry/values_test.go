@@ -13,7 +13,9 @@ func FuzzValues(f *testing.F) {
 		return protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), slices.Concat(parts...))
 	}
 	half := protowire.AppendFixed64(protowire.AppendTag(nil, 4, protowire.Fixed64Type), math.Float64bits(0.5))
-	p := Push{Metrics: in(1, in(2, in(2, in(1, []byte("rate")), in(5, in(1, half, in(7, in(1, []byte("topic")), in(2, in(1, []byte("t")))))))))}
+	p := Push{
+		Metrics: in(1, in(2, in(2, in(1, []byte("rate")), in(5, in(1, half, in(7, in(1, []byte("topic")), in(2, in(1, []byte("t"))))))))),
+	}
 	if got := slices.Collect(p.Values()); !slices.Equal(got, []Value{{"rate", "topic=t", 0.5}}) {
 		f.Fatal(got)
 	}

@@ -24,7 +24,9 @@ func (f *options) addACLs(ctx context.Context, cluster *client.Cluster, resource
 		req := kmsg.NewPtrCreateACLsRequest()
 		var missing []entry
 		for _, e := range r.entries {
-			if slices.ContainsFunc(existing, func(old resource) bool { return old.pattern == r.pattern && slices.Contains(old.entries, e) }) {
+			if slices.ContainsFunc(existing, func(old resource) bool {
+				return old.pattern == r.pattern && slices.Contains(old.entries, e)
+			}) {
 				fmt.Fprintf(f.io.Out, "Acl (pattern=%s, entry=%s) already exists.\n", r.pattern, e)
 				continue
 			}
@@ -66,7 +68,8 @@ func (f *options) askAndRemove(ctx context.Context, resources []resource) error 
 	in := bufio.NewReader(f.io.Input(ctx))
 	for _, r := range resources {
 		if len(r.entries) > 0 {
-			fmt.Fprintf(f.io.Out, "Are you sure you want to remove ACLs: \n %s from resource filter `%s`? (y/n)\n", lines(r.entries), r.pattern)
+			fmt.Fprintf(f.io.Out, "Are you sure you want to remove ACLs: \n %s from resource filter `%s`? (y/n)\n",
+				lines(r.entries), r.pattern)
 		} else {
 			fmt.Fprintf(f.io.Out, "Are you sure you want to delete all ACLs for resource filter `%s`? (y/n)\n", r.pattern)
 		}
@@ -164,7 +167,9 @@ func (f *options) flat(resources []resource) []listed {
 	for _, r := range resources {
 		for _, e := range r.entries {
 			if !f.principal.Seen() || slices.Contains(f.principal.Values(), e.principal) {
-				all = append(all, listed{r.kind.String(), r.name, r.patternType.String(), e.principal, e.host, acl.OperationName(e.op), e.permission.String()})
+				all = append(all, listed{
+					r.kind.String(), r.name, r.patternType.String(), e.principal, e.host, acl.OperationName(e.op), e.permission.String(),
+				})
 			}
 		}
 	}

@@ -30,22 +30,29 @@ func TestACLOutputMatchesKafka(t *testing.T) {
 	for _, c := range []struct{ args, stdin, want string }{
 		{"--list", "", ""},
 		{"--add --allow-principal User:ann --topic orders", "", "Adding ACLs for resource `" + orders + "`: \n " + ann("ALL") + "\n"},
-		{"--add --allow-principal User:ann --topic orders", "", "Acl (pattern=" + orders + ", entry=(principal=User:ann, host=*, operation=ALL, permissionType=ALLOW)) already exists.\n"},
+		{"--add --allow-principal User:ann --topic orders",
+			"", "Acl (pattern=" + orders + ", entry=(principal=User:ann, host=*, operation=ALL, permissionType=ALLOW)) already exists.\n"},
 		{"--add --allow-principal User:ann --producer --topic orders --transactional-id tx", "",
 			"Adding ACLs for resource `" + orders + "`: \n " + ann("WRITE") + ann("DESCRIBE") + ann("CREATE") + "\n" +
 				"Adding ACLs for resource `" + tx + "`: \n " + ann("WRITE") + ann("DESCRIBE") + "\n"},
 		{"--add --allow-principal User:bob --consumer --topic orders --group billing", "",
-			"Adding ACLs for resource `" + orders + "`: \n " + acl("User:bob", "*", "READ", "ALLOW") + acl("User:bob", "*", "DESCRIBE", "ALLOW") + "\n" +
+			"Adding ACLs for resource `" + orders + "`: \n " + acl("User:bob", "*", "READ", "ALLOW") +
+				acl("User:bob", "*", "DESCRIBE", "ALLOW") + "\n" +
 				"Adding ACLs for resource `" + billed + "`: \n " + acl("User:bob", "*", "READ", "ALLOW") + "\n"},
-		{"--add --deny-principal User:eve --deny-host 10.0.0.1 --topic o --resource-pattern-type prefixed --operation read --operation Alter_Configs", "",
-			"Adding ACLs for resource `" + o + "`: \n " + acl("User:eve", "10.0.0.1", "READ", "DENY") + acl("User:eve", "10.0.0.1", "ALTER_CONFIGS", "DENY") + "\n"},
+		{"--add --deny-principal User:eve --deny-host 10.0.0.1 --topic o --resource-pattern-type prefixed --operation read --operation Alter_Configs",
+			"",
+			"Adding ACLs for resource `" + o + "`: \n " + acl("User:eve", "10.0.0.1", "READ", "DENY") +
+				acl("User:eve", "10.0.0.1", "ALTER_CONFIGS", "DENY") + "\n"},
 		{"--list --topic orders --principal User:bob --principal User:nobody", "",
-			"ACLs for principal `User:bob`\nCurrent ACLs for resource `" + orders + "`:\n" + acl("User:bob", "*", "READ", "ALLOW") + acl("User:bob", "*", "DESCRIBE", "ALLOW") + "\n" +
+			"ACLs for principal `User:bob`\nCurrent ACLs for resource `" + orders + "`:\n" +
+				acl("User:bob", "*", "READ", "ALLOW") + acl("User:bob", "*", "DESCRIBE", "ALLOW") + "\n" +
 				"ACLs for principal `User:nobody`\n"},
 		{"--list --topic orders --resource-pattern-type match --principal User:eve", "",
-			"ACLs for principal `User:eve`\nCurrent ACLs for resource `" + o + "`:\n" + acl("User:eve", "10.0.0.1", "READ", "DENY") + acl("User:eve", "10.0.0.1", "ALTER_CONFIGS", "DENY") + "\n"},
-		{"--list --group billing --output json", "", "[\n  {\n    \"resourceType\": \"GROUP\",\n    \"name\": \"billing\",\n    \"patternType\": \"LITERAL\",\n    \"principal\": \"User:bob\",\n" +
-			"    \"host\": \"*\",\n    \"operation\": \"READ\",\n    \"permissionType\": \"ALLOW\"\n  }\n]\n"},
+			"ACLs for principal `User:eve`\nCurrent ACLs for resource `" + o + "`:\n" + acl("User:eve",
+				"10.0.0.1", "READ", "DENY") + acl("User:eve", "10.0.0.1", "ALTER_CONFIGS", "DENY") + "\n"},
+		{"--list --group billing --output json", "",
+			"[\n  {\n    \"resourceType\": \"GROUP\",\n    \"name\": \"billing\",\n    \"patternType\": \"LITERAL\",\n    \"principal\": \"User:bob\",\n" +
+				"    \"host\": \"*\",\n    \"operation\": \"READ\",\n    \"permissionType\": \"ALLOW\"\n  }\n]\n"},
 		{"--remove --topic orders", "n\n", "Are you sure you want to delete all ACLs for resource filter `" + orders + "`? (y/n)\n"},
 		{"--remove --topic orders --allow-principal User:ann --operation All", "Y\n",
 			"Are you sure you want to remove ACLs: \n " + ann("ALL") + " from resource filter `" + orders + "`? (y/n)\n"},
@@ -53,8 +60,10 @@ func TestACLOutputMatchesKafka(t *testing.T) {
 		{"--list", "", "Current ACLs for resource `" + billed + "`:\n" + acl("User:bob", "*", "READ", "ALLOW") + "\n" +
 			"Current ACLs for resource `" + tx + "`:\n" + ann("WRITE") + ann("DESCRIBE") + "\n"},
 		{"--add --allow-principal User:ann --subject common --subject * --operation Read", "",
-			"Adding ACLs for resource `ResourcePattern(resourceType=TOPIC, name=:subject:common, patternType=LITERAL)`: \n " + ann("READ") + "\n" +
-				"Adding ACLs for resource `ResourcePattern(resourceType=TOPIC, name=:subject:, patternType=PREFIXED)`: \n " + ann("READ") + "\n"},
+			"Adding ACLs for resource `ResourcePattern(resourceType=TOPIC, name=:subject:common, patternType=LITERAL)`: \n " +
+				ann("READ") + "\n" +
+				"Adding ACLs for resource `ResourcePattern(resourceType=TOPIC, name=:subject:, patternType=PREFIXED)`: \n " +
+				ann("READ") + "\n"},
 	} {
 		args := append([]string{"--bootstrap-server", broker.Addr()}, strings.Fields(c.args)...)
 		if code, out, errs := tooltest.Run(t, Command(), c.stdin, args...); code != 0 || out != c.want {

@@ -48,16 +48,22 @@ func build(flags *tool.Flags) tool.Action {
 	f.transactionalID = f.String("transactional-id", "id", "A transactional id. '*' stands for all.").Repeatable()
 	f.delegationToken = f.String("delegation-token", "id", "A delegation token. '*' stands for all.").Repeatable()
 	f.user = f.String("user-principal", "principal", "A user as the resource: for CreateTokens and DescribeTokens.").Repeatable()
-	f.subject = f.String("subject", "subject", "A subject of the schema registry: short for --topic "+words.Command(acl.SubjectPrefix+"NAME")+". '*' stands for all subjects.").Repeatable()
-	f.pattern = f.String("resource-pattern-type", "type", "literal: the resource of this name. prefixed: all whose names begin with it. With --list and --remove also any: ACLs "+
-		"with this name in either type; and match: all ACLs that affect the resource.").Default("literal")
-	f.allowPrincipal = f.String("allow-principal", "principal", "Who is allowed to do it, as User:ann. User:* stands for everybody.").Repeatable()
-	f.allowHost = f.String("allow-host", "address", "From where: an address, or a range such as 10.1.0.0/16. Default: from everywhere.").Repeatable()
+	f.subject = f.String("subject", "subject", "A subject of the schema registry: short for --topic "+
+		words.Command(acl.SubjectPrefix+"NAME")+". '*' stands for all subjects.").Repeatable()
+	f.pattern = f.String("resource-pattern-type",
+		"type", "literal: the resource of this name. prefixed: all whose names begin with it. With --list and --remove also any: ACLs "+
+			"with this name in either type; and match: all ACLs that affect the resource.").Default("literal")
+	f.allowPrincipal = f.String("allow-principal",
+		"principal", "Who is allowed to do it, as User:ann. User:* stands for everybody.").Repeatable()
+	f.allowHost = f.String("allow-host",
+		"address", "From where: an address, or a range such as 10.1.0.0/16. Default: from everywhere.").Repeatable()
 	f.denyPrincipal = f.String("deny-principal", "principal", "Who must not do it. ACLs that deny win over those that allow.").Repeatable()
 	f.denyHost = f.String("deny-host", "address", "From where it must not be done. Default: from everywhere.").Repeatable()
-	f.operation = f.String("operation", "operation", "What is allowed or denied: "+strings.Join(operationNames(), ", ")+".").Default("All").Repeatable()
+	f.operation = f.String("operation", "operation", "What is allowed or denied: "+strings.Join(operationNames(), ", ")+".").Default("All").
+		Repeatable()
 	f.principal = f.String("principal", "principal", "With --list: only the ACLs of this principal.").Repeatable()
-	f.producer = f.Switch("producer", "All that a producer needs: Write, Describe and Create on --topic, Write and Describe on --transactional-id.")
+	f.producer = f.Switch("producer",
+		"All that a producer needs: Write, Describe and Create on --topic, Write and Describe on --transactional-id.")
 	f.idempotent = f.Switch("idempotent", "With --producer: IdempotentWrite on the cluster too. Brokers since 3.0 do not need it.")
 	f.consumer = f.Switch("consumer", "All that a consumer needs: Read and Describe on --topic, Read on --group.")
 	f.yes = f.Switch("force", "Do not ask before ACLs are removed.")
@@ -101,7 +107,8 @@ func (f *options) check() error {
 	case f.idempotent.Seen() && !f.producer.Seen():
 		return tool.Usagef("The --idempotent option is only available if --producer is set")
 	case f.consumer.Seen() && (!f.topic.Seen() || !f.group.Seen() || !f.producer.Seen() && (f.cluster.Seen() || f.transactionalID.Seen())):
-		return tool.Usagef("With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option should be specified.")
+		return tool.Usagef(
+			"With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option should be specified.")
 	}
 	return nil
 }
@@ -152,9 +159,12 @@ func (f *options) perform(ctx context.Context, resources []resource) error {
 // operationWords are Kafka's names for operations on the command line.
 var operationWords = map[kmsg.ACLOperation]string{
 	kmsg.ACLOperationAll: "All", kmsg.ACLOperationRead: "Read", kmsg.ACLOperationWrite: "Write", kmsg.ACLOperationCreate: "Create",
-	kmsg.ACLOperationDelete: "Delete", kmsg.ACLOperationAlter: "Alter", kmsg.ACLOperationDescribe: "Describe", kmsg.ACLOperationClusterAction: "ClusterAction",
-	kmsg.ACLOperationDescribeConfigs: "DescribeConfigs", kmsg.ACLOperationAlterConfigs: "AlterConfigs", kmsg.ACLOperationIdempotentWrite: "IdempotentWrite",
-	kmsg.ACLOperationCreateTokens: "CreateTokens", kmsg.ACLOperationDescribeTokens: "DescribeTokens", acl.TwoPhaseCommit: "TwoPhaseCommit",
+	kmsg.ACLOperationDelete: "Delete", kmsg.ACLOperationAlter: "Alter",
+	kmsg.ACLOperationDescribe: "Describe", kmsg.ACLOperationClusterAction: "ClusterAction",
+	kmsg.ACLOperationDescribeConfigs: "DescribeConfigs", kmsg.ACLOperationAlterConfigs: "AlterConfigs",
+	kmsg.ACLOperationIdempotentWrite: "IdempotentWrite",
+	kmsg.ACLOperationCreateTokens:    "CreateTokens",
+	kmsg.ACLOperationDescribeTokens:  "DescribeTokens", acl.TwoPhaseCommit: "TwoPhaseCommit",
 }
 
 func operationNames() []string {

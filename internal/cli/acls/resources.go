@@ -30,7 +30,8 @@ type entry struct {
 }
 
 func (e entry) String() string {
-	return fmt.Sprintf("(principal=%s, host=%s, operation=%s, permissionType=%s)", e.principal, e.host, acl.OperationName(e.op), e.permission)
+	return fmt.Sprintf("(principal=%s, host=%s, operation=%s, permissionType=%s)",
+		e.principal, e.host, acl.OperationName(e.op), e.permission)
 }
 
 // resource is a resource pattern with its access control entries.
@@ -52,7 +53,8 @@ func (f *options) resources() ([]resource, error) {
 		return nil, tool.Usagef("A '--resource-pattern-type' value of '%s' is not valid when adding acls.", f.patternType())
 	}
 	if len(patterns) == 0 {
-		return nil, tool.Usagef("You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>")
+		return nil, tool.Usagef(
+			"You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>")
 	}
 	var all []resource
 	for _, p := range patterns {
@@ -97,14 +99,16 @@ func (f *options) patternType() kmsg.ACLResourcePatternType {
 func (f *options) patterns() ([]pattern, error) {
 	t := f.patternType()
 	if t == kmsg.ACLResourcePatternTypeUnknown {
-		return nil, tool.Usagef("Cannot parse argument '%s' of option resource-pattern-type: it is one of any, match, literal, prefixed", f.pattern.Value())
+		return nil, tool.Usagef("Cannot parse argument '%s' of option resource-pattern-type: it is one of any, match, literal, prefixed",
+			f.pattern.Value())
 	}
 	var all []pattern
 	for _, o := range []struct {
 		flag *tool.Flag
 		kind kmsg.ACLResourceType
 	}{
-		{f.topic, kmsg.ACLResourceTypeTopic}, {f.group, kmsg.ACLResourceTypeGroup}, {f.transactionalID, kmsg.ACLResourceTypeTransactionalId},
+		{f.topic, kmsg.ACLResourceTypeTopic}, {f.group, kmsg.ACLResourceTypeGroup},
+		{f.transactionalID, kmsg.ACLResourceTypeTransactionalId},
 		{f.delegationToken, kmsg.ACLResourceTypeDelegationToken}, {f.user, kmsg.ACLResourceTypeUser},
 	} {
 		if !o.flag.Seen() {
@@ -146,11 +150,18 @@ var (
 
 // supported lists the valid operations for each resource type, besides All.
 var supported = map[kmsg.ACLResourceType][]kmsg.ACLOperation{
-	kmsg.ACLResourceTypeTopic: {kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationCreate, kmsg.ACLOperationDescribe, kmsg.ACLOperationDelete,
-		kmsg.ACLOperationAlter, kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs},
-	kmsg.ACLResourceTypeGroup: {kmsg.ACLOperationRead, kmsg.ACLOperationDescribe, kmsg.ACLOperationDelete, kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs},
-	kmsg.ACLResourceTypeCluster: {kmsg.ACLOperationCreate, kmsg.ACLOperationClusterAction, kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs,
-		kmsg.ACLOperationIdempotentWrite, kmsg.ACLOperationAlter, kmsg.ACLOperationDescribe},
+	kmsg.ACLResourceTypeTopic: {
+		kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationCreate, kmsg.ACLOperationDescribe, kmsg.ACLOperationDelete,
+		kmsg.ACLOperationAlter, kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs,
+	},
+	kmsg.ACLResourceTypeGroup: {
+		kmsg.ACLOperationRead, kmsg.ACLOperationDescribe, kmsg.ACLOperationDelete,
+		kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs,
+	},
+	kmsg.ACLResourceTypeCluster: {
+		kmsg.ACLOperationCreate, kmsg.ACLOperationClusterAction, kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs,
+		kmsg.ACLOperationIdempotentWrite, kmsg.ACLOperationAlter, kmsg.ACLOperationDescribe,
+	},
 	kmsg.ACLResourceTypeTransactionalId: {kmsg.ACLOperationDescribe, kmsg.ACLOperationWrite, acl.TwoPhaseCommit},
 	kmsg.ACLResourceTypeDelegationToken: {kmsg.ACLOperationDescribe},
 	kmsg.ACLResourceTypeUser:            {kmsg.ACLOperationCreateTokens, kmsg.ACLOperationDescribeTokens},
@@ -221,7 +232,8 @@ func (f *options) entries(ops []kmsg.ACLOperation) ([]entry, error) {
 		for _, principal := range o.principals.Values() {
 			principal = strings.TrimSpace(principal)
 			if !strings.Contains(principal, ":") {
-				return nil, tool.Failure(f.io, "Error while executing ACL command: ", fmt.Errorf("expected a string in format principalType:principalName but got %s", principal))
+				return nil, tool.Failure(f.io, "Error while executing ACL command: ",
+					fmt.Errorf("expected a string in format principalType:principalName but got %s", principal))
 			}
 			for _, host := range hosts {
 				for _, op := range ops {

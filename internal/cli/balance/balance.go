@@ -14,7 +14,11 @@ import (
 
 // Command returns the command `gregor balance`.
 func Command() tool.Command {
-	return tool.Command{Name: "balance", Summary: "Spread replicas and leaders evenly over the brokers and their disks", Build: buildBalance}
+	return tool.Command{
+		Name:    "balance",
+		Summary: "Spread replicas and leaders evenly over the brokers and their disks",
+		Build:   buildBalance,
+	}
 }
 
 func buildBalance(f *tool.Flags) tool.Action {
@@ -27,7 +31,8 @@ func buildBalance(f *tool.Flags) tool.Action {
 		"gregor balance --bootstrap-server localhost:9092 --output json > plan.json",
 		"gregor balance --bootstrap-server localhost:9092 --cancel",
 	}
-	o := newOptions(f, "Stop the moves that this command has started, wherever it ran, and remove their throttles. Other reassignments go on.")
+	o := newOptions(f,
+		"Stop the moves that this command has started, wherever it ran, and remove their throttles. Other reassignments go on.")
 	topics := f.String("topic", "name,...", "Move only the partitions of these topics. May be given several times.").Repeatable()
 	factor := f.Int("replication-factor", "replicas", "Give each partition of --topic this many replicas, and move nothing else.")
 	return func(ctx context.Context, io tool.IO) error {

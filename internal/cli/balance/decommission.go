@@ -13,7 +13,11 @@ import (
 
 // DecommissionCommand returns the command `gregor decommission`.
 func DecommissionCommand() tool.Command {
-	return tool.Command{Name: "decommission", Summary: "Empty a node or one of its disks, and take it out of the cluster", Build: buildDecommission}
+	return tool.Command{
+		Name:    "decommission",
+		Summary: "Empty a node or one of its disks, and take it out of the cluster",
+		Build:   buildDecommission,
+	}
 }
 
 func buildDecommission(f *tool.Flags) tool.Action {
@@ -28,10 +32,12 @@ func buildDecommission(f *tool.Flags) tool.Action {
 		"gregor decommission --bootstrap-server localhost:9092 --id 4 --cancel",
 	}
 	o := newOptions(f, "Stop the moves, remove their throttles, and let the node get new replicas again. Replicas that have moved stay.")
-	ids := f.String("id", "node,...", "The nodes that leave: brokers, controllers or both. May be given several times.").Repeatable().Required()
+	ids := f.String("id", "node,...", "The nodes that leave: brokers, controllers or both. May be given several times.").Repeatable().
+		Required()
 	logDir := f.String("log-dir", "path", "Empty only this log directory of the broker. The broker stays.")
 	wait := f.Switch("wait", "With --execute: do not return when the node is empty, but wait until you have stopped it, and unregister it.")
-	ifPresent := f.Switch("if-present", "Succeed if the cluster knows nothing of the node or the directory. Without this option that counts as a mistake.")
+	ifPresent := f.Switch("if-present",
+		"Succeed if the cluster knows nothing of the node or the directory. Without this option that counts as a mistake.")
 	return func(ctx context.Context, io tool.IO) error {
 		settings, err := o.runOptions()
 		if err != nil {

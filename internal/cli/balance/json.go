@@ -10,7 +10,8 @@ import (
 	"gregor/internal/admin/balance/plan"
 )
 
-// anyDir lets the broker choose the directory of a new replica, and leaves an old replica where it is.
+// anyDir lets the broker choose the directory of a new replica, and leaves an old replica where it
+// is.
 const anyDir = "any"
 
 // reassignment is one partition's entry in the JSON input of kafka-reassign-partitions.

@@ -25,12 +25,15 @@ func newOptions(f *tool.Flags, cancelHelp string) *options {
 	o.connection.Bootstrap.Required()
 	o.execute = f.Switch("execute", "Carry the plan out, and return when it is done. After Ctrl-C or a crash, the same command goes on.")
 	o.cancel = f.Switch("cancel", cancelHelp)
-	o.throttle = f.String("throttle", "rate", "The bytes per second that each broker may send and receive for the moves: 50000000, 50MB, 50MiB, or "+
-		report.NoThrottle+". Without this option the throttle is "+report.Rate(run.DefaultThrottle)+", and is raised if producers write faster.")
+	o.throttle = f.String("throttle", "rate",
+		"The bytes per second that each broker may send and receive for the moves: 50000000, 50MB, 50MiB, or "+
+			report.NoThrottle+". Without this option the throttle is "+
+			report.Rate(run.DefaultThrottle)+", and is raised if producers write faster.")
 	o.parallel = f.Int("parallel", "partitions", "How many partitions are copied at a time. More than "+
 		strconv.Itoa(run.MaxParallel)+" counts as that.").Default(strconv.Itoa(run.DefaultParallel))
 	o.verbose = f.Switch("verbose", "List every move, and every broker of a large cluster.")
-	f.Output().Help = "With json, standard output has only the plan, as a file for kafka-reassign-partitions. All else goes to standard error."
+	f.Output().
+		Help = "With json, standard output has only the plan, as a file for kafka-reassign-partitions. All else goes to standard error."
 	f.TakesWords()
 	return o
 }
@@ -41,7 +44,8 @@ func (o *options) runOptions() (run.Options, error) {
 	// Reject stray arguments, which other tools ignore. Otherwise "--id 3 4" would silently
 	// decommission only node 3.
 	if len(o.flags.Rest) > 0 {
-		return settings, tool.Usagef("%q belongs to no option, so nothing was done. Put each value after its option", tool.HideSecret(o.flags.Rest[0]))
+		return settings, tool.Usagef("%q belongs to no option, so nothing was done. Put each value after its option",
+			tool.HideSecret(o.flags.Rest[0]))
 	}
 	err := tool.Exclude(o.cancel, o.execute)
 	if err != nil {

@@ -8,7 +8,8 @@ import (
 	"gregor/internal/cli/tooltest"
 )
 
-// The address has no port, so a command line that gets as far as connecting fails with another message.
+// The address has no port, so a command line that gets as far as connecting fails with another
+// message.
 func TestBadOptionsAreRefusedBeforeConnecting(t *testing.T) {
 	for line, want := range map[string]string{
 		"balance --execute --cancel":                   "can't be used with",

@@ -44,7 +44,8 @@ func TestTheTableOfALargeClusterIsShort(t *testing.T) {
 	}
 	p.Before[777].Replicas = 0
 	short := brokerTable(cluster, p, false)
-	if strings.Count(short, "\n") > 30 || !strings.Contains(short, "\n777 ") || !strings.Contains(short, "Before, a broker has 0 to 1000 replicas") {
+	if strings.Count(short, "\n") > 30 || !strings.Contains(short, "\n777 ") ||
+		!strings.Contains(short, "Before, a broker has 0 to 1000 replicas") {
 		t.Errorf("want a few lines with the new broker and the ranges, got\n%s", short)
 	}
 	lines := strings.Count(brokerTable(cluster, p, true), "\n")

@@ -14,7 +14,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// A table with more than maxRows rows is cut to the brokers that change most, with about shortRows rows.
+// A table with more than maxRows rows is cut to the brokers that change most, with about shortRows
+// rows.
 const (
 	maxRows   = 60
 	shortRows = 20
@@ -134,7 +135,8 @@ func moveTable(p *plan.Plan) string {
 	return table(cells)
 }
 
-// table aligns cells with spaces. The first row has the headings. A column with nothing below its heading is left out.
+// table aligns cells with spaces. The first row has the headings. A column with nothing below its
+// heading is left out.
 func table(cells [][]string) string {
 	widths := make([]int, len(cells[0]))
 	filled := make([]bool, len(cells[0]))

@@ -67,5 +67,6 @@ func progressLine(p run.Progress) string {
 	if p.Rate > 0 && percent < 100 {
 		parts = append(parts, report.Rate(p.Rate))
 	}
-	return fmt.Sprintf("[%s%s] %3d%%  %s", strings.Repeat("#", filled), strings.Repeat(".", barWidth-filled), percent, strings.Join(parts, ", "))
+	return fmt.Sprintf("[%s%s] %3d%%  %s", strings.Repeat("#", filled),
+		strings.Repeat(".", barWidth-filled), percent, strings.Join(parts, ", "))
 }

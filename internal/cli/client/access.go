@@ -58,5 +58,6 @@ func IsRefusal(err error) bool {
 }
 
 func isClosedByPeer(err error) bool {
-	return errors.As(err, new(*kgo.ErrFirstReadEOF)) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || tool.IsBrokenOff(err)
+	return errors.As(err, new(*kgo.ErrFirstReadEOF)) || errors.Is(err, io.EOF) ||
+		errors.Is(err, io.ErrUnexpectedEOF) || tool.IsBrokenOff(err)
 }

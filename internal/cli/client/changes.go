@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// changeTracker lets a tool wait until its metadata changes have reached all brokers. The next command of
-// a script starts within milliseconds, and may query any broker. Kafka's tools need no such wait,
-// because the JVM starts slowly.
+// changeTracker lets a tool wait until its metadata changes have reached all brokers. The next
+// command of a script starts within milliseconds, and may query any broker. Kafka's tools need no
+// such wait, because the JVM starts slowly.
 type changeTracker struct {
 	// through is the id of the broker that answered the last modifying request, or nil if the tool
 	// has changed nothing.

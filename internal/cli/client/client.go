@@ -28,7 +28,8 @@ type Connection struct {
 func NewConnection(f *tool.Flags, configAliases ...string) *Connection {
 	c := &Connection{flags: f}
 	c.Bootstrap = f.String("bootstrap-server", "host:port,...", "The brokers to connect to first.")
-	c.Config = f.String("command-config", "file", "A properties file with the client's settings: security.protocol, sasl.*, ssl.*, request.timeout.ms, default.api.timeout.ms, client.id, ...")
+	c.Config = f.String("command-config", "file",
+		"A properties file with the client's settings: security.protocol, sasl.*, ssl.*, request.timeout.ms, default.api.timeout.ms, client.id, ...")
 	f.Alias(c.Config, configAliases...)
 	return c
 }
@@ -131,8 +132,9 @@ const (
 
 const setupTimeoutKey = "socket.connection.setup.timeout.ms"
 
-// defaultUnreachable is how long a tool tries to reach any broker before it gives up, unless default.api.timeout.ms is
-// set. Kafka's tools try for 60 s; a broker that has just been started answers within this time.
+// defaultUnreachable is how long a tool tries to reach any broker before it gives up, unless
+// default.api.timeout.ms is set. Kafka's tools try for 60 s; a broker that has just been started
+// answers within this time.
 const defaultUnreachable = 10 * time.Second
 
 func apiTimeout(props map[string]string) (time.Duration, error) {
@@ -231,12 +233,14 @@ func parseSeeds(option, list string) ([]string, error) {
 		}
 		host, port, err := net.SplitHostPort(address)
 		if n, perr := strconv.Atoi(port); err != nil || host == "" || perr != nil || n < 1 || n > 65535 {
-			return nil, fmt.Errorf("Invalid address %q in %s: give host:port, for example localhost:9092", address, option) //nolint:staticcheck // shown to the user as it is
+			//nolint:staticcheck // shown to the user as it is
+			return nil, fmt.Errorf("Invalid address %q in %s: give host:port, for example localhost:9092", address, option)
 		}
 		seeds = append(seeds, address)
 	}
 	if len(seeds) == 0 {
-		return nil, fmt.Errorf("No address given: set %s, for example %[1]s localhost:9092", option) //nolint:staticcheck // shown to the user as it is
+		//nolint:staticcheck // shown to the user as it is
+		return nil, fmt.Errorf("No address given: set %s, for example %[1]s localhost:9092", option)
 	}
 	return seeds, nil
 }

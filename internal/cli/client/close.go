@@ -76,7 +76,8 @@ func abortAfter(ctx context.Context, cl *kgo.Client, delay time.Duration) (_ con
 	}
 }
 
-// Close leaves a consumer's group and closes the client, within CloseTimeout. The client's own Close has no time limit.
+// Close leaves a consumer's group and closes the client, within CloseTimeout. The client's own
+// Close has no time limit.
 func Close(cl *kgo.Client) {
 	if !hasAnswered(cl) {
 		abort(cl)

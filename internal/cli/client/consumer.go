@@ -65,7 +65,9 @@ func GroupOptions(props map[string]string) ([]kgo.Opt, error) {
 
 // appendNumbers appends an option for each numeric property in known that has a value in props or
 // defaults.
-func appendNumbers(opts []kgo.Opt, props map[string]string, known map[string]func(int64) kgo.Opt, defaults map[string]string) ([]kgo.Opt, error) {
+func appendNumbers(
+	opts []kgo.Opt, props map[string]string, known map[string]func(int64) kgo.Opt, defaults map[string]string,
+) ([]kgo.Opt, error) {
 	for key, use := range known {
 		text, set := props[key]
 		if !set {
@@ -104,7 +106,11 @@ func ParseReset(text string) (Reset, error) {
 			return Reset{"by_duration", ago}, nil
 		}
 	}
-	return Reset{}, fmt.Errorf("Invalid value `%s` for configuration auto.offset.reset. The value must be either 'earliest', 'latest', 'none' or of the format 'by_duration:<PnDTnHnMn.nS.>'.", text) //nolint:staticcheck // Kafka's words
+	//nolint:staticcheck // Kafka's words
+	return Reset{},
+		fmt.Errorf(
+			"Invalid value `%s` for configuration auto.offset.reset. The value must be either 'earliest', 'latest', 'none' or of the format 'by_duration:<PnDTnHnMn.nS.>'.",
+			text)
 }
 
 func (r Reset) offset() kgo.Offset {

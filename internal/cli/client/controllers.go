@@ -22,7 +22,8 @@ import (
 // WithControllers declares --bootstrap-controller, which lets the tool talk to the controllers
 // directly (KIP-919), for example when no broker is up.
 func (c *Connection) WithControllers() *Connection {
-	c.Controllers = c.flags.String("bootstrap-controller", "host:port,...", "The controllers to connect to first, in place of --bootstrap-server.")
+	c.Controllers = c.flags.String("bootstrap-controller", "host:port,...",
+		"The controllers to connect to first, in place of --bootstrap-server.")
 	return c
 }
 
@@ -31,8 +32,8 @@ func (c *Connection) Direct() bool { return c.Controllers != nil && c.Controller
 
 // Cluster is an administrative tool's connection to a cluster.
 type Cluster struct {
-	// Requestor sends requests that concern the whole cluster: to any broker, or to the active controller with
-	// --bootstrap-controller.
+	// Requestor sends requests that concern the whole cluster: to any broker, or to the active
+	// controller with --bootstrap-controller.
 	kmsg.Requestor
 	// Seeds is the client for the bootstrap addresses.
 	Seeds *kgo.Client
@@ -124,7 +125,9 @@ func describeControllers(ctx context.Context, seeds *kgo.Client) (*kmsg.Describe
 		}
 		last = err
 		if errors.Is(last, kerr.MismatchedEndpointType) {
-			return nil, fmt.Errorf("--bootstrap-controller names a broker's listener, not a controller's: %w. Use --bootstrap-server for brokers; the controllers' addresses are in controller.quorum.voters or controller.quorum.bootstrap.servers", last)
+			return nil, fmt.Errorf(
+				"--bootstrap-controller names a broker's listener, not a controller's: %w. Use --bootstrap-server for brokers; the controllers' addresses are in controller.quorum.voters or controller.quorum.bootstrap.servers",
+				last)
 		}
 	}
 	return nil, last
@@ -210,7 +213,8 @@ func (a *activeController) forget() {
 func permanent(err error) bool {
 	var code *kerr.Error
 	var handshake *tlsError
-	return errors.As(err, &handshake) || errors.As(err, new(credentialError)) || tool.TooOld(err) || errors.Is(err, kerr.MismatchedEndpointType) || errors.As(err, &code) && !code.Retriable
+	return errors.As(err, &handshake) || errors.As(err, new(credentialError)) || tool.TooOld(err) ||
+		errors.Is(err, kerr.MismatchedEndpointType) || errors.As(err, &code) && !code.Retriable
 }
 
 // isNotController reports whether resp indicates that the node is no longer the active controller.

@@ -19,7 +19,8 @@ const coordinatorBackoff = 100 * time.Millisecond
 func AwaitCoordinator(ctx context.Context, subject string, ask func() error) error {
 	for {
 		err := ask()
-		if !errors.Is(err, kerr.NotCoordinator) && !errors.Is(err, kerr.CoordinatorLoadInProgress) && !errors.Is(err, kerr.CoordinatorNotAvailable) {
+		if !errors.Is(err, kerr.NotCoordinator) && !errors.Is(err, kerr.CoordinatorLoadInProgress) &&
+			!errors.Is(err, kerr.CoordinatorNotAvailable) {
 			return err
 		}
 		if !clock.Sleep(ctx, coordinatorBackoff) {

@@ -36,7 +36,8 @@ func (e *UnreachableError) Error() string {
 	if dns := unknownHost(e.Last); dns != nil {
 		return fmt.Sprintf("No address is known for host %q. Correct %s.", dns.Name, option)
 	}
-	return fmt.Sprintf("No %s could be reached at %s within %s: %v. Is one running there? Correct %s, or wait longer with default.api.timeout.ms in the --command-config file.",
+	return fmt.Sprintf(
+		"No %s could be reached at %s within %s: %v. Is one running there? Correct %s, or wait longer with default.api.timeout.ms in the --command-config file.",
 		kind, strings.Join(e.Seeds, ","), e.After, tool.Cause(e.Last), option)
 }
 

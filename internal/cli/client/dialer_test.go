@@ -67,7 +67,8 @@ func TestDialerGivesUpAtOnceWithoutAHost(t *testing.T) {
 	d := &dialer{warnings: &warnings, seeds: []string{host + ":9092"}} // no timeout
 	_, err := d.DialContext(context.Background(), "tcp", host+":9092")
 	var unreachable *UnreachableError
-	if !errors.As(err, &unreachable) || err.Error() != `No address is known for host "gregor.invalid". Correct --bootstrap-server.` || warnings.Len() > 0 {
+	if !errors.As(err, &unreachable) ||
+		err.Error() != `No address is known for host "gregor.invalid". Correct --bootstrap-server.` || warnings.Len() > 0 {
 		t.Errorf("%v; warned: %q", err, warnings.String())
 	}
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DryRunError means that a tool has tried to change something in a dry run. The request was not sent.
+// DryRunError means that a tool has tried to change something in a dry run. The request was not
+// sent.
 type DryRunError struct{ Request string }
 
 func (e *DryRunError) Error() string {

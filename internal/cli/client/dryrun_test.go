@@ -13,7 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// TestDryRunSendsNoChange checks that the client of a dry run refuses each request that changes something, and goes on working.
+// TestDryRunSendsNoChange checks that the client of a dry run refuses each request that changes
+// something, and goes on working.
 func TestDryRunSendsNoChange(t *testing.T) {
 	oldBroker := kversion.Stable()
 	oldBroker.SetMaxKeyVersion(kmsg.UpdateFeatures.Int16(), 0)

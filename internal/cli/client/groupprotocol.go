@@ -18,7 +18,8 @@ func protocolOptions(props map[string]string) ([]kgo.Opt, error) {
 		}
 		return classicAssignors(props)
 	case "consumer":
-		if err := refuseSettings(props, "group.protocol=CONSUMER", "partition.assignment.strategy", "heartbeat.interval.ms", "session.timeout.ms"); err != nil {
+		if err := refuseSettings(props, "group.protocol=CONSUMER", "partition.assignment.strategy",
+			"heartbeat.interval.ms", "session.timeout.ms"); err != nil {
 			return nil, err
 		}
 		return remoteAssignor(props["group.remote.assignor"])
@@ -66,7 +67,8 @@ func classicAssignors(props map[string]string) ([]kgo.Opt, error) {
 		case "CooperativeStickyAssignor", "cooperative-sticky":
 			balancers = append(balancers, kgo.CooperativeStickyBalancer())
 		default:
-			return nil, BadValue("partition.assignment.strategy", name, "RangeAssignor, RoundRobinAssignor, StickyAssignor, CooperativeStickyAssignor (of org.apache.kafka.clients.consumer)")
+			return nil, BadValue("partition.assignment.strategy",
+				name, "RangeAssignor, RoundRobinAssignor, StickyAssignor, CooperativeStickyAssignor (of org.apache.kafka.clients.consumer)")
 		}
 	}
 	return []kgo.Opt{kgo.Balancers(balancers...)}, nil

@@ -44,7 +44,9 @@ func saslMechanism(props map[string]string) (kgosasl.Mechanism, error) {
 	case sasl.ScramSHA512:
 		return withScram.AsSha512Mechanism(), nil
 	default:
-		return nil, fmt.Errorf("sasl.mechanism is %q, which these tools do not support: set it to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI", name)
+		return nil, fmt.Errorf(
+			"sasl.mechanism is %q, which these tools do not support: set it to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI",
+			name)
 	}
 }
 

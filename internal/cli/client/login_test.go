@@ -10,7 +10,8 @@ import (
 	"gregor/internal/config"
 )
 
-// TestCredentialsComeFromAPropertyOrAJAASFile: they come from sasl.jaas.config, or from the section KafkaClient of a file that a property or KAFKA_OPTS names.
+// TestCredentialsComeFromAPropertyOrAJAASFile: they come from sasl.jaas.config, or from the section
+// KafkaClient of a file that a property or KAFKA_OPTS names.
 func TestCredentialsComeFromAPropertyOrAJAASFile(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) string {
@@ -20,9 +21,12 @@ func TestCredentialsComeFromAPropertyOrAJAASFile(t *testing.T) {
 		}
 		return path
 	}
-	alice := write("alice.conf", `KafkaClient { org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="secret"; };`)
-	bob := write("bob.conf", `KafkaClient { org.apache.kafka.common.security.plain.PlainLoginModule required username="bob" password="secret"; };`)
-	server := write("server.conf", `KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="opensesame"; };`)
+	alice := write("alice.conf",
+		`KafkaClient { org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="secret"; };`)
+	bob := write("bob.conf",
+		`KafkaClient { org.apache.kafka.common.security.plain.PlainLoginModule required username="bob" password="secret"; };`)
+	server := write("server.conf",
+		`KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="opensesame"; };`)
 	inline := `org.apache.kafka.common.security.plain.PlainLoginModule required username="carol" password="secret";`
 	for _, test := range []struct {
 		opts  string
@@ -34,8 +38,10 @@ func TestCredentialsComeFromAPropertyOrAJAASFile(t *testing.T) {
 		{"-Xmx1g -Djava.security.auth.login.config=" + alice, nil, "alice"},
 		{"-Djava.security.auth.login.config=" + alice, map[string]string{sasl.LoginConfigKey: bob}, "bob"},
 		{"", nil, "sasl.jaas.config is not set"},
-		{"", map[string]string{"sasl.jaas.config": `PlainLoginModule required username="alice";`}, "sasl.jaas.config: the login configuration has no username and password"},
-		{"", map[string]string{"sasl.jaas.config": `PlainLoginModule required password=opensesame"x`}, "sasl.jaas.config: line 1, column 46"},
+		{"", map[string]string{"sasl.jaas.config": `PlainLoginModule required username="alice";`},
+			"sasl.jaas.config: the login configuration has no username and password"},
+		{"", map[string]string{"sasl.jaas.config": `PlainLoginModule required password=opensesame"x`},
+			"sasl.jaas.config: line 1, column 46"},
 		{"", map[string]string{sasl.LoginConfigKey: server}, "section KafkaClient"},
 		{"", map[string]string{sasl.LoginConfigKey: alice + ".missing"}, "java.security.auth.login.config"},
 	} {

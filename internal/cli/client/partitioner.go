@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// roundRobinPartitioner spreads records evenly over the partitions. Unless ignoreKeys is set, records
-// with a key are partitioned by the murmur2 hash of the key, as in Kafka's clients.
+// roundRobinPartitioner spreads records evenly over the partitions. Unless ignoreKeys is set,
+// records with a key are partitioned by the murmur2 hash of the key, as in Kafka's clients.
 type roundRobinPartitioner struct{ ignoreKeys bool }
 
 func (p roundRobinPartitioner) ForTopic(string) kgo.TopicPartitioner {
@@ -51,5 +51,7 @@ func PartitionerFor(props map[string]string) (kgo.Partitioner, error) {
 	case "UniformStickyPartitioner":
 		return kgo.StickyPartitioner(), nil
 	}
-	return nil, fmt.Errorf("partitioner.class is %q, which this tool does not support: leave it out (keyless records take turns), or set it to org.apache.kafka.clients.producer.RoundRobinPartitioner, org.apache.kafka.clients.producer.UniformStickyPartitioner, or nothing (partitioner.class=) for the Java client's default", class)
+	return nil, fmt.Errorf(
+		"partitioner.class is %q, which this tool does not support: leave it out (keyless records take turns), or set it to org.apache.kafka.clients.producer.RoundRobinPartitioner, org.apache.kafka.clients.producer.UniformStickyPartitioner, or nothing (partitioner.class=) for the Java client's default",
+		class)
 }

@@ -76,5 +76,6 @@ func ProducerOptions(props map[string]string) ([]kgo.Opt, error) {
 }
 
 func BadValue(key, value, valid string) error {
-	return fmt.Errorf("Invalid value %s for configuration %s: must be one of: %s", value, key, valid) //nolint:staticcheck // Kafka's words
+	//nolint:staticcheck // Kafka's words
+	return fmt.Errorf("Invalid value %s for configuration %s: must be one of: %s", value, key, valid)
 }

@@ -45,7 +45,8 @@ func checkProtection(props map[string]string) error {
 
 // isOfProtocol reports whether a setting belongs to a protocol, TLS or SASL, that is in use.
 func isOfProtocol(name string, useTLS, useSASL bool) bool {
-	return useTLS && strings.HasPrefix(name, "ssl.") || useSASL && strings.HasPrefix(name, "sasl.") || (useTLS || useSASL) && name == "security.providers"
+	return useTLS && strings.HasPrefix(name, "ssl.") || useSASL && strings.HasPrefix(name, "sasl.") ||
+		(useTLS || useSASL) && name == "security.providers"
 }
 
 func checkClass(props map[string]string, name string) error {
@@ -55,7 +56,9 @@ func checkClass(props map[string]string, name string) error {
 		return nil
 	}
 	if name == oauth.LoginHandler && props["sasl.mechanism"] != sasl.OAuthBearer && !oauth.IsKnown(name, text) {
-		return fmt.Errorf("%s=%s is not supported, because this program cannot load Java classes; remove it to log in with what the login configuration has", name, text)
+		return fmt.Errorf(
+			"%s=%s is not supported, because this program cannot load Java classes; remove it to log in with what the login configuration has",
+			name, text)
 	}
 	if k.Status != config.Refused || strings.HasPrefix(name, "sasl.oauthbearer.") && props["sasl.mechanism"] != sasl.OAuthBearer {
 		return nil
@@ -82,7 +85,8 @@ func warnUnused(log io.Writer, props map[string]string) *unencrypted {
 			if name == "ssl.truststore.location" && useTLS && props["ssl.truststore.certificates"] == "" {
 				fmt.Fprintf(log, "WARN %s is empty, so the default authorities are trusted.\n", name)
 			}
-		case config.Lookup(config.ScopeBroker, name) == nil && !config.IsJava(name) && name != "sasl.mechanism" && name != "sasl.oauthbearer.header.urlencode":
+		case config.Lookup(config.ScopeBroker, name) == nil && !config.IsJava(name) &&
+			name != "sasl.mechanism" && name != "sasl.oauthbearer.header.urlencode":
 			unknown = append(unknown, fmt.Sprintf("%q", name))
 		case family == "ssl" && !useTLS:
 			later.unused = append(later.unused, name)
@@ -94,7 +98,8 @@ func warnUnused(log io.Writer, props map[string]string) *unencrypted {
 		fmt.Fprintf(log, "WARN Kafka's clients do not know these settings, so they have no effect: %s\n", strings.Join(unknown, ", "))
 	}
 	if len(withoutSASL) > 0 {
-		fmt.Fprintf(log, "WARN The tool does not log in in spite of %s. Set security.protocol to SASL_SSL or SASL_PLAINTEXT.\n", strings.Join(withoutSASL, ", "))
+		fmt.Fprintf(log, "WARN The tool does not log in in spite of %s. Set security.protocol to SASL_SSL or SASL_PLAINTEXT.\n",
+			strings.Join(withoutSASL, ", "))
 	}
 	return later
 }
@@ -114,7 +119,8 @@ func (u *unencrypted) OnBrokerRead(_ kgo.BrokerMetadata, _ int16, _ int, _, _ ti
 		return
 	}
 	u.once.Do(func() {
-		fmt.Fprintf(u.log, "WARN The connections to Kafka are not encrypted in spite of %s. Set security.protocol to SSL or SASL_SSL.\n", strings.Join(u.unused, ", "))
+		fmt.Fprintf(u.log, "WARN The connections to Kafka are not encrypted in spite of %s. Set security.protocol to SSL or SASL_SSL.\n",
+			strings.Join(u.unused, ", "))
 	})
 }
 
@@ -130,7 +136,9 @@ func checkInterceptors(props map[string]string) error {
 	for class := range strings.SplitSeq(props["interceptor.classes"], ",") {
 		class = strings.TrimSpace(class)
 		if class != "" && !slices.ContainsFunc(observers, func(p string) bool { return strings.HasPrefix(class, p) }) {
-			return fmt.Errorf("interceptor.classes has %s, which may encrypt or check records, but this program cannot load Java classes; remove it to go on without it", class)
+			return fmt.Errorf(
+				"interceptor.classes has %s, which may encrypt or check records, but this program cannot load Java classes; remove it to go on without it",
+				class)
 		}
 	}
 	return nil
@@ -146,8 +154,11 @@ func checkSerializers(props map[string]string) error {
 		}
 		lower := strings.ToLower(class)
 		hasWord := func(word string) bool { return strings.Contains(lower, word) }
-		if slices.ContainsFunc([]string{"crypt", "cipher", "secur", "signing", "signed", "kms", "vault"}, hasWord) || props["rule.executors"] != "" {
-			return fmt.Errorf("%s=%s seems to protect records, but this program cannot load Java classes; remove it to write them as they are", key, class)
+		if slices.ContainsFunc([]string{"crypt", "cipher", "secur", "signing", "signed", "kms", "vault"}, hasWord) ||
+			props["rule.executors"] != "" {
+			return fmt.Errorf(
+				"%s=%s seems to protect records, but this program cannot load Java classes; remove it to write them as they are",
+				key, class)
 		}
 	}
 	return nil

@@ -16,15 +16,19 @@ func TestProtectionIsHonouredRefusedOrWarnedOf(t *testing.T) {
 	t.Setenv("GREGOR_TEST_PASSWORD", "sesame")
 	const env = "config.providers=env|config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider|"
 	login := func(class, password string) string {
-		return "security.protocol=SASL_PLAINTEXT|sasl.mechanism=PLAIN |sasl.jaas.config=" + class + ` required username="u" password="` + password + `";`
+		return "security.protocol=SASL_PLAINTEXT|sasl.mechanism=PLAIN |sasl.jaas.config=" +
+			class + ` required username="u" password="` + password + `";`
 	}
 	plain := login(sasl.PlainModule, "sesame")
 	for lines, want := range map[string]string{
 		plain: "",
-		env + login(sasl.PlainModule, "${env:GREGOR_TEST_PASSWORD}"):     "",
-		env + login(sasl.PlainModule, "${env:GREGOR_TEST_MISSING}"):      "error: sasl.jaas.config: ${env:GREGOR_TEST_MISSING} is not replaced",
-		login(sasl.PlainModule, "${ADMIN_PASSWORD}"):                     "error: sasl.jaas.config: ${ADMIN_PASSWORD} is not replaced",
-		login("com.example.Vault", "sesame"):                             `error: sasl.jaas.config: the login module "com.example.Vault"`,
+		env + login(sasl.PlainModule, "${env:GREGOR_TEST_PASSWORD}"): "",
+		env + login(sasl.PlainModule,
+			"${env:GREGOR_TEST_MISSING}"): "error: sasl.jaas.config: ${env:GREGOR_TEST_MISSING} is not replaced",
+		login(sasl.PlainModule,
+			"${ADMIN_PASSWORD}"): "error: sasl.jaas.config: ${ADMIN_PASSWORD} is not replaced",
+		login("com.example.Vault",
+			"sesame"): `error: sasl.jaas.config: the login module "com.example.Vault"`,
 		plain + "|sasl.login.callback.handler.class=com.example.Handler": "error: sasl.login.callback.handler.class",
 		plain + "|sasl.client.callback.handler.class=com.example.Iam":    "error: sasl.client.callback.handler.class",
 		plain + "|sasl.login.class=com.example.Login":                    "error: sasl.login.class",
@@ -64,7 +68,8 @@ func TestProtectionIsHonouredRefusedOrWarnedOf(t *testing.T) {
 	}
 }
 
-// TestJavaLimitsTheProvidersOfTools: neither a file nor the command line can use or allow a provider that Java's option forbids.
+// TestJavaLimitsTheProvidersOfTools: neither a file nor the command line can use or allow a
+// provider that Java's option forbids.
 func TestJavaLimitsTheProvidersOfTools(t *testing.T) {
 	const key, class = "org.apache.kafka.automatic.config.providers", "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
 	lines := []string{"config.providers=env", "config.providers.env.class=" + class, key + "=" + class}

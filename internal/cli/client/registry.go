@@ -31,7 +31,8 @@ const (
 // for ssl.* settings, which otherwise apply to the broker connections.
 const RegistryPrefix = "schema.registry."
 
-// Registry makes a client of a schema registry from the settings of Confluent's Java client. It keeps no connection open.
+// Registry makes a client of a schema registry from the settings of Confluent's Java client. It
+// keeps no connection open.
 func Registry(props map[string]string, warnings io.Writer) (*registry.Client, error) {
 	s, err := readRegistrySettings(props)
 	if err != nil {
@@ -105,7 +106,10 @@ func (s registrySettings) header() http.Header {
 	for name, value := range tool.Below(s, "request.header.") {
 		header.Set(name, value)
 	}
-	for key, name := range map[string]string{"bearer.auth.logical.cluster": "target-sr-cluster", "bearer.auth.identity.pool.id": "Confluent-Identity-Pool-Id"} {
+	for key, name := range map[string]string{
+		"bearer.auth.logical.cluster":  "target-sr-cluster",
+		"bearer.auth.identity.pool.id": "Confluent-Identity-Pool-Id",
+	} {
 		if s[key] != "" {
 			header.Set(name, s[key])
 		}

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// TestSecurityIsUnderstoodOrRefused: a setting that cannot be followed is refused by its name, never passed over.
+// TestSecurityIsUnderstoodOrRefused: a setting that cannot be followed is refused by its name,
+// never passed over.
 func TestSecurityIsUnderstoodOrRefused(t *testing.T) {
 	jaas := `sasl.jaas.config=X required username="u" password="p";`
 	dir := t.TempDir()
@@ -32,7 +33,8 @@ func TestSecurityIsUnderstoodOrRefused(t *testing.T) {
 		{[]string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN"}, "sasl.jaas.config"},
 		{[]string{"security.protocol=SSL", "ssl.truststore.location=" + jks}, "ssl.truststore.location"},
 		{[]string{"security.protocol=SSL", "ssl.keystore.type=PKCS12", "ssl.keystore.location=" + jks}, "ssl.keystore.location"},
-		{[]string{"security.protocol=SSL", "ssl.truststore.type=PEM", "ssl.truststore.location=" + jks + ".missing"}, "ssl.truststore.location"},
+		{[]string{"security.protocol=SSL", "ssl.truststore.type=PEM", "ssl.truststore.location=" + jks + ".missing"},
+			"ssl.truststore.location"},
 		{[]string{"request.timeout.ms=soon"}, "request.timeout.ms"},
 		{[]string{"default.api.timeout.ms=-1"}, "default.api.timeout.ms"},
 	} {

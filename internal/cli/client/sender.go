@@ -47,7 +47,16 @@ func NewSender(ctx context.Context, cl *kgo.Client, props map[string]string) (*S
 	delivery, _ := cl.OptValue(kgo.RecordDeliveryTimeout).(time.Duration)
 	grace, stop := WithGrace(ctx, cl)
 	sending, giveUp := context.WithCancelCause(grace)
-	s := &Sender{client: cl, delivery: delivery, maxBlock: maxBlock, tool: ctx, sending: sending, giveUp: giveUp, stop: stop, closed: make(chan struct{})}
+	s := &Sender{
+		client:   cl,
+		delivery: delivery,
+		maxBlock: maxBlock,
+		tool:     ctx,
+		sending:  sending,
+		giveUp:   giveUp,
+		stop:     stop,
+		closed:   make(chan struct{}),
+	}
 	go func() {
 		defer close(s.closed)
 		giveUp(s.awaitTimeout())
@@ -88,7 +97,8 @@ func (s *Sender) awaitTimeout() error {
 	}
 }
 
-// WatchAccess makes the Sender give up if CheckAccess fails. It is for a tool that sends without waiting for its topic.
+// WatchAccess makes the Sender give up if CheckAccess fails. It is for a tool that sends without
+// waiting for its topic.
 func (s *Sender) WatchAccess(warnings io.Writer) {
 	go func() {
 		if err := CheckAccess(s.sending, s.client, warnings); err != nil {
@@ -132,7 +142,8 @@ func (s *Sender) Wait(call func(context.Context) error) error {
 	return context.Cause(s.sending)
 }
 
-// Flush waits for the results of all records. It fails if any of them was neither stored nor refused.
+// Flush waits for the results of all records. It fails if any of them was neither stored nor
+// refused.
 func (s *Sender) Flush() error {
 	err := s.Wait(s.client.Flush)
 	missing := s.sent - s.answered.Load()

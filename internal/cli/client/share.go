@@ -18,11 +18,14 @@ import (
 // ShareOptions returns the client options for a member of a share group (KIP-932). They include
 // ConsumerOptions.
 func ShareOptions(props map[string]string) ([]kgo.Opt, error) {
-	if err := refuseSettings(props, "using a share group", "auto.offset.reset", "isolation.level", "session.timeout.ms", "heartbeat.interval.ms"); err != nil {
-		return nil, fmt.Errorf(tool.Advice("%w. Set it for the whole group: kafka-configs.sh --bootstrap-server HOST:PORT --alter --group %s --add-config share.KEY=VALUE"),
+	if err := refuseSettings(props, "using a share group", "auto.offset.reset",
+		"isolation.level", "session.timeout.ms", "heartbeat.interval.ms"); err != nil {
+		return nil, fmt.Errorf(tool.Advice(
+			"%w. Set it for the whole group: kafka-configs.sh --bootstrap-server HOST:PORT --alter --group %s --add-config share.KEY=VALUE"),
 			err, words.Command(props["group.id"]))
 	}
-	if err := refuseSettings(props, "using a share group", "enable.auto.commit", "group.instance.id", "group.protocol", "group.remote.assignor", "partition.assignment.strategy"); err != nil {
+	if err := refuseSettings(props, "using a share group", "enable.auto.commit", "group.instance.id",
+		"group.protocol", "group.remote.assignor", "partition.assignment.strategy"); err != nil {
 		return nil, fmt.Errorf("%w. Remove it from the consumer's settings", err)
 	}
 	opts, err := ConsumerOptions(props)
@@ -60,10 +63,12 @@ func CheckShareGroup(ctx context.Context, cl *kgo.Client, group string) error {
 	}
 	switch {
 	case err != nil && tool.TooOld(err):
-		return errors.New(tool.Advice("The brokers do not support share groups. kafka-features.sh describe must show share.version 1 or higher."))
+		return errors.New(
+			tool.Advice("The brokers do not support share groups. kafka-features.sh describe must show share.version 1 or higher."))
 	// Check the message too, because a group that does not exist yet has the same error code.
 	case errors.Is(err, kerr.GroupIDNotFound) && strings.Contains(err.Error(), "is not a share group"):
-		return fmt.Errorf(tool.Advice("Group %s is not a share group. Give --group another name; kafka-groups.sh --list shows the names in use."), group)
+		return fmt.Errorf(
+			tool.Advice("Group %s is not a share group. Give --group another name; kafka-groups.sh --list shows the names in use."), group)
 	}
 	return nil
 }

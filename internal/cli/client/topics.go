@@ -16,7 +16,9 @@ import (
 func ParseTopicID(text string) ([16]byte, error) {
 	raw, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || len(raw) != 16 {
-		return [16]byte{}, fmt.Errorf("Input string `%s` decoded as %d bytes, which is not equal to the expected 16 bytes of a base64-encoded UUID", text, len(raw)) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return [16]byte{}, fmt.Errorf(
+			"Input string `%s` decoded as %d bytes, which is not equal to the expected 16 bytes of a base64-encoded UUID", text, len(raw))
 	}
 	return [16]byte(raw), nil
 }

@@ -29,9 +29,9 @@ const (
 const noCauseGiven = "The broker gives no cause. Check that as many brokers run as offsets.topic.replication.factor or " +
 	"transaction.state.log.replication.factor asks for."
 
-// waitReporter warns the user when a tool keeps waiting for a coordinator or a leader. The client library
-// retries silently and exposes at most an error code, so the cause is extracted from the raw
-// responses.
+// waitReporter warns the user when a tool keeps waiting for a coordinator or a leader. The client
+// library retries silently and exposes at most an error code, so the cause is extracted from the
+// raw responses.
 type waitReporter struct {
 	warnings io.Writer
 

@@ -17,7 +17,12 @@ import (
 )
 
 func APIVersionsCommand() tool.Command {
-	return tool.Command{Name: "broker-api-versions", Script: "kafka-broker-api-versions", Summary: "Show which requests each broker understands.", Build: buildAPIVersions}
+	return tool.Command{
+		Name:    "broker-api-versions",
+		Script:  "kafka-broker-api-versions",
+		Summary: "Show which requests each broker understands.",
+		Build:   buildAPIVersions,
+	}
 }
 
 func buildAPIVersions(f *tool.Flags) tool.Action {

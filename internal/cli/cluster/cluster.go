@@ -16,7 +16,12 @@ import (
 )
 
 func Command() tool.Command {
-	return tool.Command{Name: "cluster", Script: "kafka-cluster", Summary: "Show the cluster's id and endpoints; unregister a node.", Build: buildCluster}
+	return tool.Command{
+		Name:    "cluster",
+		Script:  "kafka-cluster",
+		Summary: "Show the cluster's id and endpoints; unregister a node.",
+		Build:   buildCluster,
+	}
 }
 
 func buildCluster(f *tool.Flags) tool.Action {
@@ -54,7 +59,8 @@ func buildCluster(f *tool.Flags) tool.Action {
 		}[f.Rest[0]]
 		switch {
 		case !ok:
-			return tool.Usagef("kafka-cluster: error: argument command: invalid choice: '%s' (choose from '%s')", f.Rest[0], strings.Join(f.Words, "', '"))
+			return tool.Usagef("kafka-cluster: error: argument command: invalid choice: '%s' (choose from '%s')",
+				f.Rest[0], strings.Join(f.Words, "', '"))
 		case connection.Bootstrap.Seen() && connection.Controllers.Seen():
 			return tool.Usagef("kafka-cluster: error: argument --bootstrap-controller/-C: not allowed with argument --bootstrap-server/-b")
 		case !connection.Bootstrap.Seen() && !connection.Controllers.Seen():
@@ -209,7 +215,8 @@ func replicasWarning(ctx context.Context, c *client.Cluster, id int32) string {
 	if alone > 0 {
 		offline = fmt.Sprintf(" Partitions that are offline until it is back, because no other replica is in sync: %d.", alone)
 	}
-	return fmt.Sprintf("WARN Broker %d still has replicas (%d), which stay assigned to it.%s To move them to other brokers, run: %s\n", id, replicas, offline, advice)
+	return fmt.Sprintf("WARN Broker %d still has replicas (%d), which stay assigned to it.%s To move them to other brokers, run: %s\n",
+		id, replicas, offline, advice)
 }
 
 func unregisterController(ctx context.Context, c *client.Cluster, id int32) error {

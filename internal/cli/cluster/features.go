@@ -148,7 +148,12 @@ func (f *featuresFlags) updates(io tool.IO) (map[string]kmsg.UpdateFeaturesReque
 		if _, twice := updates[name]; twice {
 			return fmt.Errorf("Feature %s was specified more than once.", name)
 		}
-		updates[name] = kmsg.UpdateFeaturesRequestFeatureUpdate{Feature: name, MaxVersionLevel: level, AllowDowngrade: kind != featureUpgrade, UpgradeType: kind}
+		updates[name] = kmsg.UpdateFeaturesRequestFeatureUpdate{
+			Feature:         name,
+			MaxVersionLevel: level,
+			AllowDowngrade:  kind != featureUpgrade,
+			UpgradeType:     kind,
+		}
 		return nil
 	}
 	if f.Rest[0] == "disable" {
@@ -248,7 +253,8 @@ func printFeatures(ctx context.Context, c *client.Cluster, asJSON bool) error {
 			epoch = strconv.FormatInt(*s.Epoch, 10)
 		}
 		level := func(l int16) string { return levelText(s.Feature, l) }
-		fmt.Fprintf(c.IO.Out, "Feature: %-40s  SupportedMinVersion: %-15s  SupportedMaxVersion: %-15s  FinalizedVersionLevel: %-15s  Epoch: %s\n",
+		fmt.Fprintf(c.IO.Out,
+			"Feature: %-40s  SupportedMinVersion: %-15s  SupportedMaxVersion: %-15s  FinalizedVersionLevel: %-15s  Epoch: %s\n",
 			s.Feature, level(s.SupportedMinVersion), level(s.SupportedMaxVersion), level(s.FinalizedVersionLevel), epoch)
 	}
 	return nil

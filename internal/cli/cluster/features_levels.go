@@ -7,7 +7,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// version-mapping and feature-dependencies answer from Kafka's table of releases, without a cluster.
+// version-mapping and feature-dependencies answer from Kafka's table of releases, without a
+// cluster.
 
 const metadataVersion = metadata.MetadataVersionFeature
 

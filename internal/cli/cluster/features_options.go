@@ -9,7 +9,12 @@ import (
 )
 
 func FeaturesCommand() tool.Command {
-	return tool.Command{Name: "features", Script: "kafka-features", Summary: "Show and change the cluster's feature levels.", Build: buildFeatures}
+	return tool.Command{
+		Name:    "features",
+		Script:  "kafka-features",
+		Summary: "Show and change the cluster's feature levels.",
+		Build:   buildFeatures,
+	}
 }
 
 type featuresFlags struct {
@@ -34,8 +39,12 @@ func buildFeatures(flags *tool.Flags) tool.Action {
 	flags.LastWins()
 	f := &featuresFlags{Flags: flags, connection: client.NewConnection(flags).WithControllers()}
 	f.metadata = f.String("metadata", "version", "DEPRECATED. With upgrade, downgrade: the metadata.version, for example 4.0-IV3.")
-	f.release = f.String("release-version", "version", "With upgrade, downgrade: set every feature to its level in this release. With version-mapping: the release to look up (default: "+metadata.LatestRelease+").")
-	f.level = f.String("feature", "feature=level", "The feature and its level, for example metadata.version=25; with disable the feature alone. May be repeated.").Repeatable()
+	f.release = f.String("release-version",
+		"version",
+		"With upgrade, downgrade: set every feature to its level in this release. With version-mapping: the release to look up (default: "+
+			metadata.LatestRelease+").")
+	f.level = f.String("feature", "feature=level",
+		"The feature and its level, for example metadata.version=25; with disable the feature alone. May be repeated.").Repeatable()
 	f.unsafe = f.Switch("unsafe", "With downgrade, disable: do it even if metadata is lost.")
 	f.dryRun = f.Switch("dry-run", "With upgrade, downgrade, disable: check whether it would work, but change nothing.")
 	f.Output()

@@ -84,7 +84,8 @@ func readQuorum(ctx context.Context, c *client.Cluster) (*quorumState, error) {
 	q, err := request.DescribeQuorum(ctx, c, tool.Answer)
 	// The client library uses this message when the broker does not advertise the API.
 	if err != nil && strings.Contains(err.Error(), "broker is too old") {
-		return nil, errors.New("The node does not support DESCRIBE_QUORUM: its cluster's metadata is in ZooKeeper, where there is no quorum of controllers")
+		return nil, errors.New(
+			"The node does not support DESCRIBE_QUORUM: its cluster's metadata is in ZooKeeper, where there is no quorum of controllers")
 	}
 	if err != nil {
 		return nil, err
@@ -99,7 +100,13 @@ func newQuorumState(p kmsg.DescribeQuorumResponseTopicPartition, nodes []kmsg.De
 			endpoints[n.NodeID] = append(endpoints[n.NodeID], l.Name+"://"+net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port))))
 		}
 	}
-	s := &quorumState{LeaderID: p.LeaderID, LeaderEpoch: p.LeaderEpoch, HighWatermark: p.HighWatermark, Voters: []quorumReplica{}, Observers: []quorumReplica{}}
+	s := &quorumState{
+		LeaderID:      p.LeaderID,
+		LeaderEpoch:   p.LeaderEpoch,
+		HighWatermark: p.HighWatermark,
+		Voters:        []quorumReplica{},
+		Observers:     []quorumReplica{},
+	}
 	replicas := func(states []kmsg.DescribeQuorumResponseTopicPartitionReplicaState, status string) (out []quorumReplica) {
 		out = []quorumReplica{}
 		for _, r := range states {
@@ -129,7 +136,8 @@ func newQuorumState(p kmsg.DescribeQuorumResponseTopicPartition, nodes []kmsg.De
 		}
 	}
 	if leader == nil {
-		return nil, fmt.Errorf("the quorum's leader, %d, is not among its voters; a change of voters may be under way: try again", s.LeaderID)
+		return nil, fmt.Errorf("the quorum's leader, %d, is not among its voters; a change of voters may be under way: try again",
+			s.LeaderID)
 	}
 	for _, list := range [][]quorumReplica{s.Voters, s.Observers} {
 		for i := range list {
@@ -160,9 +168,11 @@ func printQuorumStatus(ctx context.Context, c *client.Cluster, asJSON bool) erro
 	if asJSON {
 		return tool.PrintJSON(c.IO.Out, s)
 	}
-	fmt.Fprintf(c.IO.Out, "ClusterId:              %s\nLeaderId:               %d\nLeaderEpoch:            %d\nHighWatermark:          %d\n"+
-		"MaxFollowerLag:         %d\nMaxFollowerLagTimeMs:   %d\nCurrentVoters:          %s\nCurrentObservers:       %s\n",
-		s.ClusterID, s.LeaderID, s.LeaderEpoch, s.HighWatermark, s.MaxFollowerLag, s.MaxFollowerLagTimeMs, replicaList(s.Voters), replicaList(s.Observers))
+	fmt.Fprintf(c.IO.Out,
+		"ClusterId:              %s\nLeaderId:               %d\nLeaderEpoch:            %d\nHighWatermark:          %d\n"+
+			"MaxFollowerLag:         %d\nMaxFollowerLagTimeMs:   %d\nCurrentVoters:          %s\nCurrentObservers:       %s\n",
+		s.ClusterID, s.LeaderID, s.LeaderEpoch, s.HighWatermark, s.MaxFollowerLag,
+		s.MaxFollowerLagTimeMs, replicaList(s.Voters), replicaList(s.Observers))
 	return nil
 }
 
@@ -208,7 +218,9 @@ func printQuorumReplication(ctx context.Context, c *client.Cluster, humanReadabl
 				return err
 			}
 		}
-		rows = append(rows, []string{strconv.Itoa(int(r.ID)), id, strconv.FormatInt(r.LogEndOffset, 10), strconv.FormatInt(r.Lag, 10), fetched, caughtUp, r.Status})
+		rows = append(rows, []string{
+			strconv.Itoa(int(r.ID)), id, strconv.FormatInt(r.LogEndOffset, 10), strconv.FormatInt(r.Lag, 10), fetched, caughtUp, r.Status,
+		})
 	}
 	tool.PrintTable(c.IO.Out, rows)
 	return nil
@@ -234,7 +246,9 @@ func ago(nowMs, thenMs int64, what string) (string, error) {
 	case thenMs < 0:
 		return "-1", nil
 	case thenMs == 0 || thenMs > nowMs:
-		return "", fmt.Errorf("Error while computing relative time, possible drift in system clock.\nCurrent timestamp is %d, %s timestamp is %d", nowMs, what, thenMs)
+		return "", fmt.Errorf(
+			"Error while computing relative time, possible drift in system clock.\nCurrent timestamp is %d, %s timestamp is %d",
+			nowMs, what, thenMs)
 	}
 	return fmt.Sprintf("%d ms ago", nowMs-thenMs), nil
 }

@@ -8,7 +8,12 @@ import (
 )
 
 func QuorumCommand() tool.Command {
-	return tool.Command{Name: "metadata-quorum", Script: "kafka-metadata-quorum", Summary: "Show the controllers' quorum; add and remove controllers.", Build: buildQuorum}
+	return tool.Command{
+		Name:    "metadata-quorum",
+		Script:  "kafka-metadata-quorum",
+		Summary: "Show the controllers' quorum; add and remove controllers.",
+		Build:   buildQuorum,
+	}
 }
 
 type quorumFlags struct {
@@ -36,7 +41,8 @@ func buildQuorum(flags *tool.Flags) tool.Action {
 	f.humanReadable = f.Switch("human-readable", "With describe --replication: times as \"12 ms ago\".")
 	f.id = f.Int("controller-id", "id", "With remove-controller: the id of the controller to remove.")
 	f.Alias(f.id, "i")
-	f.directoryID = f.String("controller-directory-id", "uuid", "With remove-controller: the id of its metadata directory, as describe shows it.")
+	f.directoryID = f.String("controller-directory-id",
+		"uuid", "With remove-controller: the id of its metadata directory, as describe shows it.")
 	f.Alias(f.directoryID, "d")
 	f.dryRun = f.Switch("dry-run", "With add-controller, remove-controller: show what would be done, but change nothing.")
 	f.Output()
@@ -50,7 +56,8 @@ func (f *quorumFlags) check() error {
 	case len(f.Rest) != 1:
 		return tool.Usagef("kafka-metadata-quorum: error: give one of describe, add-controller, remove-controller")
 	case f.Rest[0] != "describe" && f.Rest[0] != "add-controller" && f.Rest[0] != "remove-controller":
-		return tool.Usagef("kafka-metadata-quorum: error: invalid choice: '%s' (choose from 'describe', 'add-controller', 'remove-controller')", f.Rest[0])
+		return tool.Usagef(
+			"kafka-metadata-quorum: error: invalid choice: '%s' (choose from 'describe', 'add-controller', 'remove-controller')", f.Rest[0])
 	case c.Bootstrap.Seen() && c.Controllers.Seen():
 		return tool.Usagef("kafka-metadata-quorum: error: argument --bootstrap-controller: not allowed with argument --bootstrap-server")
 	case !c.Bootstrap.Seen() && !c.Controllers.Seen():

@@ -23,7 +23,9 @@ func quorumReply() (kmsg.DescribeQuorumResponseTopicPartition, []kmsg.DescribeQu
 	p.CurrentVoters = append(p.CurrentVoters, replica(1, 90, 1_000, 400), replica(2, 100, 1_050, 1_050), replica(3, 95, 1_000, 500))
 	p.Observers = append(p.Observers, replica(4, 40, -1, -1))
 	nodes := []kmsg.DescribeQuorumResponseNode{
-		{NodeID: 1, Listeners: []kmsg.DescribeQuorumResponseNodeListener{{Name: "CONTROLLER", Host: "::1", Port: 9093}, {Name: "OTHER", Host: "h", Port: 9094}}},
+		{NodeID: 1, Listeners: []kmsg.DescribeQuorumResponseNodeListener{
+			{Name: "CONTROLLER", Host: "::1", Port: 9093}, {Name: "OTHER", Host: "h", Port: 9094},
+		}},
 		{NodeID: 2, Listeners: []kmsg.DescribeQuorumResponseNodeListener{{Name: "CONTROLLER", Host: "two", Port: 9093}}},
 	}
 	return p, nodes
@@ -75,7 +77,9 @@ func TestTimesArePrintedRelativeToNow(t *testing.T) {
 			t.Errorf("%d: %q, %v, want %q", then, got, err, want)
 		}
 	}
-	if _, err := ago(5_000, 5_001, "last fetch"); err == nil || err.Error() != "Error while computing relative time, possible drift in system clock.\nCurrent timestamp is 5000, last fetch timestamp is 5001" {
+	if _, err := ago(5_000, 5_001, "last fetch"); err == nil ||
+		err.Error() !=
+			"Error while computing relative time, possible drift in system clock.\nCurrent timestamp is 5000, last fetch timestamp is 5001" {
 		t.Error(err)
 	}
 }
@@ -84,7 +88,8 @@ func TestTimesArePrintedRelativeToNow(t *testing.T) {
 func TestReadTimeoutPointsToTheControllers(t *testing.T) {
 	at := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 9092}
 	err := fmt.Errorf("request: %w", &net.OpError{Op: "read", Net: "tcp", Addr: at, Err: os.ErrDeadlineExceeded})
-	if got := tool.Explain(err); !strings.HasPrefix(got, "127.0.0.1:9092 did not answer in time. ") || !strings.Contains(got, "--bootstrap-controller") {
+	if got := tool.Explain(err); !strings.HasPrefix(got, "127.0.0.1:9092 did not answer in time. ") ||
+		!strings.Contains(got, "--bootstrap-controller") {
 		t.Error(got)
 	}
 }
@@ -104,31 +109,38 @@ func TestNewVoterIsReadFromItsProperties(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(formatted, "meta.properties"), []byte(meta), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	id, role, dir, name := "node.id=4\n", "process.roles=controller\n", "log.dirs="+formatted+",/other\n", "controller.listener.names=controller\n"
+	id, role, dir, name :=
+		"node.id=4\n", "process.roles=controller\n", "log.dirs="+formatted+",/other\n", "controller.listener.names=controller\n"
 	for text, want := range map[string]string{
-		role:                                  "node.id not found in configuration file. Is this a valid controller configuration file?",
-		"node.id=-4\n":                        "node.id was negative in configuration file. Is this a valid controller configuration file?",
-		id:                                    "process.roles did not contain 'controller' in configuration file. Is this a valid controller configuration file?",
-		id + role:                             "Neither metadata.log.dir nor log.dirs were found. Is this a valid controller configuration file?",
-		id + role + dir:                       "controller.listener.names was not found. Is this a valid controller configuration file?",
-		id + role + "log.dirs=/nonexistent\n": "Unable to read meta.properties from /nonexistent",
-		id + role + dir + name:                "Cannot find information about controller listener name: CONTROLLER",
-		id + role + dir + name + "listeners=CONTROLLER://:9093":                                              "",
+		role:           "node.id not found in configuration file. Is this a valid controller configuration file?",
+		"node.id=-4\n": "node.id was negative in configuration file. Is this a valid controller configuration file?",
+		id:             "process.roles did not contain 'controller' in configuration file. Is this a valid controller configuration file?",
+		id +
+			role: "Neither metadata.log.dir nor log.dirs were found. Is this a valid controller configuration file?",
+		id + role +
+			dir: "controller.listener.names was not found. Is this a valid controller configuration file?",
+		id + role + "log.dirs=/nonexistent\n":                   "Unable to read meta.properties from /nonexistent",
+		id + role + dir + name:                                  "Cannot find information about controller listener name: CONTROLLER",
+		id + role + dir + name + "listeners=CONTROLLER://:9093": "",
 		id + role + dir + name + "listeners=CONTROLLER://:9093\nadvertised.listeners=CONTROLLER://far:19093": "",
-		id + role + dir + name + "listeners=CONTROLLER://nowhere":                                            `listeners has "CONTROLLER://nowhere", but an entry is NAME://host:port`,
+		id + role + dir + name +
+			"listeners=CONTROLLER://nowhere": `listeners has "CONTROLLER://nowhere", but an entry is NAME://host:port`,
 	} {
 		file := filepath.Join(t.TempDir(), "c.properties")
 		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		var out, errs bytes.Buffer
-		code := QuorumCommand().Exec(t.Context(), []string{"--bootstrap-server", "localhost:1", "--command-config", file, "add-controller", "--dry-run"}, tool.IO{In: strings.NewReader(""), Out: &out, Err: &errs})
+		code := QuorumCommand().Exec(t.Context(), []string{
+			"--bootstrap-server", "localhost:1", "--command-config", file, "add-controller", "--dry-run",
+		}, tool.IO{In: strings.NewReader(""), Out: &out, Err: &errs})
 		if want == "" {
 			at := "localhost:9093"
 			if strings.Contains(text, "far") {
 				at = "far:19093"
 			}
-			if line := "DRY RUN of adding controller 4 with directory id uAMS2SRlQjCkWXKLpYgsXA and endpoints: CONTROLLER://" + at + "\n"; code != 0 || out.String() != line {
+			if line := "DRY RUN of adding controller 4 with directory id uAMS2SRlQjCkWXKLpYgsXA and endpoints: CONTROLLER://" +
+				at + "\n"; code != 0 || out.String() != line {
 				t.Errorf("%q: code %d, %q%q, want %q", text, code, out.String(), errs.String(), line)
 			}
 			continue

@@ -47,7 +47,8 @@ func (f *quorumFlags) voterToAdd() (*quorumVoter, error) {
 	}
 	v.id = int32(id)
 	if !strings.Contains(props["process.roles"], "controller") {
-		return nil, errors.New("process.roles did not contain 'controller' in configuration file. Is this a valid controller configuration file?")
+		return nil, errors.New(
+			"process.roles did not contain 'controller' in configuration file. Is this a valid controller configuration file?")
 	}
 	dir := strings.TrimSpace(props["metadata.log.dir"])
 	if dir == "" {
@@ -134,7 +135,9 @@ func addVoter(ctx context.Context, c *client.Cluster, v *quorumVoter, dryRun boo
 			err = tool.Answer(resp.ErrorCode, resp.ErrorMessage)
 		}
 		if errors.Is(err, kerr.DuplicateVoter) {
-			return fmt.Errorf("%w. If its metadata directory is a new one, remove controller %d with the old directory's id first: describe --replication shows it", err, v.id)
+			return fmt.Errorf(
+				"%w. If its metadata directory is a new one, remove controller %d with the old directory's id first: describe --replication shows it",
+				err, v.id)
 		}
 		if err != nil {
 			return quorumUnsupported(err)
@@ -145,7 +148,8 @@ func addVoter(ctx context.Context, c *client.Cluster, v *quorumVoter, dryRun boo
 	for i, l := range v.listeners {
 		endpoints[i] = l.Name + "://" + net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port)))
 	}
-	fmt.Fprintf(c.IO.Out, "%s controller %d with directory id %s and endpoints: %s\n", done, v.id, v.directoryID, strings.Join(endpoints, ", "))
+	fmt.Fprintf(c.IO.Out, "%s controller %d with directory id %s and endpoints: %s\n",
+		done, v.id, v.directoryID, strings.Join(endpoints, ", "))
 	return nil
 }
 

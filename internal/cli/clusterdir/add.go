@@ -220,7 +220,8 @@ func (d draft) placeListeners(a Addition, ports map[int]int) (notes []string) {
 				entry = JoinListeners(Listener{l.Name, host, cmp.Or(port, l.Port)})
 			}
 			if !ok || !isSure || !isBound {
-				notes = append(notes, fmt.Sprintf("Check %s in %s: node %d does not have its own host and port there.", entry, key, d.model.ID))
+				notes = append(notes,
+					fmt.Sprintf("Check %s in %s: node %d does not have its own host and port there.", entry, key, d.model.ID))
 			}
 			entries = append(entries, entry)
 		}

@@ -43,8 +43,9 @@ func Replace(file string, text []byte) error {
 	if err != nil {
 		return err
 	}
-	// The file may contain secrets, so the temporary file is private until it gets the old mode. The
-	// random suffix keeps two processes that replace the same file from sharing a temporary file.
+	// The file may contain secrets, so the temporary file is private until it gets the old mode.
+	// The random suffix keeps two processes that replace the same file from sharing a temporary
+	// file.
 	suffix := "." + rand.Text() + vfs.TmpSuffix
 	f, err := vfs.CreateAtomic(vfs.OS{}, file, vfs.AtomicOptions{Suffix: suffix, Private: true})
 	if err != nil {

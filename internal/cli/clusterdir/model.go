@@ -87,7 +87,9 @@ func (d draft) dissenters(drafts []draft) (ids map[string][]string, total int) {
 func (d draft) keepsLongest(drafts []draft) bool {
 	return !slices.ContainsFunc(drafts, func(other draft) bool {
 		return config.RemovesSooner(config.InheritedCleanup(other.props), config.InheritedCleanup(d.props)) != nil ||
-			slices.ContainsFunc(config.BrokerOnlyCleanupKeys(), func(key string) bool { return config.BrokerRemovesSooner(key, other.props, d.props) })
+			slices.ContainsFunc(config.BrokerOnlyCleanupKeys(), func(key string) bool {
+				return config.BrokerRemovesSooner(key, other.props, d.props)
+			})
 	})
 }
 

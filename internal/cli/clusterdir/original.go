@@ -38,8 +38,9 @@ func (c *Cluster) RelocateUnasked(n *Node) (former string, err error) {
 				"To switch to it, run: %s", n.File, old, dir, c.RelocationCommand())
 		}
 		if c.isUsedByOriginal(former, dir) {
-			return former, fmt.Errorf("%s is a copy from %s, and names the original's data in %s. For a second cluster, name another directory "+
-				"in that file. If the copy is to replace the original, run: %s", n.File, former, dir, c.RelocationCommand())
+			return former, fmt.Errorf(
+				"%s is a copy from %s, and names the original's data in %s. For a second cluster, name another directory "+
+					"in that file. If the copy is to replace the original, run: %s", n.File, former, dir, c.RelocationCommand())
 		}
 	}
 	*n = next

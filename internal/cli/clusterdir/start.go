@@ -29,7 +29,8 @@ func Follow(file string, overrides []string, say io.Writer) error {
 		return nil // The file works without a correction.
 	}
 	if err == nil && setsAny(overrides, "metadata.log.dir") {
-		err = fmt.Errorf("%s was written for %s, and --override names only a part of its data. To correct its paths, run: %s", file, former, c.RelocationCommand())
+		err = fmt.Errorf("%s was written for %s, and --override names only a part of its data. To correct its paths, run: %s",
+			file, former, c.RelocationCommand())
 	}
 	if err == nil {
 		err = c.saveRelocated(n, former)
@@ -49,10 +50,12 @@ func Follow(file string, overrides []string, say io.Writer) error {
 func (c *Cluster) saveRelocated(n *Node, former string) error {
 	store, _ := config.PathOfURL(n.Get(config.StoreURLKey))
 	if data, isOfUp := strings.CutSuffix(store, StoreSuffix); isOfUp && !exists(store) {
-		return fmt.Errorf("%s was in %s, and has moved without its store. Start it once with: %s", n.File, former, c.upCommand(data, "--tiered"))
+		return fmt.Errorf("%s was in %s, and has moved without its store. Start it once with: %s",
+			n.File, former, c.upCommand(data, "--tiered"))
 	}
 	if err := n.Save(); err != nil {
-		return fmt.Errorf("%s still names the files in %s, and cannot be changed: %v. As its owner, run: %s", n.File, former, err, c.RelocationCommand())
+		return fmt.Errorf("%s still names the files in %s, and cannot be changed: %v. As its owner, run: %s",
+			n.File, former, err, c.RelocationCommand())
 	}
 	return nil
 }

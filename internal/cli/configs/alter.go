@@ -109,7 +109,9 @@ func parseConfigList(text string) ([]configValue, error) {
 		key, value, ok := strings.Cut(text[start:i], "=")
 		key = strings.TrimSpace(key)
 		if !ok || key == "" {
-			return nil, errors.New(`Invalid entity config: all configs to be added must be in the format "key=val" or  "key=[val1,val2]" to group values which contain commas.`) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return nil, errors.New(
+				`Invalid entity config: all configs to be added must be in the format "key=val" or  "key=[val1,val2]" to group values which contain commas.`)
 		}
 		value = strings.NewReplacer("[", "", "]", "").Replace(strings.TrimSpace(value))
 		values = append(values, configValue{key, value})
@@ -167,7 +169,8 @@ func (c *configsClient) alterResource(ctx context.Context, e configEntity, chang
 
 var quotaTypes = map[string]string{userEntities: "user", clientEntities: "client-id", ipEntities: "ip"}
 
-// alterQuotas changes the quotas of users, clients and addresses, and the SCRAM credentials of a user.
+// alterQuotas changes the quotas of users, clients and addresses, and the SCRAM credentials of a
+// user.
 func (c *configsClient) alterQuotas(ctx context.Context, entities []configEntity, change configChange) error {
 	var entry kadm.AlterClientQuotaEntry
 	for _, e := range entities {
@@ -197,7 +200,8 @@ func (c *configsClient) alterQuotas(ctx context.Context, entities []configEntity
 		}
 		value, err := strconv.ParseFloat(add.value, 64)
 		if err != nil {
-			return fmt.Errorf("Cannot parse quota configuration value for %s: %s", add.key, add.value) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return fmt.Errorf("Cannot parse quota configuration value for %s: %s", add.key, add.value)
 		}
 		entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: add.key, Value: value})
 	}
@@ -264,7 +268,8 @@ func (c *configsClient) checkSeveralScram(ctx context.Context, remove []kadm.Del
 	}
 	for _, u := range upsert {
 		if u.Iterations < sasl.MinIterations || u.Iterations > sasl.MaxIterations {
-			return fmt.Errorf("%s has %d iterations, but must have %d to %d", u.Mechanism, u.Iterations, sasl.MinIterations, sasl.MaxIterations)
+			return fmt.Errorf("%s has %d iterations, but must have %d to %d",
+				u.Mechanism, u.Iterations, sasl.MinIterations, sasl.MaxIterations)
 		}
 		if slices.Contains(remove, kadm.DeleteSCRAM{User: u.User, Mechanism: u.Mechanism}) {
 			return fmt.Errorf("%s is in --add-config and in --delete-config; remove it from one", u.Mechanism)
@@ -288,7 +293,8 @@ func (c *configsClient) checkSeveralScram(ctx context.Context, remove []kadm.Del
 	return nil
 }
 
-// checkQuotas refuses to remove a quota that is not there, as Kafka does: its name or its entity is probably misspelt.
+// checkQuotas refuses to remove a quota that is not there, as Kafka does: its name or its entity is
+// probably misspelt.
 func (c *configsClient) checkQuotas(ctx context.Context, entities []configEntity, ops []kadm.AlterClientQuotaOp) error {
 	var removed []string
 	for _, op := range ops {
@@ -309,7 +315,9 @@ func (c *configsClient) checkQuotas(ctx context.Context, entities []configEntity
 		}
 	}
 	if len(removed) > 0 {
-		return fmt.Errorf("Invalid config(s): %s. There is no such quota. --describe shows the quotas that exist.", strings.Join(removed, ",")) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return fmt.Errorf("Invalid config(s): %s. There is no such quota. --describe shows the quotas that exist.",
+			strings.Join(removed, ","))
 	}
 	return nil
 }

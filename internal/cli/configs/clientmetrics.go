@@ -48,7 +48,9 @@ func buildClientMetrics(flags *tool.Flags) tool.Action {
 	f.name = f.String("name", "name", "The subscription.")
 	f.generateName = f.Switch("generate-name", "With --alter: create a subscription with a random name.")
 	f.interval = f.String("interval", "ms", "How often clients send the metrics.")
-	f.match = f.String("match", "key=regex,...", "Which clients send them. May be repeated. Keys: client_id, client_instance_id, client_software_name, client_software_version, client_source_address, client_source_port.").Repeatable()
+	f.match = f.String("match", "key=regex,...",
+		"Which clients send them. May be repeated. Keys: client_id, client_instance_id, client_software_name, client_software_version, client_source_address, client_source_port.").
+		Repeatable()
 	f.metrics = f.String("metrics", "prefix,...", "How the names of the wanted metrics begin; * is all. May be repeated.").Repeatable()
 	f.Output()
 	return f.run

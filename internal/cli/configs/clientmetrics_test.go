@@ -21,7 +21,9 @@ func answerMetrics(req kmsg.Request, resp kmsg.Response, note func(string, ...an
 	case *kmsg.IncrementalAlterConfigsResponse:
 		resource := req.(*kmsg.IncrementalAlterConfigsRequest).Resources[0]
 		if resource.ResourceName == "bad" {
-			r.Resources = []kmsg.IncrementalAlterConfigsResponseResource{{ErrorCode: kerr.InvalidRequest.Code, ErrorMessage: new("Too short.")}}
+			r.Resources = []kmsg.IncrementalAlterConfigsResponseResource{
+				{ErrorCode: kerr.InvalidRequest.Code, ErrorMessage: new("Too short.")},
+			}
 			return
 		}
 		for _, c := range resource.Configs {
@@ -35,8 +37,10 @@ func TestMetricsToolManagesSubscriptions(t *testing.T) {
 		{Args: "--list", Out: "a\nb\n"},
 		{Args: "--describe --name a", Out: "Client metrics configs for a are:\n  match=\n  metrics=*\n"},
 		{Args: "--describe --name c --output json", Out: "[]\n", Err: "resource c doesn't exist"},
-		{Args: "--alter --name a --metrics x,y --metrics z --interval=", Out: "Altered client metrics config for a.\n", Changes: "SET metrics=x,y,z; DELETE interval.ms="},
-		{Args: "--delete --name a", Out: "Deleted client metrics config for a.\n", Changes: "DELETE interval.ms=; DELETE match=; DELETE metrics="},
+		{Args: "--alter --name a --metrics x,y --metrics z --interval=",
+			Out: "Altered client metrics config for a.\n", Changes: "SET metrics=x,y,z; DELETE interval.ms="},
+		{Args: "--delete --name a", Out: "Deleted client metrics config for a.\n",
+			Changes: "DELETE interval.ms=; DELETE match=; DELETE metrics="},
 		{Args: "--alter --name bad --interval 1", Code: 1, Out: "Error while executing client metrics command : Too short.\n"},
 		{Args: "--alter --name a --interval 1s", Code: 1, Err: "Invalid interval value"},
 		{Args: "--alter --name a --generate-name", Code: 1, Err: "One of --name or --generate-name"},

@@ -29,19 +29,22 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 		return f.runOnZooKeeper(ctx, io, entities)
 	}
 	if f.zookeeperTLS.Seen() {
-		return errors.New("Only the --zookeeper option can be used with the --zk-tls-config-file option.") //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return errors.New("Only the --zookeeper option can be used with the --zk-tls-config-file option.")
 	}
 	switch both := f.connection.Bootstrap.Seen() && f.connection.Direct(); {
 	case both:
 		return errors.New("Only one of --bootstrap-server or --bootstrap-controller can be specified")
 	case !f.connection.Bootstrap.Seen() && !f.connection.Direct():
-		return errors.New("Either --bootstrap-server or --bootstrap-controller must be specified.") //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return errors.New("Either --bootstrap-server or --bootstrap-controller must be specified.")
 	}
 	if err := f.check(entities); err != nil {
 		return err
 	}
 	if e := entities[0]; f.connection.Direct() && (e.name == "" && !e.hasName || e.kind != topicEntities && e.kind != brokerEntities) {
-		return errors.New("--bootstrap-controller works with one topic, one broker, or the default of all brokers. For everything else, use --bootstrap-server")
+		return errors.New(
+			"--bootstrap-controller works with one topic, one broker, or the default of all brokers. For everything else, use --bootstrap-server")
 	}
 	var change configChange
 	if f.alter.Seen() {
@@ -61,10 +64,14 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 		err = f.runDescribe(ctx, c, entities)
 	}
 	if err != nil && strings.Contains(err.Error(), "unknown broker") { // franz-go does not export this error.
-		return fmt.Errorf("Error while executing config command: broker %s is not running, or not in this cluster; kafka-cluster list-endpoints shows the brokers that are", entities[0].name) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return fmt.Errorf(
+			"Error while executing config command: broker %s is not running, or not in this cluster; kafka-cluster list-endpoints shows the brokers that are",
+			entities[0].name)
 	}
 	if err != nil && tool.IsBrokerAnswer(err) {
-		return fmt.Errorf("Error while executing config command: %s", tool.KafkaMessage(err, messageOf(err))) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return fmt.Errorf("Error while executing config command: %s", tool.KafkaMessage(err, messageOf(err)))
 	}
 	return err
 }

@@ -15,7 +15,9 @@ func TestBracketsGroupCommasInAConfigList(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []configValue{{"retention.ms", "1000"}, {"cleanup.policy", "compact,delete"}, {"x", ""}, {"SCRAM-SHA-256", "iterations=8192,password=s=t"}}
+	want := []configValue{
+		{"retention.ms", "1000"}, {"cleanup.policy", "compact,delete"}, {"x", ""}, {"SCRAM-SHA-256", "iterations=8192,password=s=t"},
+	}
 	if len(got) != len(want) {
 		t.Fatal(got)
 	}
@@ -31,7 +33,8 @@ func TestBracketsGroupCommasInAConfigList(t *testing.T) {
 	}
 }
 
-// TestScramPasswordMayContainCommas: all that follows password= is the password, as in Kafka, but for iterations at the very end.
+// TestScramPasswordMayContainCommas: all that follows password= is the password, as in Kafka, but
+// for iterations at the very end.
 func TestScramPasswordMayContainCommas(t *testing.T) {
 	for text, want := range map[string]struct {
 		iterations int32
@@ -56,13 +59,15 @@ func TestScramPasswordMayContainCommas(t *testing.T) {
 }
 
 func TestDescribedConfigsUseKafkasFormat(t *testing.T) {
-	d := describedEntity{Type: topicEntities, Name: "orders", Configs: []describedConfig{describeConfig(kmsg.DescribeConfigsResponseResourceConfig{
-		Name: "segment.bytes", Value: new("2000000"), Source: kmsg.ConfigSourceDynamicTopicConfig,
-		ConfigSynonyms: []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{
-			{Name: "segment.bytes", Value: new("2000000"), Source: kmsg.ConfigSourceDynamicTopicConfig},
-			{Name: "log.segment.bytes", Value: new("1073741824"), Source: kmsg.ConfigSourceDefaultConfig},
-		},
-	}), describeConfig(kmsg.DescribeConfigsResponseResourceConfig{Name: "secret", IsSensitive: true})}}
+	d := describedEntity{
+		Type: topicEntities, Name: "orders", Configs: []describedConfig{describeConfig(kmsg.DescribeConfigsResponseResourceConfig{
+			Name: "segment.bytes", Value: new("2000000"), Source: kmsg.ConfigSourceDynamicTopicConfig,
+			ConfigSynonyms: []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{
+				{Name: "segment.bytes", Value: new("2000000"), Source: kmsg.ConfigSourceDynamicTopicConfig},
+				{Name: "log.segment.bytes", Value: new("1073741824"), Source: kmsg.ConfigSourceDefaultConfig},
+			},
+		}), describeConfig(kmsg.DescribeConfigsResponseResourceConfig{Name: "secret", IsSensitive: true})},
+	}
 	var out bytes.Buffer
 	d.print(tool.IO{Out: &out}, false)
 	want := "Dynamic configs for topic orders are:\n" +

@@ -57,7 +57,8 @@ func (f *options) runDescribe(ctx context.Context, c *configsClient, entities []
 			return err
 		}
 		if !known && f.all.Seen() {
-			return fmt.Errorf("Error while executing config command: The topic '%s' does not exist.", e.name) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return fmt.Errorf("Error while executing config command: The topic '%s' does not exist.", e.name)
 		}
 		if !known {
 			if f.JSON() {
@@ -136,7 +137,8 @@ func (c *configsClient) exists(ctx context.Context, e configEntity) (bool, error
 		if err != nil {
 			return false, err
 		}
-		return !errors.Is(topics[e.name].Err, kerr.UnknownTopicOrPartition) && !errors.Is(topics[e.name].Err, kerr.InvalidTopicException), nil
+		return !errors.Is(topics[e.name].Err, kerr.UnknownTopicOrPartition) &&
+			!errors.Is(topics[e.name].Err, kerr.InvalidTopicException), nil
 	}
 	names, err := c.entityNames(ctx, e.kind)
 	return slices.Contains(names, e.name), err
@@ -185,7 +187,14 @@ func dynamicHere(kind, name string, source kmsg.ConfigSource) bool {
 }
 
 func describeConfig(entry kmsg.DescribeConfigsResponseResourceConfig) describedConfig {
-	d := describedConfig{Name: entry.Name, Value: entry.Value, Source: sourceName(entry.Source), Sensitive: entry.IsSensitive, ReadOnly: entry.ReadOnly, Synonyms: []configSynonym{}}
+	d := describedConfig{
+		Name:      entry.Name,
+		Value:     entry.Value,
+		Source:    sourceName(entry.Source),
+		Sensitive: entry.IsSensitive,
+		ReadOnly:  entry.ReadOnly,
+		Synonyms:  []configSynonym{},
+	}
 	for _, s := range entry.ConfigSynonyms {
 		d.Synonyms = append(d.Synonyms, configSynonym{sourceName(s.Source), s.Name, s.Value})
 	}
@@ -234,6 +243,7 @@ func (d describedEntity) print(io tool.IO, all bool) {
 		for _, s := range entry.Synonyms {
 			synonyms = append(synonyms, s.Source+":"+s.Name+"="+null(s.Value))
 		}
-		fmt.Fprintf(io.Out, "  %s=%s sensitive=%t synonyms={%s}\n", entry.Name, null(entry.Value), entry.Sensitive, strings.Join(synonyms, ", "))
+		fmt.Fprintf(io.Out, "  %s=%s sensitive=%t synonyms={%s}\n",
+			entry.Name, null(entry.Value), entry.Sensitive, strings.Join(synonyms, ", "))
 	}
 }

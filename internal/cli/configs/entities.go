@@ -27,7 +27,9 @@ const (
 	loggerEntities = "broker-loggers"
 )
 
-var entityKinds = []string{topicEntities, clientEntities, userEntities, brokerEntities, ipEntities, metricEntities, groupEntities, loggerEntities}
+var entityKinds = []string{
+	topicEntities, clientEntities, userEntities, brokerEntities, ipEntities, metricEntities, groupEntities, loggerEntities,
+}
 
 // entities returns the entities on the command line. As in Kafka, the n-th type is paired with the
 // n-th name.
@@ -48,11 +50,16 @@ func (f *options) entities() ([]configEntity, error) {
 	}
 	names := f.names()
 	if types := len(f.entityType.Values()); len(names) > types && types > 0 {
-		return nil, fmt.Errorf("%d --entity-type and %d names (%q): a command works on one entity, or on a user and a client. Give each --entity-type its --entity-name or --entity-default", types, len(names), names)
+		return nil, fmt.Errorf(
+			"%d --entity-type and %d names (%q): a command works on one entity, or on a user and a client. Give each --entity-type its --entity-name or --entity-default",
+			types, len(names), names)
 	}
 	for i, kind := range f.entityType.Values() {
 		if !slices.Contains(entityKinds, kind) {
-			return nil, fmt.Errorf("Invalid entity type %s, the entity type must be one of %s with a --bootstrap-server or --bootstrap-controller argument", kind, strings.Join(entityKinds, ", ")) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return nil, fmt.Errorf(
+				"Invalid entity type %s, the entity type must be one of %s with a --bootstrap-server or --bootstrap-controller argument",
+				kind, strings.Join(entityKinds, ", "))
 		}
 		e := configEntity{kind: kind}
 		if i < len(names) {

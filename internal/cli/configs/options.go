@@ -30,7 +30,12 @@ type entityFlag struct {
 }
 
 func Command() tool.Command {
-	return tool.Command{Name: "configs", Script: "kafka-configs", Summary: "Show and change settings of topics, brokers, groups, users, clients.", Build: buildConfigs}
+	return tool.Command{
+		Name:    "configs",
+		Script:  "kafka-configs",
+		Summary: "Show and change settings of topics, brokers, groups, users, clients.",
+		Build:   buildConfigs,
+	}
 }
 
 func buildConfigs(flags *tool.Flags) tool.Action {
@@ -44,7 +49,8 @@ func buildConfigs(flags *tool.Flags) tool.Action {
 		"kafka-configs.sh --bootstrap-controller localhost:9093 --alter --broker 2 --delete-config leader.replication.throttled.rate,follower.replication.throttled.rate",
 	}
 	f := &options{Flags: flags, connection: client.NewConnection(flags).WithControllers()}
-	f.zookeeper = f.String("zookeeper", "host:port[/path]", "Work in ZooKeeper itself: for SCRAM users and settings of brokers, also before the brokers start.")
+	f.zookeeper = f.String("zookeeper", "host:port[/path]",
+		"Work in ZooKeeper itself: for SCRAM users and settings of brokers, also before the brokers start.")
 	f.zookeeperTLS = zkadmin.TLSFileFlag(flags)
 	f.describe = f.Switch("describe", "Show settings.")
 	f.alter = f.Switch("alter", "Change settings.")
@@ -58,7 +64,8 @@ func buildConfigs(flags *tool.Flags) tool.Action {
 	for _, s := range []struct{ name, kind, help string }{
 		{"topic", topicEntities, "A topic."}, {"client", clientEntities, "A client id."}, {"user", userEntities, "A user's name."},
 		{"broker", brokerEntities, "A broker's id."}, {"broker-logger", loggerEntities, "A broker's id, for its log levels."},
-		{"ip", ipEntities, "An address."}, {"client-metrics", metricEntities, "A subscription to client metrics."}, {"group", groupEntities, "A group."},
+		{"ip", ipEntities, "An address."}, {"client-metrics", metricEntities, "A subscription to client metrics."},
+		{"group", groupEntities, "A group."},
 	} {
 		f.short = append(f.short, entityFlag{f.String(s.name, "name", s.help), s.kind, true})
 	}
@@ -92,12 +99,14 @@ func (f *options) check(entities []configEntity) error {
 	case len(entities) == 0:
 		return errors.New("At least one entity type must be specified") //nolint:staticcheck // Kafka's words
 	case len(entities) > 2 || len(entities) == 2 && !isUserAndClient(entities):
-		return errors.New("Only 'users' and 'clients' entity types may be specified together") //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return errors.New("Only 'users' and 'clients' entity types may be specified together")
 	}
 	e := entities[0]
 	if (e.kind == brokerEntities || e.kind == loggerEntities) && e.name != "" {
 		if _, err := strconv.ParseInt(e.name, 10, 32); err != nil {
-			return fmt.Errorf("The entity name for %s must be a valid integer broker id, but it is: %s", e.kind, e.name) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return fmt.Errorf("The entity name for %s must be a valid integer broker id, but it is: %s", e.kind, e.name)
 		}
 	}
 	hasDefaults := isQuotaKind(e.kind) || e.kind == brokerEntities
@@ -106,23 +115,28 @@ func (f *options) check(entities []configEntity) error {
 			return fmt.Errorf("--entity-default must not be specified with --describe of %s", e.kind)
 		}
 		if e.kind == loggerEntities && e.name == "" {
-			return fmt.Errorf("An entity name must be specified with --describe of %s", e.kind) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return fmt.Errorf("An entity name must be specified with --describe of %s", e.kind)
 		}
 		return nil
 	}
 	for _, e := range entities {
 		if hasDefaults && !e.hasName {
-			return errors.New("An entity-name or default entity must be specified with --alter of users, clients, brokers or ips") //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return errors.New("An entity-name or default entity must be specified with --alter of users, clients, brokers or ips")
 		}
 		if !hasDefaults && e.name == "" {
-			return fmt.Errorf("An entity name must be specified with --alter of %s", e.kind) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return fmt.Errorf("An entity name must be specified with --alter of %s", e.kind)
 		}
 	}
 	if f.addConfig.Seen() && f.addFile.Seen() {
-		return errors.New("Only one of --add-config or --add-config-file must be specified") //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return errors.New("Only one of --add-config or --add-config-file must be specified")
 	}
 	if !f.addConfig.Seen() && !f.addFile.Seen() && !f.deleteConfig.Seen() {
-		return errors.New("At least one of --add-config, --add-config-file, or --delete-config must be specified with --alter") //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return errors.New("At least one of --add-config, --add-config-file, or --delete-config must be specified with --alter")
 	}
 	return nil
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// describedQuota is the quotas or SCRAM credentials of one user, client or address. It is also the format of --output json.
+// describedQuota is the quotas or SCRAM credentials of one user, client or address. It is also the
+// format of --output json.
 type describedQuota struct {
 	Entity map[string]*string `json:"entity"` // A null name means the default entity.
 	Quotas map[string]float64 `json:"quotas,omitempty"`
@@ -137,7 +138,11 @@ func (c *configsClient) describeScram(ctx context.Context, e configEntity) ([]de
 			return nil, &tool.BrokerError{Code: user.Err, Message: &user.ErrMessage}
 		}
 		name := user.User
-		d := describedQuota{Entity: map[string]*string{"user": &name}, Scram: map[string]int32{}, title: fmt.Sprintf("user-principal '%s'", name)}
+		d := describedQuota{
+			Entity: map[string]*string{"user": &name},
+			Scram:  map[string]int32{},
+			title:  fmt.Sprintf("user-principal '%s'", name),
+		}
 		for _, credential := range user.CredInfos {
 			d.Scram[credential.Mechanism.String()] = credential.Iterations
 		}

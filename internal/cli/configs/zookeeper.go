@@ -25,8 +25,8 @@ import (
 // zooKeeperTimeout is the connection and session timeout, as in Kafka's tool.
 const zooKeeperTimeout = 30 * time.Second
 
-// runOnZooKeeper implements --zookeeper. As in Kafka 3.9 it supports only SCRAM credentials, and the settings of brokers that do
-// not run.
+// runOnZooKeeper implements --zookeeper. As in Kafka 3.9 it supports only SCRAM credentials, and
+// the settings of brokers that do not run.
 func (f *options) runOnZooKeeper(ctx context.Context, io tool.IO, entities []configEntity) error {
 	if err := f.checkForZooKeeper(entities); err != nil {
 		return err
@@ -67,7 +67,8 @@ func (f *options) runOnZooKeeper(ctx context.Context, io tool.IO, entities []con
 		return err
 	}
 	if o.Identified && t.CreatesOpenZnodes() && e.kind == userEntities && len(set) > 0 {
-		fmt.Fprintln(io.Err, "WARN The znodes of this cluster are open, so every client of ZooKeeper can read the user's keys. Set zookeeper.set.acl=true on all brokers.")
+		fmt.Fprintln(io.Err,
+			"WARN The znodes of this cluster are open, so every client of ZooKeeper can read the user's keys. Set zookeeper.set.acl=true on all brokers.")
 	}
 	fmt.Fprintf(io.Out, "Completed updating config for entity: %s.\n", e)
 	return nil
@@ -76,12 +77,14 @@ func (f *options) runOnZooKeeper(ctx context.Context, io tool.IO, entities []con
 func (f *options) checkForZooKeeper(entities []configEntity) error {
 	for _, e := range entities {
 		if e.kind != userEntities && e.kind != brokerEntities {
-			return fmt.Errorf("Invalid entity type %s, the entity type must be one of users, brokers with a --zookeeper argument", e.kind) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return fmt.Errorf("Invalid entity type %s, the entity type must be one of users, brokers with a --zookeeper argument", e.kind)
 		}
 	}
 	switch {
 	case f.connection.Bootstrap.Seen() || f.connection.Direct():
-		return errors.New("Only one of --bootstrap-server, --bootstrap-controller, and --zookeeper can be specified") //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return errors.New("Only one of --bootstrap-server, --bootstrap-controller, and --zookeeper can be specified")
 	case f.all.Seen():
 		return errors.New("--bootstrap-server must be specified for --all")
 	case f.JSON():
@@ -134,7 +137,10 @@ func storedValues(e configEntity, change configChange) (map[string]string, error
 	}
 	for _, key := range slices.Concat(slices.Sorted(maps.Keys(set)), change.delete) {
 		if scramMechanism(key) == 0 {
-			return nil, fmt.Errorf("--bootstrap-server option must be specified to update users configs: %s. User configuration updates using ZooKeeper are only supported for SCRAM credential updates.", key) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return nil, fmt.Errorf(
+				"--bootstrap-server option must be specified to update users configs: %s. User configuration updates using ZooKeeper are only supported for SCRAM credential updates.",
+				key)
 		}
 		if e.name == "" {
 			return nil, fmt.Errorf("%s is a setting of one user: add --user", key)
@@ -146,7 +152,9 @@ func storedValues(e configEntity, change configChange) (map[string]string, error
 			return nil, err
 		}
 		if u.Iterations < sasl.MinIterations {
-			return nil, fmt.Errorf("Iterations %d is less than the minimum %d required for %s", u.Iterations, sasl.MinIterations, strings.ReplaceAll(key, "-", "_")) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return nil, fmt.Errorf("Iterations %d is less than the minimum %d required for %s",
+				u.Iterations, sasl.MinIterations, strings.ReplaceAll(key, "-", "_"))
 		}
 		c, err := sasl.NewScramCredential(key, u.Password, []byte(rand.Text()), u.Iterations)
 		if err != nil {
@@ -165,13 +173,16 @@ func checkBrokerKeys(e configEntity, set map[string]string) error {
 	}
 	for _, key := range slices.Sorted(maps.Keys(set)) {
 		if strings.HasPrefix(key, "password.encoder.") || isPassword(key) {
-			return fmt.Errorf("%s: passwords in ZooKeeper cannot be encrypted; put them into the broker's properties file, or use config.providers there", key)
+			return fmt.Errorf(
+				"%s: passwords in ZooKeeper cannot be encrypted; put them into the broker's properties file, or use config.providers there",
+				key)
 		}
 	}
 	return nil
 }
 
-// isPassword reports whether a setting of a broker is a password, also with the prefix of a listener or a mechanism.
+// isPassword reports whether a setting of a broker is a password, also with the prefix of a
+// listener or a mechanism.
 func isPassword(key string) bool {
 	for more := true; more; _, key, more = strings.Cut(key, ".") {
 		if k := config.Lookup(config.ScopeBroker, key); k != nil {
@@ -210,7 +221,10 @@ func checkNotRunning(ctx context.Context, t *zk.Tool, e znodeEntity) error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("--bootstrap-server option must be specified for brokers configs - %s running. Broker configuration operations using ZooKeeper are only supported if the affected broker(s) are not running.", who) //nolint:staticcheck // Kafka's words
+	//nolint:staticcheck // Kafka's words
+	return fmt.Errorf(
+		"--bootstrap-server option must be specified for brokers configs - %s running. Broker configuration operations using ZooKeeper are only supported if the affected broker(s) are not running.",
+		who)
 }
 
 func describeOnZooKeeper(ctx context.Context, t *zk.Tool, asked znodeEntity, io tool.IO) (err error) {

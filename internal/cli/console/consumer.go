@@ -46,8 +46,8 @@ type consoleConsumer struct {
 }
 
 func (c *consoleConsumer) run(ctx context.Context) error {
-	// With `... | head -1` the reader of the pipe ends early. The consumer must still commit its offsets and leave the
-	// group.
+	// With `... | head -1` the reader of the pipe ends early. The consumer must still commit its
+	// offsets and leave the group.
 	defer tool.SurvivePipe()()
 	_, stop := client.WithGrace(ctx, c.client)
 	defer stop()
@@ -226,7 +226,8 @@ func (c *consoleConsumer) awaitTopic(ctx context.Context) error {
 		err = client.CheckShareGroup(ctx, c.client, c.shareGroup)
 	}
 	if err == nil && c.partition >= partitions {
-		fmt.Fprintf(c.io.Err, "WARN Topic %s has no partition %d yet: it has %d, counted from 0. Waiting for it.\n", c.topic, c.partition, partitions)
+		fmt.Fprintf(c.io.Err, "WARN Topic %s has no partition %d yet: it has %d, counted from 0. Waiting for it.\n",
+			c.topic, c.partition, partitions)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return errIdle
@@ -343,7 +344,9 @@ func (c *consoleConsumer) joinGroup(opts []kgo.Opt, props map[string]string) ([]
 	}
 	committedOnly := strings.EqualFold(props["isolation.level"], "read_committed")
 	return append(opts,
-		kgo.AdjustFetchOffsetsFn(func(ctx context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+		kgo.AdjustFetchOffsetsFn(func(
+			ctx context.Context, offsets map[string]map[int32]kgo.Offset,
+		) (map[string]map[int32]kgo.Offset, error) {
 			select {
 			case <-c.started:
 				return c.positions.adjust(ctx, c.client, reset, committedOnly, offsets), nil

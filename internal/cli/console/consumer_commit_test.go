@@ -51,7 +51,9 @@ func TestRefusedCommitIsReportedAndRepeated(t *testing.T) {
 				Topics: []kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{{TopicID: id, Partitions: []int32{0}}},
 			}
 		case *kmsg.OffsetFetchResponse:
-			none := kmsg.OffsetFetchResponseGroupTopic{Topic: "t", TopicID: id, Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: -1}}}
+			none := kmsg.OffsetFetchResponseGroupTopic{
+				Topic: "t", TopicID: id, Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: -1}},
+			}
 			r.Groups = []kmsg.OffsetFetchResponseGroup{{Group: "g", Topics: []kmsg.OffsetFetchResponseGroupTopic{none}}}
 		case *kmsg.OffsetCommitResponse:
 			refused := []kmsg.OffsetCommitResponseTopicPartition{{ErrorCode: kerr.RebalanceInProgress.Code}}

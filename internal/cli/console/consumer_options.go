@@ -39,12 +39,15 @@ func buildConsoleConsumer(flags *tool.Flags) tool.Action {
 	f.topic = f.String("topic", "topic", "The topic to read.")
 	f.include = f.String("include", "regex", "A regular expression for the topics to read.")
 	f.Alias(f.include, "whitelist")
-	f.partition = f.Int("partition", "partition", "Read only this partition, without a group; from its end unless --offset or --from-beginning says otherwise.")
+	f.partition = f.Int("partition", "partition",
+		"Read only this partition, without a group; from its end unless --offset or --from-beginning says otherwise.")
 	f.offset = f.String("offset", "offset", "With --partition: where to begin: an offset, earliest, or latest.").Default("latest")
 	f.fromBeginning = f.Switch("from-beginning", "Begin with the earliest record if the group has committed no offset.")
-	f.group = f.String("group", "group id", "The consumer group to join. Its offsets are committed. Without this option the consumer uses a new group that commits nothing.")
+	f.group = f.String("group", "group id",
+		"The consumer group to join. Its offsets are committed. Without this option the consumer uses a new group that commits nothing.")
 	f.skipErrors = f.Switch("skip-message-on-error", "Skip a record that cannot be printed, instead of ending.")
-	f.isolation = f.String("isolation-level", "level", "read_uncommitted, or read_committed to leave out records of transactions that are not committed.").Default("read_uncommitted")
+	f.isolation = f.String("isolation-level", "level",
+		"read_uncommitted, or read_committed to leave out records of transactions that are not committed.").Default("read_uncommitted")
 	f.declareCommon()
 	return f.run
 }
@@ -79,7 +82,9 @@ func (f *consumerFlags) properties() (map[string]string, error) {
 			props["auto.offset.reset"] = "earliest"
 		}
 	} else if f.fromBeginning.Seen() && explicit != "earliest" {
-		return nil, fmt.Errorf("Can't simultaneously specify --from-beginning and 'auto.offset.reset=%s', please remove one option", explicit) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return nil, fmt.Errorf("Can't simultaneously specify --from-beginning and 'auto.offset.reset=%s', please remove one option",
+			explicit)
 	}
 	if props["client.id"] == "" {
 		props["client.id"] = "console-consumer"
@@ -115,7 +120,8 @@ func (f *consumerFlags) startOffset() (kgo.Offset, error) {
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < 0 {
-		return kgo.Offset{}, tool.Usagef("The provided offset value '%s' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long.", text)
+		return kgo.Offset{},
+			tool.Usagef("The provided offset value '%s' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long.", text)
 	}
 	return kgo.NewOffset().At(n), nil
 }

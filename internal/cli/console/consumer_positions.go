@@ -178,7 +178,9 @@ func firstRefusal(resp *kmsg.OffsetCommitResponse) error {
 // adjust receives the committed offsets of newly assigned partitions, and returns the offsets to
 // start from. For a partition without a committed offset it resolves auto.offset.reset itself, so
 // that the starting offset can be committed.
-func (p *positions) adjust(ctx context.Context, client *kgo.Client, reset client.Reset, committedOnly bool, offsets map[string]map[int32]kgo.Offset) map[string]map[int32]kgo.Offset {
+func (p *positions) adjust(
+	ctx context.Context, client *kgo.Client, reset client.Reset, committedOnly bool, offsets map[string]map[int32]kgo.Offset,
+) map[string]map[int32]kgo.Offset {
 	var topics []string
 	for topic, partitions := range offsets {
 		for partition, o := range partitions {

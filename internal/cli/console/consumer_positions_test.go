@@ -11,8 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestPrintedRecordsAreNotRepeatedAfterALostAssignment follows a member through a coordinator's restart: what was printed and not committed is not printed
-// again, unless another member has committed further.
+// TestPrintedRecordsAreNotRepeatedAfterALostAssignment follows a member through a coordinator's
+// restart: what was printed and not committed is not printed again, unless another member has
+// committed further.
 func TestPrintedRecordsAreNotRepeatedAfterALostAssignment(t *testing.T) {
 	adjust := func(p *positions, committed int64) int64 {
 		t.Helper()
@@ -58,7 +59,8 @@ func TestPrintedRecordsAreNotRepeatedAfterALostAssignment(t *testing.T) {
 	}
 }
 
-// The client's own goroutines may ask where to begin before client.New has returned the client to us.
+// The client's own goroutines may ask where to begin before client.New has returned the client to
+// us.
 func TestAdjustWaitsForTheClient(t *testing.T) {
 	c := &consoleConsumer{started: make(chan struct{}), positions: newPositions()}
 	opts, err := c.joinGroup([]kgo.Opt{kgo.ConsumeTopics("t")}, map[string]string{"group.id": "g", "auto.offset.reset": "earliest"})
@@ -73,7 +75,9 @@ func TestAdjustWaitsForTheClient(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer holder.Close()
-	adjust := holder.OptValue(kgo.AdjustFetchOffsetsFn).(func(context.Context, map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error))
+	adjust := holder.OptValue(kgo.AdjustFetchOffsetsFn).(func(
+		context.Context, map[string]map[int32]kgo.Offset,
+	) (map[string]map[int32]kgo.Offset, error))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := adjust(ctx, map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset()}}); !errors.Is(err, context.Canceled) {

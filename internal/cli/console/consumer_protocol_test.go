@@ -10,7 +10,8 @@ import (
 )
 
 func TestGroupProtocolSettingsAreAppliedOrRefused(t *testing.T) {
-	// The refusal ends the consumer. Only a heartbeat with the wanted assignor gets the one that the test expects.
+	// The refusal ends the consumer. Only a heartbeat with the wanted assignor gets the one that
+	// the test expects.
 	refuse := func(req kmsg.Request, resp kmsg.Response, _ func(string, ...any)) {
 		switch r := resp.(type) {
 		case *kmsg.JoinGroupResponse:

@@ -23,11 +23,15 @@ const formatterNames = "DefaultMessageFormatter, LoggingMessageFormatter, NoOpMe
 // newFormatter returns the built-in equivalent of a Kafka formatter class, configured with props.
 func newFormatter(class string, props map[string]string, log io.Writer) (formatter, error) {
 	name := class
-	for _, p := range []string{"org.apache.kafka.tools.consumer.", "kafka.tools.", "kafka.coordinator.group.GroupMetadataManager$", "kafka.coordinator.transaction.TransactionLog$"} {
+	for _, p := range []string{
+		"org.apache.kafka.tools.consumer.", "kafka.tools.", "kafka.coordinator.group.GroupMetadataManager$",
+		"kafka.coordinator.transaction.TransactionLog$",
+	} {
 		name = strings.TrimPrefix(name, p)
 	}
 	if name == "DefaultMessageFormatter" || name == "LoggingMessageFormatter" {
-		tool.WarnNotBoolean(log, props, "print.timestamp", "print.partition", "print.offset", "print.delivery", "print.epoch", "print.headers", "print.key", "print.value")
+		tool.WarnNotBoolean(log, props, "print.timestamp", "print.partition", "print.offset",
+			"print.delivery", "print.epoch", "print.headers", "print.key", "print.value")
 	}
 	switch name {
 	case "DefaultMessageFormatter":
@@ -53,7 +57,8 @@ func newFormatter(class string, props map[string]string, log io.Writer) (formatt
 	case remoteMetadataFormatterClass, "RemoteLogMetadataFormatter":
 		return remoteMetadataFormatter{}, nil
 	}
-	return nil, tool.Usagef("--formatter %s is a Java class that cannot be loaded here: use org.apache.kafka.tools.consumer.%s", class, formatterNames)
+	return nil, tool.Usagef("--formatter %s is a Java class that cannot be loaded here: use org.apache.kafka.tools.consumer.%s",
+		class, formatterNames)
 }
 
 const remoteMetadataFormatterClass = "org.apache.kafka.server.log.remote.metadata.storage.serialization.RemoteLogMetadataSerde$RemoteLogMetadataFormatter"

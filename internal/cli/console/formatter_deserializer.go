@@ -41,13 +41,16 @@ func findDeserializer(class string) (deserializer, error) {
 			return nil, fmt.Errorf("Data should be null for a VoidDeserializer.") //nolint:staticcheck // Kafka's words
 		}, nil
 	}
-	return nil, fmt.Errorf("deserializer %q is a Java class that cannot be loaded here: use one of org.apache.kafka.common.serialization (StringDeserializer, IntegerDeserializer, LongDeserializer, ...)", class)
+	return nil, fmt.Errorf(
+		"deserializer %q is a Java class that cannot be loaded here: use one of org.apache.kafka.common.serialization (StringDeserializer, IntegerDeserializer, LongDeserializer, ...)",
+		class)
 }
 
 func sized(name string, size int, format func([]byte) string) deserializer {
 	return func(b []byte) ([]byte, error) {
 		if len(b) != size {
-			return nil, fmt.Errorf("Size of data received by %s is not %d", name, size) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return nil, fmt.Errorf("Size of data received by %s is not %d", name, size)
 		}
 		return []byte(format(b)), nil
 	}

@@ -35,7 +35,8 @@ func TestDefaultFormatterPrintsTheSelectedColumns(t *testing.T) {
 		}
 	}
 	empty := &kgo.Record{Topic: "orders", Value: nil}
-	if got := format(t, "kafka.tools.DefaultMessageFormatter", "print.headers=true print.key=true", empty); got != "NO_HEADERS\tnull\tnull\n" {
+	if got := format(t, "kafka.tools.DefaultMessageFormatter",
+		"print.headers=true print.key=true", empty); got != "NO_HEADERS\tnull\tnull\n" {
 		t.Errorf("nulls: %q", got)
 	}
 }
@@ -148,7 +149,9 @@ func FuzzCoordinatorFormatters(f *testing.F) {
 func TestTransactionFormatterMatchesKafka(t *testing.T) {
 	id, topic := "tx1", "t"
 	key := append([]byte{0, 0, 0, byte(len(id))}, id...)
-	value := kmsg.TxnMetadataValue{Version: 0, ProducerID: 7, ProducerEpoch: 1, TimeoutMillis: 40000, State: 2, LastUpdateTimestamp: 38, StartTimestamp: 37}
+	value := kmsg.TxnMetadataValue{
+		Version: 0, ProducerID: 7, ProducerEpoch: 1, TimeoutMillis: 40000, State: 2, LastUpdateTimestamp: 38, StartTimestamp: 37,
+	}
 	value.Topics = []kmsg.TxnMetadataValueTopic{{Topic: topic, Partitions: []int32{0}}}
 	got := format(t, "org.apache.kafka.tools.consumer.TransactionLogMessageFormatter", "",
 		&kgo.Record{Key: key, Value: value.AppendTo(nil)},
@@ -156,7 +159,8 @@ func TestTransactionFormatterMatchesKafka(t *testing.T) {
 		&kgo.Record{Key: key, Value: []byte{0, 9}},
 		&kgo.Record{Key: []byte{0, 5, 0, 0}, Value: []byte("another type")})
 	const head = `{"key":{"type":0,"data":{"transactionalId":"tx1"}},"value":`
-	want := head + `{"version":0,"data":{"producerId":7,"producerEpoch":1,"transactionTimeoutMs":40000,"transactionStatus":"PrepareCommit",` +
+	want := head +
+		`{"version":0,"data":{"producerId":7,"producerEpoch":1,"transactionTimeoutMs":40000,"transactionStatus":"PrepareCommit",` +
 		`"transactionPartitions":[{"topic":"t","partitionIds":[0]}],"transactionLastUpdateTimestampMs":38,"transactionStartTimestampMs":37}}}` +
 		head + `null}` + head + `{"version":9,"data":"unknown"}}`
 	if got != want {

@@ -28,7 +28,8 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 	case class == "org.apache.kafka.tools.LineMessageReader", class == "kafka.tools.ConsoleProducer$LineMessageReader":
 	case typeOfClass(readerClass, class) != "":
 	default:
-		return fmt.Errorf("--line-reader %s: a Java class cannot be loaded here; leave the option out to read line by line", f.reader.Value())
+		return fmt.Errorf("--line-reader %s: a Java class cannot be loaded here; leave the option out to read line by line",
+			f.reader.Value())
 	}
 	props, err := f.properties()
 	if err != nil {
@@ -80,7 +81,8 @@ func (f *producerFlags) newReader(ctx context.Context, io tool.IO, kafka kafkaCl
 	kind := typeOfClass(readerClass, f.reader.Value())
 	if _, hasRegistry := props[client.RegistryURLKey]; kind == "" && !hasRegistry {
 		if len(tool.Below(props, "value.schema")) > 0 {
-			fmt.Fprintf(io.Err, "WARN The lines are sent as they are, in spite of the schema. Add --reader-property %s.\n", words.Command(client.RegistryURLKey+"=URL"))
+			fmt.Fprintf(io.Err, "WARN The lines are sent as they are, in spite of the schema. Add --reader-property %s.\n",
+				words.Command(client.RegistryURLKey+"=URL"))
 		}
 		return newLineReader(&bomWarner{Reader: io.In, log: io.Err}, f.topic.Value(), props, prompter(io))
 	}
@@ -158,7 +160,8 @@ func (p *consoleProducer) run(ctx context.Context, topic string, reader recordRe
 		}
 		err := p.sender.Wait(func(ctx context.Context) error { return p.client.ProduceSync(ctx, next.record).FirstErr() })
 		if err != nil {
-			return tool.OrInterrupted(ctx, fmt.Errorf("Error when sending message to topic %s: %s", topic, sendError(next.record, err))) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return tool.OrInterrupted(ctx, fmt.Errorf("Error when sending message to topic %s: %s", topic, sendError(next.record, err)))
 		}
 	}
 	return p.finish(ctx, nil)
@@ -182,11 +185,17 @@ func (p *consoleProducer) waitForTopic(ctx context.Context, topic string) error 
 	_, err := awaitTopic(limited, p.client, topic, true, p.io)
 	switch {
 	case ctx.Err() != nil:
-		return tool.OrInterrupted(ctx, fmt.Errorf("The input was not sent, because topic %s was not available yet.", topic)) //nolint:staticcheck // a sentence for the user
+		//nolint:staticcheck // a sentence for the user
+		return tool.OrInterrupted(ctx, fmt.Errorf("The input was not sent, because topic %s was not available yet.", topic))
 	case errors.Is(err, context.DeadlineExceeded) && len(p.client.DiscoveredBrokers()) == 0:
-		return fmt.Errorf("Topic %s not present in metadata after %d ms. No broker has answered, so the input was not sent. Check --bootstrap-server", topic, p.maxBlock.Milliseconds()) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return fmt.Errorf(
+			"Topic %s not present in metadata after %d ms. No broker has answered, so the input was not sent. Check --bootstrap-server",
+			topic, p.maxBlock.Milliseconds())
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("Topic %s not present in metadata after %d ms. Create it, or set auto.create.topics.enable=true on the brokers", topic, p.maxBlock.Milliseconds()) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return fmt.Errorf("Topic %s not present in metadata after %d ms. Create it, or set auto.create.topics.enable=true on the brokers",
+			topic, p.maxBlock.Milliseconds())
 	}
 	return err
 }
@@ -208,7 +217,8 @@ func (p *consoleProducer) log(r *kgo.Record, err error) {
 		}
 		return fmt.Sprintf("%d bytes", len(b))
 	}
-	p.warn("ERROR Error when sending message to topic %s with key: %s, value: %s with error: %s\n", r.Topic, size(r.Key), size(r.Value), sendError(r, err))
+	p.warn("ERROR Error when sending message to topic %s with key: %s, value: %s with error: %s\n",
+		r.Topic, size(r.Key), size(r.Value), sendError(r, err))
 }
 
 // sendError returns Kafka's message for a failed record, with advice for common causes.
@@ -221,7 +231,8 @@ func sendError(r *kgo.Record, err error) string {
 		if r.Key == nil {
 			text += " It has no key, which a topic with cleanup.policy=compact demands (--reader-property parse.key=true)."
 		}
-		return text + " If the topic has schema validation, the cause may be that the record names no registered schema (--reader-property schema.registry.url=...)."
+		return text +
+			" If the topic has schema validation, the cause may be that the record names no registered schema (--reader-property schema.registry.url=...)."
 	}
 	return tool.KafkaMessage(err, nil)
 }

@@ -144,7 +144,8 @@ func (r *lineReader) cut(line []byte, rest, separator, name string) (*string, st
 	if r.ignoreError {
 		return nil, rest, nil
 	}
-	return nil, "", fmt.Errorf("No %s found on line number %d: '%s'", name, r.number, line) //nolint:staticcheck // Kafka's words
+	//nolint:staticcheck // Kafka's words
+	return nil, "", fmt.Errorf("No %s found on line number %d: '%s'", name, r.number, line)
 }
 
 func (r *lineReader) splitHeaders(text string) ([]kgo.RecordHeader, error) {
@@ -160,9 +161,11 @@ func (r *lineReader) splitHeaders(text string) ([]kgo.RecordHeader, error) {
 			headers = append(headers, kgo.RecordHeader{Key: pair})
 			continue
 		case !found:
-			return nil, fmt.Errorf("No header key separator found in pair '%s' on line number %d", pair, r.number) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return nil, fmt.Errorf("No header key separator found in pair '%s' on line number %d", pair, r.number)
 		case r.isNull(key):
-			return nil, fmt.Errorf("Header keys should not be equal to the null marker '%s' as they can't be null", r.nullMarker) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return nil, fmt.Errorf("Header keys should not be equal to the null marker '%s' as they can't be null", r.nullMarker)
 		}
 		h := kgo.RecordHeader{Key: key}
 		if !r.isNull(value) {

@@ -86,7 +86,8 @@ func TestLineReaderRefusesInvalidInput(t *testing.T) {
 		{"k\tv\nabc", map[string]string{"parse.key": "true"}, "No key separator found on line number 2: 'abc'"},
 		{"abc", map[string]string{"parse.headers": "true"}, "No headers delimiter found on line number 1: 'abc'"},
 		{"h\tv", map[string]string{"parse.headers": "true"}, "No header key separator found in pair 'h' on line number 1"},
-		{"N:v\tv", map[string]string{"parse.headers": "true", "null.marker": "N"}, "Header keys should not be equal to the null marker 'N' as they can't be null"},
+		{"N:v\tv", map[string]string{"parse.headers": "true", "null.marker": "N"},
+			"Header keys should not be equal to the null marker 'N' as they can't be null"},
 		{"", map[string]string{"headers.delimiter": ","}, "headers.delimiter and headers.separator may not be equal"},
 		{"", map[string]string{"null.marker": "\t"}, "null.marker and key.separator may not be equal"},
 	} {
@@ -125,7 +126,8 @@ func TestPartitionerTakesTurns(t *testing.T) {
 	if a, b := topic.Partition(keyed, 3), topic.Partition(keyed, 3); a == b {
 		t.Errorf("RoundRobinPartitioner put one key into %d twice", a)
 	}
-	if _, err := client.PartitionerFor(map[string]string{"partitioner.class": "com.example.Mine"}); err == nil || !strings.Contains(err.Error(), "partitioner.class") {
+	if _, err := client.PartitionerFor(map[string]string{"partitioner.class": "com.example.Mine"}); err == nil ||
+		!strings.Contains(err.Error(), "partitioner.class") {
 		t.Error(err)
 	}
 }

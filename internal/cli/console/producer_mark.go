@@ -24,9 +24,11 @@ func (w *bomWarner) Read(p []byte) (int, error) {
 		w.began = true
 		switch {
 		case bytes.HasPrefix(p[:n], []byte("\xef\xbb\xbf")):
-			fmt.Fprintln(w.log, "WARN The input begins with a byte-order mark, which becomes part of the first record. Save the file as UTF-8 without one.")
+			fmt.Fprintln(w.log,
+				"WARN The input begins with a byte-order mark, which becomes part of the first record. Save the file as UTF-8 without one.")
 		case bytes.HasPrefix(p[:n], []byte("\xff\xfe")), bytes.HasPrefix(p[:n], []byte("\xfe\xff")):
-			fmt.Fprintln(w.log, "WARN The input looks like UTF-16, and its bytes are sent as they are. Save the file as UTF-8 if the records are text.")
+			fmt.Fprintln(w.log,
+				"WARN The input looks like UTF-16, and its bytes are sent as they are. Save the file as UTF-8 if the records are text.")
 		}
 	}
 	return n, err

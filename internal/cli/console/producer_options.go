@@ -35,19 +35,28 @@ func buildConsoleProducer(flags *tool.Flags) tool.Action {
 	f := &producerFlags{Flags: flags, connection: client.NewConnection(flags, "producer.config")}
 	f.Alias(f.connection.Bootstrap, "broker-list")
 	f.topic = f.String("topic", "topic", "REQUIRED: The topic to send to.")
-	f.property = f.String("command-property", "key=value", "A setting of the producer, for example partitioner.class=... It wins over --command-config. May be repeated.").Repeatable()
+	f.property = f.String("command-property", "key=value",
+		"A setting of the producer, for example partitioner.class=... It wins over --command-config. May be repeated.").Repeatable()
 	f.Alias(f.property, "producer-property")
-	f.readerProperty = f.String("reader-property", "key=value", "How to read a line. May be repeated.\nparse.key=false, parse.headers=false, ignore.error=false,\nkey.separator=\\t, headers.delimiter=\\t, headers.separator=',', headers.key.separator=':',\nnull.marker= (a key, value or header value equal to it becomes null).\nWith both: h1:v1,h2:v2<TAB>key<TAB>value\nTo encode JSON with a registry: schema.registry.url, and value.schema, value.schema.file, value.schema.id or nothing for the latest schema; value.refs, the same with key.*, key.serializer, auto.register.schemas, basic.auth.user.info, schema.registry.ssl.*").Repeatable()
+	f.readerProperty = f.String("reader-property", "key=value",
+		"How to read a line. May be repeated.\nparse.key=false, parse.headers=false, ignore.error=false,\nkey.separator=\\t, headers.delimiter=\\t, headers.separator=',', headers.key.separator=':',\nnull.marker= (a key, value or header value equal to it becomes null).\nWith both: h1:v1,h2:v2<TAB>key<TAB>value\nTo encode JSON with a registry: schema.registry.url, and value.schema, value.schema.file, value.schema.id or nothing for the latest schema; value.refs, the same with key.*, key.serializer, auto.register.schemas, basic.auth.user.info, schema.registry.ssl.*").
+		Repeatable()
 	f.Alias(f.readerProperty, "property")
 	f.readerConfig = f.String("reader-config", "file", "A properties file with what --reader-property can say.")
-	f.reader = f.String("line-reader", "class", "What reads the lines: Kafka's LineMessageReader, or Confluent's reader for Avro, Protobuf or JSON Schema.").Default("org.apache.kafka.tools.LineMessageReader")
+	f.reader = f.String("line-reader",
+		"class", "What reads the lines: Kafka's LineMessageReader, or Confluent's reader for Avro, Protobuf or JSON Schema.").
+		Default("org.apache.kafka.tools.LineMessageReader")
 	f.sync = f.Switch("sync", "Wait for each record's acknowledgement before the next line is read.")
 	f.codec = f.String("compression-codec", "codec", "none, gzip, snappy, lz4 or zstd; gzip if no value is given.").OptionalArg()
-	f.acks = f.String("request-required-acks", "acks", "Which replicas must have a record before it counts as sent: all (or -1), 1 (the leader), 0 (nobody).").Default("-1")
-	f.linger = f.Long("timeout", "ms", "How long a record may wait for others to share its batch (linger.ms). Without this option a line is sent at once.")
-	f.requestTimeout = f.Int("request-timeout-ms", "ms", "How long the broker may wait for the acknowledgements of a request.").Default("1500")
+	f.acks = f.String("request-required-acks",
+		"acks", "Which replicas must have a record before it counts as sent: all (or -1), 1 (the leader), 0 (nobody).").Default("-1")
+	f.linger = f.Long("timeout", "ms",
+		"How long a record may wait for others to share its batch (linger.ms). Without this option a line is sent at once.")
+	f.requestTimeout = f.Int("request-timeout-ms",
+		"ms", "How long the broker may wait for the acknowledgements of a request.").Default("1500")
 	f.maxBlock = f.Long("max-block-ms", "ms", "How long to wait for the topic to be known (max.block.ms).").Default("60000")
-	f.retries = f.Int("message-send-max-retries", "number", "How often a record is sent again before it is given up (retries). Without this option: until delivery.timeout.ms.")
+	f.retries = f.Int("message-send-max-retries",
+		"number", "How often a record is sent again before it is given up (retries). Without this option: until delivery.timeout.ms.")
 	f.retryBackoff = f.Long("retry-backoff-ms", "ms", "The pause before a retry (retry.backoff.ms).").Default("100")
 	f.expiry = f.Long("metadata-expiry-ms", "ms", "How old metadata may get (metadata.max.age.ms).").Default("300000")
 	f.bufferMemory = f.Long("max-memory-bytes", "bytes", "How much memory waiting records may take (buffer.memory).").Default("33554432")

@@ -33,7 +33,9 @@ type encodingReader struct {
 
 // newEncodingReader returns a reader that encodes lines with schemas of the given kind. An empty
 // kind allows any schema type.
-func newEncodingReader(ctx context.Context, lines *lineReader, kind schema.Type, props map[string]string, log io.Writer) (*encodingReader, error) {
+func newEncodingReader(
+	ctx context.Context, lines *lineReader, kind schema.Type, props map[string]string, log io.Writer,
+) (*encodingReader, error) {
 	if err := checkSupported(props); err != nil {
 		return nil, err
 	}
@@ -132,7 +134,9 @@ func findSerializer(class string) (encoder, error) {
 	case "LongSerializer":
 		return asInteger(64), nil
 	}
-	return nil, fmt.Errorf("key.serializer=%s is a Java class that cannot be loaded here: use StringSerializer, ShortSerializer, IntegerSerializer or LongSerializer of org.apache.kafka.common.serialization", class)
+	return nil, fmt.Errorf(
+		"key.serializer=%s is a Java class that cannot be loaded here: use StringSerializer, ShortSerializer, IntegerSerializer or LongSerializer of org.apache.kafka.common.serialization",
+		class)
 }
 
 func asText(text []byte) (data, header []byte, err error) { return text, nil, nil }

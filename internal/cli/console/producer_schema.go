@@ -104,7 +104,9 @@ func (c schemaChoice) encoder(ctx context.Context) (encoder, error) {
 // registeringEncoder returns an encoder that registers the schema only when the first line matches
 // it. If a faulty schema were registered right away, the compatibility check could reject its
 // corrected version.
-func (c schemaChoice) registeringEncoder(ctx context.Context, subject string, given registry.Schema, parsed schema.Parsed, s serializerSettings) encoder {
+func (c schemaChoice) registeringEncoder(
+	ctx context.Context, subject string, given registry.Schema, parsed schema.Parsed, s serializerSettings,
+) encoder {
 	var e *serde.Encoder
 	return func(text []byte) (data, header []byte, err error) {
 		if e != nil {
@@ -126,7 +128,9 @@ func (c schemaChoice) registeringEncoder(ctx context.Context, subject string, gi
 }
 
 // registered looks up an existing schema version, without registering anything.
-func (c schemaChoice) registered(ctx context.Context, subject string, given registry.Schema, s serializerSettings) (registry.Version, error) {
+func (c schemaChoice) registered(
+	ctx context.Context, subject string, given registry.Schema, s serializerSettings,
+) (registry.Version, error) {
 	switch {
 	case c.has("schema.version"):
 		version, err := registry.ParseVersion(c.get("schema.version"))
@@ -225,7 +229,9 @@ func (c schemaChoice) subject(parsed schema.Parsed) (string, error) {
 	case "TopicRecordNameStrategy":
 		prefix = c.topic + "-"
 	default:
-		return "", fmt.Errorf("%[1]s.subject.name.strategy must be TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy; or set %[1]s.subject", c.side)
+		return "", fmt.Errorf(
+			"%[1]s.subject.name.strategy must be TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy; or set %[1]s.subject",
+			c.side)
 	}
 	name := c.get("schema.full.name")
 	if name == "" && parsed != nil {

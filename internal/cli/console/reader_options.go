@@ -22,13 +22,19 @@ type readerFlags struct {
 func (f *readerFlags) declareCommon() {
 	f.maxMessages = f.Int("max-messages", "number", "Stop after this many records.")
 	f.timeout = f.Long("timeout-ms", "ms", "Stop when no record arrives for this long.")
-	f.property = f.String("command-property", "key=value", "A setting of the consumer. It wins over --command-config. May be repeated.").Repeatable()
+	f.property = f.String("command-property", "key=value",
+		"A setting of the consumer. It wins over --command-config. May be repeated.").Repeatable()
 	f.Alias(f.property, "consumer-property")
-	f.formatter = f.String("formatter", "class", "How to print a record: "+formatterNames+" of org.apache.kafka.tools.consumer, or Confluent's formatter for Avro, Protobuf or JSON Schema.").Default("org.apache.kafka.tools.consumer.DefaultMessageFormatter")
-	f.formatterProperty = f.String("formatter-property", "key=value", "What to print. May be repeated.\nprint.timestamp, print.partition, print.offset, print.delivery, print.headers, print.key, print.value=true|false,\nkey.separator, line.separator, headers.separator, null.literal,\nkey.deserializer, value.deserializer, headers.deserializer=class\nTo decode with a registry: schema.registry.url, print.schema.ids, schema.id.separator, basic.auth.user.info, schema.registry.ssl.*").Repeatable()
+	f.formatter = f.String("formatter", "class", "How to print a record: "+formatterNames+
+		" of org.apache.kafka.tools.consumer, or Confluent's formatter for Avro, Protobuf or JSON Schema.").
+		Default("org.apache.kafka.tools.consumer.DefaultMessageFormatter")
+	f.formatterProperty = f.String("formatter-property", "key=value",
+		"What to print. May be repeated.\nprint.timestamp, print.partition, print.offset, print.delivery, print.headers, print.key, print.value=true|false,\nkey.separator, line.separator, headers.separator, null.literal,\nkey.deserializer, value.deserializer, headers.deserializer=class\nTo decode with a registry: schema.registry.url, print.schema.ids, schema.id.separator, basic.auth.user.info, schema.registry.ssl.*").
+		Repeatable()
 	f.Alias(f.formatterProperty, "property")
 	f.formatterConfig = f.String("formatter-config", "file", "A properties file with what --formatter-property can say.")
-	f.keyDeserializer = f.String("key-deserializer", "class", "The form of keys, for example org.apache.kafka.common.serialization.LongDeserializer.")
+	f.keyDeserializer = f.String("key-deserializer",
+		"class", "The form of keys, for example org.apache.kafka.common.serialization.LongDeserializer.")
 	f.valueDeserializer = f.String("value-deserializer", "class", "The form of values.")
 	f.events = f.Switch("enable-systest-events", "Print shutdown_complete at the end (for Kafka's system tests).")
 }
@@ -48,7 +54,10 @@ func (f *readerFlags) settings() (props map[string]string, group string, err err
 		}
 	}
 	if len(groups) > 1 {
-		return nil, "", tool.Usagef("The group ids provided in different places (directly using '--group', via '--command-property', or via '--command-config') do not match. Detected group ids: '%s'", strings.Join(groups, "', '"))
+		return nil, "",
+			tool.Usagef(
+				"The group ids provided in different places (directly using '--group', via '--command-property', or via '--command-config') do not match. Detected group ids: '%s'",
+				strings.Join(groups, "', '"))
 	}
 	props, err = client.WithOverrides(fromFile, f.property.Values())
 	return props, group, err

@@ -18,9 +18,9 @@ type kafkaClient struct {
 }
 
 // registrySettings merges the properties of a reader or formatter (own) over the Kafka client's
-// properties, which often include the registry's settings. It does not
-// inherit the login of a different registry, and uses the brokers' login by default only for an HTTPS
-// registry on a bootstrap host.
+// properties, which often include the registry's settings. It does not inherit the login of a
+// different registry, and uses the brokers' login by default only for an HTTPS registry on a
+// bootstrap host.
 func (k kafkaClient) registrySettings(own map[string]string) map[string]string {
 	theirURL, ownURL := k.props[client.RegistryURLKey], own[client.RegistryURLKey]
 	prefixes := []string{"sasl.", "config.providers"}
@@ -41,13 +41,15 @@ func (k kafkaClient) registrySettings(own map[string]string) map[string]string {
 // checkSupported rejects the settings of Confluent's serializers that these tools do not implement.
 func checkSupported(props map[string]string) error {
 	if len(tool.Below(props, "ssl.")) > 0 && len(tool.Below(props, client.RegistryPrefix+"ssl.")) == 0 && props["security.protocol"] == "" {
-		return errors.New("ssl.* has no effect on a reader or formatter; write schema.registry.ssl.* for the registry, or use --command-config for the brokers")
+		return errors.New(
+			"ssl.* has no effect on a reader or formatter; write schema.registry.ssl.* for the registry, or use --command-config for the brokers")
 	}
 	if props["use.latest.with.metadata"] != "" {
 		return errors.New("use.latest.with.metadata is not supported; a producer can choose its schema with value.schema.version")
 	}
 	if preserve, _ := boolean(props, "preserve.json.field.name", false); preserve {
-		return errors.New("preserve.json.field.name is not supported; remove it to get the JSON names of the fields, such as orderId for order_id")
+		return errors.New(
+			"preserve.json.field.name is not supported; remove it to get the JSON names of the fields, such as orderId for order_id")
 	}
 	if class := props["context.name.strategy"]; class != "" && class != "io.confluent.kafka.serializers.context.NullContextNameStrategy" {
 		return errors.New("context.name.strategy is a Java class that cannot be loaded here; end schema.registry.url with /contexts/.NAME")

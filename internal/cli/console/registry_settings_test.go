@@ -3,7 +3,11 @@ package console
 import "testing"
 
 func TestBrokerLoginGoesOnlyToABrokersHostWithTLS(t *testing.T) {
-	kafka := kafkaClient{"a:9092, b:9092", map[string]string{"security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "ssl.truststore.location": "ca.pem"}}
+	kafka := kafkaClient{
+		"a:9092, b:9092", map[string]string{
+			"security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "ssl.truststore.location": "ca.pem",
+		},
+	}
 	for urls, want := range map[string]string{
 		"https://a:8081,https://b": "SASL_INHERIT, ca.pem",
 		"https://ann:pw@a":         ", ca.pem",

@@ -85,7 +85,8 @@ func (s *shareConsumer) printAndAcknowledge(fetches kgo.Fetches, out *bufio.Writ
 func (s *shareConsumer) warnOfRefusals(_ *kgo.Client, results kgo.ShareAckResults) {
 	for _, r := range results {
 		if r.Err != nil {
-			fmt.Fprintf(s.io.Err, "WARN Records of %s-%d could not be acknowledged, and may be delivered again: %s\n", r.Topic, r.Partition, whyNotAcknowledged(r.Err))
+			fmt.Fprintf(s.io.Err, "WARN Records of %s-%d could not be acknowledged, and may be delivered again: %s\n",
+				r.Topic, r.Partition, whyNotAcknowledged(r.Err))
 		}
 	}
 }

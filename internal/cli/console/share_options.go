@@ -15,8 +15,9 @@ type shareFlags struct {
 
 func ShareConsumerCommand() tool.Command {
 	return tool.Command{
-		Name: "console-share-consumer", Script: "kafka-console-share-consumer", Summary: "Print the records of a topic as a member of a share group.",
-		Raw: true, Build: buildShareConsumer,
+		Name: "console-share-consumer", Script: "kafka-console-share-consumer",
+		Summary: "Print the records of a topic as a member of a share group.",
+		Raw:     true, Build: buildShareConsumer,
 	}
 }
 

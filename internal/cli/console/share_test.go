@@ -42,20 +42,26 @@ func answerShare(req kmsg.Request, resp kmsg.Response, note func(string, ...any)
 	case *kmsg.ShareGroupDescribeResponse:
 		switch group := req.(*kmsg.ShareGroupDescribeRequest).GroupIDs[0]; group {
 		case "other":
-			r.Groups = []kmsg.ShareGroupDescribeResponseGroup{{GroupID: group, ErrorCode: kerr.GroupIDNotFound.Code, ErrorMessage: new("Group other is not a share group.")}}
+			r.Groups = []kmsg.ShareGroupDescribeResponseGroup{
+				{GroupID: group, ErrorCode: kerr.GroupIDNotFound.Code, ErrorMessage: new("Group other is not a share group.")},
+			}
 		case "off":
 			r.Groups = []kmsg.ShareGroupDescribeResponseGroup{{GroupID: group, ErrorCode: kerr.UnsupportedVersion.Code}}
 		}
 	case *kmsg.ShareGroupHeartbeatResponse:
 		r.MemberEpoch, r.HeartbeatIntervalMillis = 1, 100
-		r.Assignment = &kmsg.ShareGroupHeartbeatResponseAssignment{TopicPartitions: []kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition{{TopicID: id, Partitions: []int32{0}}}}
+		r.Assignment = &kmsg.ShareGroupHeartbeatResponseAssignment{
+			TopicPartitions: []kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition{{TopicID: id, Partitions: []int32{0}}},
+		}
 	case *kmsg.ShareFetchResponse:
 		if fetch := req.(*kmsg.ShareFetchRequest); fetch.ShareSessionEpoch != 0 {
 			for _, t := range fetch.Topics {
 				for _, b := range t.Partitions[0].AcknowledgementBatches {
 					acknowledged(b.FirstOffset, b.LastOffset, b.AcknowledgeTypes)
 				}
-				r.Topics = append(r.Topics, kmsg.ShareFetchResponseTopic{TopicID: id, Partitions: []kmsg.ShareFetchResponseTopicPartition{kmsg.NewShareFetchResponseTopicPartition()}})
+				r.Topics = append(r.Topics, kmsg.ShareFetchResponseTopic{
+					TopicID: id, Partitions: []kmsg.ShareFetchResponseTopicPartition{kmsg.NewShareFetchResponseTopicPartition()},
+				})
 			}
 			return
 		}
@@ -68,7 +74,9 @@ func answerShare(req kmsg.Request, resp kmsg.Response, note func(string, ...any)
 			for _, b := range t.Partitions[0].AcknowledgementBatches {
 				acknowledged(b.FirstOffset, b.LastOffset, b.AcknowledgeTypes)
 			}
-			r.Topics = append(r.Topics, kmsg.ShareAcknowledgeResponseTopic{TopicID: id, Partitions: []kmsg.ShareAcknowledgeResponseTopicPartition{{}}})
+			r.Topics = append(r.Topics, kmsg.ShareAcknowledgeResponseTopic{
+				TopicID: id, Partitions: []kmsg.ShareAcknowledgeResponseTopicPartition{{}},
+			})
 		}
 	}
 }
@@ -78,7 +86,8 @@ const allJobs = "--topic jobs --timeout-ms 20000 --max-messages 3 "
 func TestShareConsumerAcknowledgesAsItsOptionsSpecify(t *testing.T) {
 	const shorts = allJobs + "--value-deserializer org.apache.kafka.common.serialization.ShortDeserializer "
 	tooltest.RunCases(t, ShareConsumerCommand(), answerShare, []tooltest.Case{
-		{Args: "--topic jobs --timeout-ms 20000 --max-messages 1 --property print.delivery=true", Out: "Delivery:4\taa\n", Changes: "accept 0; release 1; release 2"},
+		{Args: "--topic jobs --timeout-ms 20000 --max-messages 1 --property print.delivery=true",
+			Out: "Delivery:4\taa\n", Changes: "accept 0; release 1; release 2"},
 		{Args: allJobs + "--release", Out: "aa\nb\ncc\n", Changes: "release 0; release 1; release 2"},
 		{Args: allJobs + "--reject", Out: "aa\nb\ncc\n", Changes: "reject 0; reject 1; reject 2"},
 		{Args: shorts, Code: 1, Out: "24929\n", Err: "jobs-0 offset 1", Changes: "accept 0; release 1; release 2"},
@@ -104,7 +113,8 @@ type closedOutput struct{}
 func (closedOutput) Write([]byte) (int, error) { return 0, os.ErrClosed }
 
 func TestShareConsumerReleasesWhatItCannotWrite(t *testing.T) {
-	tooltest.RunCases(t, shareConsumerWith(closedOutput{}), answerShare, []tooltest.Case{{Args: allJobs, Err: "Unable to write", Changes: "release 0; release 1; release 2"}})
+	tooltest.RunCases(t, shareConsumerWith(closedOutput{}), answerShare,
+		[]tooltest.Case{{Args: allJobs, Err: "Unable to write", Changes: "release 0; release 1; release 2"}})
 }
 
 // slowOutput counts the fetches that arrive while it writes.

@@ -8,7 +8,8 @@ import (
 	"gregor/internal/cli/tooltest"
 )
 
-// A collision of upper and lower case is reported in the same way, but needs a file system that ignores case.
+// A collision of upper and lower case is reported in the same way, but needs a file system that
+// ignores case.
 func TestProducerNamesTheTopicThatANewOneCollidesWith(t *testing.T) {
 	b, err := gregor.Start(t.Context(), gregor.Config{})
 	if err != nil {

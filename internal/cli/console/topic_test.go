@@ -15,8 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A proxy whose broker is away also resets connections, so the tool goes on waiting. But it says that a login may be missing,
-// also if the first connection was closed, which holds the warning back for a moment.
+// A proxy whose broker is away also resets connections, so the tool goes on waiting. But it says
+// that a login may be missing, also if the first connection was closed, which holds the warning
+// back for a moment.
 func TestWaitForTopicExplainsResets(t *testing.T) {
 	for _, closedFirst := range []bool{false, true} {
 		var dialed atomic.Bool

@@ -141,7 +141,8 @@ func (b *bitnami) refuseCommands() error {
 	return nil
 }
 
-// bitnamiKey maps KAFKA_CFG_A_B to a.b. The names SASL_SSL and SASL_PLAINTEXT of listeners keep their underscore.
+// bitnamiKey maps KAFKA_CFG_A_B to a.b. The names SASL_SSL and SASL_PLAINTEXT of listeners keep
+// their underscore.
 func bitnamiKey(variable string) string {
 	key := dotted(strings.TrimPrefix(variable, bitnamiPrefix))
 	return strings.NewReplacer("sasl.ssl", "sasl_ssl", "sasl.plaintext", "sasl_plaintext").Replace(key)
@@ -202,7 +203,8 @@ func (b *bitnami) require(key, value, variable string) error {
 	return nil
 }
 
-// addFile adds a mounted server.properties. It wins over the variables, because Bitnami's image then ignores them.
+// addFile adds a mounted server.properties. It wins over the variables, because Bitnami's image
+// then ignores them.
 func (b *bitnami) addFile() error {
 	path := b.find("server.properties")
 	if path == "" {

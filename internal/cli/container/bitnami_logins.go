@@ -30,8 +30,12 @@ type logins struct {
 
 func (b *bitnami) readLogins() (logins, error) {
 	l := logins{
-		broker:     user{cmp.Or(b.env["KAFKA_INTER_BROKER_USER"], "user"), b.env["KAFKA_INTER_BROKER_PASSWORD"], "KAFKA_INTER_BROKER_PASSWORD"},
-		controller: user{cmp.Or(b.env["KAFKA_CONTROLLER_USER"], "controller_user"), b.env["KAFKA_CONTROLLER_PASSWORD"], "KAFKA_CONTROLLER_PASSWORD"},
+		broker: user{
+			cmp.Or(b.env["KAFKA_INTER_BROKER_USER"], "user"), b.env["KAFKA_INTER_BROKER_PASSWORD"], "KAFKA_INTER_BROKER_PASSWORD",
+		},
+		controller: user{
+			cmp.Or(b.env["KAFKA_CONTROLLER_USER"], "controller_user"), b.env["KAFKA_CONTROLLER_PASSWORD"], "KAFKA_CONTROLLER_PASSWORD",
+		},
 	}
 	names := splitList(cmp.Or(b.env["KAFKA_BROKER_USER"], b.env["KAFKA_CLIENT_USERS"]))
 	passwords := splitList(cmp.Or(b.env["KAFKA_BROKER_PASSWORD"], b.env["KAFKA_CLIENT_PASSWORDS"]))
@@ -57,8 +61,9 @@ func (b *bitnami) addLogins() error {
 	secured := slices.DeleteFunc(b.listeners(), func(l listener) bool { return !l.usesSASL() })
 	forClients := slices.ContainsFunc(secured, func(l listener) bool { return !b.isController(l) })
 	if len(users.clients) > 0 && !forClients && !b.isOnlyController() {
-		return errors.New("KAFKA_CLIENT_USERS has users, but no listener asks for a login, so everybody would get in: give a listener the " +
-			"protocol SASL_SSL or SASL_PLAINTEXT in KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP, or remove the users")
+		return errors.New(
+			"KAFKA_CLIENT_USERS has users, but no listener asks for a login, so everybody would get in: give a listener the " +
+				"protocol SASL_SSL or SASL_PLAINTEXT in KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP, or remove the users")
 	}
 	hasJAASFile := b.useJAASFile()
 	if len(secured) > 0 && !b.hasFile {
@@ -119,7 +124,8 @@ func (b *bitnami) addListenerLogins(l listener, users logins, hasJAASFile bool) 
 		own, accepted = users.controller, nil
 		ownMechanism = strings.TrimSpace(b.Properties["sasl.mechanism.controller.protocol"])
 		if ownMechanism == "" && own.password != "" {
-			return errors.New("KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL is not set: set it to PLAIN, so that KAFKA_CONTROLLER_PASSWORD is used")
+			return errors.New(
+				"KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL is not set: set it to PLAIN, so that KAFKA_CONTROLLER_PASSWORD is used")
 		}
 		if ownMechanism != "" && !b.hasFile {
 			b.setDefault(l.prefix()+"sasl.enabled.mechanisms", ownMechanism, "")
@@ -137,16 +143,19 @@ func (b *bitnami) addListenerLogins(l listener, users logins, hasJAASFile bool) 
 	if b.find(jaasFile) != "" || hasJAASFile && len(accepted) == 0 {
 		return nil
 	}
-	for _, mechanism := range splitList(cmp.Or(b.Properties[l.prefix()+"sasl.enabled.mechanisms"], b.Properties["sasl.enabled.mechanisms"])) {
+	for _, mechanism := range splitList(cmp.Or(b.Properties[l.prefix()+"sasl.enabled.mechanisms"],
+		b.Properties["sasl.enabled.mechanisms"])) {
 		key := l.prefix() + strings.ToLower(mechanism) + ".sasl.jaas.config"
 		if b.Properties[key] != "" || mechanism != sasl.Plain && !isScram(mechanism) {
 			continue
 		}
 		if mechanism == ownMechanism && own.password == "" {
-			return fmt.Errorf("%s is not set, but the nodes log in at listener %s: set it; there is no default password", own.variable, l.name)
+			return fmt.Errorf("%s is not set, but the nodes log in at listener %s: set it; there is no default password",
+				own.variable, l.name)
 		}
 		if len(accepted) == 0 && mechanism == sasl.Plain {
-			b.warn("KAFKA_CLIENT_USERS", "nobody can log in with PLAIN at listener "+l.name+": there is no default user; set this variable and KAFKA_CLIENT_PASSWORDS")
+			b.warn("KAFKA_CLIENT_USERS", "nobody can log in with PLAIN at listener "+l.name+
+				": there is no default user; set this variable and KAFKA_CLIENT_PASSWORDS")
 		}
 		b.set(key, loginModule(mechanism, own, accepted), "KAFKA_CLIENT_USERS")
 	}

@@ -9,13 +9,15 @@ import (
 
 const clientAuthVariable = "KAFKA_TLS_CLIENT_AUTH"
 
-// addStores adds the mounted certificates. Unlike Apache Kafka, Bitnami's image requires certificates of clients by default.
+// addStores adds the mounted certificates. Unlike Apache Kafka, Bitnami's image requires
+// certificates of clients by default.
 func (b *bitnami) addStores() error {
 	if err := b.addClientAuth(); err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(b.listeners(), listener.usesTLS) {
-		b.warnUnused("no listener has the protocol SSL or SASL_SSL", "KAFKA_TLS_TYPE", "KAFKA_TLS_TRUSTSTORE_FILE", "KAFKA_CERTIFICATE_PASSWORD")
+		b.warnUnused("no listener has the protocol SSL or SASL_SSL",
+			"KAFKA_TLS_TYPE", "KAFKA_TLS_TRUSTSTORE_FILE", "KAFKA_CERTIFICATE_PASSWORD")
 		return nil
 	}
 	kind, err := b.oneOf("KAFKA_TLS_TYPE", "JKS", "PEM")
@@ -58,11 +60,13 @@ func (b *bitnami) addClientAuth() error {
 			err = b.addAuth("ssl.client.auth", auth, variable)
 		case i >= 0:
 			err = b.addAuth(secured[i].prefix()+"ssl.client.auth", auth, variable)
-		case auth != "required" || b.isOnlyController() || slices.ContainsFunc(ofOtherNodes, func(l listener) bool { return isFor(l) && l.usesTLS() }):
+		case auth != "required" || b.isOnlyController() ||
+			slices.ContainsFunc(ofOtherNodes, func(l listener) bool { return isFor(l) && l.usesTLS() }):
 			b.warnUnused("this node has no such listener with TLS", variable)
 		default:
 			return fmt.Errorf("%s requires certificates, but there is no such listener with TLS: give a listener NAME the protocol SSL in "+
-				"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP and set %s or KAFKA_TLS_NAME_CLIENT_AUTH, or remove the variable", variable, clientAuthVariable)
+				"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP and set %s or KAFKA_TLS_NAME_CLIENT_AUTH, or remove the variable",
+				variable, clientAuthVariable)
 		}
 		if err != nil {
 			return err
@@ -92,7 +96,9 @@ func (b *bitnami) isOnlyController() bool {
 // globally or with the listener's prefix.
 func (b *bitnami) setsAny(needs func(listener) bool, keys ...string) bool {
 	return !slices.ContainsFunc(b.listeners(), func(l listener) bool {
-		return needs(l) && !slices.ContainsFunc(keys, func(key string) bool { return b.Properties[key] != "" || b.Properties[l.prefix()+key] != "" })
+		return needs(l) && !slices.ContainsFunc(keys, func(key string) bool {
+			return b.Properties[key] != "" || b.Properties[l.prefix()+key] != ""
+		})
 	})
 }
 
@@ -167,5 +173,6 @@ func (b *bitnami) trustStore(variable, file string) string {
 }
 
 func notMounted(file, otherwise string) error {
-	return fmt.Errorf("the variables of Bitnami's image ask for TLS, but %s is missing: mount it in %s/certs, %s", file, bitnamiConfigDir, otherwise)
+	return fmt.Errorf("the variables of Bitnami's image ask for TLS, but %s is missing: mount it in %s/certs, %s",
+		file, bitnamiConfigDir, otherwise)
 }

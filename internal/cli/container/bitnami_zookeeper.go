@@ -46,7 +46,8 @@ func (b *bitnami) addZooKeeperStores() error {
 			return err
 		}
 	}
-	trusted := cmp.Or(b.Properties["zookeeper.ssl.truststore.location"], b.trustStore("KAFKA_ZOOKEEPER_TLS_TRUSTSTORE_FILE", "zookeeper.truststore"+extension))
+	trusted := cmp.Or(b.Properties["zookeeper.ssl.truststore.location"],
+		b.trustStore("KAFKA_ZOOKEEPER_TLS_TRUSTSTORE_FILE", "zookeeper.truststore"+extension))
 	if trusted == "" {
 		return notMounted("zookeeper.truststore"+extension, "or set KAFKA_ZOOKEEPER_TLS_TRUSTSTORE_FILE")
 	}

@@ -70,7 +70,8 @@ func (s *Settings) requireCertificates() {
 		if variable != "" && misspelled != l.prefix()+key && strings.EqualFold(strings.TrimSpace(s.Properties[misspelled]), "required") {
 			s.setDefault(l.prefix()+key, "required", variable)
 			delete(s.Properties, misspelled)
-			s.warn(variable, "listener "+l.name+" requires certificates, although Apache Kafka's image ignores this spelling; write __ for _ and ___ for - in the name of a listener")
+			s.warn(variable, "listener "+l.name+
+				" requires certificates, although Apache Kafka's image ignores this spelling; write __ for _ and ___ for - in the name of a listener")
 		}
 	}
 }
@@ -84,7 +85,9 @@ func (s *Settings) refusePlaintext(env map[string]string) error {
 	}
 	for _, l := range s.listeners() {
 		if !l.usesTLS() && !l.usesSASL() && !s.isController(l) {
-			return fmt.Errorf("%s is not yes, but listener %s has neither TLS nor a login; give it the protocol SSL, SASL_SSL or SASL_PLAINTEXT", variable, l.name)
+			return fmt.Errorf(
+				"%s is not yes, but listener %s has neither TLS nor a login; give it the protocol SSL, SASL_SSL or SASL_PLAINTEXT",
+				variable, l.name)
 		}
 	}
 	return nil

@@ -53,7 +53,12 @@ func Read(environ []string, root string) (*Settings, error) {
 	if err := readFileVariables(env, root); err != nil {
 		return nil, err
 	}
-	s := &Settings{Properties: map[string]string{}, variables: map[string]string{}, root: root, LogLevel: logLevel(env["KAFKA_LOG4J_ROOT_LOGLEVEL"])}
+	s := &Settings{
+		Properties: map[string]string{},
+		variables:  map[string]string{},
+		root:       root,
+		LogLevel:   logLevel(env["KAFKA_LOG4J_ROOT_LOGLEVEL"]),
+	}
 	mounted, err := config.ReadProperties(filepath.Join(root, mountedDir, "server.properties"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err

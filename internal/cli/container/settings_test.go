@@ -19,24 +19,33 @@ func TestSettingsComeFromVariablesAndMountedFiles(t *testing.T) {
 			want: pairs{"node.id": "1", "log.dirs": "/tmp/kraft-combined-logs", "heap.opts": ""}, clusterID: defaultClusterID,
 		},
 		"only the registry and the console": {
-			env:  []string{"KAFKA_SCHEMA_REGISTRY_LISTENER=http://:8081", "KAFKA_WEB_CONSOLE=insecure", "SCHEMA_REGISTRY_KAFKASTORE_SECURITY_PROTOCOL=SSL"},
-			want: pairs{registryKey: "http://:8081", "advertised.listeners": "PLAINTEXT://localhost:9092", "log.dirs": "/tmp/kraft-combined-logs"}, clusterID: defaultClusterID,
+			env: []string{
+				"KAFKA_SCHEMA_REGISTRY_LISTENER=http://:8081",
+				"KAFKA_WEB_CONSOLE=insecure", "SCHEMA_REGISTRY_KAFKASTORE_SECURITY_PROTOCOL=SSL",
+			},
+			want: pairs{registryKey: "http://:8081", "advertised.listeners": "PLAINTEXT://localhost:9092",
+				"log.dirs": "/tmp/kraft-combined-logs"}, clusterID: defaultClusterID,
 		},
 		"only metrics": {env: []string{"KAFKA_WEB_LISTENER=http://:8092"}, want: pairs{"node.id": "", "log.dirs": "/tmp/kafka-logs"}},
 		"the registry and another setting": {
-			env: []string{"KAFKA_SCHEMA_REGISTRY_LISTENER=http://:8081", "KAFKA_NODE_ID=2"}, want: pairs{"node.id": "2", "process.roles": ""},
+			env:  []string{"KAFKA_SCHEMA_REGISTRY_LISTENER=http://:8081", "KAFKA_NODE_ID=2"},
+			want: pairs{"node.id": "2", "process.roles": ""},
 		},
 		"names and values": {
-			env:  []string{"KAFKA_A_B__C___D=x=ü", "KAFKA_CONTINUED=a \\\n  b\n", `KAFKA_ESCAPED=a\\b\nc`, "KAFKA_LINES=a\nnode.id=2"},
-			want: pairs{"a.b_c-d": "x=ü", "continued": "a b", "escaped": "a\\b\nc", "lines": "a\nnode.id=2", "node.id": "", "log.dirs": "/tmp/kafka-logs"},
+			env: []string{"KAFKA_A_B__C___D=x=ü", "KAFKA_CONTINUED=a \\\n  b\n", `KAFKA_ESCAPED=a\\b\nc`, "KAFKA_LINES=a\nnode.id=2"},
+			want: pairs{
+				"a.b_c-d": "x=ü", "continued": "a b", "escaped": "a\\b\nc",
+				"lines": "a\nnode.id=2", "node.id": "", "log.dirs": "/tmp/kafka-logs",
+			},
 		},
 		"listeners from the advertised ones": {
 			env:  []string{"KAFKA_ADVERTISED_LISTENERS=A://kafka:1,B://[::1]:2", "KAFKA_LISTENERS="},
 			want: pairs{"listeners": "A://0.0.0.0:1,B://0.0.0.0:2"},
 		},
 		"variables win over the file": {
-			env: []string{"KAFKA_NODE_ID=2", "CLUSTER_ID=mine"}, files: pairs{"mnt/shared/config/server.properties": "\ufefflog.dir=/d\r\nnode.id=1"},
-			want: pairs{"node.id": "2", "log.dir": "/d", "log.dirs": ""}, clusterID: "mine",
+			env:   []string{"KAFKA_NODE_ID=2", "CLUSTER_ID=mine"},
+			files: pairs{"mnt/shared/config/server.properties": "\ufefflog.dir=/d\r\nnode.id=1"},
+			want:  pairs{"node.id": "2", "log.dir": "/d", "log.dirs": ""}, clusterID: "mine",
 		},
 		"secrets": {
 			env:   []string{"KAFKA_SSL_KEYSTORE_FILENAME=k", "KAFKA_SSL_KEY_CREDENTIALS=p"},
@@ -70,7 +79,9 @@ func TestErrorsNameTheVariable(t *testing.T) {
 }
 
 func TestProtectionsOfConfluentsRegistryAreRefused(t *testing.T) {
-	for name, value := range map[string]string{"SCHEMA_REGISTRY_AUTHENTICATION_METHOD": "BASIC", "SCHEMA_REGISTRY_LISTENERS": "https://:8081"} {
+	for name, value := range map[string]string{
+		"SCHEMA_REGISTRY_AUTHENTICATION_METHOD": "BASIC", "SCHEMA_REGISTRY_LISTENERS": "https://:8081",
+	} {
 		_, err := Read([]string{name + "=" + value, "KAFKA_SCHEMA_REGISTRY_LISTENER=http://:8081"}, t.TempDir())
 		if err == nil || !strings.HasPrefix(err.Error(), name) {
 			t.Errorf("%s: got %v, want an error with its name", name, err)

@@ -58,8 +58,9 @@ func (v zooKeeperVariable) setIn(env map[string]string) string {
 func refuseZooKeeperImage(env map[string]string) error {
 	for _, v := range zooKeeperVariables {
 		if name := v.setIn(env); name != "" {
-			return fmt.Errorf("%s is a variable of a ZooKeeper image, but this command starts a broker: mount a zookeeper.properties with %s, "+
-				"and run gregor zookeeper-server-start FILE", name, v.instead)
+			return fmt.Errorf(
+				"%s is a variable of a ZooKeeper image, but this command starts a broker: mount a zookeeper.properties with %s, "+
+					"and run gregor zookeeper-server-start FILE", name, v.instead)
 		}
 	}
 	return nil
@@ -75,7 +76,9 @@ func CheckZooKeeper(environ []string, has ZooKeeperProtection) error {
 	given := map[protection]bool{noProtection: true, encryption: has.TLS, login: has.Logins, requiredLogin: has.RequiresLogin}
 	for _, v := range zooKeeperVariables {
 		if name := v.setIn(env); name != "" && !given[v.asksFor] {
-			return fmt.Errorf("%s asks for protection, but the variables of ZooKeeper's images are not read: set %s in the properties, or remove the variable", name, v.instead)
+			return fmt.Errorf(
+				"%s asks for protection, but the variables of ZooKeeper's images are not read: set %s in the properties, or remove the variable",
+				name, v.instead)
 		}
 	}
 	return nil

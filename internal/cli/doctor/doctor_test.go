@@ -22,7 +22,8 @@ import (
 	"gregor/internal/cli/tooltest"
 )
 
-// startBroker starts a healthy broker with this web.listener. change, if not nil, gets each response.
+// startBroker starts a healthy broker with this web.listener. change, if not nil, gets each
+// response.
 func startBroker(t *testing.T, web string, change func(kmsg.Response)) string {
 	return tooltest.Broker(t, func(_ kmsg.Request, resp kmsg.Response) {
 		switch r := resp.(type) {
@@ -48,7 +49,8 @@ func startBroker(t *testing.T, web string, change func(kmsg.Response)) string {
 }
 
 func healthyPages(w http.ResponseWriter, r *http.Request) {
-	fmt.Fprintf(w, "# %s\nprocess_open_fds 9\nprocess_max_fds 1e+06\ngregor_time_seconds %f\n", r.URL.Path, float64(time.Now().UnixMilli())/1000)
+	fmt.Fprintf(w, "# %s\nprocess_open_fds 9\nprocess_max_fds 1e+06\ngregor_time_seconds %f\n",
+		r.URL.Path, float64(time.Now().UnixMilli())/1000)
 }
 
 func startWeb(t *testing.T, pages http.HandlerFunc) string {
@@ -90,7 +92,8 @@ func TestMissingPermissionIsReported(t *testing.T) {
 			r.ErrorCode, r.Topics = denied, nil
 		}
 	})
-	checks := strings.Fields("quorum health problems offline-partitions replicas min-insync-replicas disks groups transactions settings clocks file-limits")
+	checks := strings.Fields(
+		"quorum health problems offline-partitions replicas min-insync-replicas disks groups transactions settings clocks file-limits")
 	expect(t, 0, strings.Join(checks, " not checked, ")+" not checked", addr)
 }
 
@@ -115,7 +118,9 @@ func TestHTTPSNeedsATrustedCertificate(t *testing.T) {
 	addr := startBroker(t, s.URL, nil)
 	expect(t, 0, withoutWeb, addr) // the certificate is not trusted
 	certificate := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}))
-	dir := tooltest.WriteFiles(t, map[string]string{"client": "ssl.truststore.type=PEM\nssl.truststore.certificates=" + strings.ReplaceAll(certificate, "\n", `\n`)})
+	dir := tooltest.WriteFiles(t, map[string]string{
+		"client": "ssl.truststore.type=PEM\nssl.truststore.certificates=" + strings.ReplaceAll(certificate, "\n", `\n`),
+	})
 	expect(t, 0, "", addr, "--command-config", filepath.Join(dir, "client"))
 }
 
@@ -134,7 +139,8 @@ func TestUnresponsiveServerIsReported(t *testing.T) {
 func TestBundleIsSavedToAFile(t *testing.T) {
 	addr, path := startBroker(t, startWeb(t, healthyPages), nil), filepath.Join(t.TempDir(), "b.zip")
 	expect(t, 0, "", addr, "--bundle", path, "--strict")
-	if code, _, errs := tooltest.Run(t, Command(), "", "--bootstrap-server", addr, "--bundle", path); code != 1 || !strings.Contains(errs, "exists") {
+	if code, _, errs := tooltest.Run(t, Command(), "", "--bootstrap-server", addr, "--bundle", path); code != 1 ||
+		!strings.Contains(errs, "exists") {
 		t.Errorf("a second bundle of the same name: exit code %d, %s", code, errs)
 	}
 	archive, err := zip.OpenReader(path)
@@ -151,7 +157,8 @@ func TestBundleIsSavedToAFile(t *testing.T) {
 		t.Errorf("%d files, want %d", len(archive.File), len(want))
 	}
 	for name, part := range want {
-		if data, err := fs.ReadFile(archive, name); err != nil || !strings.Contains(string(data), part) || strings.Contains(string(data), "hunter2") {
+		if data, err := fs.ReadFile(archive, name); err != nil ||
+			!strings.Contains(string(data), part) || strings.Contains(string(data), "hunter2") {
 			t.Errorf("%s must have %q and no secret: %v\n%s", name, part, err, data)
 		}
 	}

@@ -47,7 +47,8 @@ func build(flags *tool.Flags) tool.Action {
 	o := &options{Flags: flags, connection: client.NewConnection(flags)}
 	o.interval = o.Int("interval-ms", "ms", "The time between the two samples that show stuck groups and growing disks.").Default("10000")
 	o.timeout = o.Int("timeout-ms", "ms", "How long to wait for each answer.").Default("5000")
-	o.bundle = o.String("bundle", "file.zip", "Also write a new zip file with findings, metadata, settings without secrets, metrics, logs and profiles.")
+	o.bundle = o.String("bundle", "file.zip",
+		"Also write a new zip file with findings, metadata, settings without secrets, metrics, logs and profiles.")
 	o.strict = o.Switch("strict", "Exit with 4 instead of 0 if something was not checked.")
 	o.Output()
 	return o.run

@@ -21,7 +21,8 @@ func reporting(t *testing.T, problems ...health.Tally) string {
 
 func TestProblemOfANewerBrokerIsReported(t *testing.T) {
 	addr := reporting(t, health.Tally{
-		Kind: "unheard_of", Severity: health.Error, Summary: "It is\x1b[2J new.", Count: 30, Examples: []health.Example{{Detail: "one\nline"}},
+		Kind: "unheard_of", Severity: health.Error, Summary: "It is\x1b[2J new.",
+		Count: 30, Examples: []health.Example{{Detail: "one\nline"}},
 	})
 	code, out, _ := tooltest.Run(t, Command(), "", "--bootstrap-server", addr, "--interval-ms", "1")
 	if code != exitError || !strings.Contains(out, "30 in all") || strings.Contains(out, "\x1b") || strings.Contains(out, "\nline") {

@@ -69,14 +69,21 @@ func fieldDecoder(class string) (func([]byte) (string, error), error) {
 			return strconv.FormatInt(int64(binary.BigEndian.Uint64(b)), 10), nil
 		}, nil
 	}
-	return nil, fmt.Errorf("Unknown decoder %s. Java classes cannot be loaded: use StringDecoder, DefaultDecoder (prints hex), IntegerDecoder or LongDecoder of org.apache.kafka.tools.api.", class) //nolint:staticcheck // shown to the user as it is
+	//nolint:staticcheck // shown to the user as it is
+	return nil, fmt.Errorf(
+		"Unknown decoder %s. Java classes cannot be loaded: use StringDecoder, DefaultDecoder (prints hex), IntegerDecoder or LongDecoder of org.apache.kafka.tools.api.",
+		class)
 }
 
 func metadataDecoder(r record.Record) (key, payload *dumpedText, err error) {
 	// Every metadata record starts with frame version 1. For anything else, print Kafka's error
 	// message.
 	if frame, n := binary.Uvarint(r.Value); n > 0 && frame != 1 {
-		return nil, &dumpedText{text: fmt.Sprintf("Error at %d, skipping. Could not deserialize metadata record due to unknown frame version %d(only frame version 1 is supported)", r.Offset, frame)}, nil
+		return nil, &dumpedText{
+			text: fmt.Sprintf(
+				"Error at %d, skipping. Could not deserialize metadata record due to unknown frame version %d(only frame version 1 is supported)",
+				r.Offset, frame),
+		}, nil
 	}
 	v, err := metadata.Parse(r.Value)
 	if err != nil {
@@ -114,7 +121,8 @@ func shareStateDecoder() *coordinatorDecoder {
 
 func (d *coordinatorDecoder) decode(r record.Record) (key, payload *dumpedText, err error) {
 	if r.Key == nil {
-		return nil, nil, fmt.Errorf("Failed to decode message at offset %d using %s decoder (message had a missing key)", r.Offset, d.topic) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return nil, nil, fmt.Errorf("Failed to decode message at offset %d using %s decoder (message had a missing key)", r.Offset, d.topic)
 	}
 	decoded, err := d.types.Decode(r.Key, r.Value)
 	switch {

@@ -20,7 +20,9 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 		return err
 	}
 	printData := false
-	for _, g := range []*tool.Flag{f.printData, f.offsets, f.transactions, f.metadata, f.remoteMetadata, f.shareState, f.keyDecoder, f.valueDecoder} {
+	for _, g := range []*tool.Flag{
+		f.printData, f.offsets, f.transactions, f.metadata, f.remoteMetadata, f.shareState, f.keyDecoder, f.valueDecoder,
+	} {
 		printData = printData || g.Seen()
 	}
 	out := bufio.NewWriterSize(io.Out, 64<<10)

@@ -36,16 +36,24 @@ const segmentZero = "00000000000000000000"
 func TestDumpLogPrintsKafkasLines(t *testing.T) {
 	txn := "txn-0/" + segmentZero
 	for name, args := range map[string][]string{
-		"txn":      {"--print-data-log", "--files", dumpFiles(txn+".log", txn+".index", txn+".timeindex", txn+".txnindex", "txn-0/00000000000000000024.snapshot")},
-		"shallow":  {"--files", dumpFiles(txn + ".log"), "--max-bytes", "500"},
-		"bare":     {"--files", dumpFiles(txn + ".log"), "--print-data-log", "--skip-record-metadata"},
-		"offsets":  {"--offsets-decoder", "--files", dumpFiles("offsets-0/"+segmentZero+".log", "offsets-0/"+segmentZero+".index", "offsets-0/"+segmentZero+".timeindex")},
-		"share":    {"--share-group-state-decoder", "--files", dumpFiles("share-0/" + segmentZero + ".log")},
-		"state":    {"--transaction-log-decoder", "--files", dumpFiles("state-0/" + segmentZero + ".log")},
-		"metadata": {"--cluster-metadata-decoder", "--files", dumpFiles("metadata-0/"+segmentZero+".log", "metadata-0/bootstrap.checkpoint")},
-		"old":      {"--print-data-log", "--files", dumpFiles("old-0/00000000000000000100.log")},
-		"unknown":  {"--files", "README.nothing"},
-		"sanity":   {"--index-sanity-check", "--files", dumpFiles(txn+".index", txn+".timeindex")},
+		"txn": {
+			"--print-data-log", "--files", dumpFiles(txn+".log", txn+".index",
+				txn+".timeindex", txn+".txnindex", "txn-0/00000000000000000024.snapshot"),
+		},
+		"shallow": {"--files", dumpFiles(txn + ".log"), "--max-bytes", "500"},
+		"bare":    {"--files", dumpFiles(txn + ".log"), "--print-data-log", "--skip-record-metadata"},
+		"offsets": {
+			"--offsets-decoder", "--files", dumpFiles("offsets-0/"+segmentZero+".log",
+				"offsets-0/"+segmentZero+".index", "offsets-0/"+segmentZero+".timeindex"),
+		},
+		"share": {"--share-group-state-decoder", "--files", dumpFiles("share-0/" + segmentZero + ".log")},
+		"state": {"--transaction-log-decoder", "--files", dumpFiles("state-0/" + segmentZero + ".log")},
+		"metadata": {
+			"--cluster-metadata-decoder", "--files", dumpFiles("metadata-0/"+segmentZero+".log", "metadata-0/bootstrap.checkpoint"),
+		},
+		"old":     {"--print-data-log", "--files", dumpFiles("old-0/00000000000000000100.log")},
+		"unknown": {"--files", "README.nothing"},
+		"sanity":  {"--index-sanity-check", "--files", dumpFiles(txn+".index", txn+".timeindex")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			want, err := os.ReadFile("testdata/dumplog/" + name + ".out")
@@ -92,7 +100,8 @@ func sameLines(t *testing.T, got, want string) {
 	}
 }
 
-// writeSegment makes a log of three batches with right indexes in a new directory and returns the files' common stem.
+// writeSegment makes a log of three batches with right indexes in a new directory and returns the
+// files' common stem.
 func writeSegment(t *testing.T) string {
 	t.Helper()
 	stem := filepath.Join(t.TempDir(), segmentZero)
@@ -146,20 +155,25 @@ func TestDumpLogChecksIndexes(t *testing.T) {
 	if padded, errs, code := runDumpLog(t, "--files", files); code != 0 || errs != "" || padded != out {
 		t.Error("padded:", code, errs, padded)
 	}
-	if _, errs, code := runDumpLog(t, "--files", files, "--index-sanity-check"); code != 1 || !strings.Contains(errs, "Corrupt time index found") {
+	if _, errs, code := runDumpLog(t, "--files", files, "--index-sanity-check"); code != 1 ||
+		!strings.Contains(errs, "Corrupt time index found") {
 		t.Error("padded, sanity:", code, errs)
 	}
-	changeFile(t, stem+".index", func(b []byte) []byte { b[11] = 4; return b })                // second entry: offset 4 for 3
-	changeFile(t, stem+".timeindex", func(b []byte) []byte { b[19] = 7; b[24] = 9; return b }) // second: another timestamp; third: far in the future
+	changeFile(t, stem+".index", func(b []byte) []byte { b[11] = 4; return b }) // second entry: offset 4 for 3
+	// second: another timestamp; third: far in the future
+	changeFile(t, stem+".timeindex", func(b []byte) []byte { b[19] = 7; b[24] = 9; return b })
 	changeFile(t, stem+".timeindex", func(b []byte) []byte { b[16] = 1; return b })
 	_, errs, _ := runDumpLog(t, "--files", files)
-	for _, want := range []string{"Mismatches in :", "  Index offset: 4, log offset: 3\n", "Found timestamp mismatch in :", "log timestamp: 1001\n"} {
+	for _, want := range []string{
+		"Mismatches in :", "  Index offset: 4, log offset: 3\n", "Found timestamp mismatch in :", "log timestamp: 1001\n",
+	} {
 		if !strings.Contains(errs, want) {
 			t.Errorf("no %q in %s", want, errs)
 		}
 	}
 	changeFile(t, stem+".index", func(b []byte) []byte { return b[:len(b)-3] })
-	if _, errs, code := runDumpLog(t, "--files", stem+".index", "--index-sanity-check"); code != 1 || !strings.Contains(errs, "nor a multiple of 8") {
+	if _, errs, code := runDumpLog(t, "--files", stem+".index", "--index-sanity-check"); code != 1 ||
+		!strings.Contains(errs, "nor a multiple of 8") {
 		t.Error(code, errs)
 	}
 }
@@ -199,7 +213,8 @@ func TestDamagedSnapshotIsReported(t *testing.T) {
 		"at least 10 bytes":      func(b []byte) []byte { return b[:9] },
 	} {
 		writeFile(t, file, change(bytes.Clone(good)))
-		if out, errs, code := runDumpLog(t, "--files", file); code != 0 || !strings.Contains(errs, want) || strings.Contains(out, "producerId") {
+		if out, errs, code := runDumpLog(t, "--files", file); code != 0 ||
+			!strings.Contains(errs, want) || strings.Contains(out, "producerId") {
 			t.Errorf("%s: exit code %d, %q, %q", want, code, errs, out)
 		}
 	}
@@ -228,7 +243,8 @@ func TestDumpCanBePrintedAsJSON(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &files); err != nil {
 		t.Fatalf("%v in %s", err, out)
 	}
-	if len(files) != 4 || len(files[0].Batches) != 3 || files[0].Batches[1].Records[1].Key != "k" || files[0].Batches[1].Records[1].Payload != nil {
+	if len(files) != 4 || len(files[0].Batches) != 3 || files[0].Batches[1].Records[1].Key != "k" ||
+		files[0].Batches[1].Records[1].Payload != nil {
 		t.Errorf("%+v", files)
 	}
 	if len(files[1].Entries) != 3 || files[1].Entries[2]["offset"] != 5.0 {

@@ -15,7 +15,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// offsetIndex is the content of an .index file. Trailing bytes that do not fill an entry are ignored.
+// offsetIndex is the content of an .index file. Trailing bytes that do not fill an entry are
+// ignored.
 type offsetIndex struct {
 	base int64
 	b    []byte
@@ -52,11 +53,16 @@ func (x offsetIndex) sanityCheck(file string) error {
 		// Entries are relative to the base offset, so this check rarely fails. It mirrors Kafka's
 		// check.
 		if last, _ := x.entry(n - 1); last < x.base {
-			return fmt.Errorf("Corrupt index found, index file (%s) has non-zero size but the last offset is %d which is less than the base offset %d", file, last, x.base) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return fmt.Errorf(
+				"Corrupt index found, index file (%s) has non-zero size but the last offset is %d which is less than the base offset %d",
+				file, last, x.base)
 		}
 	}
 	if len(x.b)%logfile.OffsetEntrySize != 0 {
-		return fmt.Errorf("Index file %s is corrupt, found %d bytes which is neither positive nor a multiple of %d", file, len(x.b), logfile.OffsetEntrySize) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return fmt.Errorf("Index file %s is corrupt, found %d bytes which is neither positive nor a multiple of %d",
+			file, len(x.b), logfile.OffsetEntrySize)
 	}
 	return nil
 }
@@ -113,7 +119,8 @@ func lastOffsetAt(log string, position, maxSize int64) (int64, error) {
 	defer r.close()
 	raw, err := r.next()
 	if errors.Is(err, io.EOF) {
-		return 0, fmt.Errorf("no whole batch at position %d of %s within %d bytes: if batches are larger, raise --max-message-size", position, log, maxSize)
+		return 0, fmt.Errorf("no whole batch at position %d of %s within %d bytes: if batches are larger, raise --max-message-size",
+			position, log, maxSize)
 	}
 	if err != nil {
 		return 0, err
@@ -143,11 +150,16 @@ func (d *dumper) dumpTimeIndex(file string) error {
 		if entries > 0 {
 			first, _ := entry(0)
 			if last, _ := entry(entries - 1); last < first {
-				return fmt.Errorf("Corrupt time index found, time index file (%s) has non-zero size but the last timestamp is %d which is less than the first timestamp %d", file, last, first) //nolint:staticcheck // Kafka's words
+				//nolint:staticcheck // Kafka's words
+				return fmt.Errorf(
+					"Corrupt time index found, time index file (%s) has non-zero size but the last timestamp is %d which is less than the first timestamp %d",
+					file, last, first)
 			}
 		}
 		if len(b)%logfile.TimeEntrySize != 0 {
-			return fmt.Errorf("Time index file %s is corrupt, found %d bytes which is neither positive nor a multiple of %d", file, len(b), logfile.TimeEntrySize) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return fmt.Errorf("Time index file %s is corrupt, found %d bytes which is neither positive nor a multiple of %d",
+				file, len(b), logfile.TimeEntrySize)
 		}
 		d.print.title(file + " passed sanity check.")
 		return nil
@@ -241,8 +253,8 @@ func (d *dumper) dumpTransactions(file string) error {
 	return nil
 }
 
-// dumpProducers prints a .snapshot file: the state of the producers at the segment's start. As in Kafka, a corrupt one is
-// reported but is not a failure: a broker rebuilds it from the log.
+// dumpProducers prints a .snapshot file: the state of the producers at the segment's start. As in
+// Kafka, a corrupt one is reported but is not a failure: a broker rebuilds it from the log.
 func (d *dumper) dumpProducers(file string) error {
 	b, err := os.ReadFile(file)
 	if err != nil {
@@ -260,11 +272,13 @@ func (d *dumper) dumpSnapshot(b []byte) error {
 		return fmt.Errorf("a producer snapshot has at least %d bytes, not %d", head, len(b))
 	}
 	if version := int16(binary.BigEndian.Uint16(b)); version != 1 && version != 2 {
-		return fmt.Errorf("Snapshot contained an unknown file version %d", version) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return fmt.Errorf("Snapshot contained an unknown file version %d", version)
 	}
 	stored, computed := binary.BigEndian.Uint32(b[2:]), crc32.Checksum(b[6:], logfile.Castagnoli)
 	if stored != computed {
-		return fmt.Errorf("Snapshot is corrupt (CRC is no longer valid). Stored crc: %d. Computed crc: %d", stored, computed) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return fmt.Errorf("Snapshot is corrupt (CRC is no longer valid). Stored crc: %d. Computed crc: %d", stored, computed)
 	}
 	count := int64(int32(binary.BigEndian.Uint32(b[6:])))
 	b = b[head:]

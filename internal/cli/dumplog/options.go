@@ -32,15 +32,19 @@ func buildDumpLog(flags *tool.Flags) tool.Action {
 	}
 	f := &options{Flags: flags}
 	const stringDecoder = "org.apache.kafka.tools.api.StringDecoder"
-	f.files = f.String("files", "file1,file2,...", "The data and index files to dump: .log, .checkpoint, .index, .timeindex, .snapshot, .txnindex.").Required()
+	f.files = f.String("files", "file1,file2,...",
+		"The data and index files to dump: .log, .checkpoint, .index, .timeindex, .snapshot, .txnindex.").Required()
 	f.printData = f.Switch("print-data-log", "Print the records' contents. Set by every decoder option.")
 	f.deep = f.Switch("deep-iteration", "Open every batch and print its records. Set by --print-data-log.")
 	f.skipMetadata = f.Switch("skip-record-metadata", "Skip metadata when printing records. This flag also skips control records.")
 	f.verifyOnly = f.Switch("verify-index-only", "Verify an index without printing its content.")
-	f.sanityOnly = f.Switch("index-sanity-check", "Only make the check that a broker makes when it starts to see whether an index needs to be rebuilt.")
+	f.sanityOnly = f.Switch("index-sanity-check",
+		"Only make the check that a broker makes when it starts to see whether an index needs to be rebuilt.")
 	f.maxMessageSize = f.Int("max-message-size", "size", "Size of the largest message.").Default("5242880")
 	f.maxBytes = f.Int("max-bytes", "size", "Read at most this many bytes of a .log file.").Default("2147483647")
-	f.keyDecoder = f.String("key-decoder-class", "class", "How to print keys: StringDecoder, IntegerDecoder, LongDecoder or DefaultDecoder of org.apache.kafka.tools.api.").OptionalArg().Default(stringDecoder)
+	f.keyDecoder = f.String("key-decoder-class",
+		"class", "How to print keys: StringDecoder, IntegerDecoder, LongDecoder or DefaultDecoder of org.apache.kafka.tools.api.").
+		OptionalArg().Default(stringDecoder)
 	f.valueDecoder = f.String("value-decoder-class", "class", "How to print values; as for keys.").OptionalArg().Default(stringDecoder)
 	f.offsets = f.Switch("offsets-decoder", "The records are those of __consumer_offsets.")
 	f.transactions = f.Switch("transaction-log-decoder", "The records are those of __transaction_state.")

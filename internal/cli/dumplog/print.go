@@ -73,8 +73,10 @@ func (p *textPrinter) entry(fields []dumpedField) {
 
 func (p *textPrinter) batch(b *dumpedBatch) {
 	if b.Magic >= 2 {
-		fmt.Fprintf(p.w, "baseOffset: %d lastOffset: %d count: %d baseSequence: %d lastSequence: %d producerId: %d producerEpoch: %d partitionLeaderEpoch: %d isTransactional: %t isControl: %t deleteHorizonMs: %s",
-			b.BaseOffset, b.LastOffset, b.Count, b.BaseSequence, b.LastSequence, b.ProducerID, b.ProducerEpoch, b.LeaderEpoch, b.IsTransactional, b.IsControl, optionalLong{b.DeleteHorizonMs})
+		fmt.Fprintf(p.w,
+			"baseOffset: %d lastOffset: %d count: %d baseSequence: %d lastSequence: %d producerId: %d producerEpoch: %d partitionLeaderEpoch: %d isTransactional: %t isControl: %t deleteHorizonMs: %s",
+			b.BaseOffset, b.LastOffset, b.Count, b.BaseSequence, b.LastSequence, b.ProducerID,
+			b.ProducerEpoch, b.LeaderEpoch, b.IsTransactional, b.IsControl, optionalLong{b.DeleteHorizonMs})
 	} else {
 		fmt.Fprintf(p.w, "offset: %d", b.LastOffset)
 	}
@@ -196,7 +198,15 @@ func (r *dumpedRecord) MarshalJSON() ([]byte, error) {
 		Control    string   `json:"control,omitempty"`
 		Key        any      `json:"key,omitempty"`
 		Payload    any      `json:"payload,omitempty"`
-	}{Offset: r.Offset, Timestamp: r.Timestamp, KeySize: r.KeySize, ValueSize: r.ValueSize, Sequence: r.Sequence, HeaderKeys: r.HeaderKeys, Control: r.Control}
+	}{
+		Offset:     r.Offset,
+		Timestamp:  r.Timestamp,
+		KeySize:    r.KeySize,
+		ValueSize:  r.ValueSize,
+		Sequence:   r.Sequence,
+		HeaderKeys: r.HeaderKeys,
+		Control:    r.Control,
+	}
 	if r.Legacy != nil {
 		m.CRC, m.IsValid = &r.Legacy.crc, &r.Legacy.valid
 	}
@@ -228,9 +238,13 @@ type dumpErrorKind struct {
 var (
 	indexMismatch     = dumpErrorKind{"Mismatches in :%s\n", "  Index offset: %d, log offset: %d\n", -1}
 	timestampMismatch = dumpErrorKind{"Found timestamp mismatch in :%s\n", "  Index timestamp: %d, log timestamp: %d\n", 0}
-	timestampOrder    = dumpErrorKind{"Found out of order timestamp in :%s\n", "  Index timestamp: %d, Previously indexed timestamp: %d\n", 0}
-	offsetNotFound    = dumpErrorKind{"The following indexed offsets are not found in :%s\n", "Indexed offset: %d, found log offset: %d\n", 0}
-	nonConsecutive    = dumpErrorKind{"Non-consecutive offsets in %s\n", "  %d is followed by %d\n", 1}
+	timestampOrder    = dumpErrorKind{
+		"Found out of order timestamp in :%s\n", "  Index timestamp: %d, Previously indexed timestamp: %d\n", 0,
+	}
+	offsetNotFound = dumpErrorKind{
+		"The following indexed offsets are not found in :%s\n", "Indexed offset: %d, found log offset: %d\n", 0,
+	}
+	nonConsecutive = dumpErrorKind{"Non-consecutive offsets in %s\n", "  %d is followed by %d\n", 1}
 )
 
 func (e dumpErrors) add(kind dumpErrorKind, file string, first, second int64) {

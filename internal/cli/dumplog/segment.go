@@ -189,8 +189,10 @@ func describe(raw []byte, position int64) (*dumpedBatch, func(func(decodedRecord
 		return nil, nil, err
 	}
 	d := &dumpedBatch{
-		BaseOffset: b.BaseOffset(), LastOffset: b.LastOffset(), Count: b.NumRecords(), BaseSequence: b.BaseSequence(), LastSequence: b.LastSequence(),
-		ProducerID: b.ProducerID(), ProducerEpoch: b.ProducerEpoch(), LeaderEpoch: b.LeaderEpoch(), IsTransactional: b.IsTransactional(), IsControl: b.IsControl(),
+		BaseOffset: b.BaseOffset(), LastOffset: b.LastOffset(), Count: b.NumRecords(),
+		BaseSequence: b.BaseSequence(), LastSequence: b.LastSequence(),
+		ProducerID: b.ProducerID(), ProducerEpoch: b.ProducerEpoch(), LeaderEpoch: b.LeaderEpoch(),
+		IsTransactional: b.IsTransactional(), IsControl: b.IsControl(),
 		Position: position, TimestampType: "CreateTime", MaxTimestamp: b.MaxTimestamp(), Size: len(b), Magic: record.Magic,
 		Codec: b.Codec().String(), CRC: b.CRC(), IsValid: b.CheckCRC() == nil,
 	}

@@ -94,7 +94,8 @@ func (f *applicationReset) topicsToDelete(ctx context.Context, c *groupsClient, 
 	for _, topic := range named {
 		if !slices.Contains(inferred, topic) {
 			return nil, fmt.Errorf("java.lang.IllegalArgumentException: Invalid topic specified in the --internal-topics option. "+
-				"%s is not an internal topic of %s, so nothing was changed. --dry-run without --internal-topics lists them.", topic, f.id.Value())
+				"%s is not an internal topic of %s, so nothing was changed. --dry-run without --internal-topics lists them.",
+				topic, f.id.Value())
 		}
 	}
 	return named, nil
@@ -121,7 +122,8 @@ func (f *applicationReset) withoutTopicsOfOthers(ctx context.Context, c *groupsC
 			own = append(own, topic)
 			continue
 		}
-		fmt.Fprintf(c.io.Err, "WARN The topic %s is kept, because it may belong to the application %s. If it belongs to %s, name it with --internal-topics.\n",
+		fmt.Fprintf(c.io.Err,
+			"WARN The topic %s is kept, because it may belong to the application %s. If it belongs to %s, name it with --internal-topics.\n",
 			topic, groups[i].Group, f.id.Value())
 	}
 	return own, nil

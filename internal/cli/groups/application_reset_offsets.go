@@ -113,7 +113,9 @@ func (p *applicationOffsets) fetchBounds(ctx context.Context, c *groupsClient, t
 	return fill(ctx, c.ListEndOffsets, partitions, p.ends)
 }
 
-func (f *applicationReset) planInput(ctx context.Context, c *groupsClient, p *applicationOffsets, input []ident.TopicPartition, props map[string]string) error {
+func (f *applicationReset) planInput(
+	ctx context.Context, c *groupsClient, p *applicationOffsets, input []ident.TopicPartition, props map[string]string,
+) error {
 	switch {
 	case f.toOffset.Seen():
 		for _, tp := range input {
@@ -170,7 +172,9 @@ func (p *applicationOffsets) moveNear(offset int64, tp ident.TopicPartition) {
 }
 
 // moveToCurrent plans the offsets at which a consumer of the group would begin.
-func (p *applicationOffsets) moveToCurrent(ctx context.Context, c *groupsClient, autoOffsetReset string, partitions []ident.TopicPartition) error {
+func (p *applicationOffsets) moveToCurrent(
+	ctx context.Context, c *groupsClient, autoOffsetReset string, partitions []ident.TopicPartition,
+) error {
 	reset, err := client.ParseReset(autoOffsetReset)
 	if err != nil {
 		return err
@@ -217,7 +221,8 @@ func (p *applicationOffsets) moveToTime(ctx context.Context, c *groupsClient, at
 		case o.Err != nil:
 			return &groupError{err: o.Err}
 		case o.Timestamp < 0 || o.Offset >= p.ends[tp]:
-			p.addLine("Partition %d from topic %s is empty, without a committed record. Falling back to latest known offset.", tp.Partition, tp.Topic)
+			p.addLine("Partition %d from topic %s is empty, without a committed record. Falling back to latest known offset.",
+				tp.Partition, tp.Topic)
 			p.planned[tp] = p.ends[tp]
 		default:
 			p.planned[tp] = o.Offset
@@ -237,7 +242,8 @@ func (p *applicationOffsets) moveByFile(path string, partitions []ident.TopicPar
 			continue
 		}
 		if !slices.Contains(partitions, tp) {
-			return fmt.Errorf("%s has an offset for %s, which is not a partition of --input-topics. Remove the line, or add the topic.", path, tp)
+			return fmt.Errorf("%s has an offset for %s, which is not a partition of --input-topics. Remove the line, or add the topic.",
+				path, tp)
 		}
 		p.moveNear(line.Offset, tp)
 	}

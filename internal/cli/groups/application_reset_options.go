@@ -40,14 +40,16 @@ func buildApplicationReset(flags *tool.Flags) tool.Action {
 	f.configFile = f.String("config-file", "file", "(DEPRECATED) The same as --command-config.")
 	f.id = f.String("application-id", "id", "The application.id of the application.").Required()
 	f.input = f.String("input-topics", "topic,...", "The topics whose offsets are reset.").Repeatable()
-	f.intermediate = f.String("intermediate-topics", "topic,...", "(DEPRECATED) Topics that the application both writes and reads. Their offsets move to the end.").Repeatable()
+	f.intermediate = f.String("intermediate-topics", "topic,...",
+		"(DEPRECATED) Topics that the application both writes and reads. Their offsets move to the end.").Repeatable()
 	f.internal = f.String("internal-topics", "topic,...", "Delete only these of the internal topics.").Repeatable()
 	f.toOffset = f.Long("to-offset", "offset", "Reset to this offset.")
 	f.toDatetime = f.String("to-datetime", "YYYY-MM-DDThh:mm:ss.sss", "Reset to the first record of this time or later.")
 	f.byDuration = f.String("by-duration", "PnDTnHnMnS", "Reset to the first record that is at most this old.")
 	f.toEarliest = f.Switch("to-earliest", "Reset to the earliest offset. This is the default.")
 	f.toLatest = f.Switch("to-latest", "Reset to the latest offset.")
-	f.fromFile = f.String("from-file", "file", "Reset to the offsets in a file with a line topic,partition,offset for each input partition.")
+	f.fromFile = f.String("from-file",
+		"file", "Reset to the offsets in a file with a line topic,partition,offset for each input partition.")
 	f.shiftBy = f.Long("shift-by", "number", "Move the offsets by this number, which may be negative.")
 	f.force = f.Switch("force", "Remove the members that stopped instances have left in the group. Stop all instances first.")
 	f.dryRun = f.Switch("dry-run", "Print what would be done, and change nothing.")
@@ -79,7 +81,8 @@ func (f *applicationReset) check(io tool.IO) error {
 		return tool.Usagef("--internal-topics is empty. Name the topics to delete, or leave the option out to delete all internal topics.")
 	}
 	if f.configFile.Seen() {
-		fmt.Fprintln(io.Out, "Option --config-file has been deprecated and will be removed in a future version. Use --command-config instead.")
+		fmt.Fprintln(io.Out,
+			"Option --config-file has been deprecated and will be removed in a future version. Use --command-config instead.")
 		f.connection.Config = f.configFile
 	}
 	return nil

@@ -18,8 +18,9 @@ type consumerTool struct {
 
 func Command() tool.Command {
 	return tool.Command{
-		Name: "consumer-groups", Script: "kafka-consumer-groups", Summary: "List, describe and delete consumer groups, and reset their offsets.",
-		Build: buildConsumerGroups,
+		Name: "consumer-groups", Script: "kafka-consumer-groups",
+		Summary: "List, describe and delete consumer groups, and reset their offsets.",
+		Build:   buildConsumerGroups,
 	}
 }
 
@@ -48,7 +49,8 @@ func (f *consumerTool) check() error {
 		}
 	}
 	if !tool.ExactlyOne(f.list, f.describe, f.delete, f.reset, f.deleteOffsets, f.validateRegex) {
-		return tool.Usagef("Command must include exactly one action: --list, --describe, --delete, --reset-offsets, --delete-offsets, --validate-regex")
+		return tool.Usagef(
+			"Command must include exactly one action: --list, --describe, --delete, --reset-offsets, --delete-offsets, --validate-regex")
 	}
 	switch {
 	case f.delete.Seen() && f.topic.Seen():
@@ -67,7 +69,8 @@ func (f *consumerTool) run(ctx context.Context, io tool.IO) error {
 		return f.runValidateRegex(io)
 	}
 	if f.reset.Seen() && !f.dryRun.Seen() && !f.execute.Seen() {
-		fmt.Fprintln(io.Err, "WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will require either --dry-run or --execute to be specified. You should add the --dry-run option explicitly if you are scripting this command and want to keep the current default behavior.")
+		fmt.Fprintln(io.Err,
+			"WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will require either --dry-run or --execute to be specified. You should add the --dry-run option explicitly if you are scripting this command and want to keep the current default behavior.")
 	}
 	return f.perform(ctx, io, f)
 }

@@ -15,7 +15,9 @@ func answerConsumer(req kmsg.Request, resp kmsg.Response, note func(string, ...a
 		g := kmsg.ConsumerGroupDescribeResponseGroup{Group: req.(*kmsg.ConsumerGroupDescribeRequest).Groups[0]}
 		switch g.Group {
 		case "mixed":
-			moving := kmsg.Assignment{TopicPartitions: []kmsg.AssignmentTopicPartition{{Topic: "a-rather-long-topic", Partitions: []int32{1, 0}}}}
+			moving := kmsg.Assignment{
+				TopicPartitions: []kmsg.AssignmentTopicPartition{{Topic: "a-rather-long-topic", Partitions: []int32{1, 0}}},
+			}
 			g.State, g.AssignmentEpoch = "Reconciling", 3
 			g.Members = []kmsg.ConsumerGroupDescribeResponseGroupMember{
 				{MemberID: "old", ClientHost: "/h", ClientID: "c", MemberEpoch: 2, Assignment: moving},

@@ -14,7 +14,9 @@ import (
 
 // askCoordinator sends a request to a group's coordinator, for request types that franz-go cannot
 // route itself. check extracts the group's error from the response.
-func askCoordinator[R kmsg.Response](ctx context.Context, c *groupsClient, group string, req kmsg.Request, check func(R) error) (resp R, at groupCoordinator, err error) {
+func askCoordinator[R kmsg.Response](
+	ctx context.Context, c *groupsClient, group string, req kmsg.Request, check func(R) error,
+) (resp R, at groupCoordinator, err error) {
 	err = client.AwaitCoordinator(ctx, "group", func() error {
 		answer, from, err := c.askOnce(ctx, group, req)
 		if err != nil {
@@ -37,7 +39,8 @@ func (c *groupsClient) askOnce(ctx context.Context, group string, req kmsg.Reque
 	}
 	resp, err := c.kafka.Broker(int(at.ID)).RetriableRequest(ctx, req)
 	if err != nil && tool.TooOld(err) {
-		err = fmt.Errorf("Broker %d (%s) does not support %s. Upgrade it to use groups of this type.", at.ID, at.address(), kmsg.NameForKey(req.Key()))
+		err = fmt.Errorf("Broker %d (%s) does not support %s. Upgrade it to use groups of this type.",
+			at.ID, at.address(), kmsg.NameForKey(req.Key()))
 	}
 	return resp, at, err
 }

@@ -109,7 +109,8 @@ func csvSeparator(text string) rune {
 	return ','
 }
 
-// trimCells removes the spaces around values, and the empty cells that a spreadsheet adds at the end of a row.
+// trimCells removes the spaces around values, and the empty cells that a spreadsheet adds at the
+// end of a row.
 func trimCells(row []string) []string {
 	for i := range row {
 		row[i] = strings.TrimSpace(row[i])
@@ -159,7 +160,8 @@ func csvNumber(what, text string, bits int) (int64, error) {
 		return n, nil
 	}
 	if _, notFloat := strconv.ParseFloat(strings.ReplaceAll(text, ",", "."), 64); notFloat == nil && strings.ContainsAny(text, "eE.,") {
-		return 0, errors.New("the " + what + " " + text + " is not a whole number. A spreadsheet changed it, and may have rounded it: export the offsets again, and set the column's format to Text")
+		return 0, errors.New("the " + what + " " + text +
+			" is not a whole number. A spreadsheet changed it, and may have rounded it: export the offsets again, and set the column's format to Text")
 	}
 	return 0, errors.New("the " + what + " must be a number, not " + strconv.Quote(text))
 }

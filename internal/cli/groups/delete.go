@@ -53,7 +53,8 @@ func (f *options) deletable(ctx context.Context, c *groupsClient, foreign string
 		case !found:
 			d.failed[group] = fmt.Sprintf(foreign, group)
 		case !inactive(state):
-			d.failed[group] = tool.JavaError(kerr.NonEmptyGroup, new(fmt.Sprintf("%s group '%s' is not EMPTY.", capital(f.kind.name), group)))
+			d.failed[group] = tool.JavaError(kerr.NonEmptyGroup,
+				new(fmt.Sprintf("%s group '%s' is not EMPTY.", capital(f.kind.name), group)))
 		default:
 			groups = append(groups, group)
 		}

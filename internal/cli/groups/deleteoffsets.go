@@ -23,7 +23,8 @@ func (f *options) runDeleteOffsets(ctx context.Context, c *groupsClient) error {
 	return c.deleteOffsets(ctx, f.group.Value(), partitions)
 }
 
-// deleteOffsets deletes committed offsets and prints the result. Partition -1 stands for a topic that does not exist.
+// deleteOffsets deletes committed offsets and prints the result. Partition -1 stands for a topic
+// that does not exist.
 func (c *groupsClient) deleteOffsets(ctx context.Context, group string, partitions []ident.TopicPartition) error {
 	set := kadm.TopicsSet{}
 	for _, tp := range partitions {

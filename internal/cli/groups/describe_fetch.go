@@ -56,7 +56,9 @@ func (c *groupsClient) describeGroups(ctx context.Context, names []string) ([]gr
 // describeConsumerGroups describes the KIP-848 groups among names. missing holds the broker's error
 // message for each other name, which distinguishes a group of another type from a nonexistent
 // group.
-func (c *groupsClient) describeConsumerGroups(ctx context.Context, names []string) (found map[string]groupDescription, missing map[string]string, err error) {
+func (c *groupsClient) describeConsumerGroups(
+	ctx context.Context, names []string,
+) (found map[string]groupDescription, missing map[string]string, err error) {
 	found, missing = map[string]groupDescription{}, map[string]string{}
 	req := kmsg.NewPtrConsumerGroupDescribeRequest()
 	req.Groups = names
@@ -86,7 +88,15 @@ func coordinatorOf(b kadm.BrokerDetail) groupCoordinator {
 }
 
 func classicGroup(g kadm.DescribedGroup) groupDescription {
-	d := groupDescription{Group: g.Group, Type: "Classic", Protocol: g.ProtocolType, State: g.State, Assignor: g.Protocol, Coordinator: coordinatorOf(g.Coordinator), Members: []groupMember{}}
+	d := groupDescription{
+		Group:       g.Group,
+		Type:        "Classic",
+		Protocol:    g.ProtocolType,
+		State:       g.State,
+		Assignor:    g.Protocol,
+		Coordinator: coordinatorOf(g.Coordinator),
+		Members:     []groupMember{},
+	}
 	for _, m := range g.Members {
 		member := groupMember{MemberID: m.MemberID, Host: m.ClientHost, ClientID: m.ClientID, Assignment: map[string][]int32{}}
 		if m.InstanceID != nil {

@@ -22,7 +22,10 @@ func TestGroupTablesMatchKafka(t *testing.T) {
 	}
 	empty := groupDescription{
 		Group: "g1", State: "Empty", Coordinator: groupCoordinator{1, "localhost", 27000},
-		Offsets: []groupOffset{{Topic: "t3", Partition: 1, Committed: new(int64(2)), LeaderEpoch: new(int32(0)), End: new(int64(2)), Lag: new(int64(0)), MemberID: "-", Host: "-", ClientID: "-"}},
+		Offsets: []groupOffset{
+			{Topic: "t3", Partition: 1, Committed: new(int64(2)), LeaderEpoch: new(int32(0)),
+				End: new(int64(2)), Lag: new(int64(0)), MemberID: "-", Host: "-", ClientID: "-"},
+		},
 	}
 	for _, test := range []struct {
 		name      string

@@ -33,7 +33,9 @@ func buildGroups(f *tool.Flags) tool.Action {
 		if !list.Seen() {
 			return tool.Usagef("Command must include exactly one action: --list.")
 		}
-		for _, rule := range [][]*tool.Flag{{consumer, share, streams, kind, protocolType}, {share, streams, kind, protocolType}, {streams, kind, protocolType}} {
+		for _, rule := range [][]*tool.Flag{
+			{consumer, share, streams, kind, protocolType}, {share, streams, kind, protocolType}, {streams, kind, protocolType},
+		} {
 			if err := tool.Exclude(rule[0], rule[1:]...); err != nil {
 				return err
 			}

@@ -131,7 +131,9 @@ func sortOffsets(rows []groupOffset) {
 }
 
 // listFor calls list to fetch the offsets of all topics that occur in tables.
-func listFor(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), tables ...[]groupOffset) (kadm.ListedOffsets, error) {
+func listFor(
+	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), tables ...[]groupOffset,
+) (kadm.ListedOffsets, error) {
 	topics := map[string]bool{}
 	for _, rows := range tables {
 		for _, r := range rows {
@@ -146,7 +148,8 @@ func listFor(ctx context.Context, list func(context.Context, ...string) (kadm.Li
 
 func (g groupDescription) printOffsets(io tool.IO, verbose bool) {
 	if len(g.Offsets) == 0 && g.Protocol != "" && g.Protocol != "consumer" {
-		printGroupError(io, fmt.Sprintf("Group '%s' is not a consumer group (%s) and has no offsets. Use --members or --state.", g.Group, g.Protocol))
+		printGroupError(io,
+			fmt.Sprintf("Group '%s' is not a consumer group (%s) and has no offsets. Use --members or --state.", g.Group, g.Protocol))
 		return
 	}
 	if !g.announce(io, len(g.Offsets)) {
@@ -173,7 +176,8 @@ func (g groupDescription) printOffsets(io tool.IO, verbose bool) {
 	}
 	line("GROUP", "TOPIC", "PARTITION", "LEADER-EPOCH", "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID")
 	for _, r := range g.Offsets {
-		line(g.Group, r.Topic, strconv.Itoa(int(r.Partition)), dash(r.LeaderEpoch), dash(r.Committed), dash(r.End), dash(r.Lag), r.MemberID, r.Host, r.ClientID)
+		line(g.Group, r.Topic, strconv.Itoa(int(r.Partition)), dash(r.LeaderEpoch),
+			dash(r.Committed), dash(r.End), dash(r.Lag), r.MemberID, r.Host, r.ClientID)
 	}
 	_, _ = io.Out.Write(append(text, '\n'))
 }

@@ -22,7 +22,9 @@ func TestManyGroupsShareRequests(t *testing.T) {
 		switch r := resp.(type) {
 		case *kmsg.ListGroupsResponse:
 			for i := range count {
-				r.Groups = append(r.Groups, kmsg.ListGroupsResponseGroup{Group: fmt.Sprintf("%04d", i), ProtocolType: "consumer", GroupType: "consumer"})
+				r.Groups = append(r.Groups, kmsg.ListGroupsResponseGroup{
+					Group: fmt.Sprintf("%04d", i), ProtocolType: "consumer", GroupType: "consumer",
+				})
 			}
 		case *kmsg.ConsumerGroupDescribeResponse:
 			for _, name := range req.(*kmsg.ConsumerGroupDescribeRequest).Groups {
@@ -33,7 +35,8 @@ func TestManyGroupsShareRequests(t *testing.T) {
 			for _, g := range req.(*kmsg.OffsetFetchRequest).Groups {
 				offset, _ := strconv.ParseInt(g.Group, 10, 64)
 				r.Groups = append(r.Groups, kmsg.OffsetFetchResponseGroup{Group: g.Group, Topics: []kmsg.OffsetFetchResponseGroupTopic{
-					{Topic: "t", TopicID: tooltest.TopicID("t"), Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: offset}}},
+					{Topic: "t", TopicID: tooltest.TopicID("t"),
+						Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: offset}}},
 				}})
 			}
 		}

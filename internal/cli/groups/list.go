@@ -112,7 +112,8 @@ func oneOfList(what, text string, valid []string) ([]string, error) {
 	for _, word := range strings.Split(text, ",") {
 		i := slices.IndexFunc(valid, func(v string) bool { return strings.EqualFold(v, strings.TrimSpace(word)) })
 		if i < 0 {
-			return nil, tool.Usagef("Invalid %s list '%s'. Valid %s are: %s", what, text, strings.TrimSuffix(what, "s")+"s", strings.Join(valid, ", "))
+			return nil, tool.Usagef("Invalid %s list '%s'. Valid %s are: %s",
+				what, text, strings.TrimSuffix(what, "s")+"s", strings.Join(valid, ", "))
 		}
 		names = append(names, valid[i])
 	}

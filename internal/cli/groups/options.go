@@ -8,7 +8,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// options are the options that kafka-consumer-groups, kafka-share-groups and kafka-streams-groups have in common.
+// options are the options that kafka-consumer-groups, kafka-share-groups and kafka-streams-groups
+// have in common.
 type options struct {
 	*tool.Flags
 	kind                                         kind
@@ -29,9 +30,12 @@ func newOptions(flags *tool.Flags, k kind) *options {
 		targets += ", --by-duration, --shift-by"
 	}
 	f.list = f.Switch("list", "List all "+k.name+" groups.")
-	f.describe = f.Switch("describe", "Show groups: their offsets and lag (--offsets, the default), members (--members), or state (--state).")
+	f.describe = f.Switch("describe",
+		"Show groups: their offsets and lag (--offsets, the default), members (--members), or state (--state).")
 	f.delete = f.Switch("delete", "Delete groups.")
-	f.reset = f.Switch("reset-offsets", "Set a group's offsets; it must have no members. --dry-run shows the plan, --execute carries it out. Needs a scope (--"+topic+", --"+allTopics+" or --from-file) and one of "+targets+".")
+	f.reset = f.Switch("reset-offsets",
+		"Set a group's offsets; it must have no members. --dry-run shows the plan, --execute carries it out. Needs a scope (--"+
+			topic+", --"+allTopics+" or --from-file) and one of "+targets+".")
 	f.deleteOffsets = f.Switch("delete-offsets", "Delete a group's offsets of topics.")
 	f.group = f.String("group", "group", "The group. May be repeated.").Repeatable()
 	f.allGroups = f.Switch("all-groups", "Every group.")
@@ -40,16 +44,19 @@ func newOptions(flags *tool.Flags, k kind) *options {
 	f.timeout = f.Long("timeout", "ms", "How long to wait for the brokers.").Default("30000")
 	f.members = f.Switch("members", "With --describe: the members.")
 	f.offsets = f.Switch("offsets", "With --describe: offsets and lag (the default).")
-	f.state = f.String("state", "states", "With --describe: the group's state. With --list: show states, or list only groups in these: "+strings.Join(k.states, ",")+".").OptionalArg()
+	f.state = f.String("state", "states", "With --describe: the group's state. With --list: show states, or list only groups in these: "+
+		strings.Join(k.states, ",")+".").OptionalArg()
 	f.verbose = f.Switch("verbose", "With --describe: more columns.")
 	f.dryRun = f.Switch("dry-run", "With --reset-offsets: only show the plan.")
 	f.execute = f.Switch("execute", "With --reset-offsets: do it.")
-	f.export = f.Switch("export", "With --reset-offsets: print the plan as CSV (topic,partition,offset; with several groups the group first).")
+	f.export = f.Switch("export",
+		"With --reset-offsets: print the plan as CSV (topic,partition,offset; with several groups the group first).")
 	f.toEarliest = f.Switch("to-earliest", "Reset to the earliest offset.")
 	f.toLatest = f.Switch("to-latest", "Reset to the latest offset.")
 	f.toCurrent = f.Switch("to-current", "Reset to the current offset, or the latest if there is none.")
 	f.toOffset = f.Long("to-offset", "offset", "Reset to this offset.")
-	f.toDatetime = f.String("to-datetime", "datetime", "Reset to the first record of this time or later: YYYY-MM-DDThh:mm:ss.sss, with or without a zone (without: UTC).")
+	f.toDatetime = f.String("to-datetime",
+		"datetime", "Reset to the first record of this time or later: YYYY-MM-DDThh:mm:ss.sss, with or without a zone (without: UTC).")
 	// Tools without these options get placeholders whose Seen method always returns false.
 	f.byDuration, f.shiftBy = new(tool.Flag), new(tool.Flag)
 	if k.relativeResets {
@@ -122,7 +129,8 @@ func (f *options) checkResetMode() error {
 // checkOneGroup returns an error if action is combined with more than one --group.
 func (f *options) checkOneGroup(action *tool.Flag) error {
 	if action.Seen() && len(f.group.Values()) > 1 {
-		return tool.Usagef("Found multiple arguments for option group, but you asked for only one. --%s works on one group at a time.", action.Name())
+		return tool.Usagef("Found multiple arguments for option group, but you asked for only one. --%s works on one group at a time.",
+			action.Name())
 	}
 	return nil
 }

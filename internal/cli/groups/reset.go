@@ -75,7 +75,8 @@ func (f *consumerTool) resetGroup(ctx context.Context, c *groupsClient, group st
 // prints an error.
 func mayReset(io tool.IO, group, state string) bool {
 	if !inactive(state) {
-		printGroupError(io, fmt.Sprintf("Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", group, state))
+		printGroupError(io,
+			fmt.Sprintf("Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", group, state))
 	}
 	return inactive(state)
 }
@@ -94,7 +95,9 @@ func (c *groupsClient) stateOf(ctx context.Context, group string) (string, error
 }
 
 // planGroup works out the new offsets of one group, by topic and partition.
-func (f *options) planGroup(ctx context.Context, c *groupsClient, group string, file []plannedOffset, current currentOffsets) ([]plannedOffset, error) {
+func (f *options) planGroup(
+	ctx context.Context, c *groupsClient, group string, file []plannedOffset, current currentOffsets,
+) ([]plannedOffset, error) {
 	wanted := map[ident.TopicPartition]int64{}
 	var err error
 	if f.fromFile.Seen() {
@@ -205,7 +208,10 @@ func (c *groupsClient) expandTopics(ctx context.Context, args []string, mustExis
 
 // scenario stores each partition's new offset in wanted, according to the reset option, such as
 // --to-earliest.
-func (f *options) scenario(ctx context.Context, c *groupsClient, group string, current currentOffsets, partitions []ident.TopicPartition, wanted map[ident.TopicPartition]int64) error {
+func (f *options) scenario(
+	ctx context.Context, c *groupsClient, group string, current currentOffsets,
+	partitions []ident.TopicPartition, wanted map[ident.TopicPartition]int64,
+) error {
 	switch {
 	case f.toOffset.Seen():
 		for _, tp := range partitions {
@@ -260,7 +266,10 @@ func (f *options) scenario(ctx context.Context, c *groupsClient, group string, c
 }
 
 // fill fetches an offset for each partition with list, and stores it in wanted.
-func fill(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), partitions []ident.TopicPartition, wanted map[ident.TopicPartition]int64) error {
+func fill(
+	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error),
+	partitions []ident.TopicPartition, wanted map[ident.TopicPartition]int64,
+) error {
 	if len(partitions) == 0 {
 		return nil
 	}
@@ -300,7 +309,9 @@ func topicsOf(partitions []ident.TopicPartition) []string {
 
 // fillAfter stores in wanted the offset of each partition's first record at or after the given
 // time, or the log end offset if there is no such record.
-func (c *groupsClient) fillAfter(ctx context.Context, at time.Time, partitions []ident.TopicPartition, wanted map[ident.TopicPartition]int64) error {
+func (c *groupsClient) fillAfter(
+	ctx context.Context, at time.Time, partitions []ident.TopicPartition, wanted map[ident.TopicPartition]int64,
+) error {
 	listed, err := c.ListOffsetsAfterMilli(ctx, at.UnixMilli(), topicsOf(partitions)...)
 	if err != nil {
 		return err
@@ -318,7 +329,8 @@ func (c *groupsClient) fillAfter(ctx context.Context, at time.Time, partitions [
 		// If no record is recent enough, kadm returns the log end offset with a negative timestamp.
 		if o.Timestamp < 0 {
 			late = append(late, tp)
-			fmt.Fprintf(c.io.Out, "\nWarn: Partition %d from topic %s is empty. Falling back to latest known offset.\n", tp.Partition, tp.Topic)
+			fmt.Fprintf(c.io.Out, "\nWarn: Partition %d from topic %s is empty. Falling back to latest known offset.\n",
+				tp.Partition, tp.Topic)
 		}
 	}
 	return fill(ctx, c.ListEndOffsets, late, wanted)
@@ -340,11 +352,13 @@ func (c *groupsClient) clamp(ctx context.Context, wanted map[ident.TopicPartitio
 	}
 	for tp, offset := range wanted {
 		if offset > ends[tp] {
-			fmt.Fprintf(c.io.Err, "WARN New offset (%d) is higher than latest offset for topic partition %s. Value will be set to %d\n", offset, tp, ends[tp])
+			fmt.Fprintf(c.io.Err, "WARN New offset (%d) is higher than latest offset for topic partition %s. Value will be set to %d\n",
+				offset, tp, ends[tp])
 			wanted[tp] = ends[tp]
 		}
 		if offset < starts[tp] {
-			fmt.Fprintf(c.io.Err, "WARN New offset (%d) is lower than earliest offset for topic partition %s. Value will be set to %d\n", offset, tp, starts[tp])
+			fmt.Fprintf(c.io.Err, "WARN New offset (%d) is lower than earliest offset for topic partition %s. Value will be set to %d\n",
+				offset, tp, starts[tp])
 			wanted[tp] = starts[tp]
 		}
 	}

@@ -76,7 +76,13 @@ func (c *groupsClient) describeShareGroup(ctx context.Context, name string) (sha
 		for _, t := range m.Assignment.TopicPartitions {
 			assigned.TopicPartitions = append(assigned.TopicPartitions, kmsg.AssignmentTopicPartition(t))
 		}
-		d.Members = append(d.Members, groupMember{MemberID: m.MemberID, Host: m.ClientHost, ClientID: m.ClientID, Epoch: &m.MemberEpoch, Assignment: byTopic(assigned)})
+		d.Members = append(d.Members, groupMember{
+			MemberID:   m.MemberID,
+			Host:       m.ClientHost,
+			ClientID:   m.ClientID,
+			Epoch:      &m.MemberEpoch,
+			Assignment: byTopic(assigned),
+		})
 	}
 	slices.SortFunc(d.Members, func(a, b groupMember) int { return strings.Compare(a.MemberID, b.MemberID) })
 	return shareGroup{groupDescription: d}, nil
@@ -114,6 +120,7 @@ func (g shareGroup) printMembers(io tool.IO, verbose bool) {
 func (g shareGroup) printState(io tool.IO, verbose bool) {
 	t := newTable(growing("GROUP", 15), growing("COORDINATOR (ID)", 25), fixed("STATE", 15),
 		fixed("GROUP-EPOCH", 12).when(verbose), fixed("ASSIGNMENT-EPOCH", 17).when(verbose), last("#MEMBERS"))
-	t.add(g.Group, fmt.Sprintf("%s  (%d)", g.Coordinator.address(), g.Coordinator.ID), g.State, dash(g.Epoch), dash(g.TargetEpoch), len(g.Members))
+	t.add(g.Group, fmt.Sprintf("%s  (%d)", g.Coordinator.address(), g.Coordinator.ID),
+		g.State, dash(g.Epoch), dash(g.TargetEpoch), len(g.Members))
 	fmt.Fprint(io.Out, "\n", t)
 }

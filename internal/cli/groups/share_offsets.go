@@ -89,7 +89,10 @@ func (f *shareTool) resetGroup(ctx context.Context, c *groupsClient, group strin
 	case err != nil:
 		return nil, err
 	case !inactive(g.State):
-		return nil, &tool.ExitError{Code: 1, Err: fmt.Errorf("Share group '%s' is not empty.\nStop its consumers first: --describe --members shows them.", group)}
+		return nil, &tool.ExitError{
+			Code: 1,
+			Err:  fmt.Errorf("Share group '%s' is not empty.\nStop its consumers first: --describe --members shows them.", group),
+		}
 	}
 	lines, err := f.planGroup(ctx, c, group, file, c.startOffsets)
 	if err != nil || !f.execute.Seen() || len(lines) == 0 {
@@ -136,7 +139,8 @@ func (f *shareTool) runDeleteOffsets(ctx context.Context, c *groupsClient) error
 	req.GroupID = f.group.Value()
 	for _, topic := range topics {
 		if name, _, some := strings.Cut(topic, ":"); some {
-			return tool.Usagef("The offsets of a share group are deleted for whole topics: give --topic %s without partitions.", words.Command(name))
+			return tool.Usagef("The offsets of a share group are deleted for whole topics: give --topic %s without partitions.",
+				words.Command(name))
 		}
 		req.Topics = append(req.Topics, kmsg.DeleteShareGroupOffsetsRequestTopic{Topic: topic})
 	}

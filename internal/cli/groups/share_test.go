@@ -9,15 +9,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// answerShare has the share groups "live" with one member and "idle" with none, and the consumer group "other".
+// answerShare has the share groups "live" with one member and "idle" with none, and the consumer
+// group "other".
 func answerShare(req kmsg.Request, resp kmsg.Response, note func(string, ...any)) {
 	switch r := resp.(type) {
 	case *kmsg.ShareGroupDescribeResponse:
-		g := kmsg.ShareGroupDescribeResponseGroup{GroupID: req.(*kmsg.ShareGroupDescribeRequest).GroupIDs[0], GroupState: "Empty", GroupEpoch: 4, AssignmentEpoch: 3}
+		g := kmsg.ShareGroupDescribeResponseGroup{
+			GroupID: req.(*kmsg.ShareGroupDescribeRequest).GroupIDs[0], GroupState: "Empty", GroupEpoch: 4, AssignmentEpoch: 3,
+		}
 		switch g.GroupID {
 		case "live":
 			m := kmsg.ShareGroupDescribeResponseGroupMember{MemberID: "m", ClientID: "a\nb", ClientHost: "/h", MemberEpoch: 2}
-			m.Assignment.TopicPartitions = []kmsg.ShareGroupDescribeResponseGroupMemberAssignmentTopicPartition{{Topic: "a", Partitions: []int32{1, 0}}}
+			m.Assignment.TopicPartitions = []kmsg.ShareGroupDescribeResponseGroupMemberAssignmentTopicPartition{{Topic: "a",
+				Partitions: []int32{1, 0}}}
 			g.GroupState, g.Members = "Stable", append(g.Members, m)
 		case "none":
 			g.ErrorCode, g.ErrorMessage = kerr.GroupIDNotFound.Code, new("Group none not found.")
@@ -33,7 +37,9 @@ func answerShare(req kmsg.Request, resp kmsg.Response, note func(string, ...any)
 		for _, t := range req.(*kmsg.AlterShareGroupOffsetsRequest).Topics {
 			if t.Topic == "secret" {
 				r.Topics = append(r.Topics, kmsg.AlterShareGroupOffsetsResponseTopic{
-					Topic: t.Topic, Partitions: []kmsg.AlterShareGroupOffsetsResponseTopicPartition{{ErrorCode: kerr.TopicAuthorizationFailed.Code}},
+					Topic: t.Topic, Partitions: []kmsg.AlterShareGroupOffsetsResponseTopicPartition{
+						{ErrorCode: kerr.TopicAuthorizationFailed.Code},
+					},
 				})
 				continue
 			}

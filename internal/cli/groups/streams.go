@@ -16,8 +16,9 @@ type streamsTool struct {
 
 func StreamsCommand() tool.Command {
 	return tool.Command{
-		Name: "streams-groups", Script: "kafka-streams-groups", Summary: "List, describe and delete streams groups, and reset their offsets.",
-		Build: buildStreamsGroups,
+		Name: "streams-groups", Script: "kafka-streams-groups",
+		Summary: "List, describe and delete streams groups, and reset their offsets.",
+		Build:   buildStreamsGroups,
 	}
 }
 
@@ -32,8 +33,10 @@ func buildStreamsGroups(flags *tool.Flags) tool.Action {
 	}
 	f := &streamsTool{options: newOptions(flags, streamsKind())}
 	f.topology = f.Switch("topology", "With --describe: the sources, processors and sinks, if the brokers keep topology descriptions.")
-	f.internalTopic = f.String("delete-internal-topic", "topic", "With --reset-offsets --execute: also delete this changelog or repartition topic. May be repeated.").Repeatable()
-	f.allInternalTopics = f.Switch("delete-all-internal-topics", "With --delete, or --reset-offsets --execute: also delete the group's changelog and repartition topics.")
+	f.internalTopic = f.String("delete-internal-topic",
+		"topic", "With --reset-offsets --execute: also delete this changelog or repartition topic. May be repeated.").Repeatable()
+	f.allInternalTopics = f.Switch("delete-all-internal-topics",
+		"With --delete, or --reset-offsets --execute: also delete the group's changelog and repartition topics.")
 	return func(ctx context.Context, io tool.IO) error {
 		if err := cmp.Or(tool.Require(f.connection.Bootstrap), f.check()); err != nil {
 			return err
@@ -53,7 +56,8 @@ func (f *streamsTool) check() error {
 	case f.deleteOffsets.Seen() && (!f.group.Seen() || !anySeen(f.topic, f.allTopics)):
 		return tool.Usagef("Option [delete-offsets] takes the [group] and one of these options: [all-input-topics], [input-topic]")
 	case f.deleteOffsets.Seen() && len(f.group.Values()) > 1:
-		return tool.Usagef("Option [delete-offsets] supports only one [group] at a time, but found: [%s]", strings.Join(f.group.Values(), ", "))
+		return tool.Usagef("Option [delete-offsets] supports only one [group] at a time, but found: [%s]",
+			strings.Join(f.group.Values(), ", "))
 	case f.allInternalTopics.Seen() && f.reset.Seen() && !f.execute.Seen():
 		return tool.Usagef("Option [delete-all-internal-topics] takes [execute] when [reset-offsets] is used.")
 	}

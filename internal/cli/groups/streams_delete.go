@@ -40,7 +40,8 @@ func (f *streamsTool) runDelete(ctx context.Context, c *groupsClient) error {
 			fmt.Fprintln(c.io.Out, "Failed to delete internal topic: "+topic)
 		}
 		if err != nil {
-			failures = append(failures, fmt.Sprintf("* Internal topics of the streams group '%s' could not be deleted due to: %s\n", group, tool.JavaError(err, nil)))
+			failures = append(failures, fmt.Sprintf("* Internal topics of the streams group '%s' could not be deleted due to: %s\n",
+				group, tool.JavaError(err, nil)))
 		} else if len(internal[group]) > 0 {
 			cleaned = append(cleaned, group)
 		}
@@ -76,7 +77,8 @@ func (f *streamsTool) deleteAfterReset(ctx context.Context, c *groupsClient, g s
 
 // internalSuffix matches the endings of the internal topic names of Kafka Streams. These names
 // start with the application id.
-var internalSuffix = regexp.MustCompile(`-(changelog|repartition|subscription-(registration|response)-topic|KTABLE-FK-JOIN-SUBSCRIPTION-(REGISTRATION|RESPONSE)-\d+-topic)$`)
+var internalSuffix = regexp.MustCompile(
+	`-(changelog|repartition|subscription-(registration|response)-topic|KTABLE-FK-JOIN-SUBSCRIPTION-(REGISTRATION|RESPONSE)-\d+-topic)$`)
 
 // ownTopics returns the topics whose names show that the application created them, and warns about
 // the rest. A member can declare any topic as internal, which must not trick an operator into
@@ -88,7 +90,8 @@ func (g streamsGroup) ownTopics(io tool.IO, topics []string) []string {
 			own = append(own, topic)
 			continue
 		}
-		printGroupError(io, fmt.Sprintf("The internal topic '%s' is not inferred as internal and thus will not be deleted with the group '%s'.", topic, g.Group))
+		printGroupError(io, fmt.Sprintf(
+			"The internal topic '%s' is not inferred as internal and thus will not be deleted with the group '%s'.", topic, g.Group))
 	}
 	return own
 }

@@ -39,7 +39,8 @@ func (f *streamsTool) runDescribe(ctx context.Context, c *groupsClient) error {
 		case f.state.Seen():
 			g.printState(c.io, f.verbose.Seen())
 		case len(g.Members) == 0: // Kafka's tool prints nothing for a group without members.
-			fmt.Fprintf(c.io.Err, "Streams group '%s' has no active members. --describe --output json shows its offsets.\n", tool.Cell(name))
+			fmt.Fprintf(c.io.Err, "Streams group '%s' has no active members. --describe --output json shows its offsets.\n",
+				tool.Cell(name))
 		case f.members.Seen():
 			g.printMembers(c.io, f.verbose.Seen())
 		default:
@@ -63,7 +64,9 @@ func (c *groupsClient) addStreamsOffsets(ctx context.Context, g *streamsGroup) e
 				assigned[topic] = partitions
 			}
 		}
-		readers.Members = append(readers.Members, groupMember{MemberID: m.MemberID, Host: m.Host, ClientID: m.ClientID, Assignment: assigned})
+		readers.Members = append(readers.Members, groupMember{
+			MemberID: m.MemberID, Host: m.Host, ClientID: m.ClientID, Assignment: assigned,
+		})
 	}
 	if err := c.addOffsets(ctx, &readers); err != nil {
 		return err

@@ -8,7 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// streamsGroup is a streams group as its coordinator describes it. It is also the format of --output json.
+// streamsGroup is a streams group as its coordinator describes it. It is also the format of
+// --output json.
 type streamsGroup struct {
 	groupDescription
 	Members        []streamsMember `json:"members"`

@@ -31,7 +31,8 @@ func (f *streamsTool) resetGroup(ctx context.Context, c *groupsClient, group str
 	if err != nil {
 		return nil, err
 	}
-	lines, err := f.planGroup(ctx, c, group, file, func(context.Context, string) (map[ident.TopicPartition]int64, error) { return committed, nil })
+	lines, err := f.planGroup(ctx, c, group, file,
+		func(context.Context, string) (map[ident.TopicPartition]int64, error) { return committed, nil })
 	if err != nil || len(lines) == 0 && f.fromFile.Seen() {
 		return nil, err
 	}
@@ -49,7 +50,8 @@ func (f *streamsTool) resetGroup(ctx context.Context, c *groupsClient, group str
 	return lines, f.deleteAfterReset(ctx, c, g)
 }
 
-// committed returns the group's committed offsets; with --all-input-topics only those of input topics.
+// committed returns the group's committed offsets; with --all-input-topics only those of input
+// topics.
 func (f *streamsTool) committed(ctx context.Context, c *groupsClient, g streamsGroup) (map[ident.TopicPartition]int64, error) {
 	offsets, err := c.committed(ctx, g.Group)
 	if f.allTopics.Seen() {

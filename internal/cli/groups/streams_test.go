@@ -9,14 +9,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// describedStreams is a group whose topology also declares an input topic and a foreign topic as changelogs.
+// describedStreams is a group whose topology also declares an input topic and a foreign topic as
+// changelogs.
 func describedStreams(name string) kmsg.StreamsGroupDescribeResponseGroup {
-	g := kmsg.StreamsGroupDescribeResponseGroup{Group: name, State: "Empty", Epoch: 4, AssignmentEpoch: 3, AssignorName: new("sticky"), TopologyDescriptionStatus: topologyNotStored}
-	g.Topology = &kmsg.StreamsGroupDescribeResponseGroupTopology{Subtopologies: []kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology{{
-		SubtopologyID: "0", SourceTopics: []string{"in", "unread"},
-		RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: "idle-repartition"}},
-		StateChangelogTopics:    []kmsg.TopicInfo{{Topic: "idle-s-changelog"}, {Topic: "in"}, {Topic: "x-changelog"}},
-	}}}
+	g := kmsg.StreamsGroupDescribeResponseGroup{
+		Group: name, State: "Empty", Epoch: 4, AssignmentEpoch: 3,
+		AssignorName: new("sticky"), TopologyDescriptionStatus: topologyNotStored,
+	}
+	g.Topology = &kmsg.StreamsGroupDescribeResponseGroupTopology{
+		Subtopologies: []kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology{{
+			SubtopologyID: "0", SourceTopics: []string{"in", "unread"},
+			RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: "idle-repartition"}},
+			StateChangelogTopics:    []kmsg.TopicInfo{{Topic: "idle-s-changelog"}, {Topic: "in"}, {Topic: "x-changelog"}},
+		}},
+	}
 	switch name {
 	case "live":
 		m := kmsg.StreamsGroupDescribeResponseGroupMember{MemberID: "m", ProcessID: "p", ClientID: "c"}
@@ -25,8 +31,12 @@ func describedStreams(name string) kmsg.StreamsGroupDescribeResponseGroup {
 		g.State, g.Members, g.TopologyDescriptionStatus = "Stable", append(g.Members, m), topologyAvailable
 		source := kmsg.TopologyDescriptionNode{Name: "a", NodeType: 1, SourceTopics: []string{"in"}, Successors: []string{"b"}}
 		g.TopologyDescription = &kmsg.StreamsGroupDescribeResponseGroupTopologyDescription{
-			Subtopologies: []kmsg.TopologyDescriptionSubtopology{{SubtopologyID: "0", Nodes: []kmsg.TopologyDescriptionNode{source, {Name: "b", NodeType: 3}}}},
-			GlobalStores:  []kmsg.TopologyDescriptionGlobalStore{{Source: source, Processor: kmsg.TopologyDescriptionNode{Name: "b", NodeType: 2, Stores: []string{"s"}}}},
+			Subtopologies: []kmsg.TopologyDescriptionSubtopology{
+				{SubtopologyID: "0", Nodes: []kmsg.TopologyDescriptionNode{source, {Name: "b", NodeType: 3}}},
+			},
+			GlobalStores: []kmsg.TopologyDescriptionGlobalStore{
+				{Source: source, Processor: kmsg.TopologyDescriptionNode{Name: "b", NodeType: 2, Stores: []string{"s"}}},
+			},
 		}
 	case "other":
 		g.ErrorCode, g.ErrorMessage = kerr.GroupIDNotFound.Code, new("Group other is not a streams group.")
@@ -41,13 +51,17 @@ func answerStreams(req kmsg.Request, resp kmsg.Response, note func(string, ...an
 	case *kmsg.OffsetFetchResponse:
 		g := kmsg.OffsetFetchResponseGroup{Group: req.(*kmsg.OffsetFetchRequest).Groups[0].Group}
 		for _, topic := range []string{"in", "idle-repartition"} {
-			g.Topics = append(g.Topics, kmsg.OffsetFetchResponseGroupTopic{Topic: topic, TopicID: tooltest.TopicID(topic), Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: 7}}})
+			g.Topics = append(g.Topics, kmsg.OffsetFetchResponseGroupTopic{
+				Topic: topic, TopicID: tooltest.TopicID(topic), Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: 7}},
+			})
 		}
 		r.Groups = append(r.Groups, g)
 	case *kmsg.OffsetCommitResponse:
 		for _, t := range req.(*kmsg.OffsetCommitRequest).Topics {
 			note("commit %d", t.Partitions[0].Offset)
-			r.Topics = append(r.Topics, kmsg.OffsetCommitResponseTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: []kmsg.OffsetCommitResponseTopicPartition{{}}})
+			r.Topics = append(r.Topics, kmsg.OffsetCommitResponseTopic{
+				Topic: t.Topic, TopicID: t.TopicID, Partitions: []kmsg.OffsetCommitResponseTopicPartition{{}},
+			})
 		}
 	case *kmsg.OffsetDeleteResponse:
 		for _, t := range req.(*kmsg.OffsetDeleteRequest).Topics {
@@ -98,15 +112,18 @@ Topologies:
 `},
 		{Args: reset + "--group idle --all-input-topics --dry-run", Out: "in,0,6\n\n"},
 		{Args: reset + "--group idle --all-input-topics --execute", Out: "in,0,6\n\n", Changes: "commit 6; delete idle-s-changelog"},
-		{Args: reset + "--group live --all-input-topics --execute", Out: "\nError: Assignments can only be reset if the group 'live' is inactive, but the current state is Stable.\n\n"},
+		{Args: reset + "--group live --all-input-topics --execute",
+			Out: "\nError: Assignments can only be reset if the group 'live' is inactive, but the current state is Stable.\n\n"},
 		{Args: reset + "--group other --all-input-topics --execute --output json", Code: 1, Err: "is not a streams group"},
-		{Args: "--reset-offsets --export --group idle --input-topic x --to-latest --execute --delete-all-internal-topics", Out: "\nError: One or more topics are not part of the group 'idle'.\n\n"},
+		{Args: "--reset-offsets --export --group idle --input-topic x --to-latest --execute --delete-all-internal-topics",
+			Out: "\nError: One or more topics are not part of the group 'idle'.\n\n"},
 		{Args: "--delete-offsets --group idle --all-input-topics", Changes: "delete offsets of in", Out: `Request succeeded for deleting offsets from group idle.
 
 TOPIC           PARTITION  STATUS
 in              0          Successful
 `},
-		{Args: "--delete --group idle", Changes: "delete group idle", Out: "Deletion of requested streams groups ('idle') was successful.\n"},
+		{Args: "--delete --group idle", Changes: "delete group idle",
+			Out: "Deletion of requested streams groups ('idle') was successful.\n"},
 		{Args: "--delete --group idle --delete-all-internal-topics", Changes: "delete group idle; delete idle-repartition; delete idle-s-changelog", Out: `
 Error: The internal topic 'x-changelog' is not inferred as internal and thus will not be deleted with the group 'idle'.
 Deletion of requested streams groups ('idle') was successful.

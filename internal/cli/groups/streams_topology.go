@@ -61,7 +61,8 @@ func nodesOf(described ...kmsg.TopologyDescriptionNode) []topologyNode {
 	nodes := []topologyNode{}
 	for _, n := range described {
 		nodes = append(nodes, topologyNode{
-			Name: n.Name, Type: cmp.Or(types[n.NodeType], "Unknown"), SourceTopics: sortedSet(n.SourceTopics), SinkTopic: orEmpty(n.SinkTopic),
+			Name: n.Name, Type: cmp.Or(types[n.NodeType], "Unknown"),
+			SourceTopics: sortedSet(n.SourceTopics), SinkTopic: orEmpty(n.SinkTopic),
 			Stores: sortedSet(n.Stores), Successors: sortedSet(n.Successors), Predecessors: sortedSet(predecessors[n.Name]),
 		})
 	}

@@ -8,7 +8,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// column is a column of a table. Kafka widens some columns to their longest cell, and lets long cells run over in others.
+// column is a column of a table. Kafka widens some columns to their longest cell, and lets long
+// cells run over in others.
 type column struct {
 	name          string
 	width         int

@@ -86,7 +86,8 @@ func jsonMistake(text string, at int, err error) string {
 	switch {
 	case strings.TrimSpace(text) == "":
 		return "the file is empty"
-	case strings.Contains(text, "Proposed partition reassignment configuration"), strings.HasPrefix(text, "Current partition replica assignment"):
+	case strings.Contains(text, "Proposed partition reassignment configuration"),
+		strings.HasPrefix(text, "Current partition replica assignment"):
 		return "the file contains everything that --generate or --execute printed. Keep only the {...} that you want"
 	case (r == ']' || r == '}') && strings.HasSuffix(before, ","):
 		return fmt.Sprintf("the comma before %c is one too many", r)
@@ -193,7 +194,8 @@ func (o Object) Optional(name string) (Value, bool, error) {
 	}
 	for other, v := range o.fields {
 		if strings.EqualFold(other, name) {
-			return v, false, v.Errorf("No such field exists: `%s`. Write it like this instead of `%s`: JSON names are case-sensitive", name, other)
+			return v, false, v.Errorf("No such field exists: `%s`. Write it like this instead of `%s`: JSON names are case-sensitive",
+				name, other)
 		}
 	}
 	return Value{}, false, nil

@@ -12,9 +12,9 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// ReadText reads a file of text that a person saved, in whatever form their editor or spreadsheet gave it: UTF-8 or
-// UTF-16, with a byte-order mark or without, lines ending in \n, \r\n or \r. The result is UTF-8 without a mark, with
-// lines ending in \n.
+// ReadText reads a file of text that a person saved, in whatever form their editor or spreadsheet
+// gave it: UTF-8 or UTF-16, with a byte-order mark or without, lines ending in \n, \r\n or \r. The
+// result is UTF-8 without a mark, with lines ending in \n.
 func ReadText(path string) (string, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -54,7 +54,9 @@ func DecodeText(data []byte) (string, error) {
 	}
 	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(data))
 	if at := invalidUTF8(text); at >= 0 {
-		return "", LineErrorf(lineAt(text, at), "byte 0x%X is not valid UTF-8. The file seems to be in an older encoding, like Latin-1 or Windows-1252: save it as UTF-8.", text[at])
+		return "", LineErrorf(lineAt(text, at),
+			"byte 0x%X is not valid UTF-8. The file seems to be in an older encoding, like Latin-1 or Windows-1252: save it as UTF-8.",
+			text[at])
 	}
 	return text, nil
 }

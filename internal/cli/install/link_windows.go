@@ -13,7 +13,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// Only administrators may create symbolic links on Windows, so a link is a batch file that runs the program.
+// Only administrators may create symbolic links on Windows, so a link is a batch file that runs the
+// program.
 
 // linkName returns the file name of the link for a script.
 func linkName(script string) string { return strings.TrimSuffix(script, ".sh") + ".bat" }

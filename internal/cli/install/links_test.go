@@ -20,7 +20,8 @@ func TestLinksAreCreatedAndRemoved(t *testing.T) {
 		{"a.sh b.sh foreign.sh missing.sh confluents.sh", "--remove", "Removed 5 links in"},
 	} {
 		command := LinksCommand(func() []string { return strings.Fields(step.names) })
-		if _, out, errs := tooltest.Run(t, command, "", append(strings.Fields(step.option), "--dir", dir)...); !strings.Contains(out+errs, step.want) {
+		if _, out, errs := tooltest.Run(t, command, "",
+			append(strings.Fields(step.option), "--dir", dir)...); !strings.Contains(out+errs, step.want) {
 			t.Errorf("%+v: %s%s", step, out, errs)
 		}
 	}

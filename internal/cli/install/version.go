@@ -12,7 +12,12 @@ import (
 
 // VersionCommand returns the command `gregor version`.
 func VersionCommand() tool.Command {
-	return tool.Command{Name: "version", Summary: "Print the version of gregor, and the release of Kafka that it supports.", NoArgs: true, Build: buildVersion}
+	return tool.Command{
+		Name:    "version",
+		Summary: "Print the version of gregor, and the release of Kafka that it supports.",
+		NoArgs:  true,
+		Build:   buildVersion,
+	}
 }
 
 func buildVersion(f *tool.Flags) tool.Action {
@@ -27,7 +32,8 @@ func buildVersion(f *tool.Flags) tool.Action {
 				"version": version, "commit": commit, "go": runtime.Version(), "platform": platform, "kafka": tool.KafkaVersion,
 			})
 		}
-		_, err := fmt.Fprintf(io.Out, "gregor  %s\ncommit  %s\ngo      %s %s\nkafka   %s\n", version, commit, runtime.Version(), platform, tool.KafkaVersion)
+		_, err := fmt.Fprintf(io.Out, "gregor  %s\ncommit  %s\ngo      %s %s\nkafka   %s\n",
+			version, commit, runtime.Version(), platform, tool.KafkaVersion)
 		return err
 	}
 }

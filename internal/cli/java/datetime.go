@@ -21,14 +21,17 @@ var isoDatetime = regexp.MustCompile(`^(\d+)-(\d\d?)-(\d\d?)T(\d\d?):(\d\d?)(?::
 func ParseDatetime(text string) (time.Time, error) {
 	trimmed := strings.TrimSpace(text)
 	if !strings.Contains(trimmed, "T") {
-		return time.Time{}, errors.New("Error parsing timestamp. It does not contain a 'T' according to ISO8601 format. Give it like 2030-01-31T18:00:00.000")
+		return time.Time{}, errors.New(
+			"Error parsing timestamp. It does not contain a 'T' according to ISO8601 format. Give it like 2030-01-31T18:00:00.000")
 	}
 	bad := func(why string) (time.Time, error) {
 		return time.Time{}, fmt.Errorf("--to-datetime %q %s", text, why)
 	}
 	m := isoDatetime.FindStringSubmatch(trimmed)
 	if m == nil {
-		return bad("is not a valid time: write it as YYYY-MM-DDThh:mm:ss.sss, for example 2030-01-31T18:00:00.000, with Z or +01:00 after it if it is not UTC" + tool.Lookalike(text))
+		return bad(
+			"is not a valid time: write it as YYYY-MM-DDThh:mm:ss.sss, for example 2030-01-31T18:00:00.000, with Z or +01:00 after it if it is not UTC" +
+				tool.Lookalike(text))
 	}
 	if len(m[1]) != 4 {
 		return bad("needs a year with four digits")

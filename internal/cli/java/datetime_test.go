@@ -60,8 +60,10 @@ func TestDurationsAreParsedInJavasFormat(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"": "is not a valid duration", "P": "is not a valid duration", "PT": "is not a valid duration", "P1DT": "is not a valid duration", "P1W": "is not a valid duration", "P1Y": "is not a valid duration",
-		"PT.5S": "is not a valid duration", "PT1.5H": "is not a valid duration", "PT1M1H": "is not a valid duration", "PT1.1234567890S": "is not a valid duration", "1h": "is not a valid duration",
+		"": "is not a valid duration", "P": "is not a valid duration", "PT": "is not a valid duration",
+		"P1DT": "is not a valid duration", "P1W": "is not a valid duration", "P1Y": "is not a valid duration",
+		"PT.5S": "is not a valid duration", "PT1.5H": "is not a valid duration", "PT1M1H": "is not a valid duration",
+		"PT1.1234567890S": "is not a valid duration", "1h": "is not a valid duration",
 		"P999999D": "before 1970", "PT99999999999999999999999S": "before 1970", "P-999999D": "longer than 292 years",
 	} {
 		if d, err := ParseDuration(text); err == nil || !strings.Contains(err.Error(), want) {

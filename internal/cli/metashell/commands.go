@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// shell runs commands. As in Kafka's tool, their errors are part of the output and do not change the exit code.
+// shell runs commands. As in Kafka's tool, their errors are part of the output and do not change
+// the exit code.
 type shell struct {
 	root        node
 	out         *bufio.Writer
@@ -92,7 +93,8 @@ func (s *shell) execute(words []string) {
 func (s *shell) exit([]string) { s.exited = true }
 
 func (s *shell) help([]string) {
-	s.printf("Welcome to the metadata shell. Paths may have the wildcards *, ? and {a,b}.\n\nusage:  {%s} ...\n\n", strings.Join(s.commandNames(), ","))
+	s.printf("Welcome to the metadata shell. Paths may have the wildcards *, ? and {a,b}.\n\nusage:  {%s} ...\n\n",
+		strings.Join(s.commandNames(), ","))
 	for _, c := range commands() {
 		s.printf("    %-20s %s\n", c.name, c.summary)
 	}

@@ -62,7 +62,8 @@ func (s *shell) remember(line string) {
 	}
 }
 
-// splitWords splits a line at each space that is neither in quotes nor after a backslash. Some words may be empty.
+// splitWords splits a line at each space that is neither in quotes nor after a backslash. Some
+// words may be empty.
 func splitWords(line string) (words []string) {
 	var word strings.Builder
 	var quote rune

@@ -31,7 +31,10 @@ func load(ctx context.Context, path string, warnings io.Writer) (state, error) {
 	}
 	loaded := r.state()
 	if len(loaded.image.Features()) == 0 {
-		return state{}, fmt.Errorf("%s has no metadata of a cluster. Give --snapshot the directory %s of a node that has run, or a .checkpoint or .log file in it.", path, logfile.MetadataTopicDir)
+		return state{},
+			fmt.Errorf(
+				"%s has no metadata of a cluster. Give --snapshot the directory %s of a node that has run, or a .checkpoint or .log file in it.",
+				path, logfile.MetadataTopicDir)
 	}
 	return loaded, nil
 }
@@ -66,8 +69,8 @@ func (r *replay) readPath(ctx context.Context, path string) error {
 	return r.readFile(ctx, path)
 }
 
-// readLog reads a metadata log up to the end of the segment that has the given offset. It begins at the newest snapshot that is
-// not beyond that end.
+// readLog reads a metadata log up to the end of the segment that has the given offset. It begins at
+// the newest snapshot that is not beyond that end.
 func (r *replay) readLog(ctx context.Context, dir string, offset int64) error {
 	snapshots, segments, err := listLog(dir)
 	if err != nil {

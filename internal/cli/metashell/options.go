@@ -26,8 +26,9 @@ func build(f *tool.Flags) tool.Action {
 	f.TakesWords()
 	f.LastWins()
 	f.Words = []string{"cat", "find", "ls", "tree"}
-	path := f.String("snapshot", "path", "A snapshot (.checkpoint), a segment of the metadata log (.log), or their directory for the newest state. "+
-		"A broker on ZooKeeper has the snapshot "+zookeeperCopy+" in its log directory.").Required()
+	path := f.String("snapshot", "path",
+		"A snapshot (.checkpoint), a segment of the metadata log (.log), or their directory for the newest state. "+
+			"A broker on ZooKeeper has the snapshot "+zookeeperCopy+" in its log directory.").Required()
 	f.Alias(path, "s")
 	return func(ctx context.Context, io tool.IO) error {
 		s := &shell{out: bufio.NewWriter(io.Out), interactive: len(f.Rest) == 0}

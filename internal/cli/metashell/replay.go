@@ -76,7 +76,8 @@ func (r *replay) readFile(ctx context.Context, path string) error {
 	case ctx.Err() != nil:
 		return tool.Exit(tool.Interrupted)
 	case err != nil:
-		return fmt.Errorf("%s cannot be read as metadata: %v. Give --snapshot an intact snapshot, or the whole directory %s of a node.", path, err, logfile.MetadataTopicDir)
+		return fmt.Errorf("%s cannot be read as metadata: %v. Give --snapshot an intact snapshot, or the whole directory %s of a node.",
+			path, err, logfile.MetadataTopicDir)
 	case unread > 0:
 		fmt.Fprintf(r.warnings, "WARN The last %d bytes of %s are not an intact batch, and are ignored.\n", unread, path)
 	}

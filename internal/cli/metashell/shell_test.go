@@ -16,7 +16,8 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Apache Kafka 4.4.0 has written testdata/apache. apache-tree.txt is what its shell prints for the segment with `tree /image`.
+// Apache Kafka 4.4.0 has written testdata/apache. apache-tree.txt is what its shell prints for the
+// segment with `tree /image`.
 const (
 	apacheDir    = "testdata/apache"
 	firstSegment = "00000000000000000000.log"
@@ -134,7 +135,9 @@ func TestDialogueAnswersEachCommand(t *testing.T) {
 
 func TestTabCompletesAsFarAsNamesAgree(t *testing.T) {
 	s := &shell{root: rootNode(newReplay(io.Discard).state()), interactive: true}
-	for line, want := range map[string]string{"hi": "history", "ls im": "ls image/", "ls /image/topics/": "ls /image/topics/by", "cat x": "cat x"} {
+	for line, want := range map[string]string{
+		"hi": "history", "ls im": "ls image/", "ls /image/topics/": "ls /image/topics/by", "cat x": "cat x",
+	} {
 		if got := s.complete(line); got != want {
 			t.Errorf("%q: got %q, want %q", line, got, want)
 		}

@@ -14,7 +14,8 @@ import (
 	"golang.org/x/term"
 )
 
-// terminalReader reads lines with editing, history and completion. It returns false unless both input and output are a terminal.
+// terminalReader reads lines with editing, history and completion. It returns false unless both
+// input and output are a terminal.
 func (s *shell) terminalReader(ctx context.Context, streams tool.IO) (lineReader, bool) {
 	in, isFile := streams.In.(*os.File)
 	out := tool.AsIs(streams.Out)
@@ -47,7 +48,8 @@ func (s *shell) terminalReader(ctx context.Context, streams tool.IO) (lineReader
 	}, true
 }
 
-// rawTerminal ends the tool at Ctrl-C, which a terminal in raw mode sends as a character and not as a signal.
+// rawTerminal ends the tool at Ctrl-C, which a terminal in raw mode sends as a character and not as
+// a signal.
 type rawTerminal struct {
 	in io.Reader
 	io.Writer

@@ -28,24 +28,28 @@ func (s state) brokerEntry(b *metadata.Broker) (string, node) {
 }
 
 func controllerEntry(c *metadata.Controller) (string, node) {
-	return fmt.Sprint(c.ID), file(fmt.Sprintf("ControllerRegistration(id=%d, incarnationId=%s, zkMigrationReady=false, listeners=%s, supportedFeatures=%s)",
-		c.ID, c.Incarnation, listenersText(c.Endpoints), featuresText(c.Features)))
+	return fmt.Sprint(c.ID),
+		file(fmt.Sprintf("ControllerRegistration(id=%d, incarnationId=%s, zkMigrationReady=false, listeners=%s, supportedFeatures=%s)",
+			c.ID, c.Incarnation, listenersText(c.Endpoints), featuresText(c.Features)))
 }
 
 func aclEntry(a *metadata.AccessControlEntryRecord) (string, node) {
-	return a.ID.String(), file(fmt.Sprintf("StandardAcl[resourceType=%s, resourceName=%s, patternType=%s, principal=%s, host=%s, operation=%s, permissionType=%s]",
-		kmsg.ACLResourceType(a.ResourceType), a.ResourceName, kmsg.ACLResourcePatternType(a.PatternType), a.Principal, a.Host,
-		kmsg.ACLOperation(a.Operation), kmsg.ACLPermissionType(a.PermissionType)))
+	return a.ID.String(), file(
+		fmt.Sprintf("StandardAcl[resourceType=%s, resourceName=%s, patternType=%s, principal=%s, host=%s, operation=%s, permissionType=%s]",
+			kmsg.ACLResourceType(a.ResourceType), a.ResourceName, kmsg.ACLResourcePatternType(a.PatternType), a.Principal, a.Host,
+			kmsg.ACLOperation(a.Operation), kmsg.ACLPermissionType(a.PermissionType)))
 }
 
 // tokenEntry formats a delegation token. The unbalanced parentheses match Kafka's output.
 func tokenEntry(t *metadata.DelegationTokenRecord) (string, node) {
-	return t.TokenID, file(fmt.Sprintf("DelegationTokenDatatokenId=%s(owner=%s(tokenRequester=%s(renewers=%s, issueTimestamp=%d, maxTimestamp=%d), expiryTimestamp=%d",
+	return t.TokenID, file(fmt.Sprintf(
+		"DelegationTokenDatatokenId=%s(owner=%s(tokenRequester=%s(renewers=%s, issueTimestamp=%d, maxTimestamp=%d), expiryTimestamp=%d",
 		t.TokenID, t.Owner, t.Requester, strings.Join(t.Renewers, " "), t.IssueTimestamp, t.MaxTimestamp, t.ExpirationTimestamp))
 }
 
 func scramText(c *metadata.UserScramCredentialRecord) string {
-	return fmt.Sprintf("ScramCredentialData(salt=%x, storedKey=%x, serverKey=%x, iterations=%d)", c.Salt, c.StoredKey, c.ServerKey, c.Iterations)
+	return fmt.Sprintf("ScramCredentialData(salt=%x, storedKey=%x, serverKey=%x, iterations=%d)",
+		c.Salt, c.StoredKey, c.ServerKey, c.Iterations)
 }
 
 func partitionText(p *metadata.Partition) string {
@@ -71,7 +75,8 @@ func provenanceText(s state) string {
 func listenersText(endpoints []metadata.Endpoint) string {
 	var texts []string
 	for _, e := range endpoints {
-		texts = append(texts, fmt.Sprintf("Endpoint(listenerName='%s', securityProtocol=%s, host='%s', port=%d)", e.Name, e.SecurityProtocol.Name(), e.Host, e.Port))
+		texts = append(texts, fmt.Sprintf("Endpoint(listenerName='%s', securityProtocol=%s, host='%s', port=%d)",
+			e.Name, e.SecurityProtocol.Name(), e.Host, e.Port))
 	}
 	slices.Sort(texts)
 	return listText(texts)

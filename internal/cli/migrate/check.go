@@ -15,35 +15,42 @@ import (
 	"gregor/internal/metadata"
 )
 
-// exitProblems is the exit code if the check finds a problem. 1 means that the command itself failed.
+// exitProblems is the exit code if the check finds a problem. 1 means that the command itself
+// failed.
 const exitProblems = 2
 
 func checkCommand() tool.Command {
-	return tool.Command{Name: "migrate check", Summary: "Show what each node runs, what will not work, and the steps that are left.", Build: func(f *tool.Flags) tool.Action {
-		f.About = "Checks a cluster with KRaft controllers, or the properties file of one node. It changes nothing.\n" +
-			"Exit codes: 0 the migration can go on; 1 the command failed; 2 problems."
-		f.Examples = []string{"gregor migrate check --bootstrap-server localhost:9092", "gregor migrate check --config server.properties"}
-		o := newOptions(f)
-		file := f.String("config", "file", "Check instead whether gregor starts with this properties file. Run it on the node, as its user.")
-		return func(ctx context.Context, io tool.IO) error {
-			if err := tool.Exclude(file, o.connection.Bootstrap, o.to, o.replace); err != nil {
-				return err
+	return tool.Command{
+		Name: "migrate check", Summary: "Show what each node runs, what will not work, and the steps that are left.",
+		Build: func(f *tool.Flags) tool.Action {
+			f.About = "Checks a cluster with KRaft controllers, or the properties file of one node. It changes nothing.\n" +
+				"Exit codes: 0 the migration can go on; 1 the command failed; 2 problems."
+			f.Examples = []string{
+				"gregor migrate check --bootstrap-server localhost:9092", "gregor migrate check --config server.properties",
 			}
-			r, err := o.report(ctx, file)
-			if err != nil {
-				return err
+			o := newOptions(f)
+			file := f.String("config", "file",
+				"Check instead whether gregor starts with this properties file. Run it on the node, as its user.")
+			return func(ctx context.Context, io tool.IO) error {
+				if err := tool.Exclude(file, o.connection.Bootstrap, o.to, o.replace); err != nil {
+					return err
+				}
+				r, err := o.report(ctx, file)
+				if err != nil {
+					return err
+				}
+				if !f.JSON() {
+					r.print(io.Out)
+				} else if err := tool.PrintJSON(io.Out, r); err != nil {
+					return err
+				}
+				if len(r.Problems) > 0 {
+					return tool.Exit(exitProblems)
+				}
+				return nil
 			}
-			if !f.JSON() {
-				r.print(io.Out)
-			} else if err := tool.PrintJSON(io.Out, r); err != nil {
-				return err
-			}
-			if len(r.Problems) > 0 {
-				return tool.Exit(exitProblems)
-			}
-			return nil
-		}
-	}}
+		},
+	}
 }
 
 func (o *options) report(ctx context.Context, file *tool.Flag) (*report, error) {
@@ -82,7 +89,8 @@ func (g goal) check(ctx context.Context, n *nodes) (*report, error) {
 	if errors.Is(err, errZooKeeper) {
 		return nil, err
 	} else if err != nil {
-		return nil, fmt.Errorf("No broker describes the cluster. Start the nodes, or correct --bootstrap-server and --command-config. %v", err)
+		return nil, fmt.Errorf("No broker describes the cluster. Start the nodes, or correct --bootstrap-server and --command-config. %v",
+			err)
 	}
 	all, err := n.settings(ctx, c)
 	if err != nil {
@@ -118,7 +126,9 @@ func (g goal) judgeNodes(r *report, c *cluster) {
 		case m.Program == tooOld:
 			r.problem("%s runs Apache Kafka before 3.9, or gregor's first release. Upgrade it first.", m)
 		case m.Program == "" && m.Voter && !m.serves && !m.behind:
-			r.warn("%s votes, but does not answer this tool: %v. Run the tool where it reaches the controllers, with --controller-config if they need it.", m, m.probeErr)
+			r.warn(
+				"%s votes, but does not answer this tool: %v. Run the tool where it reaches the controllers, with --controller-config if they need it.",
+				m, m.probeErr)
 		case m.Program == "":
 			r.warn("%s does not answer (%v), so its settings are not checked.", m, m.probeErr)
 		}
@@ -142,7 +152,8 @@ func (g goal) judgeFeatures(r *report, c *cluster) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.features)) {
 		if level, s := c.features[name], controller.SupportedFeatures()[name]; level < s.Min || level > s.Max {
-			r.problem("The cluster has %s=%d, and gregor supports %d to %d. Change it with kafka-features, or use a later gregor.", name, level, s.Min, s.Max)
+			r.problem("The cluster has %s=%d, and gregor supports %d to %d. Change it with kafka-features, or use a later gregor.",
+				name, level, s.Min, s.Max)
 		}
 	}
 }
@@ -162,7 +173,9 @@ func (g goal) judgeReplicas(r *report, c *cluster, all []resource) {
 	}
 	topics = slices.Compact(topics)
 	if len(topics) > 0 {
-		r.warn("Producers of topic %s wait while a node restarts: there are no more replicas than min.insync.replicas. Add replicas, or use --replace.", some(topics))
+		r.warn(
+			"Producers of topic %s wait while a node restarts: there are no more replicas than min.insync.replicas. Add replicas, or use --replace.",
+			some(topics))
 	}
 }
 
@@ -172,7 +185,9 @@ func (r *report) print(w io.Writer) {
 		rows := [][]string{{"NODE", "ADDRESS", "BROKER", "CONTROLLER", "RUNS"}}
 		yes := map[bool]string{true: "yes", false: "no"}
 		for _, m := range r.Nodes {
-			rows = append(rows, []string{fmt.Sprint(m.ID), tool.Cell(m.Address), yes[m.Registered], yes[m.Voter], cmp.Or(string(m.Program), "(no answer)")})
+			rows = append(rows, []string{
+				fmt.Sprint(m.ID), tool.Cell(m.Address), yes[m.Registered], yes[m.Voter], cmp.Or(string(m.Program), "(no answer)"),
+			})
 		}
 		tool.PrintTable(w, rows)
 		fmt.Fprintln(w)

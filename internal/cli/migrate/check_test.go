@@ -84,13 +84,17 @@ func TestCommandLineIsValidated(t *testing.T) {
 		args []string
 	}{
 		{0, "No problem", []string{"check", file("")}},
-		{2, "gone.jks", []string{"check", file("listeners=SSL://localhost:9093\nsecurity.inter.broker.protocol=SSL\nssl.keystore.location=gone.jks\nssl.keystore.password=p")}},
+		{2, "gone.jks", []string{
+			"check", file(
+				"listeners=SSL://localhost:9093\nsecurity.inter.broker.protocol=SSL\nssl.keystore.location=gone.jks\nssl.keystore.password=p"),
+		}},
 		{1, "like 1=11", []string{"run", "--bootstrap-server=h:1", "--replace=1:11"}},
 		{1, "broker 2 twice", []string{"run", "--bootstrap-server=h:1", "--replace=1=2,2=3"}},
 		{1, "gregor migrate run", []string{"walk"}},
 	} {
 		var out bytes.Buffer
-		if code := Command().Exec(t.Context(), c.args, tool.IO{Out: &out, Err: &out}); code != c.code || !strings.Contains(out.String(), c.want) {
+		if code := Command().Exec(t.Context(), c.args, tool.IO{Out: &out, Err: &out}); code != c.code ||
+			!strings.Contains(out.String(), c.want) {
 			t.Errorf("%v: exit code %d, want %d and %q:\n%s", c.args, code, c.code, c.want, &out)
 		}
 	}

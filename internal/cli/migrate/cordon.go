@@ -16,7 +16,8 @@ func (g *guide) cordon(ctx context.Context, c *cluster) {
 	for _, r := range g.replace {
 		m := c.node(r.new)
 		if m.serves && !g.handled[m.ID] {
-			g.note(m, leave.Uncordon(ctx, g.nodes.member(m), m.ID), "Broker %d may be cordoned", "If it is, run: "+leave.UncordonCommand(m.ID))
+			g.note(m, leave.Uncordon(ctx, g.nodes.member(m), m.ID),
+				"Broker %d may be cordoned", "If it is, run: "+leave.UncordonCommand(m.ID))
 		}
 		ready = ready && g.handled[m.ID]
 	}
@@ -30,9 +31,11 @@ func (g *guide) cordon(ctx context.Context, c *cluster) {
 			err = leave.Cordon(ctx, g.nodes.member(m), m.ID)
 		}
 		if err == nil {
-			fmt.Fprintf(g.io.Failures(), "Broker %d is cordoned, so it gets no new partitions. If you keep it after all: %s\n", m.ID, leave.UncordonCommand(m.ID))
+			fmt.Fprintf(g.io.Failures(), "Broker %d is cordoned, so it gets no new partitions. If you keep it after all: %s\n",
+				m.ID, leave.UncordonCommand(m.ID))
 		}
-		g.note(m, err, "Broker %d cannot be cordoned", "Create no topics or partitions until it has stopped; any that it gets are moved again.")
+		g.note(m, err, "Broker %d cannot be cordoned",
+			"Create no topics or partitions until it has stopped; any that it gets are moved again.")
 	}
 }
 
@@ -54,6 +57,7 @@ func (g *guide) forgetCordon(ctx context.Context, c *cluster, id int32) {
 	}
 	controller := g.nodes.at(c.node(c.leader).controllerAddress, g.nodes.controllerProps)
 	if err := leave.ForgetCordon(ctx, controller, id); err != nil {
-		fmt.Fprintf(g.io.Failures(), "  A later broker with id %d starts cordoned (%s). Then run: %s\n", id, tool.Cell(err.Error()), leave.UncordonCommand(id))
+		fmt.Fprintf(g.io.Failures(), "  A later broker with id %d starts cordoned (%s). Then run: %s\n",
+			id, tool.Cell(err.Error()), leave.UncordonCommand(id))
 	}
 }

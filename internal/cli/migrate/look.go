@@ -207,7 +207,11 @@ func (c *cluster) readPartitions(ctx context.Context, a address) error {
 	}
 	for _, t := range topics {
 		for _, from := range t.Partitions {
-			p := partition{TopicPartition: ident.TopicPartition{Topic: *t.Topic, Partition: from.Partition}, replicas: from.Replicas, isr: from.ISR}
+			p := partition{
+				TopicPartition: ident.TopicPartition{Topic: *t.Topic, Partition: from.Partition},
+				replicas:       from.Replicas,
+				isr:            from.ISR,
+			}
 			if move, ok := moving[p.TopicPartition]; ok {
 				p.moving = true
 				p.replicas = move.Replicas

@@ -12,5 +12,6 @@ func subcommands() []tool.Command {
 
 // Command returns the command `gregor migrate`.
 func Command() tool.Command {
-	return tool.Family("migrate", "Move a running cluster from Apache Kafka to gregor or back, or from ZooKeeper to controllers", subcommands)
+	return tool.Family("migrate", "Move a running cluster from Apache Kafka to gregor or back, or from ZooKeeper to controllers",
+		subcommands)
 }

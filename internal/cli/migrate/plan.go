@@ -48,7 +48,8 @@ func (g goal) steps(c *cluster) (list []step) {
 		case m.Voter:
 			add(join, m, "Stop %s, and start %s there with process.roles=broker,controller and the listeners of a broker.", m, g.to)
 		case g.to == apache:
-			add(join, m, "Start Apache Kafka as broker %d, with process.roles=broker. Format new directories with cluster id %s.", m.ID, c.id)
+			add(join, m, "Start Apache Kafka as broker %d, with process.roles=broker. Format new directories with cluster id %s.",
+				m.ID, c.id)
 		default:
 			add(join, m, "Start gregor as broker %d, with process.roles=broker and otherwise the settings of broker %d.", m.ID, r.old)
 		}
@@ -96,8 +97,8 @@ func (s step) before(c *cluster) string {
 	return c.unhealthy()
 }
 
-// hasNewReplicas reports whether the broker that s should stop has been assigned new replicas. In that
-// case the step is abandoned, and the replicas are moved first.
+// hasNewReplicas reports whether the broker that s should stop has been assigned new replicas. In
+// that case the step is abandoned, and the replicas are moved first.
 func (s step) hasNewReplicas(c *cluster) bool {
 	return s.Action == stop && c.node(s.Node).serves && c.replicasOn(s.Node) > 0
 }

@@ -15,7 +15,9 @@ func example() *cluster {
 		c.nodes = append(c.nodes, &member{ID: id, Address: "h", Program: apache, Registered: true, serves: true, Voter: id < 4})
 	}
 	for i, replicas := range [][]int32{{1, 2}, {2, 1}, {1, 4}} {
-		c.partitions = append(c.partitions, partition{TopicPartition: ident.TopicPartition{Topic: "a", Partition: int32(i)}, replicas: replicas, isr: replicas})
+		c.partitions = append(c.partitions, partition{
+			TopicPartition: ident.TopicPartition{Topic: "a", Partition: int32(i)}, replicas: replicas, isr: replicas,
+		})
 	}
 	return c
 }
@@ -32,12 +34,23 @@ func TestStepsFollowFromTheClusterState(t *testing.T) {
 		"the active controller is last": {forth, func(*cluster) {}, "switch 4, switch 2, switch 3, switch 1", ""},
 		"back":                          {goal{to: apache}, func(c *cluster) { c.node(2).Program = gregor }, "switch 2", ""},
 		"a stopped node is first":       {forth, func(c *cluster) { c.node(3).stop() }, "switch 3, switch 4, switch 2, switch 1", ""},
-		"a replica is behind":           {forth, func(c *cluster) { c.partitions[1].isr = []int32{2} }, "switch 4,", "all replicas to be in sync in a-1"},
-		"a voter is behind":             {forth, func(c *cluster) { c.node(3).behind = true }, "switch 4,", "node 3 (h) to catch up with the active controller"},
-		"a broker is fenced":            {forth, func(c *cluster) { c.node(2).serves = false }, "switch 4,", "node 2 (h) to serve as a broker"},
-		"a broker that nobody needs":    {forth, func(c *cluster) { c.node(4).stop(); c.partitions = c.partitions[:2] }, "switch 2, switch 3, switch 1", ""},
-		"a new broker":                  {replacing, func(*cluster) {}, "join 14, move 4, leave 4, unregister 4, switch 2, switch 3, switch 1", ""},
-		"for a stopped one":             {replacing, func(c *cluster) { c.node(4).stop() }, "join 14, move 4, unregister 4, switch 2,", ""},
+		"a replica is behind": {forth, func(c *cluster) {
+			c.partitions[1].isr = []int32{2}
+		}, "switch 4,", "all replicas to be in sync in a-1"},
+		"a voter is behind": {forth, func(c *cluster) {
+			c.node(3).behind = true
+		}, "switch 4,", "node 3 (h) to catch up with the active controller"},
+		"a broker is fenced": {forth, func(c *cluster) {
+			c.node(2).serves = false
+		}, "switch 4,", "node 2 (h) to serve as a broker"},
+		"a broker that nobody needs": {forth, func(c *cluster) {
+			c.node(4).stop()
+			c.partitions = c.partitions[:2]
+		}, "switch 2, switch 3, switch 1", ""},
+		"a new broker": {
+			replacing, func(*cluster) {}, "join 14, move 4, leave 4, unregister 4, switch 2, switch 3, switch 1", "",
+		},
+		"for a stopped one": {replacing, func(c *cluster) { c.node(4).stop() }, "join 14, move 4, unregister 4, switch 2,", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			state := example()

@@ -17,39 +17,46 @@ import (
 var errStopped = errors.New("Stopped. The cluster can stay as it is. The same command goes on; with the other --to it goes back.")
 
 func runCommand() tool.Command {
-	return tool.Command{Name: "migrate run", Summary: "Guide the migration of a cluster with KRaft controllers, node by node.", Build: func(f *tool.Flags) tool.Action {
-		f.About = "Checks the cluster, then says which node to stop and start, and waits until the next one is safe. It starts and stops no process.\n" +
-			"Ctrl-C ends it at any step. With --output json it prints a line for each step when that is due."
-		f.Examples = []string{
-			"gregor migrate run --bootstrap-server localhost:9092",
-			"gregor migrate run --bootstrap-server localhost:9092 --replace 1=11,2=12,3=13",
-			"gregor migrate run --bootstrap-server localhost:9092 --to apache",
-		}
-		o := newOptions(f)
-		parallel := f.Int("parallel", "partitions", "How many partitions --replace moves at a time.").Default("50")
-		interval := f.Int("interval-ms", "ms", "The time between two looks at the cluster.").Default("1000")
-		force := f.Switch("force", "Go on despite problems, for example if you remove a setting while its node is stopped.")
-		return func(ctx context.Context, io tool.IO) error {
-			if parallel.Int() < 1 || interval.Int() < 1 {
-				return tool.Usagef("--parallel and --interval-ms must be at least 1")
+	return tool.Command{
+		Name: "migrate run", Summary: "Guide the migration of a cluster with KRaft controllers, node by node.",
+		Build: func(f *tool.Flags) tool.Action {
+			f.About = "Checks the cluster, then says which node to stop and start, and waits until the next one is safe. It starts and stops no process.\n" +
+				"Ctrl-C ends it at any step. With --output json it prints a line for each step when that is due."
+			f.Examples = []string{
+				"gregor migrate run --bootstrap-server localhost:9092",
+				"gregor migrate run --bootstrap-server localhost:9092 --replace 1=11,2=12,3=13",
+				"gregor migrate run --bootstrap-server localhost:9092 --to apache",
 			}
-			g, n, err := o.open()
-			if err != nil {
-				return err
+			o := newOptions(f)
+			parallel := f.Int("parallel", "partitions", "How many partitions --replace moves at a time.").Default("50")
+			interval := f.Int("interval-ms", "ms", "The time between two looks at the cluster.").Default("1000")
+			force := f.Switch("force", "Go on despite problems, for example if you remove a setting while its node is stopped.")
+			return func(ctx context.Context, io tool.IO) error {
+				if parallel.Int() < 1 || interval.Int() < 1 {
+					return tool.Usagef("--parallel and --interval-ms must be at least 1")
+				}
+				g, n, err := o.open()
+				if err != nil {
+					return err
+				}
+				defer n.close()
+				g.parallel = parallel.Int()
+				r, err := g.check(ctx, n)
+				if err != nil {
+					return err
+				}
+				r.print(io.Failures())
+				if len(r.Problems) > 0 && !force.Seen() {
+					return &tool.ExitError{
+						Code: exitProblems,
+						Err:  errors.New("Nothing was changed. Solve the problems, and run this command again."),
+					}
+				}
+				return (&guide{goal: g, nodes: n, io: io, handled: map[int32]bool{},
+					interval: client.Milliseconds(interval.Int64())}).run(ctx)
 			}
-			defer n.close()
-			g.parallel = parallel.Int()
-			r, err := g.check(ctx, n)
-			if err != nil {
-				return err
-			}
-			r.print(io.Failures())
-			if len(r.Problems) > 0 && !force.Seen() {
-				return &tool.ExitError{Code: exitProblems, Err: errors.New("Nothing was changed. Solve the problems, and run this command again.")}
-			}
-			return (&guide{goal: g, nodes: n, io: io, handled: map[int32]bool{}, interval: client.Milliseconds(interval.Int64())}).run(ctx)
-		}
-	}}
+		},
+	}
 }
 
 // guide holds the state of one invocation of `gregor migrate run`.

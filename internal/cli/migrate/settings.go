@@ -133,12 +133,15 @@ func (g goal) judgeSetting(scope config.Scope, c kmsg.DescribeConfigsResponseRes
 	case g.to == apache:
 		return "", false
 	case config.IsProviderKey(name) && c.Source != kmsg.ConfigSourceStaticBrokerConfig:
-		return name + " is a dynamic setting; put it into the properties file too, or gregor closes the listeners whose settings refer to that provider", false
+		return name +
+				" is a dynamic setting; put it into the properties file too, or gregor closes the listeners whose settings refer to that provider",
+			false
 	case k == nil && (config.IsProviderKey(name) || config.IsJava(name) && c.Source == kmsg.ConfigSourceStaticBrokerConfig):
 		return "", false
 	case k == nil:
 		return "gregor ignores " + name + ", which is not a setting of Kafka", false
-	case value == nil || *value == "" || k.Default != nil && strings.EqualFold(*value, *k.Default) || k.Status == config.Irrelevant || k.IsBuiltIn(*value):
+	case value == nil || *value == "" || k.Default != nil && strings.EqualFold(*value, *k.Default) ||
+		k.Status == config.Irrelevant || k.IsBuiltIn(*value):
 		return "", false
 	case k.Status == config.Refused || k.Status == config.Later:
 		return fmt.Sprintf("%s=%s: %s", name, *value, k.Effect()), k.Status == config.Refused

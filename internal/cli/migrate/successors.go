@@ -43,7 +43,8 @@ func (g goal) judgeSuccessors(r *report, c *cluster, all []resource) {
 	}
 }
 
-// checkTrash returns a *plan.Refusal if the brokers that are replaced have the last copy of a deleted topic.
+// checkTrash returns a *plan.Refusal if the brokers that are replaced have the last copy of a
+// deleted topic.
 func (g goal) checkTrash(ctx context.Context, n *nodes, c *cluster) error {
 	var leaving []int32
 	for _, pair := range g.replace {

@@ -65,7 +65,8 @@ func tieringForGregor(node resource) []finding {
 	for _, key := range []string{pluginClassKey, managerClassKey} {
 		value := node.value(key)
 		if value != "" && config.CheckTieringClass(key, value) != nil {
-			text := fmt.Sprintf("%s=%s: gregor reads only the objects of Aiven's plugin, with their metadata in %s; copy the tiered topics to others, and delete them",
+			text := fmt.Sprintf(
+				"%s=%s: gregor reads only the objects of Aiven's plugin, with their metadata in %s; copy the tiered topics to others, and delete them",
 				key, value, ident.RemoteLogTopic)
 			found = append(found, finding{text, true})
 		}
@@ -79,7 +80,8 @@ func tieringForGregor(node resource) []finding {
 		{"iceberg.", "Iceberg tables"},
 	} {
 		if node.sets(node.storagePrefix() + store.keys) {
-			text := fmt.Sprintf("%s%s*: the remote segments are in %s, and gregor reads only segments in S3 or in a directory", node.storagePrefix(), store.keys, store.name)
+			text := fmt.Sprintf("%s%s*: the remote segments are in %s, and gregor reads only segments in S3 or in a directory",
+				node.storagePrefix(), store.keys, store.name)
 			return []finding{{text, true}}
 		}
 	}

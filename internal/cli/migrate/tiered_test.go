@@ -57,7 +57,8 @@ func TestCheckReportsIncompatibleTieredStorage(t *testing.T) {
 			return len(found) == min(len(want), 1) && strings.Contains(strings.Join(found, ""), want)
 		}
 		if !isOnly(r.Problems, c.problem) || !isOnly(r.Warnings, c.warning) {
-			t.Errorf("to %s with %s: got the problems %q and the warnings %q, want %q and %q", c.to, c.settings, r.Problems, r.Warnings, c.problem, c.warning)
+			t.Errorf("to %s with %s: got the problems %q and the warnings %q, want %q and %q",
+				c.to, c.settings, r.Problems, r.Warnings, c.problem, c.warning)
 		}
 	}
 }

@@ -16,7 +16,11 @@ import (
 )
 
 func toControllersCommand() tool.Command {
-	return tool.Command{Name: "migrate to-controllers", Summary: "Move a cluster of gregor from ZooKeeper to controllers, with one short stop.", Build: buildToControllers}
+	return tool.Command{
+		Name:    "migrate to-controllers",
+		Summary: "Move a cluster of gregor from ZooKeeper to controllers, with one short stop.",
+		Build:   buildToControllers,
+	}
 }
 
 func buildToControllers(f *tool.Flags) tool.Action {
@@ -29,9 +33,13 @@ func buildToControllers(f *tool.Flags) tool.Action {
 		"gregor migrate to-controllers --config config/server.properties --rollback --execute",
 	}
 	f.TakesWords()
-	files := f.String("config", "file", "The properties file with which a broker of this machine runs on ZooKeeper. More files may follow.").Repeatable()
-	overrides := f.String("override", "key=value", "A setting that the brokers are started with besides their files. It goes into the new files.").Repeatable()
-	voters := f.String("voters", "id[@host:port],...", "The brokers that become controllers too. Default: three from different racks, each on the port of its listener between brokers plus 10000.")
+	files := f.String("config", "file",
+		"The properties file with which a broker of this machine runs on ZooKeeper. More files may follow.").
+		Repeatable()
+	overrides := f.String("override", "key=value",
+		"A setting that the brokers are started with besides their files. It goes into the new files.").Repeatable()
+	voters := f.String("voters", "id[@host:port],...",
+		"The brokers that become controllers too. Default: three from different racks, each on the port of its listener between brokers plus 10000.")
 	outputDir := f.String("output-dir", "directory", "Where the new files NAME-controllers.properties are. Default: beside the old ones.")
 	rollback := f.Switch("rollback", "Return to ZooKeeper, with all that has changed since the move.")
 	execute := f.Switch("execute", "Do it. Without this option nothing is changed.")
@@ -88,7 +96,8 @@ func printPlan(out io.Writer, plan *tocontrollers.Plan) {
 	if len(plan.Running) > 0 {
 		first = "stop " + words.Named("broker", plan.Running) + ", leave ZooKeeper running, and "
 	}
-	fmt.Fprintf(out, "\nAll checks have passed, and nothing was changed. To do this, %srun the same command with --execute.\n", tool.Cell(first))
+	fmt.Fprintf(out, "\nAll checks have passed, and nothing was changed. To do this, %srun the same command with --execute.\n",
+		tool.Cell(first))
 }
 
 func printItems(out io.Writer, title string, items ...string) {

@@ -41,22 +41,31 @@ func TestPerfToolsWorkWithARealBroker(t *testing.T) {
 		t.Helper()
 		run(ProducerCommand(), want, append(args, "--reporting-interval", "3600000")...) // a slow run prints no line of progress either
 	}
-	produce(`2000 records sent, `+rate, "--num-records", "2000", "--throughput", "-1", "--record-size", "100", "--command-property", "compression.type=zstd", "batch.size=2000")
-	produce(`Warmup first 10 records\..*\n(?s:.*)50 records sent, `+rate+`40 steady state records sent, `+rate+`\nMetric Name +Value\n(producer-metrics:.* : .*\n)+`,
-		"--num-records", "50", "--throughput", "1000", "--payload-monotonic", "--warmup-records", "10", "--print-metrics", "--command-property", "linger.ms=0")
+	produce(`2000 records sent, `+rate, "--num-records", "2000", "--throughput", "-1",
+		"--record-size", "100", "--command-property", "compression.type=zstd", "batch.size=2000")
+	produce(`Warmup first 10 records\..*\n(?s:.*)50 records sent, `+rate+
+		`40 steady state records sent, `+rate+`\nMetric Name +Value\n(producer-metrics:.* : .*\n)+`,
+		"--num-records", "50", "--throughput", "1000", "--payload-monotonic", "--warmup-records", "10",
+		"--print-metrics", "--command-property", "linger.ms=0")
 	file := filepath.Join(dir, "lines.txt")
 	if err := os.WriteFile(file, []byte("one;two;three;;"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	produce(`Reading payloads from: .*lines.txt\nNumber of records read: 3\n20 records sent, `+rate, "--num-records", "20", "--throughput", "-1", "--payload-file", file, "--payload-delimiter", ";")
+	produce(`Reading payloads from: .*lines.txt\nNumber of records read: 3\n20 records sent, `+rate,
+		"--num-records", "20", "--throughput", "-1", "--payload-file", file, "--payload-delimiter", ";")
 	run(ConsumerCommand(), `start.time, .*\n`+date+`, `+date+`, 0\.19\d\d`+times+`2070`+times+`\d+, -?\d+, .*\n`, "--num-records", "2070")
-	run(ConsumerCommand(), date+`, 0, `+`(?s:.*)\n`, "--num-records", "2070", "--show-detailed-stats", "--hide-header", "--reporting-interval", "1")
-	run(ConsumerCommand(), `start.time, .*\nWARNING: Exiting before consuming .* \(3000 ms\) exceeded.*\n.*, 2070, .*\n`, "--num-records", "3000", "--timeout", "3000", "--group", "g")
+	run(ConsumerCommand(), date+`, 0, `+`(?s:.*)\n`, "--num-records", "2070",
+		"--show-detailed-stats", "--hide-header", "--reporting-interval", "1")
+	run(ConsumerCommand(), `start.time, .*\nWARNING: Exiting before consuming .* \(3000 ms\) exceeded.*\n.*, 2070, .*\n`,
+		"--num-records", "3000", "--timeout", "3000", "--group", "g")
 
 	// With an invalid topic name every record fails, but the error is printed only once.
 	var out, errs bytes.Buffer
-	args := []string{"--bootstrap-server", broker.Addr(), "--topic", "not/valid", "--num-records", "5", "--throughput", "-1", "--payload-monotonic"}
-	if code := ProducerCommand().Exec(t.Context(), args, tool.IO{Out: &out, Err: &errs}); code != 1 || strings.Count(errs.String(), "\n") != 2 || !strings.HasPrefix(out.String(), "0 records sent, ") {
+	args := []string{
+		"--bootstrap-server", broker.Addr(), "--topic", "not/valid", "--num-records", "5", "--throughput", "-1", "--payload-monotonic",
+	}
+	if code := ProducerCommand().Exec(t.Context(), args, tool.IO{Out: &out, Err: &errs}); code != 1 ||
+		strings.Count(errs.String(), "\n") != 2 || !strings.HasPrefix(out.String(), "0 records sent, ") {
 		t.Errorf("exit code %d, %q, %q", code, out.String(), errs.String())
 	}
 	// Ctrl-C: the totals so far, and the exit code of an interrupted program.
@@ -64,7 +73,8 @@ func TestPerfToolsWorkWithARealBroker(t *testing.T) {
 	cancel()
 	out.Reset()
 	args = append(server, "--num-records", "1000", "--throughput", "1", "--payload-monotonic")
-	if code := ProducerCommand().Exec(ctx, args, tool.IO{Out: &out, Err: &errs}); code != tool.Interrupted || !strings.Contains(out.String(), "0 records sent") {
+	if code := ProducerCommand().Exec(ctx, args, tool.IO{Out: &out, Err: &errs}); code != tool.Interrupted ||
+		!strings.Contains(out.String(), "0 records sent") {
 		t.Errorf("exit code %d, %q", code, out.String())
 	}
 
@@ -72,8 +82,10 @@ func TestPerfToolsWorkWithARealBroker(t *testing.T) {
 		t.Fatal(err)
 	}
 	log := filepath.Join(dir, "load-0", "00000000000000000000")
-	code, dump, problems := tooltest.Run(t, dumplog.Command(), "", "--print-data-log", "--files", log+".log,"+log+".index,"+log+".timeindex")
-	if code != 0 || problems != "" || strings.Count(dump, "\n| offset: ") != 2070 || strings.Contains(dump, "isvalid: false") || !strings.Contains(dump, "compresscodec: zstd") {
+	code, dump, problems := tooltest.Run(t, dumplog.Command(), "",
+		"--print-data-log", "--files", log+".log,"+log+".index,"+log+".timeindex")
+	if code != 0 || problems != "" || strings.Count(dump, "\n| offset: ") != 2070 ||
+		strings.Contains(dump, "isvalid: false") || !strings.Contains(dump, "compresscodec: zstd") {
 		t.Errorf("exit code %d, %s\n%.2000s", code, problems, dump)
 	}
 }

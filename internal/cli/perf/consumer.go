@@ -188,7 +188,8 @@ func (c *consumerPerf) printHeader() {
 	if c.detailed {
 		first = "time, threadId"
 	}
-	fmt.Fprintln(c.io.Out, first+", data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec")
+	fmt.Fprintln(c.io.Out, first+
+		", data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec")
 }
 
 // report prints one line of --show-detailed-stats and begins the next interval.

@@ -44,11 +44,13 @@ func buildConsumerPerf(flags *tool.Flags) tool.Action {
 	f.fetchSize = f.Int("fetch-size", "bytes", "How much to fetch from a partition at a time.").Default("1048576")
 	f.fromLatest = f.Switch("from-latest", "Begin with the latest record if the group has committed no offset.")
 	f.socketBuffer = f.Int("socket-buffer-size", "bytes", "No effect here (receive.buffer.bytes).").Default("2097152")
-	f.property = f.String("command-property", "key=value", "A setting of the consumer. It wins over --command-config. May be repeated.").Repeatable()
+	f.property = f.String("command-property", "key=value",
+		"A setting of the consumer. It wins over --command-config. May be repeated.").Repeatable()
 	f.detailed = f.Switch("show-detailed-stats", "Print statistics for each reporting interval.")
 	f.hideHeader = f.Switch("hide-header", "Print no header.")
 	f.metrics = f.Switch("print-metrics", "Print metrics at the end.")
-	f.dateForm = f.String("date-format", "format", "The form of times, as java.text.SimpleDateFormat has it.").Default("yyyy-MM-dd HH:mm:ss:SSS")
+	f.dateForm = f.String("date-format", "format", "The form of times, as java.text.SimpleDateFormat has it.").
+		Default("yyyy-MM-dd HH:mm:ss:SSS")
 	return f.run
 }
 

@@ -72,7 +72,9 @@ func javaDateFormat(pattern string) (func(time.Time) string, error) {
 		case letter == 'z':
 			layout("MST")
 		case letter|0x20 >= 'a' && letter|0x20 <= 'z':
-			return nil, fmt.Errorf("--date-format %q: the letter %c is not supported; use y M d D H h m s S a E z Z X, and quotes around text", pattern, letter)
+			return nil, fmt.Errorf(
+				"--date-format %q: the letter %c is not supported; use y M d D H h m s S a E z Z X, and quotes around text",
+				pattern, letter)
 		default:
 			text(pattern[i : i+n])
 		}

@@ -177,7 +177,8 @@ func checkReceived(sent *kgo.Record, received []*kgo.Record) error {
 		return a.Key == b.Key && bytes.Equal(a.Value, b.Value)
 	})
 	if !sameHeaders || !bytes.Equal(r.Key, sent.Key) || !bytes.Equal(r.Value, sent.Value) {
-		return fmt.Errorf("The message read at offset %d of %s-%d did not match the message sent. %s", r.Offset, r.Topic, r.Partition, advice)
+		return fmt.Errorf("The message read at offset %d of %s-%d did not match the message sent. %s",
+			r.Offset, r.Topic, r.Partition, advice)
 	}
 	return nil
 }

@@ -76,7 +76,8 @@ func (f *latencyFlags) check() error {
 	}
 	switch {
 	case f.acks.Value() != "1" && f.acks.Value() != "all":
-		return tool.Usagef("Invalid value for --producer-acks. Latency testing requires synchronous acknowledgement. Please use '1' or 'all'.")
+		return tool.Usagef(
+			"Invalid value for --producer-acks. Latency testing requires synchronous acknowledgement. Please use '1' or 'all'.")
 	case f.records.Int() <= 0:
 		return tool.Usagef("Value for --num-records must be a positive integer.")
 	case f.headerValueSize.Int() < -1:

@@ -38,7 +38,8 @@ func (f *producerPerfFlags) payloads(io tool.IO) (*payloads, error) {
 		err = errors.New("the file is empty")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("File does not exist or empty file provided: %w", err) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return nil, fmt.Errorf("File does not exist or empty file provided: %w", err)
 	}
 	separator, err := javaregex.CompileSeparator(f.delimiter.Value())
 	if err != nil {

@@ -127,22 +127,29 @@ func TestPerfToolsRefuseInvalidOptions(t *testing.T) {
 		"must be between 0":                          with("--record-size", "1", "--warmup-records", "5"),
 		"Invalid property: linger.ms":                with("--record-size", "1", "--command-property", "acks=1", "linger.ms"),
 		"cannot be specified together":               with("--record-size", "1", "--command-property", "a=b", "--producer-props", "c=d"),
-		"Invalid value snap for configuration":       with("--record-size", "1", server[0], server[1], "--command-property", "compression.type=snap"),
+		"Invalid value snap for configuration": with("--record-size", "1",
+			server[0], server[1], "--command-property", "compression.type=snap"),
 		"File does not exist or empty file provided": with("--payload-file", "no-such-file", server[0], server[1]),
 	} {
 		var out, errs bytes.Buffer
-		if code := ProducerCommand().Exec(t.Context(), args, tool.IO{Out: &out, Err: &errs}); code != 1 || !strings.Contains(errs.String(), want) {
+		if code := ProducerCommand().Exec(t.Context(), args, tool.IO{Out: &out, Err: &errs}); code != 1 ||
+			!strings.Contains(errs.String(), want) {
 			t.Errorf("%v: exit code %d, %.200q", args, code, errs.String())
 		}
 	}
 	for want, args := range map[string][]string{
 		"Exactly one of the following arguments is required: [topic], [include]":        {"--num-records", "5"},
 		"Exactly one of the following arguments is required: [messages], [num-records]": {"--topic", "t"},
-		"Reporting interval must be greater than 0.":                                    {"--topic", "t", "--messages", "4", "--reporting-interval", "0"},
-		"the letter w is not supported":                                                 {"--topic", "t", "--messages", "4", server[0], server[1], "--date-format", "ww"},
+		"Reporting interval must be greater than 0.": {
+			"--topic", "t", "--messages", "4", "--reporting-interval", "0",
+		},
+		"the letter w is not supported": {
+			"--topic", "t", "--messages", "4", server[0], server[1], "--date-format", "ww",
+		},
 	} {
 		var out, errs bytes.Buffer
-		if code := ConsumerCommand().Exec(t.Context(), args, tool.IO{Out: &out, Err: &errs}); code != 1 || !strings.Contains(errs.String(), want) {
+		if code := ConsumerCommand().Exec(t.Context(), args, tool.IO{Out: &out, Err: &errs}); code != 1 ||
+			!strings.Contains(errs.String(), want) {
 			t.Errorf("%v: exit code %d, %.200q", args, code, errs.String())
 		}
 	}

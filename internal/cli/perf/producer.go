@@ -64,7 +64,8 @@ func (f *producerPerfFlags) run(ctx context.Context, io tool.IO) error {
 		fmt.Fprintf(io.Out, "Warmup first %d records. Steady state results will print after the complete test summary.\n", f.warmup.Int64())
 	}
 	p := &producerPerf{
-		client: cl, sender: sender, io: io, topic: f.topic.Value(), records: f.records.Int64(), warmup: f.warmup.Int64(), rate: f.throughput.Float(),
+		client: cl, sender: sender, io: io, topic: f.topic.Value(),
+		records: f.records.Int64(), warmup: f.warmup.Int64(), rate: f.throughput.Float(),
 		interval: client.Milliseconds(f.interval.Int64()), transaction: duration, payloads: payloads, transactional: id != "",
 	}
 	if err := p.run(ctx); err != nil || ctx.Err() != nil {
@@ -180,7 +181,8 @@ func (p *producerPerf) endTransaction(how kgo.TransactionEndTry) error {
 	return p.sender.Wait(func(ctx context.Context) error { return p.client.EndTransaction(ctx, how) })
 }
 
-// finish prints the totals. After Ctrl-C it aborts an open transaction, which would hold consumers up until it times out.
+// finish prints the totals. After Ctrl-C it aborts an open transaction, which would hold consumers
+// up until it times out.
 func (p *producerPerf) finish(ctx context.Context, open bool) error {
 	unsent := p.sender.Flush()
 	if open && unsent == nil {

@@ -35,22 +35,27 @@ func buildProducerPerf(flags *tool.Flags) tool.Action {
 	flags.TakesWords() // --producer-props takes several arguments.
 	flags.LastWins()
 	f := &producerPerfFlags{Flags: flags}
-	f.bootstrap = f.String("bootstrap-server", "host:port,...", "The brokers to connect to first. It wins over bootstrap.servers among the properties.")
+	f.bootstrap = f.String("bootstrap-server", "host:port,...",
+		"The brokers to connect to first. It wins over bootstrap.servers among the properties.")
 	f.topic = f.String("topic", "topic", "Produce records to this topic.").Required()
 	f.records = f.Long("num-records", "number", "How many records to produce.").Required()
 	f.throughput = f.Float("throughput", "records/s", "Produce about this many records a second; -1 for no limit.").Required()
-	f.recordSize = f.Int("record-size", "bytes", "The size of a record's value, which is random. Give exactly one of --record-size, --payload-file, --payload-monotonic.")
+	f.recordSize = f.Int("record-size",
+		"bytes", "The size of a record's value, which is random. Give exactly one of --record-size, --payload-file, --payload-monotonic.")
 	f.payloadFile = f.String("payload-file", "file", "Take values at random from this file of UTF-8 text.")
 	f.monotonic = f.Switch("payload-monotonic", "The values are 0, 1, 2, ...")
 	f.delimiter = f.String("payload-delimiter", "text", "What separates the values in --payload-file: a regular expression.").Default(`\n`)
-	f.property = f.String("command-property", "name=value ...", "Settings of the producer, like linger.ms=10 batch.size=32768. They win over the file's.").Repeatable()
+	f.property = f.String("command-property", "name=value ...",
+		"Settings of the producer, like linger.ms=10 batch.size=32768. They win over the file's.").Repeatable()
 	f.props = f.String("producer-props", "name=value ...", "(DEPRECATED) The same as --command-property.").Repeatable()
 	f.commandConfig = f.String("command-config", "file", "A properties file with settings of the producer.")
 	f.config = f.String("producer.config", "file", "(DEPRECATED) The same as --command-config.")
 	f.printMetrics = f.Switch("print-metrics", "Print metrics at the end.")
 	f.transactionalID = f.String("transactional-id", "id", "Produce in transactions, with this id.")
-	f.transactionTime = f.Long("transaction-duration-ms", "ms", "Commit a transaction after this time; 3000 if a transactional id is given. Without an id a random one is taken.")
-	f.warmup = f.Long("warmup-records", "number", "Leave this many records at the beginning out of the steady-state statistics, which get their own line.").Default("0")
+	f.transactionTime = f.Long("transaction-duration-ms",
+		"ms", "Commit a transaction after this time; 3000 if a transactional id is given. Without an id a random one is taken.")
+	f.warmup = f.Long("warmup-records",
+		"number", "Leave this many records at the beginning out of the steady-state statistics, which get their own line.").Default("0")
 	f.interval = f.Long("reporting-interval", "ms", "How often to print progress.").Default("5000")
 	return f.run
 }
@@ -64,13 +69,16 @@ func (f *producerPerfFlags) properties(io tool.IO) (map[string]string, error) {
 	case f.commandConfig.Seen() && f.config.Seen():
 		return nil, tool.Usagef("--command-config and --producer.config cannot be specified together.")
 	case !f.bootstrap.Seen() && !f.property.Seen() && !f.props.Seen() && !f.config.Seen() && !f.commandConfig.Seen():
-		return nil, tool.Usagef("At least one of --bootstrap-server, --command-property, --producer-props, --producer.config or --command-config must be specified.")
+		return nil, tool.Usagef(
+			"At least one of --bootstrap-server, --command-property, --producer-props, --producer.config or --command-config must be specified.")
 	}
 	if f.props.Seen() {
-		fmt.Fprintln(io.Out, "Option --producer-props has been deprecated and will be removed in a future version. Use --command-property instead.")
+		fmt.Fprintln(io.Out,
+			"Option --producer-props has been deprecated and will be removed in a future version. Use --command-property instead.")
 	}
 	if f.config.Seen() {
-		fmt.Fprintln(io.Out, "Option --producer.config has been deprecated and will be removed in a future version. Use --command-config instead.")
+		fmt.Fprintln(io.Out,
+			"Option --producer.config has been deprecated and will be removed in a future version. Use --command-config instead.")
 	}
 	props := map[string]string{}
 	if file := f.commandConfig.Value() + f.config.Value(); file != "" {
@@ -94,7 +102,12 @@ func (f *producerPerfFlags) properties(io tool.IO) (map[string]string, error) {
 	if f.bootstrap.Seen() {
 		props["bootstrap.servers"] = f.bootstrap.Value()
 	}
-	for key, value := range map[string]string{"client.id": "perf-producer-client", "linger.ms": "5", "buffer.memory": "33554432", "partitioner.class": ""} {
+	for key, value := range map[string]string{
+		"client.id":         "perf-producer-client",
+		"linger.ms":         "5",
+		"buffer.memory":     "33554432",
+		"partitioner.class": "",
+	} {
 		if _, set := props[key]; !set {
 			props[key] = value
 		}
@@ -112,7 +125,8 @@ func (f *producerPerfFlags) check() error {
 		}
 	}
 	if f.warmup.Int64() < 0 || f.warmup.Int64() >= f.records.Int64() {
-		return tool.Usagef("The value for --warmup-records must be between 0 (inclusive) and the number of records to produce, --num-records (exclusive).")
+		return tool.Usagef(
+			"The value for --warmup-records must be between 0 (inclusive) and the number of records to produce, --num-records (exclusive).")
 	}
 	return nil
 }

@@ -186,7 +186,8 @@ func (p *sharePerf) printTotals(start progress, interrupted bool) {
 		total.records += m.consumed.records
 		total.bytes += m.consumed.bytes
 		if p.flags.eachConsumer.Seen() {
-			fmt.Fprintf(p.io.Out, "Share consumer %d having client id %s consumption metrics- %s\n", m.number, m.clientID, p.columns(start, m.consumed))
+			fmt.Fprintf(p.io.Out, "Share consumer %d having client id %s consumption metrics- %s\n",
+				m.number, m.clientID, p.columns(start, m.consumed))
 		}
 	}
 	if !p.hasEnough() && !interrupted {

@@ -11,8 +11,9 @@ import (
 // ShareConsumerCommand returns the command kafka-share-consumer-perf-test.
 func ShareConsumerCommand() tool.Command {
 	return tool.Command{
-		Name: "share-consumer-perf-test", Script: "kafka-share-consumer-perf-test", Summary: "Measure how fast a share group consumes records.",
-		Build: buildSharePerf,
+		Name: "share-consumer-perf-test", Script: "kafka-share-consumer-perf-test",
+		Summary: "Measure how fast a share group consumes records.",
+		Build:   buildSharePerf,
 	}
 }
 
@@ -36,7 +37,8 @@ func buildSharePerf(flags *tool.Flags) tool.Action {
 	}
 	f := &sharePerfFlags{Flags: flags, connection: client.NewConnection(flags)}
 	f.oldConfig = f.String("consumer.config", "file", "(DEPRECATED) The same as --command-config.")
-	f.property = f.String("command-property", "key=value", "A setting of the consumers. It wins over --command-config. May be repeated.").Repeatable()
+	f.property = f.String("command-property", "key=value",
+		"A setting of the consumers. It wins over --command-config. May be repeated.").Repeatable()
 	f.topic = f.String("topic", "topic", "REQUIRED: The topic to consume from.")
 	f.group = f.String("group", "group id", "The share group.").Default("perf-share-consumer")
 	f.threads = f.Int("threads", "count", "How many consumers share the records.").Default("1")
@@ -50,7 +52,8 @@ func buildSharePerf(flags *tool.Flags) tool.Action {
 	f.eachConsumer = f.Switch("show-consumer-stats", "Print the totals of each consumer.")
 	f.hideHeader = f.Switch("hide-header", "Print no header.")
 	f.metrics = f.Switch("print-metrics", "Print metrics at the end.")
-	f.dateForm = f.String("date-format", "format", "The form of times, as java.text.SimpleDateFormat has it.").Default("yyyy-MM-dd HH:mm:ss:SSS")
+	f.dateForm = f.String("date-format", "format", "The form of times, as java.text.SimpleDateFormat has it.").
+		Default("yyyy-MM-dd HH:mm:ss:SSS")
 	return f.run
 }
 

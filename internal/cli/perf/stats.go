@@ -11,8 +11,8 @@ import (
 	"gregor/internal/cli/java"
 )
 
-// perfStats counts acknowledged records as kafka-producer-perf-test does. Its methods may be called from several
-// goroutines.
+// perfStats counts acknowledged records as kafka-producer-perf-test does. Its methods may be called
+// from several goroutines.
 type perfStats struct {
 	mu       sync.Mutex
 	w        io.Writer
@@ -102,7 +102,8 @@ func (s *perfStats) printTotal(now time.Time) {
 	if s.steady {
 		steady = " steady state"
 	}
-	fmt.Fprintf(s.w, "%d%s records sent, %s records/sec (%s MB/sec), %s ms avg latency, %s ms max latency, %d ms 50th, %d ms 95th, %d ms 99th, %d ms 99.9th.\n",
+	fmt.Fprintf(s.w,
+		"%d%s records sent, %s records/sec (%s MB/sec), %s ms avg latency, %s ms max latency, %d ms 50th, %d ms 95th, %d ms 99th, %d ms 99.9th.\n",
 		s.count, steady, java.Fixed(1000*float64(s.count)/elapsed, 6), java.Fixed(1000*float64(s.bytes)/elapsed/megabyte, 2),
 		java.Fixed(float64(s.total)/float64(s.count), 2), java.Fixed(float64(s.max), 2),
 		percentile(0.5), percentile(0.95), percentile(0.99), percentile(0.999))

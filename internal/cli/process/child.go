@@ -98,7 +98,8 @@ func EndAll(children []*Child, timeout time.Duration) (killed []int) {
 	return killed
 }
 
-// EndWithInput returns a context that ends when standard input is closed, if endWithInputEnv is set.
+// EndWithInput returns a context that ends when standard input is closed, if endWithInputEnv is
+// set.
 func EndWithInput(ctx context.Context, io tool.IO) (context.Context, func()) {
 	if os.Getenv(endWithInputEnv) == "" {
 		return ctx, func() {}

@@ -79,7 +79,8 @@ func startDaemon(ctx context.Context, command string, name LogName, args []strin
 	line, err := bufio.NewReader(ready).ReadString('\n')
 	late := errors.Is(err, os.ErrDeadlineExceeded)
 	if late {
-		fmt.Fprintf(io.Err, "%s: it is not ready yet, and continues in the background as process %d; see %s for what it waits for\n", command, cmd.Process.Pid, path)
+		fmt.Fprintf(io.Err, "%s: it is not ready yet, and continues in the background as process %d; see %s for what it waits for\n",
+			command, cmd.Process.Pid, path)
 	}
 	if line == "ready\n" || late || ctx.Err() != nil {
 		_ = cmd.Process.Release()

@@ -34,7 +34,8 @@ func TestMain(m *testing.M) {
 func TestStartDaemonReturnsWhileTheServerWaitsForOthers(t *testing.T) {
 	t.Setenv("LOG_DIR", t.TempDir())
 	var errs bytes.Buffer
-	if code := startDaemon(t.Context(), "server-start", LogName{"kafkaServer", "1"}, nil, tool.IO{Err: &errs}, time.Millisecond); code != 0 {
+	if code := startDaemon(t.Context(), "server-start", LogName{"kafkaServer", "1"},
+		nil, tool.IO{Err: &errs}, time.Millisecond); code != 0 {
 		t.Fatal(code, errs.String())
 	}
 	var pid int
@@ -54,7 +55,8 @@ func TestStartDaemonFailsWithoutALogDirectory(t *testing.T) {
 	}
 	t.Setenv("LOG_DIR", filepath.Join(file, "logs"))
 	var errs bytes.Buffer
-	if code := StartDaemon(t.Context(), "server-start", LogName{"kafkaServer", "1"}, nil, tool.IO{Err: &errs}); code != 1 || !strings.Contains(errs.String(), "set LOG_DIR to a directory") {
+	if code := StartDaemon(t.Context(), "server-start", LogName{"kafkaServer", "1"}, nil, tool.IO{Err: &errs}); code != 1 ||
+		!strings.Contains(errs.String(), "set LOG_DIR to a directory") {
 		t.Error(code, errs.String())
 	}
 }

@@ -14,7 +14,8 @@ import (
 	"gregor/test/kit"
 )
 
-// newLogFile returns a log of 10 bytes with two old files, and the descriptor that stands for the standard error.
+// newLogFile returns a log of 10 bytes with two old files, and the descriptor that stands for the
+// standard error.
 func newLogFile(t *testing.T, dir string) (*logFile, *os.File) {
 	f := &logFile{Rotation: Rotation{MaxBytes: 10, OldFiles: 2}, path: filepath.Join(dir, "log"), failed: func(err error) { t.Error(err) }}
 	for range 2 {

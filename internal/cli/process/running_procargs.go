@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// readProcArgs takes Args and Program from kern.procargs2 of macOS, unless the data is incomplete. The data has the number of arguments,
-// the path that was executed, padding, the arguments and the environment. This file has no build tag, so that its test runs everywhere.
+// readProcArgs takes Args and Program from kern.procargs2 of macOS, unless the data is incomplete.
+// The data has the number of arguments, the path that was executed, padding, the arguments and the
+// environment. This file has no build tag, so that its test runs everywhere.
 func (p *Running) readProcArgs(data []byte) {
 	if len(data) < 4 {
 		return

@@ -23,7 +23,8 @@ func TestListDescribesThisProcess(t *testing.T) {
 	}
 }
 
-// On macOS, arguments keep their spaces, and a relative link leads to its program. Incomplete data changes nothing.
+// On macOS, arguments keep their spaces, and a relative link leads to its program. Incomplete data
+// changes nothing.
 func TestProcArgsKeepSpacesAndResolveLinks(t *testing.T) {
 	dir := t.TempDir()
 	program, err := tool.ThisProgram()

@@ -10,7 +10,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// List lists the processes of this machine that have called [AcceptStop]. It opens no other process.
+// List lists the processes of this machine that have called [AcceptStop]. It opens no other
+// process.
 func List() ([]Running, error) {
 	snapshot, err := windows.CreateToolhelp32Snapshot(windows.TH32CS_SNAPPROCESS, 0)
 	if err != nil {
@@ -42,7 +43,8 @@ func hasEnded(pid int) bool {
 	return state != uint32(windows.WAIT_TIMEOUT)
 }
 
-// describeServer reads the command line and the working directory from a server's memory: Windows has no call that returns the latter.
+// describeServer reads the command line and the working directory from a server's memory: Windows
+// has no call that returns the latter.
 func describeServer(pid int) (Running, error) {
 	p := Running{Pid: pid}
 	event, err := openStopEvent(pid)
@@ -56,9 +58,11 @@ func describeServer(pid int) (Running, error) {
 	}
 	defer windows.CloseHandle(server)
 
-	// This is PROCESS_BASIC_INFORMATION without Go pointers: the garbage collector must not see addresses of another process.
+	// This is PROCESS_BASIC_INFORMATION without Go pointers: the garbage collector must not see
+	// addresses of another process.
 	var basic struct{ _, environmentBlock, _, _, _, _ uintptr }
-	err = windows.NtQueryInformationProcess(server, windows.ProcessBasicInformation, unsafe.Pointer(&basic), uint32(unsafe.Sizeof(basic)), nil)
+	err = windows.NtQueryInformationProcess(server, windows.ProcessBasicInformation,
+		unsafe.Pointer(&basic), uint32(unsafe.Sizeof(basic)), nil)
 	memory := foreignMemory{process: server, err: err}
 	var layout windows.RTL_USER_PROCESS_PARAMETERS
 	parameters := memory.pointer(basic.environmentBlock + unsafe.Offsetof(windows.PEB{}.ProcessParameters))

@@ -24,7 +24,8 @@ type Service struct {
 	restore  func()
 }
 
-// StartService prepares the process for a server that runs until ctx ends. tune sets up the garbage collector and the like.
+// StartService prepares the process for a server that runs until ctx ends. tune sets up the garbage
+// collector and the like.
 func StartService(ctx context.Context, tune func()) *Service {
 	tune()
 	s := &Service{socket: os.Getenv("NOTIFY_SOCKET"), stopping: make(chan struct{}), asked: ctx.Done()}

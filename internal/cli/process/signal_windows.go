@@ -9,8 +9,9 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// Windows has no SIGTERM, and Ctrl-C reaches only the processes of the sender's console. So each server waits for an event that has its
-// process id in the name. The event has the default permissions of the server's user, and disappears with the server.
+// Windows has no SIGTERM, and Ctrl-C reaches only the processes of the sender's console. So each
+// server waits for an event that has its process id in the name. The event has the default
+// permissions of the server's user, and disappears with the server.
 
 func stopEventName(pid int) *uint16 {
 	return windows.StringToUTF16Ptr(`Global\gregor-stop-` + strconv.Itoa(pid))
@@ -43,7 +44,8 @@ func AcceptStop(ctx context.Context) (context.Context, func()) {
 	}
 }
 
-// Signal kills a server if the signal is [os.Kill], and otherwise asks it to stop cleanly. It is no error if the server has ended.
+// Signal kills a server if the signal is [os.Kill], and otherwise asks it to stop cleanly. It is no
+// error if the server has ended.
 func Signal(pid int, signal os.Signal) error {
 	event, err := openStopEvent(pid)
 	if errors.Is(err, windows.ERROR_FILE_NOT_FOUND) {
@@ -64,7 +66,8 @@ func Signal(pid int, signal os.Signal) error {
 	return windows.TerminateProcess(server, 1)
 }
 
-// Signal kills the child if the signal is [os.Kill], and otherwise asks it to end by closing its input.
+// Signal kills the child if the signal is [os.Kill], and otherwise asks it to end by closing its
+// input.
 func (c *Child) Signal(signal os.Signal) error {
 	if signal == os.Kill {
 		return c.Cmd.Process.Kill()

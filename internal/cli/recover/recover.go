@@ -51,12 +51,17 @@ func build(flags *tool.Flags) tool.Action {
 	o := &options{Flags: flags}
 	o.config = o.String("config", "file", "The properties file of this node.")
 	o.override = o.String("override", "key=value", "A setting that this node is started with besides its file.").Repeatable()
-	o.from = o.String("from", "path", "One more source: a log directory of another node, a __cluster_metadata-0, a gregor-metadata.checkpoint, or a file of --export. Give all that still exist.").Repeatable()
+	o.from = o.String("from", "path",
+		"One more source: a log directory of another node, a __cluster_metadata-0, a gregor-metadata.checkpoint, or a file of --export. Give all that still exist.").
+		Repeatable()
 	o.prefer = o.String("prefer", "copy", "Take the metadata from this copy instead of the best one. Write it as it is listed under Found.")
 	o.withStrays = o.Switch("with-stray-logs", "Also serve the logs that brokers have set aside because the metadata did not name them.")
-	o.stopRetention = o.Switch("stop-retention", "Set retention.ms=-1 and retention.bytes=-1 for all topics except the internal ones, in case the metadata has outdated settings.")
-	o.stopCompaction = o.Switch("stop-compaction", "Set endless compaction lags for all topics that may be compacted, except the internal ones, in case the metadata has outdated settings.")
-	o.export = o.String("export", "file", "Write what this stopped node knows to a new file, for --from on another machine. It changes nothing else.")
+	o.stopRetention = o.Switch("stop-retention",
+		"Set retention.ms=-1 and retention.bytes=-1 for all topics except the internal ones, in case the metadata has outdated settings.")
+	o.stopCompaction = o.Switch("stop-compaction",
+		"Set endless compaction lags for all topics that may be compacted, except the internal ones, in case the metadata has outdated settings.")
+	o.export = o.String("export", "file",
+		"Write what this stopped node knows to a new file, for --from on another machine. It changes nothing else.")
 	o.removeSetAside = o.Switch("remove-set-aside", "Remove what this node has set aside. The node may run.")
 	o.connection = client.NewConnection(flags)
 	o.topic = o.String("topic", "name", "With --bootstrap-server: only this topic.")

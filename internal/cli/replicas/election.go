@@ -19,7 +19,12 @@ import (
 )
 
 func LeaderElectionCommand() tool.Command {
-	return tool.Command{Name: "leader-election", Script: "kafka-leader-election", Summary: "Elect preferred leaders, or unclean ones where no replica in sync is left.", Build: buildLeaderElection}
+	return tool.Command{
+		Name:    "leader-election",
+		Script:  "kafka-leader-election",
+		Summary: "Elect preferred leaders, or unclean ones where no replica in sync is left.",
+		Build:   buildLeaderElection,
+	}
 }
 
 type electionFlags struct {
@@ -38,11 +43,13 @@ func buildLeaderElection(flags *tool.Flags) tool.Action {
 		"kafka-leader-election.sh --bootstrap-server localhost:9092 --election-type unclean --path-to-json-file partitions.json",
 	}
 	f := &electionFlags{Flags: flags, connection: client.NewConnection(flags, "admin.config")}
-	f.kind = f.String("election-type", "preferred|unclean", "REQUIRED: preferred makes the first replica the leader where another one leads. unclean elects a replica that is not in sync where no other is left: records that only the missing replicas have are lost.")
+	f.kind = f.String("election-type", "preferred|unclean",
+		"REQUIRED: preferred makes the first replica the leader where another one leads. unclean elects a replica that is not in sync where no other is left: records that only the missing replicas have are lost.")
 	f.all = f.Switch("all-topic-partitions", "Every partition that such an election would change. Not with --topic or --path-to-json-file.")
 	f.topic = f.String("topic", "topic", "The topic. Not with --all-topic-partitions or --path-to-json-file.")
 	f.partition = f.Int("partition", "id", "The partition of --topic.")
-	f.file = f.String("path-to-json-file", "file", "A file that lists partitions: {\"partitions\":[{\"topic\": \"foo\", \"partition\": 1}]}. Not with --all-topic-partitions or --topic.")
+	f.file = f.String("path-to-json-file", "file",
+		"A file that lists partitions: {\"partitions\":[{\"topic\": \"foo\", \"partition\": 1}]}. Not with --all-topic-partitions or --topic.")
 	f.Output()
 	return f.run
 }

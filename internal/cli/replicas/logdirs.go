@@ -19,7 +19,12 @@ import (
 )
 
 func LogDirsCommand() tool.Command {
-	return tool.Command{Name: "log-dirs", Script: "kafka-log-dirs", Summary: "Show the contents of the brokers' log directories.", Build: buildLogDirs}
+	return tool.Command{
+		Name:    "log-dirs",
+		Script:  "kafka-log-dirs",
+		Summary: "Show the contents of the brokers' log directories.",
+		Build:   buildLogDirs,
+	}
 }
 
 func buildLogDirs(f *tool.Flags) tool.Action {
@@ -104,7 +109,8 @@ func printLogDirs(ctx context.Context, c *client.Cluster, asked []int32, topics 
 	asked = slices.Compact(asked)
 	missing := slices.DeleteFunc(slices.Clone(asked), func(id int32) bool { return slices.Contains(known, id) })
 	if len(missing) > 0 {
-		return fmt.Errorf("ERROR: The given brokers do not exist from --broker-list: %s. Current existent brokers: %s", tool.Join(missing, ","), tool.Join(known, ","))
+		return fmt.Errorf("ERROR: The given brokers do not exist from --broker-list: %s. Current existent brokers: %s",
+			tool.Join(missing, ","), tool.Join(known, ","))
 	}
 	if len(asked) == 0 {
 		asked = known
@@ -163,7 +169,9 @@ func describeLogDirs(ctx context.Context, cl *kgo.Client, broker int32, req *kms
 				dir.Partitions = append(dir.Partitions, logDirReplica{tp.String(), p.Size, p.OffsetLag, p.IsFuture, tp})
 			}
 		}
-		slices.SortFunc(dir.Partitions, func(a, b logDirReplica) int { return ident.TopicPartition.Compare(a.TopicPartition, b.TopicPartition) })
+		slices.SortFunc(dir.Partitions, func(a, b logDirReplica) int {
+			return ident.TopicPartition.Compare(a.TopicPartition, b.TopicPartition)
+		})
 		dirs = append(dirs, dir)
 	}
 	slices.SortFunc(dirs, func(a, b logDir) int { return cmp.Compare(a.LogDir, b.LogDir) })

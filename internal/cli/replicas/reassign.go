@@ -57,7 +57,8 @@ func (f *reassignFlags) act(ctx context.Context, io tool.IO) error {
 		return c.generate(ctx, topics, brokers, !f.disableRackAware.Seen(), rand.IntN)
 	case f.execute.Seen():
 		return c.execute(ctx, plan, executeOptions{
-			additional: f.additional.Seen(), throttle: f.throttle.Int64(), dirThrottle: f.dirThrottle.Int64(), keepFactor: f.disallowRF.Seen(),
+			additional: f.additional.Seen(), throttle: f.throttle.Int64(),
+			dirThrottle: f.dirThrottle.Int64(), keepFactor: f.disallowRF.Seen(),
 		})
 	case f.verify.Seen():
 		return c.verify(ctx, plan, f.preserve.Seen())

@@ -33,7 +33,9 @@ func (c *reassigner) execute(ctx context.Context, plan *reassignment, o executeO
 		return err
 	}
 	if !o.additional && len(running) > 0 {
-		return plainError{"Cannot execute because there is an existing partition assignment.  Use --additional to override this and create a new partition assignment in addition to the existing one. The --additional flag can also be used to change the throttle by resubmitting the current reassignment."}
+		return plainError{
+			"Cannot execute because there is an existing partition assignment.  Use --additional to override this and create a new partition assignment in addition to the existing one. The --additional flag can also be used to change the throttle by resubmitting the current reassignment.",
+		}
 	}
 	proposed := plan.assignment()
 	if err := c.knownBrokers(ctx, proposed); err != nil {
@@ -53,9 +55,12 @@ func (c *reassigner) execute(ctx context.Context, plan *reassignment, o executeO
 		return err
 	}
 	c.warnOfDifferences(ctx, current, proposed)
-	fmt.Fprintf(c.IO.Out, "Current partition replica assignment\n\n%s\n\nSave this to use as the --reassignment-json-file option during rollback\n", input.JSONText(current.file(dirs)))
+	fmt.Fprintf(c.IO.Out,
+		"Current partition replica assignment\n\n%s\n\nSave this to use as the --reassignment-json-file option during rollback\n",
+		input.JSONText(current.file(dirs)))
 	if o.throttle >= 0 || o.dirThrottle >= 0 {
-		fmt.Fprintln(c.IO.Out, "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.")
+		fmt.Fprintln(c.IO.Out,
+			"Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.")
 	}
 	if o.throttle >= 0 {
 		if err := c.throttle(ctx, movesOf(running, proposed, current), o.throttle); err != nil {
@@ -74,7 +79,8 @@ func (c *reassigner) execute(ctx context.Context, plan *reassignment, o executeO
 	if len(failed) > 0 {
 		return plainError{"Error reassigning partition(s):\n" + partitionErrors(failed)}
 	}
-	fmt.Fprintf(c.IO.Out, "Successfully started partition reassignment%s for %s\n", tool.Plural(len(plan.partitions)), tool.Join(plan.names(), ","))
+	fmt.Fprintf(c.IO.Out, "Successfully started partition reassignment%s for %s\n",
+		tool.Plural(len(plan.partitions)), tool.Join(plan.names(), ","))
 	return c.startMoves(ctx, plan.moves)
 }
 
@@ -164,14 +170,18 @@ func (c *reassigner) startMoves(ctx context.Context, moves map[topicReplica]stri
 			return err
 		}
 		for _, r := range done {
-			fmt.Fprintf(c.IO.Out, "Successfully started moving log directory to %s for replica %s with broker %d \n", left[r], r.TopicPartition, r.broker)
+			fmt.Fprintf(c.IO.Out, "Successfully started moving log directory to %s for replica %s with broker %d \n",
+				left[r], r.TopicPartition, r.broker)
 			delete(left, r)
 		}
 		switch {
 		case len(left) == 0:
 			return nil
 		case !time.Now().Before(deadline):
-			return plainError{fmt.Sprintf("Timed out before log directory move%s could be started for: %s", tool.Plural(len(left)), tool.Join(sortedReplicas(left), ","))}
+			return plainError{
+				fmt.Sprintf("Timed out before log directory move%s could be started for: %s",
+					tool.Plural(len(left)), tool.Join(sortedReplicas(left), ",")),
+			}
 		}
 		if !clock.Sleep(ctx, movePause) {
 			return ctx.Err()

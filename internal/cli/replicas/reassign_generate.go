@@ -87,7 +87,8 @@ func (c *reassigner) generate(ctx context.Context, topics []string, brokers []in
 	if c.asJSON {
 		return tool.PrintJSON(c.IO.Out, map[string]planFile{"current": current.file(dirs), "proposed": proposed.file(nil)})
 	}
-	fmt.Fprintf(c.IO.Out, "Current partition replica assignment\n%s\n\nProposed partition reassignment configuration\n%s\n", input.JSONText(current.file(dirs)), input.JSONText(proposed.file(nil)))
+	fmt.Fprintf(c.IO.Out, "Current partition replica assignment\n%s\n\nProposed partition reassignment configuration\n%s\n",
+		input.JSONText(current.file(dirs)), input.JSONText(proposed.file(nil)))
 	return nil
 }
 
@@ -108,7 +109,8 @@ func (c *reassigner) candidates(up []kmsg.DescribeClusterResponseBroker, wanted 
 		found = append(found, broker)
 	}
 	if rackAware && rackless != 0 && rackless != len(found) {
-		return nil, errors.New("Not all brokers have rack information. Add --disable-rack-aware in command line to make replica assignment without rack information.")
+		return nil, errors.New(
+			"Not all brokers have rack information. Add --disable-rack-aware in command line to make replica assignment without rack information.")
 	}
 	for _, id := range wanted {
 		if !slices.ContainsFunc(found, func(b placement.Broker) bool { return b.ID == id }) {

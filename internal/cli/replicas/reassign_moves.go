@@ -110,15 +110,19 @@ func (m moveState) done() bool { return m.State != moveActive && m.State != move
 func (m moveState) String() string {
 	switch m.State {
 	case moveMissingDir:
-		return fmt.Sprintf("Partition %s is not found in any live log dir on broker %d. There is likely an offline log directory on the broker.", m.TopicPartition, m.Broker)
+		return fmt.Sprintf(
+			"Partition %s is not found in any live log dir on broker %d. There is likely an offline log directory on the broker.",
+			m.TopicPartition, m.Broker)
 	case moveMissingReplica:
 		return fmt.Sprintf("Partition %s cannot be found in any live log directory on broker %d.", m.TopicPartition, m.Broker)
 	case moveActive:
 		return fmt.Sprintf("Reassignment of replica %s is still in progress.", m.replica())
 	case moveElsewhere:
-		return fmt.Sprintf("Partition %s on broker %d is being moved to log dir %s instead of %s.", m.TopicPartition, m.Broker, m.Future, m.Target)
+		return fmt.Sprintf("Partition %s on broker %d is being moved to log dir %s instead of %s.",
+			m.TopicPartition, m.Broker, m.Future, m.Target)
 	case moveCancelled:
-		return fmt.Sprintf("Partition %s on broker %d is not being moved from log dir %s to %s.", m.TopicPartition, m.Broker, m.Current, m.Target)
+		return fmt.Sprintf("Partition %s on broker %d is not being moved from log dir %s to %s.",
+			m.TopicPartition, m.Broker, m.Current, m.Target)
 	}
 	return fmt.Sprintf("Reassignment of replica %s completed successfully.", m.replica())
 }

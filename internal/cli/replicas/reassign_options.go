@@ -8,7 +8,12 @@ import (
 )
 
 func ReassignCommand() tool.Command {
-	return tool.Command{Name: "reassign-partitions", Script: "kafka-reassign-partitions", Summary: "Move partitions between brokers, and replicas between log directories.", Build: buildReassign}
+	return tool.Command{
+		Name:    "reassign-partitions",
+		Script:  "kafka-reassign-partitions",
+		Summary: "Move partitions between brokers, and replicas between log directories.",
+		Build:   buildReassign,
+	}
 }
 
 type reassignFlags struct {
@@ -35,19 +40,28 @@ func buildReassign(flags *tool.Flags) tool.Action {
 	f.connection.Controllers.Help += " With --cancel and --list."
 	f.generate = f.Switch("generate", "Propose where the partitions of --topics-to-move-json-file could go. Nothing is moved.")
 	f.execute = f.Switch("execute", "Start the reassignment in --reassignment-json-file.")
-	f.verify = f.Switch("verify", "Show the progress of the reassignment in --reassignment-json-file. Removes the throttles when everything is done.")
+	f.verify = f.Switch("verify",
+		"Show the progress of the reassignment in --reassignment-json-file. Removes the throttles when everything is done.")
 	f.cancel = f.Switch("cancel", "Cancel the reassignments in --reassignment-json-file that are still running.")
 	f.list = f.Switch("list", "List all running reassignments.")
-	f.file = f.String("reassignment-json-file", "file", "The plan: {\"version\":1,\"partitions\":[{\"topic\":\"foo\",\"partition\":1,\"replicas\":[1,2,3],\"log_dirs\":[\"/a\",\"any\",\"any\"]}]}. The first replica is the preferred leader. log_dirs may be left out; \"any\" leaves the directory to the broker.")
-	f.topicsFile = f.String("topics-to-move-json-file", "file", "With --generate: the topics: {\"version\":1,\"topics\":[{\"topic\":\"foo\"},{\"topic\":\"bar\"}]}.")
+	f.file = f.String("reassignment-json-file", "file",
+		"The plan: {\"version\":1,\"partitions\":[{\"topic\":\"foo\",\"partition\":1,\"replicas\":[1,2,3],\"log_dirs\":[\"/a\",\"any\",\"any\"]}]}. The first replica is the preferred leader. log_dirs may be left out; \"any\" leaves the directory to the broker.")
+	f.topicsFile = f.String("topics-to-move-json-file",
+		"file", "With --generate: the topics: {\"version\":1,\"topics\":[{\"topic\":\"foo\"},{\"topic\":\"bar\"}]}.")
 	f.brokers = f.String("broker-list", "id,...", "With --generate: the brokers that get the partitions.")
 	f.disableRackAware = f.Switch("disable-rack-aware", "With --generate: ignore the brokers' racks.")
-	f.throttle = f.Long("throttle", "bytes/s", "With --execute: the limit for each broker's data moved between brokers. To change it, repeat the command with --additional. To remove it, run --verify afterwards.").Default("-1")
-	f.dirThrottle = f.Long("replica-alter-log-dirs-throttle", "bytes/s", "With --execute: how fast each broker may move data between its log directories.").Default("-1")
-	f.timeout = f.Long("timeout", "ms", "How long to try to start moves between log directories. A replica that is new on a broker must be copied there first.").Default("10000")
+	f.throttle = f.Long("throttle", "bytes/s",
+		"With --execute: the limit for each broker's data moved between brokers. To change it, repeat the command with --additional. To remove it, run --verify afterwards.").
+		Default("-1")
+	f.dirThrottle = f.Long("replica-alter-log-dirs-throttle",
+		"bytes/s", "With --execute: how fast each broker may move data between its log directories.").Default("-1")
+	f.timeout = f.Long("timeout", "ms",
+		"How long to try to start moves between log directories. A replica that is new on a broker must be copied there first.").
+		Default("10000")
 	f.additional = f.Switch("additional", "With --execute: start even if other reassignments are running.")
 	f.preserve = f.Switch("preserve-throttles", "With --verify, --cancel: leave the throttles as they are.")
-	f.disallowRF = f.Switch("disallow-replication-factor-change", "With --execute: refuse a plan that changes how many replicas a partition has.")
+	f.disallowRF = f.Switch("disallow-replication-factor-change",
+		"With --execute: refuse a plan that changes how many replicas a partition has.")
 	f.Output()
 	return f.run
 }

@@ -16,7 +16,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A plan keeps every partition and its number of replicas, uses only the brokers it may, and is even.
+// A plan keeps every partition and its number of replicas, uses only the brokers it may, and is
+// even.
 func TestProposedAssignmentIsCompleteAndEven(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		current := assignment{}
@@ -81,7 +82,8 @@ func TestReassignmentFilesAreValidated(t *testing.T) {
 		{"no list", `{}`, "Partition reassignment list cannot be empty"},
 		{"another version", `{"version":3,"partitions":[]}`, "line 1: Not supported version field value 3"},
 		{"no replicas", `{"partitions":[{"topic":"a","partition":0,"replicas":[]}]}`, "Partition replica list cannot be empty"},
-		{"a replica twice", `{"partitions":[{"topic":"a","partition":0,"replicas":[1,1]},{"topic":"a","partition":1,"replicas":[2,2,3,3]}]}`,
+		{"a replica twice",
+			`{"partitions":[{"topic":"a","partition":0,"replicas":[1,1]},{"topic":"a","partition":1,"replicas":[2,2,3,3]}]}`,
 			"Partition replica lists may not contain duplicate entries: a-0 contains multiple entries for 1. a-1 contains multiple entries for 2,3"},
 		{"a partition twice", `{"partitions":[{"topic":"a","partition":0,"replicas":[1]},{"topic":"a","partition":0,"replicas":[2]}]}`,
 			"Partition reassignment contains duplicate topic partitions: a-0"},
@@ -90,15 +92,21 @@ func TestReassignmentFilesAreValidated(t *testing.T) {
 		{"a directory that no broker can have", `{"partitions":[{"topic":"a","partition":0,"replicas":[1],"log_dirs":["Any"]}]}`,
 			"line 1: \"Any\" is not a log directory: write \"any\" or an absolute path"},
 		{"no partition", `{"partitions":[{"topic":"a","replicas":[1]}]}`, "line 1: No such field exists: `partition`"},
-		{"a word for a number", `{"partitions":[{"topic":"a","partition":"b","replicas":[1]}]}`, "line 1: Expected `Integer` value, received \"b\""},
+		{"a word for a number", `{"partitions":[{"topic":"a","partition":"b","replicas":[1]}]}`,
+			"line 1: Expected `Integer` value, received \"b\""},
 		{"a fraction", `{"partitions":[{"topic":"a","partition":0.5,"replicas":[1]}]}`, "line 1: Expected `Integer` value, received 0.5"},
-		{"too large", `{"partitions":[{"topic":"a","partition":4294967296,"replicas":[1]}]}`, "line 1: Expected `Integer` value, received 4294967296"},
-		{"a number for a topic", `{"partitions":[{"topic":7,"partition":0,"replicas":[1]}]}`, "line 1: Expected `String` value, received 7"},
+		{"too large", `{"partitions":[{"topic":"a","partition":4294967296,"replicas":[1]}]}`,
+			"line 1: Expected `Integer` value, received 4294967296"},
+		{"a number for a topic", `{"partitions":[{"topic":7,"partition":0,"replicas":[1]}]}`,
+			"line 1: Expected `String` value, received 7"},
 		{"a list", `[]`, "line 1: Expected JSON object, received []"},
 		{"an object for a list", `{"partitions":{}}`, "line 1: Expected JSON array, received {}"},
-		{"cut off", "{\"version\":1,\n\"partitions\":[", "The input string is not a valid JSON\nline 2: the file ends too early: a ], a } or a quote is missing"},
+		{"cut off", "{\"version\":1,\n\"partitions\":[",
+			"The input string is not a valid JSON\nline 2: the file ends too early: a ], a } or a quote is missing"},
 		{"two values", `{} {}`, "The input string is not a valid JSON\nline 1: invalid character '{' after top-level value"},
-		{"good", `{"partitions":[{"topic":"b","partition":1,"replicas":[2,1],"log_dirs":["any","/d"]},{"topic":"a","partition":0,"replicas":[3]}]}`, ""},
+		{"good",
+			`{"partitions":[{"topic":"b","partition":1,"replicas":[2,1],"log_dirs":["any","/d"]},{"topic":"a","partition":0,"replicas":[3]}]}`,
+			""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			file, err := input.ParseJSON("", test.text)
@@ -119,7 +127,8 @@ func TestReassignmentFilesAreValidated(t *testing.T) {
 			if err != nil {
 				return
 			}
-			if tool.Join(plan.names(), " ") != "a-0 b-1" || len(plan.moves) != 1 || plan.moves[topicReplica{ident.TopicPartition{Topic: "b", Partition: 1}, 1}] != "/d" {
+			if tool.Join(plan.names(), " ") != "a-0 b-1" || len(plan.moves) != 1 ||
+				plan.moves[topicReplica{ident.TopicPartition{Topic: "b", Partition: 1}, 1}] != "/d" {
 				t.Errorf("%v moves %v", plan.names(), plan.moves)
 			}
 		})
@@ -138,7 +147,8 @@ func TestPlanFileMatchesKafkaAndRoundTrips(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if plan, err := parseReassignment(file); err != nil || plan.check() != nil || input.JSONText(plan.assignment().file(plan.moves)) != want {
+	if plan, err := parseReassignment(file); err != nil || plan.check() != nil ||
+		input.JSONText(plan.assignment().file(plan.moves)) != want {
 		t.Errorf("read again: %v, %v", plan, err)
 	}
 	if got := input.JSONText(assignment{}.file(nil)); got != `{"version":1,"partitions":[]}` {
@@ -170,18 +180,30 @@ func TestSourcesAndDestinationsAreThrottled(t *testing.T) {
 func TestReassignmentStatusUsesKafkasFormat(t *testing.T) {
 	tp := ident.TopicPartition{Topic: "a", Partition: 1}
 	for want, line := range map[string]any{
-		"Reassignment of partition a-1 is completed.":                                                                         partitionState{tp, true, []int32{1, 2}, []int32{1, 2}},
-		"Reassignment of partition a-1 is still in progress.":                                                                 partitionState{tp, false, []int32{1, 2}, []int32{1, 2}},
-		"There is no active reassignment of partition a-1, but replica set is 2,1 rather than 1,2.":                           partitionState{tp, true, []int32{2, 1}, []int32{1, 2}},
-		"There is no active reassignment of partition a-1, but replica set is  rather than 1.":                                partitionState{tp, true, nil, []int32{1}},
-		"a-1: replicas: 1,2,3. adding: 3. removing: 1.":                                                                       runningReassignment{tp, []int32{1, 2, 3}, []int32{3}, []int32{1}},
-		"a-1: replicas: 1,2. adding: 2.":                                                                                      runningReassignment{tp, []int32{1, 2}, []int32{2}, nil},
-		"Reassignment of replica a-1-7 completed successfully.":                                                               moveState{tp, 7, moveCompleted, "/x", "", "/x"},
-		"Reassignment of replica a-1-7 is still in progress.":                                                                 moveState{tp, 7, moveActive, "/x", "/y", "/y"},
-		"Partition a-1 on broker 7 is being moved to log dir /z instead of /y.":                                               moveState{tp, 7, moveElsewhere, "/x", "/z", "/y"},
-		"Partition a-1 on broker 7 is not being moved from log dir /x to /y.":                                                 moveState{tp, 7, moveCancelled, "/x", "", "/y"},
-		"Partition a-1 cannot be found in any live log directory on broker 7.":                                                moveState{tp, 7, moveMissingReplica, "", "", "/y"},
-		"Partition a-1 is not found in any live log dir on broker 7. There is likely an offline log directory on the broker.": moveState{tp, 7, moveMissingDir, "", "", "/y"},
+		"Reassignment of partition a-1 is completed.": partitionState{tp,
+			true, []int32{1, 2}, []int32{1, 2}},
+		"Reassignment of partition a-1 is still in progress.": partitionState{tp,
+			false, []int32{1, 2}, []int32{1, 2}},
+		"There is no active reassignment of partition a-1, but replica set is 2,1 rather than 1,2.": partitionState{tp,
+			true, []int32{2, 1}, []int32{1, 2}},
+		"There is no active reassignment of partition a-1, but replica set is  rather than 1.": partitionState{tp,
+			true, nil, []int32{1}},
+		"a-1: replicas: 1,2,3. adding: 3. removing: 1.": runningReassignment{tp,
+			[]int32{1, 2, 3}, []int32{3}, []int32{1}},
+		"a-1: replicas: 1,2. adding: 2.": runningReassignment{tp,
+			[]int32{1, 2}, []int32{2}, nil},
+		"Reassignment of replica a-1-7 completed successfully.": moveState{tp,
+			7, moveCompleted, "/x", "", "/x"},
+		"Reassignment of replica a-1-7 is still in progress.": moveState{tp,
+			7, moveActive, "/x", "/y", "/y"},
+		"Partition a-1 on broker 7 is being moved to log dir /z instead of /y.": moveState{tp,
+			7, moveElsewhere, "/x", "/z", "/y"},
+		"Partition a-1 on broker 7 is not being moved from log dir /x to /y.": moveState{tp,
+			7, moveCancelled, "/x", "", "/y"},
+		"Partition a-1 cannot be found in any live log directory on broker 7.": moveState{tp,
+			7, moveMissingReplica, "", "", "/y"},
+		"Partition a-1 is not found in any live log dir on broker 7. There is likely an offline log directory on the broker.": moveState{tp,
+			7, moveMissingDir, "", "", "/y"},
 	} {
 		if got := line.(interface{ String() string }).String(); got != want {
 			t.Errorf("%q, want %q", got, want)

@@ -20,8 +20,10 @@ import (
 // These settings throttle replica moves. The broker settings limit the rate, and the topic settings
 // select the replicas.
 var (
-	brokerThrottles = []string{"leader.replication.throttled.rate", "follower.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second"}
-	topicThrottles  = []string{"leader.replication.throttled.replicas", "follower.replication.throttled.replicas"}
+	brokerThrottles = []string{
+		"leader.replication.throttled.rate", "follower.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second",
+	}
+	topicThrottles = []string{"leader.replication.throttled.replicas", "follower.replication.throttled.replicas"}
 )
 
 // partitionMove lists the brokers that send and receive a partition's data during a reassignment.
@@ -29,7 +31,9 @@ type partitionMove struct{ sources, destinations []int32 }
 
 // movesOf returns all moves that will be running once the proposed assignment starts. A partition
 // that is already moving keeps the sources of its running move.
-func movesOf(running map[ident.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition, proposed, current assignment) map[ident.TopicPartition]partitionMove {
+func movesOf(
+	running map[ident.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition, proposed, current assignment,
+) map[ident.TopicPartition]partitionMove {
 	moves := map[ident.TopicPartition]partitionMove{}
 	without := func(ids, others []int32) []int32 {
 		return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(others, id) })
@@ -134,7 +138,8 @@ func (c *reassigner) eachBroker(ctx context.Context, brokers map[int32]bool, edi
 		up = slices.DeleteFunc(up, func(id int32) bool {
 			down := !slices.Contains(live, id)
 			if down {
-				fmt.Fprintf(c.IO.Err, "WARN Broker %d is down: its throttles were not changed. Repeat the command when it is up again.\n", id)
+				fmt.Fprintf(c.IO.Err, "WARN Broker %d is down: its throttles were not changed. Repeat the command when it is up again.\n",
+					id)
 			}
 			return down
 		})

@@ -32,7 +32,8 @@ func (s partitionState) String() string {
 	case slices.Equal(s.Replicas, s.Target):
 		return fmt.Sprintf("Reassignment of partition %s is completed.", s.TopicPartition)
 	}
-	return fmt.Sprintf("There is no active reassignment of partition %s, but replica set is %s rather than %s.", s.TopicPartition, tool.Join(s.Replicas, ","), tool.Join(s.Target, ","))
+	return fmt.Sprintf("There is no active reassignment of partition %s, but replica set is %s rather than %s.",
+		s.TopicPartition, tool.Join(s.Replicas, ","), tool.Join(s.Target, ","))
 }
 
 // settlePause is how long to wait for a broker that may be behind the controller.
@@ -138,9 +139,12 @@ func (c *reassigner) cancel(ctx context.Context, plan *reassignment, preserve bo
 			return err
 		}
 		if len(failed) > 0 {
-			return plainError{fmt.Sprintf("Error cancelling partition reassignment%s for:\n%s", tool.Plural(len(failed)), partitionErrors(failed))}
+			return plainError{
+				fmt.Sprintf("Error cancelling partition reassignment%s for:\n%s", tool.Plural(len(failed)), partitionErrors(failed)),
+			}
 		}
-		fmt.Fprintf(c.IO.Out, "Successfully cancelled partition reassignment%s for: %s\n", tool.Plural(len(cancelled)), tool.Join(ident.SortedPartitions(cancelled), ","))
+		fmt.Fprintf(c.IO.Out, "Successfully cancelled partition reassignment%s for: %s\n",
+			tool.Plural(len(cancelled)), tool.Join(ident.SortedPartitions(cancelled), ","))
 	}
 	moves, err := c.moveStates(ctx, plan.moves)
 	if err != nil {
@@ -191,7 +195,9 @@ func (c *reassigner) list(ctx context.Context) error {
 	found := []runningReassignment{}
 	for _, tp := range ident.SortedPartitions(running) {
 		r := running[tp]
-		found = append(found, runningReassignment{tp, tool.OrEmpty(r.Replicas), tool.OrEmpty(r.AddingReplicas), tool.OrEmpty(r.RemovingReplicas)})
+		found = append(found, runningReassignment{
+			tp, tool.OrEmpty(r.Replicas), tool.OrEmpty(r.AddingReplicas), tool.OrEmpty(r.RemovingReplicas),
+		})
 	}
 	if c.asJSON {
 		return tool.PrintJSON(c.IO.Out, found)

@@ -10,8 +10,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// startInBackground starts a tool as a process of its own. Like Kafka's script it does not wait, and replaces the output of an
-// earlier run.
+// startInBackground starts a tool as a process of its own. Like Kafka's script it does not wait,
+// and replaces the output of an earlier run.
 func (c call) startInBackground() error {
 	program, err := tool.ThisProgram()
 	if err != nil {

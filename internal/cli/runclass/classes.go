@@ -54,8 +54,10 @@ func classes() map[string][]string {
 		"verifiable-consumer":          {tools + "VerifiableConsumer"},
 		"verifiable-producer":          {tools + "VerifiableProducer"},
 		"zookeeper-security-migration": {oldAdmin + "ZkSecurityMigrator"},
-		"zookeeper-server-start":       {"org.apache.zookeeper.server.quorum.QuorumPeerMain", "org.apache.zookeeper.server.ZooKeeperServerMain"},
-		"zookeeper-shell":              {"org.apache.zookeeper.ZooKeeperMainWithTlsSupportForKafka", "org.apache.zookeeper.ZooKeeperMain"},
+		"zookeeper-server-start": {
+			"org.apache.zookeeper.server.quorum.QuorumPeerMain", "org.apache.zookeeper.server.ZooKeeperServerMain",
+		},
+		"zookeeper-shell": {"org.apache.zookeeper.ZooKeeperMainWithTlsSupportForKafka", "org.apache.zookeeper.ZooKeeperMain"},
 	}
 }
 
@@ -95,12 +97,14 @@ func adviceFor(class string) string {
 	case name == "PreferredReplicaLeaderElectionCommand":
 		return tool.Advice("Kafka has removed this tool. Use kafka-leader-election.sh --election-type preferred.")
 	}
-	return tool.Advice("gregor runs no Java code. kafka-run-class.sh --help lists the classes that it knows. Run others from an Apache Kafka installation.")
+	return tool.Advice(
+		"gregor runs no Java code. kafka-run-class.sh --help lists the classes that it knows. Run others from an Apache Kafka installation.")
 }
 
 func simpleName(class string) string { return class[strings.LastIndexByte(class, '.')+1:] }
 
-// withoutObsoleteOptions removes the options that Kafka ignored for some releases, and then dropped.
+// withoutObsoleteOptions removes the options that Kafka ignored for some releases, and then
+// dropped.
 func withoutObsoleteOptions(command string, args []string) []string {
 	var takesValue map[string]bool
 	switch command {

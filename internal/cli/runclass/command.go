@@ -29,8 +29,8 @@ Examples
 `
 
 // Command returns kafka-run-class. The caller must pass the command line through [Rewrite] first,
-// which leaves only two cases to this command: printing the help or an error, and starting a tool in
-// the background.
+// which leaves only two cases to this command: printing the help or an error, and starting a tool
+// in the background.
 func Command() tool.Command {
 	return tool.Command{
 		Name: commandName, Script: scriptName, Summary: "Run a tool or a server by the name of its Java class.",

@@ -37,8 +37,8 @@ func (o *options) connect(warnings io.Writer) (*registry.Client, error) {
 	return client.Registry(props, warnings)
 }
 
-// inheritSecurity applies the TLS and login settings for brokers to the registry connection. It requires
-// HTTPS and, if bootstrap.servers is set, a registry on one of those hosts.
+// inheritSecurity applies the TLS and login settings for brokers to the registry connection. It
+// requires HTTPS and, if bootstrap.servers is set, a registry on one of those hosts.
 func inheritSecurity(props map[string]string, warnings io.Writer) (map[string]string, error) {
 	urls, bootstrap := props[client.RegistryURLKey], props["bootstrap.servers"]
 	protocol := strings.ToUpper(props["security.protocol"])
@@ -50,8 +50,9 @@ func inheritSecurity(props map[string]string, warnings io.Writer) (map[string]st
 		return nil, errors.New("the settings for secured brokers are used for the registry only if --url begins with https://; " +
 			"for a registry without TLS set the properties schema.registry.url and basic.auth.user.info")
 	case bootstrap != "" && !client.IsOnHostsOf(bootstrap, urls):
-		fmt.Fprintln(warnings, "WARN the settings ssl.* and sasl.* are not used for the registry, because it is on no host of bootstrap.servers; "+
-			"set schema.registry.ssl.*, and basic.auth.credentials.source=SASL_INHERIT if it may get your password")
+		fmt.Fprintln(warnings,
+			"WARN the settings ssl.* and sasl.* are not used for the registry, because it is on no host of bootstrap.servers; "+
+				"set schema.registry.ssl.*, and basic.auth.credentials.source=SASL_INHERIT if it may get your password")
 		return props, nil
 	}
 	return client.WithBrokerSecurity(props, props), nil

@@ -11,7 +11,9 @@ import (
 
 func buildList(f *tool.Flags) tool.Action {
 	f.About = "Lists the subjects, one a line. With --subject it lists the versions of that subject."
-	f.Examples = []string{"gregor schemas list", "gregor schemas list --prefix orders", "gregor schemas list --subject orders-value --deleted"}
+	f.Examples = []string{
+		"gregor schemas list", "gregor schemas list --prefix orders", "gregor schemas list --subject orders-value --deleted",
+	}
 	o := newOptions(f, "List the versions of this subject.")
 	prefix := f.String("prefix", "text", "Only the subjects that begin with this. :.NAME: is a context.")
 	deleted := f.Switch("deleted", "Also what is soft-deleted.")

@@ -77,7 +77,8 @@ func (o *options) action(do func(context.Context, *session) error) tool.Action {
 // could apply a command to the whole registry instead of one subject.
 func (o *options) check() error {
 	if len(o.flags.Rest) > 0 {
-		return tool.Usagef("%q belongs to no option, so nothing was done. Put each value after its option", tool.HideSecret(o.flags.Rest[0]))
+		return tool.Usagef("%q belongs to no option, so nothing was done. Put each value after its option",
+			tool.HideSecret(o.flags.Rest[0]))
 	}
 	for _, flag := range o.flags.All() {
 		if flag.Seen() && flag.Arg != "" && flag.Value() == "" {

@@ -33,7 +33,8 @@ func TestLoginOfTheBrokersGoesOnlyToTheirHosts(t *testing.T) {
 	} {
 		var warnings strings.Builder
 		props, err := inheritSecurity(map[string]string{
-			"bootstrap.servers": test.bootstrap, "schema.registry.url": test.urls, "security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN",
+			"bootstrap.servers": test.bootstrap, "schema.registry.url": test.urls,
+			"security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN",
 		}, &warnings)
 		isSent := props["basic.auth.credentials.source"] != ""
 		if err != nil || isSent != test.want || isSent != (warnings.Len() == 0) {

@@ -44,8 +44,9 @@ func (c *Cluster) Admin() string { return c.Client(adminUser) }
 // Create writes the files of a new cluster. Either all of them are there afterwards, or none.
 func (c *Cluster) Create() error {
 	if files, err := os.ReadDir(c.Dir); err == nil && len(files) > 0 {
-		return fmt.Errorf("%s is not empty, and nothing in it was changed. Use another directory with --dir, add to this cluster with --add-node or --add-client, "+
-			"or renew its certificates with --renew", c.Dir)
+		return fmt.Errorf(
+			"%s is not empty, and nothing in it was changed. Use another directory with --dir, add to this cluster with --add-node or --add-client, "+
+				"or renew its certificates with --renew", c.Dir)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -87,7 +88,8 @@ func (c *Cluster) writeAll(dir string) error {
 	}{
 		{"ca.key", key, clusterdir.Secret},
 		{"ca.pem", ca.CertPEM(), clusterdir.Public},
-		{"format.args", fmt.Appendf(nil, "--cluster-id\n%s\n--add-scram\n%s=[name=%s,password=%s]\n", ident.NewUUID(), mechanism, adminUser, password), clusterdir.Secret},
+		{"format.args", fmt.Appendf(nil, "--cluster-id\n%s\n--add-scram\n%s=[name=%s,password=%s]\n",
+			ident.NewUUID(), mechanism, adminUser, password), clusterdir.Secret},
 		{filepath.Join("clients", adminUser+".properties"), c.clientProperties(adminUser, password, ca.CertPEM()), clusterdir.Secret},
 	}
 	if err := os.Mkdir(filepath.Join(dir, "clients"), 0o700); err != nil {

@@ -53,7 +53,8 @@ func (c *Cluster) AddNode(a clusterdir.Addition, data string) (n *clusterdir.Nod
 		n.Set("log.dirs", config.JoinDirs(filepath.ToSlash(filepath.Join(data, n.Name))))
 	}
 	if filepath.Base(n.Get(clusterdir.KeyStoreKey)) != n.Name+".pem" {
-		notes = append(notes, "The other brokers have key stores that this command has not made. If they do not trust ca.pem, give this one such a key store too.")
+		notes = append(notes,
+			"The other brokers have key stores that this command has not made. If they do not trust ca.pem, give this one such a key store too.")
 	}
 	n.Remove("ssl.keystore.password", "ssl.key.password", "ssl.keystore.key", "ssl.keystore.certificate.chain")
 	n.Set("ssl.keystore.type", "PEM")
@@ -88,7 +89,8 @@ var userName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]*$`)
 // --add-config-file.
 func (c *Cluster) UserFile(user string) string { return filepath.Join(c.Dir, "clients", user+".user") }
 
-// AddClient writes the settings of a client with a new password, and the file that adds its user to the cluster.
+// AddClient writes the settings of a client with a new password, and the file that adds its user to
+// the cluster.
 func (c *Cluster) AddClient(user string) error {
 	if !userName.MatchString(user) {
 		return fmt.Errorf("--add-client %q: use letters, digits, dots, dashes, underscores and @", user)

@@ -27,7 +27,8 @@ func succeeds(t *testing.T, args ...string) string {
 	return out
 }
 
-// edited makes a cluster in a new working directory, and appends to its files as an editor on Windows does. § stands for the id.
+// edited makes a cluster in a new working directory, and appends to its files as an editor on
+// Windows does. § stands for the id.
 func edited(t *testing.T, hosts string, lines ...string) {
 	t.Chdir(t.TempDir())
 	succeeds(t, "--hosts", hosts, "--names", "balancer")
@@ -55,18 +56,42 @@ func wantSettings(t *testing.T, file, settings string) {
 func TestAnAddedNodeHasTheSettingsOfItsCluster(t *testing.T) {
 	const remote, local = "k1,k2,k3", "localhost,localhost,localhost"
 	for name, c := range map[string]struct{ hosts, host, lines, want string }{
-		"continued":    {remote, "k4", "log.retention.hours : 87\\\n  60\nmy.plugin=größe\\", "log.retention.hours=8760\nmy.plugin=größe"},
-		"provided":     {remote, "k4", "a=${file:/s:a}\nb=${file:/s/node-§.txt:b}\nlog.dirs=${env:D}", "a=${file:/s:a}\nb=${file:/s/node-4.txt:b}\nlog.dirs=${env:D}"},
-		"identity":     {remote, "k4", "broker.id=§\nbroker.rack=r§\ncordoned.log.dirs=*", "node.id=4\nprocess.roles=broker\nbroker.id=\nbroker.rack=\ncordoned.log.dirs="},
-		"shared":       {remote, "k4", "a=http://k1/node-1\nnum.io.threads=§", "a=http://k1/node-1\nnum.io.threads=1\ncontroller.quorum.voters=1@k1:9094,2@k2:9094,3@k3:9094"},
-		"disks":        {remote, "k4", "log.dirs=/disk1/kafka-§,/disk2/k§/logs\nmetadata.log.dir=/meta", "log.dirs=/disk1/kafka-4,/disk2/k4/logs\nmetadata.log.dir=/meta"},
-		"same machine": {remote, "k1", "log.dirs=/a,/b\naudit.log.file=/audit\nweb.listener=http://:80", "log.dirs=/a-node-4,/b-node-4\naudit.log.file=/audit-node-4\nweb.listener=http://:81"},
+		"continued": {remote, "k4", "log.retention.hours : 87\\\n  60\nmy.plugin=größe\\", "log.retention.hours=8760\nmy.plugin=größe"},
+		"provided": {
+			remote, "k4", "a=${file:/s:a}\nb=${file:/s/node-§.txt:b}\nlog.dirs=${env:D}",
+			"a=${file:/s:a}\nb=${file:/s/node-4.txt:b}\nlog.dirs=${env:D}",
+		},
+		"identity": {
+			remote, "k4", "broker.id=§\nbroker.rack=r§\ncordoned.log.dirs=*",
+			"node.id=4\nprocess.roles=broker\nbroker.id=\nbroker.rack=\ncordoned.log.dirs=",
+		},
+		"shared": {
+			remote, "k4", "a=http://k1/node-1\nnum.io.threads=§",
+			"a=http://k1/node-1\nnum.io.threads=1\ncontroller.quorum.voters=1@k1:9094,2@k2:9094,3@k3:9094",
+		},
+		"disks": {
+			remote, "k4", "log.dirs=/disk1/kafka-§,/disk2/k§/logs\nmetadata.log.dir=/meta",
+			"log.dirs=/disk1/kafka-4,/disk2/k4/logs\nmetadata.log.dir=/meta",
+		},
+		"same machine": {
+			remote, "k1", "log.dirs=/a,/b\naudit.log.file=/audit\nweb.listener=http://:80",
+			"log.dirs=/a-node-4,/b-node-4\naudit.log.file=/audit-node-4\nweb.listener=http://:81",
+		},
 		"ports": {local, "localhost", "web.listener=http://localhost:800§\naudit.log.file=/audit-§.log",
 			"web.listener=http://localhost:8004\naudit.log.file=/audit-4.log\nlisteners=CLIENTS://localhost:9101,BROKERS://localhost:9102"},
-		"listeners": {remote, "fd00::4", "listeners=CLIENTS://:9092,BROKERS://k§:9093, CONTROLLER://:9094,OWN://127.0.0.1:7000\nweb.listener=https://k§:443",
-			"listeners=CLIENTS://:9092,BROKERS://[fd00::4]:9093,OWN://127.0.0.1:7000\nweb.listener=https://[fd00::4]:443\nadvertised.listeners=CLIENTS://[fd00::4]:9092,BROKERS://[fd00::4]:9093"},
-		"key store": {remote, "k4", "ssl.keystore.type=PKCS12\nssl.keystore.location=/k§.p12\nssl.keystore.password=p§", "ssl.keystore.type=PEM\nssl.keystore.password="},
-		"of one":    {"k1", "k2", "log.dirs=/a/node-1,/b/node-1\nsuper.users=User:k1", "log.dirs=/a/node-2,/b/node-2\nsuper.users=User:k1\ndefault.replication.factor=1"},
+		"listeners": {
+			remote, "fd00::4",
+			"listeners=CLIENTS://:9092,BROKERS://k§:9093, CONTROLLER://:9094,OWN://127.0.0.1:7000\nweb.listener=https://k§:443",
+			"listeners=CLIENTS://:9092,BROKERS://[fd00::4]:9093,OWN://127.0.0.1:7000\nweb.listener=https://[fd00::4]:443\nadvertised.listeners=CLIENTS://[fd00::4]:9092,BROKERS://[fd00::4]:9093",
+		},
+		"key store": {
+			remote, "k4", "ssl.keystore.type=PKCS12\nssl.keystore.location=/k§.p12\nssl.keystore.password=p§",
+			"ssl.keystore.type=PEM\nssl.keystore.password=",
+		},
+		"of one": {
+			"k1", "k2", "log.dirs=/a/node-1,/b/node-1\nsuper.users=User:k1",
+			"log.dirs=/a/node-2,/b/node-2\nsuper.users=User:k1\ndefault.replication.factor=1",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			edited(t, c.hosts, c.lines)
@@ -122,7 +147,8 @@ func TestTheFilesFollowTheirDirectoryAndFindTheirData(t *testing.T) {
 	kit.Must(t, os.MkdirAll("a/data/node-1", 0o755))
 	want := func(dir, data, node string) {
 		t.Helper()
-		wantSettings(t, dir+"/"+node+".properties", fmt.Sprintf("ssl.keystore.location=%s/%s/%s.pem\nlog.dirs=%[1]s/%[4]s/%[3]s", root, dir, node, data))
+		wantSettings(t, dir+"/"+node+".properties",
+			fmt.Sprintf("ssl.keystore.location=%s/%s/%s.pem\nlog.dirs=%[1]s/%[4]s/%[3]s", root, dir, node, data))
 	}
 	kit.Must(t, os.CopyFS("b [1]", os.DirFS("a")))
 	succeeds(t, "--dir", "b [1]/secure", "--add-node", "localhost")
@@ -143,7 +169,8 @@ func TestRenewSaysWhichFileGoesWhere(t *testing.T) {
 	}
 	kit.Must(t, os.Rename("secure", "safe"))
 	out := filepath.ToSlash(succeeds(t, "--dir", "safe", "--renew"))
-	if want := "safe/node-2.pem to " + filepath.ToSlash(onMachine) + " on k2"; !strings.Contains(out, want) || !strings.Contains(out, "--relocate") {
+	if want := "safe/node-2.pem to " + filepath.ToSlash(onMachine) + " on k2"; !strings.Contains(out, want) ||
+		!strings.Contains(out, "--relocate") {
 		t.Errorf("want %q and the hint in:\n%s", want, out)
 	}
 }
@@ -155,7 +182,8 @@ func TestADiskThatStaysBehindStaysInUse(t *testing.T) {
 	c, err := Open(root + "/a/secure")
 	kit.Must(t, err)
 	c.Nodes[0].Set("log.dirs", root+"/a/data/node-1,"+root+"/a/disk/node-1")
-	kit.Must(t, errors.Join(c.Save(), os.MkdirAll("b/data/node-1", 0o755), os.MkdirAll("a/disk/node-1", 0o755), os.Rename("a/secure", "b/secure")))
+	kit.Must(t, errors.Join(c.Save(), os.MkdirAll("b/data/node-1", 0o755),
+		os.MkdirAll("a/disk/node-1", 0o755), os.Rename("a/secure", "b/secure")))
 	succeeds(t, "--dir", "b/secure", "--relocate")
 	wantSettings(t, "b/secure/node-1.properties", "log.dirs="+root+"/b/data/node-1,"+root+"/a/disk/node-1")
 }

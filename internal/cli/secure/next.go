@@ -22,7 +22,8 @@ func (c *Cluster) printCreated(io tool.IO) error {
 		fmt.Fprintf(io.Out, "\nCopy ca.pem, format.args and the files of a node to its machine, to %s there, too.\n", c.Dir)
 	}
 	if strings.HasPrefix(c.Nodes[0].Get("log.dirs"), "file:") {
-		fmt.Fprint(io.Out, "\nlog.dirs is written as a URL, because a comma or a ${ cannot stand there. Apache Kafka would need another --data.\n")
+		fmt.Fprint(io.Out,
+			"\nlog.dirs is written as a URL, because a comma or a ${ cannot stand there. Apache Kafka would need another --data.\n")
 	}
 	fmt.Fprint(io.Out, "\nStart each node:\n\n")
 	for _, n := range c.Nodes {
@@ -48,23 +49,27 @@ func (c *Cluster) printStart(n *clusterdir.Node, io tool.IO) {
 		path = filepath.Clean
 	}
 	if args, exists := c.FormatArgs(); exists {
-		fmt.Fprintf(io.Out, "  %s %s\n", tool.ScriptPath("kafka-storage.sh"), words.Command("format", "--config", path(n.File), "@"+path(args)))
+		fmt.Fprintf(io.Out, "  %s %s\n", tool.ScriptPath("kafka-storage.sh"),
+			words.Command("format", "--config", path(n.File), "@"+path(args)))
 	}
 	fmt.Fprintf(io.Out, "  %s %s\n", tool.ScriptPath("kafka-server-start.sh"), words.Command(path(n.File)))
 }
 
 func (c *Cluster) printNodeAdded(n *clusterdir.Node, host string, notes []string, io tool.IO) error {
-	fmt.Fprintf(io.Out, "Made the certificate and settings of node %d. It has what the brokers' files in %s say, and keeps its data in %s.\n",
+	fmt.Fprintf(io.Out,
+		"Made the certificate and settings of node %d. It has what the brokers' files in %s say, and keeps its data in %s.\n",
 		n.ID, tool.FromHere(c.Dir), strings.Join(n.Dirs(), " and "))
 	if slices.ContainsFunc(c.Nodes, isRemote) {
-		notes = append(notes, "If you have changed settings only on the nodes' machines, such as the retention, make the same changes for this node.")
+		notes = append(notes,
+			"If you have changed settings only on the nodes' machines, such as the retention, make the same changes for this node.")
 	}
 	if isRemote(n) {
 		files := "ca.pem"
 		if _, exists := c.FormatArgs(); exists {
 			files += ", format.args"
 		}
-		notes = append(notes, fmt.Sprintf("Copy %s, %s.pem and %[2]s.properties to %s on %s, and any other file that the settings name.", files, n.Name, c.Dir, host))
+		notes = append(notes, fmt.Sprintf("Copy %s, %s.pem and %[2]s.properties to %s on %s, and any other file that the settings name.",
+			files, n.Name, c.Dir, host))
 	}
 	for _, note := range notes {
 		fmt.Fprintln(io.Out, note)
@@ -75,14 +80,17 @@ func (c *Cluster) printNodeAdded(n *clusterdir.Node, host string, notes []string
 }
 
 func (c *Cluster) printClientAdded(user string, io tool.IO) {
-	fmt.Fprintf(io.Out, "Made %s, which has all that the client needs. Add its user to the cluster, and give it permissions:\n\n  %s\n  %s\n",
+	fmt.Fprintf(io.Out,
+		"Made %s, which has all that the client needs. Add its user to the cluster, and give it permissions:\n\n  %s\n  %s\n",
 		tool.FromHere(c.Client(user)),
-		c.adminCommand(tool.ScriptPath("kafka-configs.sh"), "--alter", "--entity-type", "users", "--entity-name", user, "--add-config-file", tool.FromHere(c.UserFile(user))),
+		c.adminCommand(tool.ScriptPath("kafka-configs.sh"), "--alter", "--entity-type", "users", "--entity-name", user,
+			"--add-config-file", tool.FromHere(c.UserFile(user))),
 		c.adminCommand(tool.ScriptPath("kafka-acls.sh"), "--add", "--allow-principal", "User:"+user, "--producer", "--topic", "TOPIC"))
 }
 
 func (c *Cluster) printRenewed(io tool.IO) error {
-	fmt.Fprintf(io.Out, "Renewed the certificates of %s in %s for %d days.", words.Count(len(c.Nodes), "node"), tool.FromHere(c.Dir), c.Days)
+	fmt.Fprintf(io.Out, "Renewed the certificates of %s in %s for %d days.",
+		words.Count(len(c.Nodes), "node"), tool.FromHere(c.Dir), c.Days)
 	copies := ""
 	for _, n := range c.Nodes {
 		switch used := n.Get(clusterdir.KeyStoreKey); {
@@ -93,7 +101,8 @@ func (c *Cluster) printRenewed(io tool.IO) error {
 		}
 	}
 	if copies != "" {
-		fmt.Fprintf(io.Out, " They have no effect until you copy them:\n\n%s\nA node that runs then uses its new file within seconds.\n", copies)
+		fmt.Fprintf(io.Out, " They have no effect until you copy them:\n\n%s\nA node that runs then uses its new file within seconds.\n",
+			copies)
 	} else {
 		fmt.Fprintln(io.Out, " Nodes that run use them within seconds.")
 	}
@@ -115,6 +124,7 @@ func (c *Cluster) printExpiry(nodes []*clusterdir.Node, io tool.IO) error {
 		which = fmt.Sprintf("The certificate of node %d expires", nodes[0].ID)
 	}
 	fmt.Fprintf(io.Out, "\n%s on %s, and the authority on %s. Before that, run: %s\nThe nodes and gregor doctor warn 30 days ahead.\n",
-		which, node.NotAfter.Format(time.DateOnly), ca.NotAfter.Format(time.DateOnly), tool.ProgramPath()+" secure --renew --dir "+words.Command(tool.FromHere(c.Dir)))
+		which, node.NotAfter.Format(time.DateOnly), ca.NotAfter.Format(time.DateOnly),
+		tool.ProgramPath()+" secure --renew --dir "+words.Command(tool.FromHere(c.Dir)))
 	return nil
 }

@@ -31,12 +31,15 @@ func build(f *tool.Flags) tool.Action {
 	o := &options{}
 	o.dir = f.String("dir", "DIR", "Where to write the files. Nothing in it is overwritten.").Default("secure")
 	o.brokers = f.Int("brokers", "N", "How many nodes, all on localhost.").Default("1")
-	o.hosts = f.String("hosts", "host,...", "The machines of the nodes, by the names under which clients and other nodes reach them. The same name twice makes two nodes there.")
+	o.hosts = f.String("hosts", "host,...",
+		"The machines of the nodes, by the names under which clients and other nodes reach them. The same name twice makes two nodes there.")
 	o.names = f.String("names", "name,...", "More host names or addresses for the certificates, for example of a load balancer.")
-	o.port = f.Int("port", "N", "The first port of a machine. Each node has three: for clients, for brokers, for controllers.").Default("9092")
+	o.port = f.Int("port", "N", "The first port of a machine. Each node has three: for clients, for brokers, for controllers.").
+		Default("9092")
 	o.days = f.Int("days", "N", "How long the certificates of nodes are valid.").Default("365")
 	o.data = f.String("data", "DIR", "Where the nodes keep their data, each in a directory of its own.").Default("data")
-	o.addNode = f.String("add-node", "host", "Add a broker on this machine to the cluster in --dir. It gets the settings that the other brokers have in their files there.")
+	o.addNode = f.String("add-node", "host",
+		"Add a broker on this machine to the cluster in --dir. It gets the settings that the other brokers have in their files there.")
 	o.like = f.Int("like", "ID", "With --add-node: the broker whose settings the new one gets, if their files differ.")
 	o.addClient = f.String("add-client", "user", "Add a client with a password of its own to the cluster in --dir.")
 	o.renew = f.Switch("renew", "Replace the keys and certificates of the nodes in --dir.")
@@ -125,7 +128,9 @@ func (o *options) change(dir string, io tool.IO) error {
 		return err
 	}
 	if hasMoved {
-		fmt.Fprintln(io.Out, "\nThe files of the nodes were written for another directory, and their paths were not changed. To correct them, run:", c.RelocationCommand())
+		fmt.Fprintln(io.Out,
+			"\nThe files of the nodes were written for another directory, and their paths were not changed. To correct them, run:",
+			c.RelocationCommand())
 	}
 	return nil
 }

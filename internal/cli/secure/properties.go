@@ -83,7 +83,8 @@ func New(dir, data string, places []Place) *Cluster {
 // clientProperties returns a self-contained client configuration. It embeds the CA certificate, so
 // it can be copied to another machine.
 func (c *Cluster) clientProperties(user, password string, ca []byte) []byte {
-	return []byte("# The client " + user + " of a secured Kafka cluster, made by `gregor secure`. Tools take this file with --command-config.\n" +
+	return []byte("# The client " + user +
+		" of a secured Kafka cluster, made by `gregor secure`. Tools take this file with --command-config.\n" +
 		properties.Line("bootstrap.servers", strings.Join(c.Bootstrap(), ",")) +
 		properties.Line("security.protocol", "SASL_SSL") +
 		properties.Line("sasl.mechanism", mechanism) +

@@ -29,10 +29,12 @@ func secrets(t *testing.T, dir string) (all []string) {
 	return all
 }
 
-// TestNewClusterHasValidSettingsAndPrivateSecrets: the settings are ones that a node accepts without a warning, only the owner reads secrets, and none is printed.
+// TestNewClusterHasValidSettingsAndPrivateSecrets: the settings are ones that a node accepts
+// without a warning, only the owner reads secrets, and none is printed.
 func TestNewClusterHasValidSettingsAndPrivateSecrets(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new", "secure")
-	code, out, errs := tooltest.Run(t, Command(), "", "--dir", dir, "--hosts", "kafka1,kafka2,kafka2", "--names", "kafka.example.com,10.0.0.7", "--days", "30")
+	code, out, errs := tooltest.Run(t, Command(), "", "--dir", dir,
+		"--hosts", "kafka1,kafka2,kafka2", "--names", "kafka.example.com,10.0.0.7", "--days", "30")
 	if code != 0 {
 		t.Fatalf("exit code %d: %s", code, errs)
 	}
@@ -84,7 +86,8 @@ func TestNewClusterHasValidSettingsAndPrivateSecrets(t *testing.T) {
 	}
 }
 
-// TestAdditionsPreserveAnExistingCluster: nodes, clients and certificates are added to a cluster that is there, and what is there stays.
+// TestAdditionsPreserveAnExistingCluster: nodes, clients and certificates are added to a cluster
+// that is there, and what is there stays.
 func TestAdditionsPreserveAnExistingCluster(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "secure")
 	run := func(want int, args ...string) string {
@@ -129,7 +132,8 @@ func TestAdditionsPreserveAnExistingCluster(t *testing.T) {
 	}
 	renewed := run(0, "--renew", "--days", "7")
 	after, err := readCertificate(file)
-	if err != nil || after.Equal(before) || !slices.Equal(namesOf(after), namesOf(before)) || after.Subject.String() != before.Subject.String() {
+	if err != nil || after.Equal(before) || !slices.Equal(namesOf(after), namesOf(before)) ||
+		after.Subject.String() != before.Subject.String() {
 		t.Errorf("renewed for %v, before for %v: %v", namesOf(after), namesOf(before), err)
 	}
 	for text, end := range map[string]time.Time{made: before.NotAfter, renewed: after.NotAfter} {

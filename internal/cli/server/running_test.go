@@ -73,7 +73,8 @@ func TestZooKeepersAreFoundByTheirCommandLines(t *testing.T) {
 	}
 }
 
-// TestStopSparesOtherInstallationsByDefault: servers of other installations are left alone, unless a file, a directory or --all names them.
+// TestStopSparesOtherInstallationsByDefault: servers of other installations are left alone, unless
+// a file, a directory or --all names them.
 func TestStopSparesOtherInstallationsByDefault(t *testing.T) {
 	dir := tooltest.WriteFiles(t, map[string]string{
 		"one.properties":             "node.id=1\nlog.dirs=data/one\n",
@@ -132,7 +133,8 @@ func TestStopOptionsAreValidated(t *testing.T) {
 	}
 }
 
-// The relative paths of a server whose working directory is unknown do not lead to the files of the user who stops it.
+// The relative paths of a server whose working directory is unknown do not lead to the files of the
+// user who stops it.
 func TestStopDoesNotGuessTheWorkingDirectory(t *testing.T) {
 	dir := tooltest.WriteFiles(t, map[string]string{"s.properties": "node.id=4\nlog.dirs=data\n", "data/meta.properties": ""})
 	t.Chdir(dir)

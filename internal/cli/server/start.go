@@ -52,7 +52,13 @@ func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()
 	if f.daemon {
 		return process.StartDaemon(ctx, "server-start", nodeLogName(values, f.file), args, io)
 	}
-	b := broker{command: "server-start", values: values, log: f.log, warnings: append(pathWarnings, warnings...), warning: advertisedPortWarning(f, values)}
+	b := broker{
+		command:  "server-start",
+		values:   values,
+		log:      f.log,
+		warnings: append(pathWarnings, warnings...),
+		warning:  advertisedPortWarning(f, values),
+	}
 	return b.run(ctx, io, serve)
 }
 
@@ -114,9 +120,10 @@ func warn(logs *logging.Logs, warnings []config.Warning) {
 	}
 }
 
-// advertisedPortWarning returns the warning for an --override that moves the listeners while the file's advertised.listeners still names
-// the old port: clients would connect once, and then be sent to a port where nobody listens. It is not an error, because
-// the advertised port may be that of a proxy.
+// advertisedPortWarning returns the warning for an --override that moves the listeners while the
+// file's advertised.listeners still names the old port: clients would connect once, and then be
+// sent to a port where nobody listens. It is not an error, because the advertised port may be that
+// of a proxy.
 func advertisedPortWarning(f serverFlags, v *config.Values) string {
 	overridden := func(key string) bool {
 		return slices.ContainsFunc(f.overrides, func(o string) bool { return strings.HasPrefix(o, key+"=") })
@@ -130,12 +137,14 @@ func advertisedPortWarning(f serverFlags, v *config.Values) string {
 	}
 	for _, a := range ls.Advertised {
 		i := slices.IndexFunc(ls.Broker, func(l config.Listener) bool { return l.Name == a.Name })
-		if i < 0 || a.Port == 0 || slices.ContainsFunc(ls.Broker, func(l config.Listener) bool { return l.Name == a.Name && l.Port == a.Port }) {
+		if i < 0 || a.Port == 0 ||
+			slices.ContainsFunc(ls.Broker, func(l config.Listener) bool { return l.Name == a.Name && l.Port == a.Port }) {
 			continue
 		}
 		moved := a
 		moved.Port = ls.Broker[i].Port
-		return fmt.Sprintf("--override moves listener %s to port %d, but %s still sends clients to %s; add --override advertised.listeners=%s",
+		return fmt.Sprintf(
+			"--override moves listener %s to port %d, but %s still sends clients to %s; add --override advertised.listeners=%s",
 			a.Name, moved.Port, f.file, a, words.Command(moved.String()))
 	}
 	return ""
@@ -155,7 +164,8 @@ func serverProperties(f serverFlags) (map[string]string, []config.Warning, error
 	return props, warnings, nil
 }
 
-// Properties returns the settings that server-start would use with this file and these values of --override.
+// Properties returns the settings that server-start would use with this file and these values of
+// --override.
 func Properties(file string, overrides []string) (map[string]string, error) {
 	props, _, err := serverProperties(serverFlags{file: file, overrides: overrides})
 	return props, err

@@ -20,7 +20,8 @@ func StartCommand(serve func()) tool.Command {
 	}
 }
 
-// serverFlags are the options of server-start and zookeeper-server-start. Only brokers have overrides.
+// serverFlags are the options of server-start and zookeeper-server-start. Only brokers have
+// overrides.
 type serverFlags struct {
 	file      string
 	overrides []string
@@ -45,7 +46,8 @@ Examples
                      --override advertised.listeners=PLAINTEXT://localhost:9093 --override log.dirs=/tmp/b
 `
 
-// parseServerStart reads the command line. Options of kafka-run-class that only concern a JVM are ignored.
+// parseServerStart reads the command line. Options of kafka-run-class that only concern a JVM are
+// ignored.
 func parseServerStart(args []string) (serverFlags, error) {
 	f := serverFlags{log: defaultLogOptions()}
 	for len(args) > 0 {

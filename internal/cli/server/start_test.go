@@ -21,7 +21,8 @@ func TestServerStartOptionsAreParsed(t *testing.T) {
 		err  string
 	}{
 		{"server.properties", serverFlags{file: "server.properties", log: defaultLogOptions()}, ""},
-		{"-daemon s.p --override a=b --override=c=d", serverFlags{file: "s.p", daemon: true, log: defaultLogOptions(), overrides: []string{"a=b", "c=d"}}, ""},
+		{"-daemon s.p --override a=b --override=c=d",
+			serverFlags{file: "s.p", daemon: true, log: defaultLogOptions(), overrides: []string{"a=b", "c=d"}}, ""},
 		{"-name kafka -loggc s.p --log-level debug --log-format=JSON --log-file-max-bytes 0 --log-old-files 2",
 			serverFlags{file: "s.p", log: logOptions{slog.LevelDebug, "json", process.Rotation{OldFiles: 2}}}, ""},
 		{"a --log-format xml", serverFlags{}, "must be text or json"},
@@ -60,11 +61,14 @@ func TestServerStartRefusesInvalidInput(t *testing.T) {
 		{[]string{filepath.Join(dir, "none")}, "no such file"},
 		{[]string{file}, file + ": Invalid value 0 for configuration num.partitions: Value must be at least 1"},
 		{[]string{file, "--override", "num.partitions=x"}, "--override: Invalid value x for configuration num.partitions"},
-		{[]string{file, "--override", "num.partitions=1", "--override", "zookeeper.connect=localhost:2181", "--override", "zookeeper.metadata.migration.enable=true"}, "not supported in this version"},
+		{[]string{file, "--override", "num.partitions=1", "--override", "zookeeper.connect=localhost:2181",
+			"--override", "zookeeper.metadata.migration.enable=true"}, "not supported in this version"},
 		{[]string{file, "--override", "x"}, "expected key=value"},
 	} {
 		var out, err bytes.Buffer
-		code := runServerStart(t.Context(), c.args, tool.IO{In: strings.NewReader(""), Out: &out, Err: &err}, func() { t.Error("a broker starts") })
+		code := runServerStart(t.Context(), c.args, tool.IO{In: strings.NewReader(""), Out: &out, Err: &err}, func() {
+			t.Error("a broker starts")
+		})
 		if code != 1 || !strings.Contains(err.String(), c.want) {
 			t.Errorf("%v: exit code %d, %s", c.args, code, err.String())
 		}
@@ -80,16 +84,21 @@ func TestStaleAdvertisedListenersCauseAWarning(t *testing.T) {
 		overrides             []string
 		want                  string
 	}{
-		{"PLAINTEXT://:9093", "PLAINTEXT://localhost:9092", []string{"listeners=PLAINTEXT://:9093"}, "add --override advertised.listeners=PLAINTEXT://localhost:9093"},
-		{"A://:9092,B://:9095", "A://localhost:9092,B://localhost:9094", []string{"listeners=A://:9092,B://:9095"}, "add --override advertised.listeners=B://localhost:9095"},
+		{"PLAINTEXT://:9093", "PLAINTEXT://localhost:9092", []string{"listeners=PLAINTEXT://:9093"},
+			"add --override advertised.listeners=PLAINTEXT://localhost:9093"},
+		{"A://:9092,B://:9095", "A://localhost:9092,B://localhost:9094",
+			[]string{"listeners=A://:9092,B://:9095"}, "add --override advertised.listeners=B://localhost:9095"},
 		{"PLAINTEXT://:9092", "PLAINTEXT://localhost:9092", []string{"listeners=PLAINTEXT://:9092"}, ""},
 		{"PLAINTEXT://:9093", "", []string{"listeners=PLAINTEXT://:9093"}, ""},
 		{"PLAINTEXT://:9093", "PLAINTEXT://proxy:19092", nil, ""},
-		{"PLAINTEXT://:9093", "PLAINTEXT://proxy:19092", []string{"listeners=PLAINTEXT://:9093", "advertised.listeners=PLAINTEXT://proxy:19092"}, ""},
+		{"PLAINTEXT://:9093", "PLAINTEXT://proxy:19092", []string{
+			"listeners=PLAINTEXT://:9093", "advertised.listeners=PLAINTEXT://proxy:19092",
+		}, ""},
 	} {
 		v, _, err := config.ParseBroker(map[string]string{
-			"listeners": c.listeners, "advertised.listeners": c.advertised, "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,A:PLAINTEXT,B:PLAINTEXT",
-			"inter.broker.listener.name": strings.SplitN(c.listeners, ":", 2)[0],
+			"listeners": c.listeners, "advertised.listeners": c.advertised,
+			"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,A:PLAINTEXT,B:PLAINTEXT",
+			"inter.broker.listener.name":     strings.SplitN(c.listeners, ":", 2)[0],
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -104,7 +104,8 @@ func (s *stopCommand) run(ctx context.Context, args []string, io tool.IO) int {
 	all = slices.DeleteFunc(all, func(p process.Running) bool { return p.Pid == os.Getpid() })
 	for _, p := range all {
 		if p.Denied {
-			fmt.Fprintf(io.Err, "Process %d is a server of another user; run this command as that user or as an administrator to stop it.\n", p.Pid)
+			fmt.Fprintf(io.Err,
+				"Process %d is a server of another user; run this command as that user or as an administrator to stop it.\n", p.Pid)
 		}
 	}
 	var elsewhere []string

@@ -59,7 +59,8 @@ const (
 	zookeeperBadConfig  = 2
 )
 
-// ZookeeperStartCommand returns the command zookeeper-server-start. It calls serve before the server starts.
+// ZookeeperStartCommand returns the command zookeeper-server-start. It calls serve before the
+// server starts.
 func ZookeeperStartCommand(serve func()) tool.Command {
 	return tool.Command{
 		Name: "zookeeper-server-start", Script: "zookeeper-server-start", Summary: "Start a ZooKeeper server from a properties file.",
@@ -78,7 +79,8 @@ func ZookeeperStopCommand() tool.Command {
 	}
 }
 
-// parseZookeeperStart reads the command line. Options of kafka-run-class that only concern a JVM are ignored.
+// parseZookeeperStart reads the command line. Options of kafka-run-class that only concern a JVM
+// are ignored.
 func parseZookeeperStart(args []string) (serverFlags, error) {
 	f := serverFlags{log: defaultLogOptions()}
 	for len(args) > 0 {

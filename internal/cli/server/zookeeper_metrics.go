@@ -19,12 +19,14 @@ func serveZookeeperMetrics(addr string, s *zookeeper.Server, log *slog.Logger) (
 	if err != nil {
 		return nil, fmt.Errorf("cannot serve metrics: %w; choose another metricsProvider.httpPort", err)
 	}
-	return web.Serve(l, web.Options{Health: s.Err, Ready: func(bool) error { return s.Err() }, Logger: log, Metrics: func(_ context.Context, page *metrics.Page) {
-		collect.Problems(page, s.Problems())
-		collect.Certificates(page, s.Certificates())
-		all := s.Metrics()
-		for _, name := range slices.Sorted(maps.Keys(all)) {
-			page.Gauge(name, "As in the answer to mntr.").Float("", all[name])
-		}
-	}}), nil
+	return web.Serve(l, web.Options{
+		Health: s.Err, Ready: func(bool) error { return s.Err() }, Logger: log, Metrics: func(_ context.Context, page *metrics.Page) {
+			collect.Problems(page, s.Problems())
+			collect.Certificates(page, s.Certificates())
+			all := s.Metrics()
+			for _, name := range slices.Sorted(maps.Keys(all)) {
+				page.Gauge(name, "As in the answer to mntr.").Float("", all[name])
+			}
+		},
+	}), nil
 }

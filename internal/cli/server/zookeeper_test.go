@@ -40,7 +40,8 @@ func TestZooKeeperStartsOrReportsWhyNot(t *testing.T) {
 		{[]string{"a", "--log-level", "loud"}, 1, "must be one of"},
 		{[]string{filepath.Join(dir, "none")}, zookeeperBadConfig, "no such file"},
 		{[]string{file("ensemble", data+"clientPort=0\nserver.1=a:1:2\nserver.2=b:1:2\n")}, zookeeperBadConfig, "Apache ZooKeeper"},
-		{[]string{file("taken", data+fmt.Sprintf("clientPort=%d\nclientPortAddress=localhost\n", taken.Addr().(*net.TCPAddr).Port))}, zookeeperUnexpected, "port in use"},
+		{[]string{file("taken", data+fmt.Sprintf("clientPort=%d\nclientPortAddress=localhost\n", taken.Addr().(*net.TCPAddr).Port))},
+			zookeeperUnexpected, "port in use"},
 	} {
 		var out, errs bytes.Buffer
 		code := runZookeeperStart(t.Context(), c.args, tool.IO{In: strings.NewReader(""), Out: &out, Err: &errs}, func() {})
@@ -60,7 +61,8 @@ func TestZooKeeperStartsOrReportsWhyNot(t *testing.T) {
 		}
 	}}
 	serving := file("free", data+"clientPort=0\nclientPortAddress=localhost\n")
-	if code := runZookeeperStart(ctx, []string{serving}, tool.IO{In: strings.NewReader(""), Out: said, Err: said}, func() {}); code != 0 || ctx.Err() == nil {
+	if code := runZookeeperStart(ctx, []string{serving}, tool.IO{In: strings.NewReader(""), Out: said, Err: said}, func() {}); code != 0 ||
+		ctx.Err() == nil {
 		t.Errorf("exit code %d\n%s", code, out.String())
 	}
 }

@@ -92,7 +92,9 @@ func (f *checkFlags) run(ctx context.Context, io tool.IO) error {
 	var sum logdirs.Checked
 	for _, dir := range dirs {
 		one, err := logdirs.Check(ctx, vfs.OS{}, dir, f.workers.Int(), func(found logdirs.Finding) {
-			findings = append(findings, checkFinding{found.Severity.String(), found.Topic, found.Partition, found.File, found.Position, found.Offset, found.Problem})
+			findings = append(findings, checkFinding{
+				found.Severity.String(), found.Topic, found.Partition, found.File, found.Position, found.Offset, found.Problem,
+			})
 		})
 		var locked *vfs.LockedError
 		switch {
@@ -109,7 +111,13 @@ func (f *checkFlags) run(ctx context.Context, io tool.IO) error {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Position, b.Position))
 	})
 	if f.JSON() {
-		err = tool.PrintJSON(io.Out, map[string]any{"partitions": sum.Partitions, "segments": sum.Segments, "batches": sum.Batches, "bytes": sum.Bytes, "findings": findings})
+		err = tool.PrintJSON(io.Out, map[string]any{
+			"partitions": sum.Partitions,
+			"segments":   sum.Segments,
+			"batches":    sum.Batches,
+			"bytes":      sum.Bytes,
+			"findings":   findings,
+		})
 	} else {
 		err = printCheck(io, findings, sum, time.Since(began))
 	}
@@ -121,7 +129,8 @@ func (f *checkFlags) run(ctx context.Context, io tool.IO) error {
 
 // advice explains the consequences of each severity to the user.
 var advice = []struct{ severity, text string }{
-	{logdirs.Lost.String(), "Damaged records are not served: the broker repairs them from another replica in sync, or answers KAFKA_STORAGE_ERROR for them; if it took the replica offline when it started, and another replica is intact, delete the partition's directory here, and the broker copies that replica."},
+	{logdirs.Lost.String(),
+		"Damaged records are not served: the broker repairs them from another replica in sync, or answers KAFKA_STORAGE_ERROR for them; if it took the replica offline when it started, and another replica is intact, delete the partition's directory here, and the broker copies that replica."},
 	{logdirs.Cut.String(), "A crash can leave a torn tail; the next start cuts it off."},
 	{logdirs.Remade.String(), "Files marked as remade are derived from the records; the broker rebuilds them."},
 }

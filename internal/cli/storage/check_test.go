@@ -20,7 +20,9 @@ import (
 func TestCheckReportsDamagedFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	fill := func(leave bool) *logdirs.Dirs {
-		d, err := logdirs.Open(logdirs.Options{Paths: []string{dir}, ClusterID: "c", NodeID: 1, FS: vfs.OS{}, Logger: slog.New(slog.DiscardHandler)})
+		d, err := logdirs.Open(logdirs.Options{
+			Paths: []string{dir}, ClusterID: "c", NodeID: 1, FS: vfs.OS{}, Logger: slog.New(slog.DiscardHandler),
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -54,7 +56,8 @@ func TestCheckReportsDamagedFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{dir}, {"--config", properties}} {
-		if code, out := check(args...); code != 0 || !strings.HasPrefix(out, "Verified 1 partitions, 1 segments, 3 batches, 0.0 MB in ") || !strings.HasSuffix(out, " 0 findings.\n") {
+		if code, out := check(args...); code != 0 || !strings.HasPrefix(out, "Verified 1 partitions, 1 segments, 3 batches, 0.0 MB in ") ||
+			!strings.HasSuffix(out, " 0 findings.\n") {
 			t.Errorf("check %q of a whole directory: exit code %d\n%s", args, code, out)
 		}
 	}
@@ -69,7 +72,8 @@ func TestCheckReportsDamagedFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, out := check(dir)
-	if code != 1 || !strings.HasPrefix(out, "damaged: "+file+", offset 1, position ") || !strings.Contains(out, "; intact records follow from offset 2\n") || !strings.Contains(out, "delete the partition's directory") {
+	if code != 1 || !strings.HasPrefix(out, "damaged: "+file+", offset 1, position ") ||
+		!strings.Contains(out, "; intact records follow from offset 2\n") || !strings.Contains(out, "delete the partition's directory") {
 		t.Errorf("check of a damaged directory: exit code %d\n%s", code, out)
 	}
 	code, out = check(dir, "--output", "json")

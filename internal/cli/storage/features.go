@@ -26,7 +26,9 @@ func firstLevels(f options) (metadataVersion int16, features map[string]int16, e
 		kraft = 1
 	}
 	if level, ok := features[metadata.KRaftVersionFeature]; ok && level != kraft {
-		return 0, nil, fmt.Errorf("Cannot set kraft.version to %d: it is 1 with --standalone, --initial-controllers or --no-initial-controllers, and 0 without them.", level)
+		return 0, nil, fmt.Errorf(
+			"Cannot set kraft.version to %d: it is 1 with --standalone, --initial-controllers or --no-initial-controllers, and 0 without them.",
+			level)
 	}
 	metadataVersion, named := features[metadata.MetadataVersionFeature]
 	delete(features, metadata.KRaftVersionFeature)

@@ -49,7 +49,8 @@ func useOf(dir string) (u use, err error) {
 				u.what = "a metadata log"
 				return u, nil
 			}
-		case e.IsDir() && (isPartition || strings.HasSuffix(e.Name(), logfile.StrayDirSuffix) || strings.HasSuffix(e.Name(), logfile.FutureDirSuffix)):
+		case e.IsDir() && (isPartition || strings.HasSuffix(e.Name(), logfile.StrayDirSuffix) ||
+			strings.HasSuffix(e.Name(), logfile.FutureDirSuffix)):
 			u.what = "the partition " + e.Name()
 			return u, nil
 		}
@@ -88,11 +89,15 @@ func hasRecords(dir string) (bool, error) {
 func checkUsed(dir string, u use, f options, nodeID int32) error {
 	switch m := u.nodeState; {
 	case m == nil:
-		return fmt.Errorf("%s has %s, but no meta.properties. It is not formatted, because its data could get the ids of another cluster or node. "+
-			"Put meta.properties back, or start the node without formatting: it says what it needs. To begin anew, move the content of the directory elsewhere.", dir, u.what)
+		return fmt.Errorf(
+			"%s has %s, but no meta.properties. It is not formatted, because its data could get the ids of another cluster or node. "+
+				"Put meta.properties back, or start the node without formatting: it says what it needs. To begin anew, move the content of the directory elsewhere.",
+			dir, u.what)
 	case m.ClusterID != f.clusterID || m.NodeID != nodeID:
-		return fmt.Errorf("%s has no meta.properties, but belongs to node %d of cluster %s, as %s says. It is not formatted for node %d of cluster %s. "+
-			"Correct the ids. To begin anew, move the content of the directory elsewhere.", dir, m.NodeID, m.ClusterID, membership.NodeStateFile, nodeID, f.clusterID)
+		return fmt.Errorf(
+			"%s has no meta.properties, but belongs to node %d of cluster %s, as %s says. It is not formatted for node %d of cluster %s. "+
+				"Correct the ids. To begin anew, move the content of the directory elsewhere.",
+			dir, m.NodeID, m.ClusterID, membership.NodeStateFile, nodeID, f.clusterID)
 	}
 	return nil
 }
@@ -107,10 +112,11 @@ func checkNewQuorum(v *config.Values, f options) error {
 			return err
 		}
 		if u.what != "" {
-			return fmt.Errorf("%s is not formatted with --standalone or --initial-controllers, which begin a new quorum, because %s has %s. "+
-				"If the disk with the metadata log is not mounted, mount it; if the log is in another directory, set metadata.log.dir to that one. "+
-				"If it is lost and the other controllers work, format with --no-initial-controllers, start the node, and run remove-controller and add-controller of kafka-metadata-quorum. "+
-				"If there are none, run: gregor recover --config %s", v.MetadataDir(), dir, u.what, words.Command(f.config))
+			return fmt.Errorf(
+				"%s is not formatted with --standalone or --initial-controllers, which begin a new quorum, because %s has %s. "+
+					"If the disk with the metadata log is not mounted, mount it; if the log is in another directory, set metadata.log.dir to that one. "+
+					"If it is lost and the other controllers work, format with --no-initial-controllers, start the node, and run remove-controller and add-controller of kafka-metadata-quorum. "+
+					"If there are none, run: gregor recover --config %s", v.MetadataDir(), dir, u.what, words.Command(f.config))
 		}
 	}
 	return nil

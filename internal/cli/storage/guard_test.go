@@ -16,7 +16,8 @@ import (
 
 const guardedID = "T3BlcmF0b3JDaGVja3MwMQ"
 
-// twoDisks returns the properties file of a controller, and its directories. files are created below their parent.
+// twoDisks returns the properties file of a controller, and its directories. files are created
+// below their parent.
 func twoDisks(t *testing.T, files ...string) (file, a, b string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -58,14 +59,22 @@ func TestFormatRefusesWhatWouldLoseData(t *testing.T) {
 		flag    string
 		refusal string // "" if the metadata directory is formatted
 	}{
-		"a partition":               {[]string{"b/orders-0" + segment}, "--no-initial-controllers", "has the partition orders-0, but no meta.properties"},
-		"a metadata log":            {[]string{"a/__cluster_metadata-0" + segment}, "--standalone", "has a metadata log, but no meta.properties"},
-		"a snapshot":                {[]string{"a/__cluster_metadata-0/00000000000000000100-0000000002.checkpoint"}, "--standalone", "has a metadata log"},
+		"a partition": {
+			[]string{"b/orders-0" + segment}, "--no-initial-controllers", "has the partition orders-0, but no meta.properties",
+		},
+		"a metadata log": {
+			[]string{"a/__cluster_metadata-0" + segment}, "--standalone", "has a metadata log, but no meta.properties",
+		},
+		"a snapshot": {
+			[]string{"a/__cluster_metadata-0/00000000000000000100-0000000002.checkpoint"}, "--standalone", "has a metadata log",
+		},
 		"a second quorum":           {usedDisk, "--standalone", "gregor recover --config"},
 		"a voter without its votes": {usedDisk, "--initial-controllers=1@localhost:2:" + guardedID, "begin a new quorum"},
 		"a replaced disk":           {usedDisk, "--no-initial-controllers", ""},
-		"an interrupted format":     {[]string{"b/meta.properties", "a/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"}, "--standalone", ""},
-		"a new file system":         {[]string{"a/lost+found/x"}, "--standalone", ""},
+		"an interrupted format": {
+			[]string{"b/meta.properties", "a/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"}, "--standalone", "",
+		},
+		"a new file system": {[]string{"a/lost+found/x"}, "--standalone", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file, a, _ := twoDisks(t, c.files...)
@@ -106,7 +115,8 @@ func TestFormatEmptyLeavesUsedDirectoriesToTheNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := FormatEmpty(v, NewCluster{ID: guardedID}, tool.IO{Out: io.Discard}); err != nil || metaOf(t, a) != nil || metaOf(t, b) == nil {
+	if err := FormatEmpty(v, NewCluster{ID: guardedID}, tool.IO{Out: io.Discard}); err != nil ||
+		metaOf(t, a) != nil || metaOf(t, b) == nil {
 		t.Errorf("error %v, meta.properties %v and %v; want only the empty directory formatted", err, metaOf(t, a), metaOf(t, b))
 	}
 }

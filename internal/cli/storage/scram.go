@@ -48,7 +48,8 @@ func scramMechanism(name string) int8 {
 	return int8(slices.Index([]string{sasl.ScramSHA256, sasl.ScramSHA512}, name) + 1)
 }
 
-// checkScramPasswords refuses the values of --add-scram whose password is a placeholder. scramUser reports all other mistakes.
+// checkScramPasswords refuses the values of --add-scram whose password is a placeholder. scramUser
+// reports all other mistakes.
 func checkScramPasswords(props map[string]string, arguments []string) error {
 	for _, text := range arguments {
 		mechanism, settings, _ := strings.Cut(strings.TrimSpace(text), "=[")
@@ -108,7 +109,8 @@ func scramRecord(mechanism string, given map[string]string, iterations int32) (*
 		return nil, err
 	}
 	return &metadata.UserScramCredentialRecord{
-		Name: given["name"], Mechanism: scramMechanism(mechanism), Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: c.Iterations,
+		Name: given["name"], Mechanism: scramMechanism(mechanism), Salt: c.Salt,
+		StoredKey: c.StoredKey, ServerKey: c.ServerKey, Iterations: c.Iterations,
 	}, nil
 }
 

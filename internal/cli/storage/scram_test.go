@@ -11,7 +11,8 @@ import (
 	"gregor/internal/auth/sasl"
 )
 
-// TestScramArgumentsAreParsedWithoutLeakingPasswords has the forms of --add-scram, and Apache Kafka's messages. None repeats what may be a password.
+// TestScramArgumentsAreParsedWithoutLeakingPasswords has the forms of --add-scram, and Apache
+// Kafka's messages. None repeats what may be a password.
 func TestScramArgumentsAreParsedWithoutLeakingPasswords(t *testing.T) {
 	salted := `saltedpassword="` + "Wz9DuuaJ+3T0Sv8/rKZ7rw==" + `"`
 	for _, c := range []struct{ argument, want string }{
@@ -30,8 +31,10 @@ func TestScramArgumentsAreParsedWithoutLeakingPasswords(t *testing.T) {
 		{`SCRAM-SHA-256=[name=alice,salt=!,password=s3cret]`, "Failed to decode given salt"},
 		{`SCRAM-SHA-256=[name=alice,salt=N3E=,saltedpassword=s3cret!]`, "Failed to decode given saltedPassword"},
 		{`SCRAM-SHA-256=[name=alice,iterations=many,password=s3cret]`, "Failed to parse iterations count: many"},
-		{`SCRAM-SHA-256=[name=alice,iterations=4095,password=s3cret]`, "The 'iterations' value must be >= 4096 for add-scram using SCRAM-SHA-256"},
-		{`SCRAM-SHA-256=[name=alice,iterations=16385,password=s3cret]`, "The 'iterations' value must be <= 16384 for add-scram using SCRAM-SHA-256"},
+		{`SCRAM-SHA-256=[name=alice,iterations=4095,password=s3cret]`,
+			"The 'iterations' value must be >= 4096 for add-scram using SCRAM-SHA-256"},
+		{`SCRAM-SHA-256=[name=alice,iterations=16385,password=s3cret]`,
+			"The 'iterations' value must be <= 16384 for add-scram using SCRAM-SHA-256"},
 		{`SCRAM-SHA-256=[name=alice,password=s3cret,color=red]`, "Unknown SCRAM configurations: color"},
 	} {
 		users, err := scramUsers([]string{c.argument})
@@ -44,7 +47,8 @@ func TestScramArgumentsAreParsedWithoutLeakingPasswords(t *testing.T) {
 	}
 }
 
-// TestScramUserIsThatOfTheMechanism: with salt and iterations given, the keys are those of the same password everywhere.
+// TestScramUserIsThatOfTheMechanism: with salt and iterations given, the keys are those of the same
+// password everywhere.
 func TestScramUserIsThatOfTheMechanism(t *testing.T) {
 	users, err := scramUsers([]string{`SCRAM-SHA-512=[name=alice,iterations=8192,salt="N3E=",password=s3cret]`})
 	if err != nil {
@@ -54,7 +58,8 @@ func TestScramUserIsThatOfTheMechanism(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if u := users[0]; u.Mechanism != 2 || !slices.Equal(u.StoredKey, want.StoredKey) || !slices.Equal(u.ServerKey, want.ServerKey) || u.Iterations != 8192 {
+	if u := users[0]; u.Mechanism != 2 || !slices.Equal(u.StoredKey, want.StoredKey) ||
+		!slices.Equal(u.ServerKey, want.ServerKey) || u.Iterations != 8192 {
 		t.Errorf("mechanism %d, %d iterations, key %s", u.Mechanism, u.Iterations, hex.EncodeToString(u.StoredKey))
 	}
 }

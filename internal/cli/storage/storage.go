@@ -41,7 +41,8 @@ func run(_ context.Context, args []string, io tool.IO) int {
 		fmt.Fprint(io.Out, tool.Advice(storageUsage))
 		return 0
 	case usage == "":
-		fmt.Fprintf(io.Err, "%skafka-storage: error: invalid choice: '%s' (choose from 'info', 'format', 'random-uuid')\n", tool.Advice(storageUsage), args[0])
+		fmt.Fprintf(io.Err, "%skafka-storage: error: invalid choice: '%s' (choose from 'info', 'format', 'random-uuid')\n",
+			tool.Advice(storageUsage), args[0])
 		return 1
 	}
 	f, err := parseStorage(args[0], args[1:])
@@ -119,7 +120,8 @@ func FormatEmpty(v *config.Values, c NewCluster, io tool.IO) error {
 
 func storageFormat(v *config.Values, f options, io tool.IO) error {
 	if v.OnZooKeeper() {
-		return errors.New("The kafka configuration file appears to be for a legacy cluster. Formatting is only supported for clusters in KRaft mode.")
+		return errors.New(
+			"The kafka configuration file appears to be for a legacy cluster. Formatting is only supported for clusters in KRaft mode.")
 	}
 	nodeID, ok := v.NodeID()
 	if !ok {
@@ -169,11 +171,13 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 			}
 			empty = append(empty, dir)
 		case m.ClusterID != f.clusterID && m.ClusterID != "":
-			return fmt.Errorf("Invalid cluster.id in: %s. Expected %s, but read %s", logfile.MetaPropertiesPath(dir), f.clusterID, m.ClusterID)
+			return fmt.Errorf("Invalid cluster.id in: %s. Expected %s, but read %s",
+				logfile.MetaPropertiesPath(dir), f.clusterID, m.ClusterID)
 		case m.NodeID >= 0 && m.NodeID != nodeID:
 			return fmt.Errorf("Invalid node.id in: %s. Expected %d, but read %d", logfile.MetaPropertiesPath(dir), nodeID, m.NodeID)
 		case !f.ignoreFormatted:
-			return fmt.Errorf("Log directory %s is already formatted. Use --ignore-formatted to ignore this directory and format the others.", dir)
+			return fmt.Errorf(
+				"Log directory %s is already formatted. Use --ignore-formatted to ignore this directory and format the others.", dir)
 		}
 	}
 	_, known := restored[v.MetadataDir()]

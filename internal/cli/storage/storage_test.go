@@ -52,17 +52,22 @@ func TestDirectoriesAreFormattedAndDescribed(t *testing.T) {
 	step("info -c "+file, 1, "Found problem:\n  "+a+" does not exist\n\n", "")
 	for flags, want := range map[string]string{
 		"-f z": "Can't parse feature=level string z", "-f z=1": "unknown feature z", "-f transaction.version=3": "use a level from 0 to 2",
-		"-r 2.8": "Unknown metadata.version '2.8'", "-r 4.5-IV0": "metadata.version=34 is not supported", "-r 4.3 -f metadata.version=30": "ambiguity",
-		"-f kraft.version=1": "Cannot set kraft.version to 1", "-r 3.9 -f eligible.leader.replicas.version=1": "needs metadata.version 4.0-IV1",
-		"-r 3.4 -S SCRAM-SHA-256=[name=a,password=b]": "SCRAM is only supported",
+		"-r 2.8": "Unknown metadata.version '2.8'", "-r 4.5-IV0": "metadata.version=34 is not supported",
+		"-r 4.3 -f metadata.version=30":                "ambiguity",
+		"-f kraft.version=1":                           "Cannot set kraft.version to 1",
+		"-r 3.9 -f eligible.leader.replicas.version=1": "needs metadata.version 4.0-IV1",
+		"-r 3.4 -S SCRAM-SHA-256=[name=a,password=b]":  "SCRAM is only supported",
 	} {
 		step("format -c "+file+" -t "+id+" "+flags, 1, "", want)
 	}
 	step("format -c "+file+" -t "+id, 0, "Formatting metadata directory "+a+" with metadata.version 4.4-IV2.\n", "")
-	step("format -c "+file+" -t "+id, 1, "", "Log directory "+a+" is already formatted. Use --ignore-formatted to ignore this directory and format the others.")
-	step("format --config="+file+" --cluster-id="+id+" --ignore-formatted --standalone", 0, "All of the log directories are already formatted.\n", "")
+	step("format -c "+file+" -t "+id, 1, "",
+		"Log directory "+a+" is already formatted. Use --ignore-formatted to ignore this directory and format the others.")
+	step("format --config="+file+" --cluster-id="+id+" --ignore-formatted --standalone",
+		0, "All of the log directories are already formatted.\n", "")
 	step("format -c "+file+" -t other -g", 1, "", "Expected other, but read "+id)
-	step("info --config "+file, 0, "Found log directory:\n  "+a+"\n\nFound metadata: {cluster.id="+id+", directory.id=[A-Za-z0-9_-]{22}, node.id=1, version=1}\n\n", "")
+	step("info --config "+file, 0, "Found log directory:\n  "+a+"\n\nFound metadata: {cluster.id="+
+		id+", directory.id=[A-Za-z0-9_-]{22}, node.id=1, version=1}\n\n", "")
 	if err := os.WriteFile(file, []byte("node.id=1\nlog.dirs="+a+","+b+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +108,8 @@ func TestFormatValidatesAndStoresInitialVoters(t *testing.T) {
 	config := func(id, more string) string {
 		t.Helper()
 		data := filepath.Join(dir, "data-"+id)
-		text := "node.id=" + id + "\nlog.dirs=" + data + "\ncontroller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=localhost:9093\n" + more
+		text := "node.id=" + id + "\nlog.dirs=" + data +
+			"\ncontroller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=localhost:9093\n" + more
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -117,7 +123,8 @@ func TestFormatValidatesAndStoresInitialVoters(t *testing.T) {
 		want            string // in stdout, or, if it is refused, in stderr
 		snapshot        bool
 	}{
-		{"1", controller, "", "you must specify one of the following: --standalone, --initial-controllers, or --no-initial-controllers.", false},
+		{"1", controller, "", "you must specify one of the following: --standalone, --initial-controllers, or --no-initial-controllers.",
+			false},
 		{"1", controller, "--standalone --no-initial-controllers", "not allowed with argument --standalone/-s", false},
 		{"1", controller, "-s -I " + three, "not allowed with argument --standalone/-s", false},
 		{"4", broker, "--standalone", "You can only use --standalone on a controller.", false},

@@ -26,7 +26,8 @@ func buildCheck(f *tool.Flags) tool.Action {
 	verify := f.Switch("verify", "Download every segment, and check its bytes.")
 	deletes := f.Switch("delete-orphans", "Show which orphans can be deleted, and delete them with --execute.")
 	minAge := f.String("older-than", "time", "Keep orphans that are younger, such as 30m or 48h.").Default("1h")
-	unknown := f.Switch("unknown-topics", "Also delete the objects of topics that the cluster does not know. They can never be restored then.")
+	unknown := f.Switch("unknown-topics",
+		"Also delete the objects of topics that the cluster does not know. They can never be restored then.")
 	earlier := f.Switch("earlier-generations", "Also delete the orphans that a restore with --at would need.")
 	return func(ctx context.Context, io tool.IO) error {
 		settings := check.Options{Verify: verify.Seen(), UnknownTopics: unknown.Seen(), EarlierGenerations: earlier.Seen()}
@@ -103,7 +104,8 @@ func faultLines(r *check.Report) []string {
 		lines = append(lines, fmt.Sprintf("damaged  %s-%d, offsets %d to %d: %s", f.Topic, f.Partition, f.First, f.Last, f.Error))
 	}
 	for _, g := range r.Gaps {
-		lines = append(lines, fmt.Sprintf("gap      %s-%d, offsets %d to %d: the cluster knows no segment with them", g.Topic, g.Partition, g.First, g.Last))
+		lines = append(lines, fmt.Sprintf("gap      %s-%d, offsets %d to %d: the cluster knows no segment with them",
+			g.Topic, g.Partition, g.First, g.Last))
 	}
 	return lines
 }
@@ -144,7 +146,8 @@ func (s *session) concludeOrphans(orphans []check.Orphan) {
 		s.say("--delete-orphans --execute deletes %s with %s.", words.Count(due, "orphan"), words.Size(dueBytes))
 	}
 	if slices.ContainsFunc(orphans, func(o check.Orphan) bool { return o.Kept == check.KeptForGeneration }) {
-		s.say("gregor tiered restore --at brings back the records of earlier generations in a new cluster. --earlier-generations gives them up.")
+		s.say(
+			"gregor tiered restore --at brings back the records of earlier generations in a new cluster. --earlier-generations gives them up.")
 	}
 	if slices.ContainsFunc(orphans, func(o check.Orphan) bool { return o.Kept == check.KeptUnknownTopic }) {
 		s.say("gregor tiered restore brings back the topics that the cluster does not know. --unknown-topics gives them up.")

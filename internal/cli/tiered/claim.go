@@ -24,7 +24,12 @@ func buildClaim(f *tool.Flags) tool.Action {
 	giveUp := f.Switch("give-up-segments", "Lose the segments that another cluster has added to this cluster's topics, "+
 		"and those of the topics that this cluster has deleted.")
 	return func(ctx context.Context, io tool.IO) error {
-		options := restore.ClaimOptions{Execute: o.execute.Seen(), Force: force.Seen(), OwnTopics: ownTopics.Seen(), GiveUpSegments: giveUp.Seen()}
+		options := restore.ClaimOptions{
+			Execute:        o.execute.Seen(),
+			Force:          force.Seen(),
+			OwnTopics:      ownTopics.Seen(),
+			GiveUpSegments: giveUp.Seen(),
+		}
 		return o.run(ctx, io, func(s *session) error { return s.claim(ctx, options) })
 	}
 }

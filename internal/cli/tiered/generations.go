@@ -98,7 +98,9 @@ func (s *session) generations(ctx context.Context) error {
 	s.say("Store: %s", place(s.bucket.Store().String(), s.bucket.Prefix()))
 	rows := [][]string{{"TIME", "CLUSTER", "BROKER", "TOPICS", "COPIED-OFFSETS", "GROUPS"}}
 	for _, g := range list.Generations {
-		rows = append(rows, []string{g.At, g.Cluster, fmt.Sprint(g.Broker), strconv.Itoa(g.Topics), fmt.Sprint(g.Offsets), strconv.Itoa(g.Groups)})
+		rows = append(rows, []string{
+			g.At, g.Cluster, fmt.Sprint(g.Broker), strconv.Itoa(g.Topics), fmt.Sprint(g.Offsets), strconv.Itoa(g.Groups),
+		})
 	}
 	if len(rows) > 1 && s.json == nil {
 		s.say("")
@@ -106,7 +108,8 @@ func (s *session) generations(ctx context.Context) error {
 	}
 	var lines []string
 	for _, before := range list.BeforeLosses {
-		lines = append(lines, "The cluster has lost records, offsets, settings or schemas that a restore with "+words.Command("--at", before)+" brings back.")
+		lines = append(lines,
+			"The cluster has lost records, offsets, settings or schemas that a restore with "+words.Command("--at", before)+" brings back.")
 	}
 	for _, reason := range list.Damaged {
 		lines = append(lines, "damaged  "+reason)

@@ -135,10 +135,13 @@ func (t totals) sentences(plan *restore.Plan) []string {
 			lines = append(lines, fmt.Sprintf(format, args...))
 		}
 	}
-	add(t.partitions > 0, "The store has %s of %s, with %s.", words.Count(t.offsets, "offset"), words.Count(t.partitions, "partition"), words.Size(t.bytes))
-	add(t.partitions > t.unknown, "Missing: %s that had not been copied, and all that was produced after %s. New records get those offsets again.",
+	add(t.partitions > 0, "The store has %s of %s, with %s.",
+		words.Count(t.offsets, "offset"), words.Count(t.partitions, "partition"), words.Size(t.bytes))
+	add(t.partitions > t.unknown,
+		"Missing: %s that had not been copied, and all that was produced after %s. New records get those offsets again.",
 		words.Count(t.missing, "offset"), timeText(plan.BackupAt))
-	add(t.unknown > 0, "Missing in %s: all after the newest record. The store does not show how much that is.", words.Count(t.unknown, "partition"))
+	add(t.unknown > 0, "Missing in %s: all after the newest record. The store does not show how much that is.",
+		words.Count(t.unknown, "partition"))
 	add(t.missingBefore > 0, "Missing at the start: %s that the last backup still knew. Retention may have deleted them since.",
 		words.Count(t.missingBefore, "offset"))
 	add(t.transactions > 0, "Aborted: %s of which the store has no commit. Consumers with read_committed skip those records.",

@@ -33,20 +33,27 @@ func buildRestore(f *tool.Flags) tool.Action {
 	}
 	o := newOptions(f, "Restore, and return when clients can use the topics. After Ctrl-C or a crash, the same command goes on.")
 	flags := restoreFlags{
-		topics: f.String("topic", "name,...", "Restore only these topics, even if they were deleted. An id chooses among topics of one name. "+
-			"May be given several times.").Repeatable(),
-		at: f.String("at", "time", "Restore the topics, settings and offsets of this time, such as 2026-05-17T09:30:00Z, and the history that each "+
-			"partition had then, as far as it goes on. gregor tiered generations lists the times. The word latest chooses the end, even after a loss."),
+		topics: f.String("topic", "name,...",
+			"Restore only these topics, even if they were deleted. An id chooses among topics of one name. "+
+				"May be given several times.").Repeatable(),
+		at: f.String("at", "time",
+			"Restore the topics, settings and offsets of this time, such as 2026-05-17T09:30:00Z, and the history that each "+
+				"partition had then, as far as it goes on. gregor tiered generations lists the times. The word latest chooses the end, even after a loss."),
 		noGroupSettings: f.Switch("no-group-settings", "Do not restore the settings of groups."),
-		localTopics:     f.Switch("local-topics", "Also create the topics that had no tiered storage, with their settings and without records."),
-		replicas:        f.Int("replication-factor", "replicas", "Give each partition this many replicas, instead of as many as it had."),
-		set:             f.String("set", "key=value", "Give each topic this setting. May be given several times.").Repeatable(),
-		withGaps:        f.Switch("with-gaps", "If segments are missing, restore all that are left. Consumers must be moved past each gap."),
-		afterGaps:       f.Switch("after-gaps", "If segments are missing, start each partition after its last gap, and give up the records before it."),
-		noOffsets:       f.Switch("no-offsets", "Do not restore the offsets of groups."),
-		noSchemas:       f.Switch("no-schemas", "Do not restore the schemas of the registry. New schemas still skip the ids that restored records may name."),
-		readOnly:        f.Switch("read-only", "Leave the prefix to its owner, which may go on running. This cluster then never copies or deletes there."),
-		force:           f.Switch("force", forceHelp),
+		localTopics: f.Switch("local-topics",
+			"Also create the topics that had no tiered storage, with their settings and without records."),
+		replicas: f.Int("replication-factor", "replicas", "Give each partition this many replicas, instead of as many as it had."),
+		set:      f.String("set", "key=value", "Give each topic this setting. May be given several times.").Repeatable(),
+		withGaps: f.Switch("with-gaps",
+			"If segments are missing, restore all that are left. Consumers must be moved past each gap."),
+		afterGaps: f.Switch("after-gaps",
+			"If segments are missing, start each partition after its last gap, and give up the records before it."),
+		noOffsets: f.Switch("no-offsets", "Do not restore the offsets of groups."),
+		noSchemas: f.Switch("no-schemas",
+			"Do not restore the schemas of the registry. New schemas still skip the ids that restored records may name."),
+		readOnly: f.Switch("read-only",
+			"Leave the prefix to its owner, which may go on running. This cluster then never copies or deletes there."),
+		force: f.Switch("force", forceHelp),
 	}
 	return func(ctx context.Context, io tool.IO) error {
 		settings, err := flags.options()
@@ -78,7 +85,8 @@ func (f restoreFlags) options() (restore.Options, error) {
 	if f.at.Seen() && !o.Latest {
 		o.At, err = time.Parse(time.RFC3339, f.at.Value())
 		if err != nil || o.At.IsZero() {
-			return o, tool.Usagef("Option at is %q, but must be latest, or a time with its zone, such as 2026-05-17T09:30:00Z", f.at.Value())
+			return o, tool.Usagef("Option at is %q, but must be latest, or a time with its zone, such as 2026-05-17T09:30:00Z",
+				f.at.Value())
 		}
 	}
 	o.Topics, err = namesIn(f.topics)

@@ -72,7 +72,8 @@ func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) er
 	// Reject stray arguments, which other tools ignore. Otherwise "--topic a b" would silently
 	// apply only to topic a.
 	if len(o.flags.Rest) > 0 {
-		return tool.Usagef("%q belongs to no option, so nothing was done. Put each value after its option", tool.HideSecret(o.flags.Rest[0]))
+		return tool.Usagef("%q belongs to no option, so nothing was done. Put each value after its option",
+			tool.HideSecret(o.flags.Rest[0]))
 	}
 	s := &session{text: streams.Out}
 	if streams.JSONOnly {
@@ -93,7 +94,8 @@ func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) er
 	s.bucket = layout.New(storage.Store, storage.Layout)
 	err = do(s)
 	if err != nil && ctx.Err() != nil {
-		return &tool.ExitError{Code: tool.Interrupted, Err: errors.New("Interrupted. The same command goes on where this one has stopped.")} //nolint:staticcheck // a sentence for the user
+		//nolint:staticcheck // a sentence for the user
+		return &tool.ExitError{Code: tool.Interrupted, Err: errors.New("Interrupted. The same command goes on where this one has stopped.")}
 	}
 	if errors.Is(err, layout.ErrNoKey) {
 		return fmt.Errorf("%w. Give the properties of a broker that has it with --config", err)
@@ -128,14 +130,16 @@ func storeOfBrokers(ctx context.Context, cluster admin.Client) (setup.Storage, e
 	}
 	maps.DeleteFunc(props, func(key, _ string) bool { return !namesStore(key) })
 	if len(props) == 0 {
-		return setup.Storage{}, errors.New("the brokers name no store: they have no tiered storage, or hide its settings. " + advice + ", or the store with --url")
+		return setup.Storage{}, errors.New("the brokers name no store: they have no tiered storage, or hide its settings. " +
+			advice + ", or the store with --url")
 	}
 	// Brokers do not reveal their secret key. If they use one, require a key in the environment;
 	// otherwise the S3 client would fall back to unrelated credentials on this machine.
 	hasKey := slices.ContainsFunc(hidden, func(key string) bool { return strings.HasSuffix(key, ".secret.access.key") })
 	hasOwnKey := os.Getenv("AWS_SECRET_ACCESS_KEY") != ""
 	if hasKey && !hasOwnKey {
-		return setup.Storage{}, errors.New("the brokers do not show their key for the store. " + advice + ", or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+		return setup.Storage{}, errors.New("the brokers do not show their key for the store. " +
+			advice + ", or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}
 	// Prefer the key from the environment. The brokers' credentials file or role is not available
 	// on this machine.

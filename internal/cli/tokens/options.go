@@ -1,4 +1,5 @@
-// Package tokens is kafka-delegation-tokens: it creates, renews, expires and describes delegation tokens.
+// Package tokens is kafka-delegation-tokens: it creates, renews, expires and describes delegation
+// tokens.
 package tokens
 
 import (
@@ -11,7 +12,12 @@ import (
 )
 
 func Command() tool.Command {
-	return tool.Command{Name: "delegation-tokens", Script: "kafka-delegation-tokens", Summary: "Create, renew, expire and list delegation tokens.", Build: build}
+	return tool.Command{
+		Name:    "delegation-tokens",
+		Script:  "kafka-delegation-tokens",
+		Summary: "Create, renew, expire and list delegation tokens.",
+		Build:   build,
+	}
 }
 
 type options struct {
@@ -40,8 +46,10 @@ func build(flags *tool.Flags) tool.Action {
 	f.describe = f.Switch("describe", "List the tokens that you own, may renew or may describe, or those of --owner-principal.")
 	f.owner = f.String("owner-principal", "principal", "Whose token it is, as User:ann.").Repeatable()
 	f.renewer = f.String("renewer-principal", "principal", "Who may renew the new token, as User:bob.").Repeatable()
-	f.lifetime = f.Long("max-life-time-period", "ms", "How long the new token can be renewed, in milliseconds. -1: delegation.token.max.lifetime.ms of the brokers.")
-	f.renewPeriod = f.Long("renew-time-period", "ms", "In how many milliseconds the token will expire. -1: delegation.token.expiry.time.ms of the brokers.")
+	f.lifetime = f.Long("max-life-time-period",
+		"ms", "How long the new token can be renewed, in milliseconds. -1: delegation.token.max.lifetime.ms of the brokers.")
+	f.renewPeriod = f.Long("renew-time-period",
+		"ms", "In how many milliseconds the token will expire. -1: delegation.token.expiry.time.ms of the brokers.")
 	f.expiresIn = f.Long("expiry-time-period", "ms", "In how many milliseconds the token will expire. -1: now.")
 	f.hmac = f.String("hmac", "HMAC", "The HMAC of the token.")
 	f.Output()

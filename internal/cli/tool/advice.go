@@ -11,7 +11,8 @@ import (
 )
 
 var fileNames = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`\b(kafka|zookeeper)-[a-z0-9-]+\.sh\b|\bkafka-[a-z-]+-console-(producer|consumer)\b|\bconfig/[\w/-]+\.properties\b`)
+	return regexp.MustCompile(
+		`\b(kafka|zookeeper)-[a-z0-9-]+\.sh\b|\bkafka-[a-z-]+-console-(producer|consumer)\b|\bconfig/[\w/-]+\.properties\b`)
 })
 
 // Advice adapts the script and file names in a help text to this installation. A script that is not

@@ -33,7 +33,8 @@ func KafkaMessage(err error, message *string) string {
 		return *message
 	}
 	if ke, ok := errors.AsType[*kerr.Error](err); ok {
-		// The client library words refusals as "Not authorized to access topics: [Topic authorization failed.]".
+		// The client library words refusals as "Not authorized to access topics: [Topic
+		// authorization failed.]".
 		if _, inner, ok := strings.Cut(ke.Description, ": ["); ok {
 			return strings.TrimSuffix(inner, "]")
 		}
@@ -44,7 +45,8 @@ func KafkaMessage(err error, message *string) string {
 
 // TooOld reports whether err means that the broker does not support the request or its version.
 func TooOld(err error) bool {
-	return errors.Is(err, kerr.UnsupportedVersion) || strings.Contains(err.Error(), "broker is too old") || strings.Contains(err.Error(), "unknown request key")
+	return errors.Is(err, kerr.UnsupportedVersion) || strings.Contains(err.Error(), "broker is too old") ||
+		strings.Contains(err.Error(), "unknown request key")
 }
 
 // RequestTimeoutMs is the timeout that tools set in requests that the controller handles.

@@ -67,7 +67,8 @@ func (c Command) ScriptFile() string {
 	return c.Script + ".sh"
 }
 
-// Flags returns the command's flags, declared and not parsed, or nil if the command reads its arguments by itself.
+// Flags returns the command's flags, declared and not parsed, or nil if the command reads its
+// arguments by itself.
 func (c Command) Flags() *Flags {
 	if c.Build == nil {
 		return nil

@@ -32,7 +32,8 @@ func (f *Flags) checkDryRun(args []string) error {
 	case f.byName[dryRunOption] == nil:
 		return &UsageError{Message: noDryRun(args[i])}
 	}
-	return Usagef("%s is in the place of a value, so nothing was done. Give the option before it its value, and put --%s before any --", args[i], dryRunOption)
+	return Usagef("%s is in the place of a value, so nothing was done. Give the option before it its value, and put --%s before any --",
+		args[i], dryRunOption)
 }
 
 // refusesDryRun prints an error and returns true if args request a dry run. It guards the commands
@@ -51,7 +52,8 @@ func noDryRun(word string) string {
 	return name + " is not a recognized option. This tool has no dry run, so nothing was done."
 }
 
-// asksForDryRun reports whether a word is --dry-run in any spelling, such as -dry, --dryRun or --dry_run=true.
+// asksForDryRun reports whether a word is --dry-run in any spelling, such as -dry, --dryRun or
+// --dry_run=true.
 func asksForDryRun(word string) bool {
 	if !strings.HasPrefix(word, "-") {
 		return false

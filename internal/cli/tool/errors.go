@@ -31,7 +31,8 @@ func Usagef(format string, args ...any) error {
 	return &UsageError{Message: fmt.Sprintf(format, args...)}
 }
 
-// ExitError ends a tool with a certain exit code. Err is printed on standard error, unless it is nil.
+// ExitError ends a tool with a certain exit code. Err is printed on standard error, unless it is
+// nil.
 type ExitError struct {
 	Code int
 	Err  error
@@ -89,19 +90,28 @@ func Explain(err error) string {
 	case IsBrokenOff(err):
 		return BrokenOff + "\nThe error was: " + err.Error()
 	case errors.Is(err, kerr.MismatchedEndpointType) && !strings.Contains(err.Error(), "--bootstrap-controller"):
-		return "--bootstrap-server names a controller's listener: " + err.Error() + ". Give a broker's address, or use --bootstrap-controller."
+		return "--bootstrap-server names a controller's listener: " + err.Error() +
+			". Give a broker's address, or use --bootstrap-controller."
 	case errors.Is(err, context.Canceled):
 		return strings.ReplaceAll(err.Error(), context.Canceled.Error(), "interrupted")
 	case errors.Is(err, kgo.ErrClientClosed): // A tool aborts pending requests by closing its client.
 		return "The brokers had not answered when the tool timed out or was interrupted."
 	case errors.Is(err, context.DeadlineExceeded):
-		return "Timed out: " + err.Error() + ". If the cluster is only slow, a longer default.api.timeout.ms in the --command-config file helps."
+		return "Timed out: " + err.Error() +
+			". If the cluster is only slow, a longer default.api.timeout.ms in the --command-config file helps."
 	case errors.As(err, &dns):
-		return fmt.Sprintf("No address is known for host %q. Correct --bootstrap-server, or the broker's advertised.listeners if it names this host.", dns.Name)
+		return fmt.Sprintf(
+			"No address is known for host %q. Correct --bootstrap-server, or the broker's advertised.listeners if it names this host.",
+			dns.Name)
 	case errors.As(err, &op) && neterr.IsRefused(err):
-		return fmt.Sprintf("Nothing listens on %s. Start the broker, or correct --bootstrap-server (or the broker's advertised.listeners if it names this address).", op.Addr)
+		return fmt.Sprintf(
+			"Nothing listens on %s. Start the broker, or correct --bootstrap-server (or the broker's advertised.listeners if it names this address).",
+			op.Addr)
 	case errors.As(err, &op) && op.Op == "read" && op.Timeout():
-		return fmt.Sprintf(Advice("%s did not answer in time. If it waits for the controllers, kafka-metadata-quorum.sh --bootstrap-controller ... describe --status shows whether they have a leader."), op.Addr)
+		return fmt.Sprintf(
+			Advice(
+				"%s did not answer in time. If it waits for the controllers, kafka-metadata-quorum.sh --bootstrap-controller ... describe --status shows whether they have a leader."),
+			op.Addr)
 	case IsBrokerAnswer(err):
 		return err.Error()
 	case errors.Is(err, os.ErrNotExist), errors.Is(err, os.ErrPermission):
@@ -136,7 +146,8 @@ func Failure(io IO, prefix string, err error) error {
 // Interrupted is the exit code of a program that Ctrl-C ended.
 const Interrupted = 130
 
-// OrInterrupted returns err, which may be nil. If ctx has ended, the result has the exit code Interrupted.
+// OrInterrupted returns err, which may be nil. If ctx has ended, the result has the exit code
+// Interrupted.
 func OrInterrupted(ctx context.Context, err error) error {
 	if ctx.Err() == nil {
 		return err

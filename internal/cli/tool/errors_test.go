@@ -16,7 +16,8 @@ import (
 func TestErrorsOfSeveralBrokersAreSummarized(t *testing.T) {
 	one := kadm.ShardError{Err: kerr.ClusterAuthorizationFailed, Broker: kgo.BrokerMetadata{NodeID: 2, Host: "b", Port: 9092}}
 	err := fmt.Errorf("x: %w", &kadm.ShardErrors{Name: "ListGroups", Errs: []kadm.ShardError{one, one}})
-	if got, want := tool.Explain(err), "Broker 2 (b:9092): "+kerr.ClusterAuthorizationFailed.Error()+" (1 more part of the request failed too)"; got != want {
+	if got, want := tool.Explain(err),
+		"Broker 2 (b:9092): "+kerr.ClusterAuthorizationFailed.Error()+" (1 more part of the request failed too)"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
@@ -33,11 +34,13 @@ func TestClosedConnectionIsExplained(t *testing.T) {
 }
 
 func TestExplainsRefusedLogins(t *testing.T) {
-	if got := tool.Explain(kerr.IllegalSaslState); !strings.HasPrefix(got, "The listener does not support SASL") || !strings.Contains(got, "security.protocol") {
+	if got := tool.Explain(kerr.IllegalSaslState); !strings.HasPrefix(got, "The listener does not support SASL") ||
+		!strings.Contains(got, "security.protocol") {
 		t.Errorf("a login where none is asked for: %s", got)
 	}
 	got := tool.Explain(fmt.Errorf("%w: Invalid username or password", kerr.SaslAuthenticationFailed))
-	if want := "SASL_AUTHENTICATION_FAILED: SASL Authentication failed: Invalid username or password. Check sasl.mechanism and sasl.jaas.config in the --command-config file."; got != want {
+	want := "SASL_AUTHENTICATION_FAILED: SASL Authentication failed: Invalid username or password. Check sasl.mechanism and sasl.jaas.config in the --command-config file."
+	if got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }

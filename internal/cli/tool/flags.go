@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// Flags are a tool's options, read as Kafka's tools read theirs (joptsimple): `--name value` or `--name=value`, one
-// dash or two, `--` ends the options, no abbreviations. An option that takes a value takes the next word whatever it
-// looks like, and may come once unless it is Repeatable.
+// Flags are a tool's options, read as Kafka's tools read theirs (joptsimple): `--name value` or
+// `--name=value`, one dash or two, `--` ends the options, no abbreviations. An option that takes a
+// value takes the next word whatever it looks like, and may come once unless it is Repeatable.
 type Flags struct {
 	command  Command
 	About    string   // what the tool does, for --help
@@ -122,7 +122,8 @@ func (f *Flags) Alias(flag *Flag, names ...string) *Flag {
 
 // Output declares --output text|json: every tool that lists or describes has it.
 func (f *Flags) Output() *Flag {
-	f.output = f.String("output", "text|json", "How to print the result: text as Kafka prints it, or json.").Default("text").OneOf("text", "json")
+	f.output = f.String("output", "text|json", "How to print the result: text as Kafka prints it, or json.").Default("text").
+		OneOf("text", "json")
 	return f.output
 }
 
@@ -278,7 +279,8 @@ func (f *Flags) warnings() []string {
 	for _, g := range f.list {
 		for _, value := range g.values {
 			if strings.Trim(value, typedQuotes) != value {
-				found = append(found, fmt.Sprintf("WARN The quotes are part of the value %s of --%s%s.", HideSecret(value), g.Name(), Lookalike(value)))
+				found = append(found, fmt.Sprintf("WARN The quotes are part of the value %s of --%s%s.",
+					HideSecret(value), g.Name(), Lookalike(value)))
 			}
 		}
 	}
@@ -295,12 +297,15 @@ func (f *Flags) warnings() []string {
 			words[i] += " (did you mean --" + word + "?)"
 		}
 	}
-	return append(found, "WARN Ignored arguments: "+strings.Join(words, ", ")+". Put each value after its option, and quote a value that contains spaces.")
+	return append(found, "WARN Ignored arguments: "+strings.Join(words, ", ")+
+		". Put each value after its option, and quote a value that contains spaces.")
 }
 
 // hasSecret reports whether a password may be among the arguments.
 func (f *Flags) hasSecret() bool {
-	return slices.ContainsFunc(f.Rest, MayHaveSecret) || slices.ContainsFunc(f.list, func(g *Flag) bool { return slices.ContainsFunc(g.values, MayHaveSecret) })
+	return slices.ContainsFunc(f.Rest, MayHaveSecret) || slices.ContainsFunc(f.list, func(g *Flag) bool {
+		return slices.ContainsFunc(g.values, MayHaveSecret)
+	})
 }
 
 func (f *Flags) checkRequired() error {

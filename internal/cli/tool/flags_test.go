@@ -72,7 +72,8 @@ func TestParseRefusesInvalidOptions(t *testing.T) {
 	}
 }
 
-// An option that takes one value may come once: if the last one counted, a user would believe that both do.
+// An option that takes one value may come once: if the last one counted, a user would believe that
+// both do.
 func TestRepeatedOptionIsRefusedUnlessLastWins(t *testing.T) {
 	f, _ := sample()
 	want := "Found multiple arguments for option topic, but you asked for only one. Give --topic once."

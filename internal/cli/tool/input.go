@@ -14,8 +14,8 @@ type interruptibleReader struct {
 	in  io.Reader
 }
 
-// Read reads on another goroutine, because a read from a terminal or a pipe cannot be cancelled. That goroutine may outlive the call,
-// so it has a buffer of its own.
+// Read reads on another goroutine, because a read from a terminal or a pipe cannot be cancelled.
+// That goroutine may outlive the call, so it has a buffer of its own.
 func (r interruptibleReader) Read(p []byte) (int, error) {
 	if err := r.ctx.Err(); err != nil {
 		return 0, err

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/cli/tooltest"
 )
 
-// TestAdviceNamesOnlyExistingCommands: what the program tells a user to type exists. The test program stands for one that was installed alone.
+// TestAdviceNamesOnlyExistingCommands: what the program tells a user to type exists. The test
+// program stands for one that was installed alone.
 func TestAdviceNamesOnlyExistingCommands(t *testing.T) {
 	t.Setenv("PATH", "")
 	program, err := tool.ThisProgram()

@@ -10,7 +10,8 @@ import (
 	"gregor/internal/config"
 )
 
-// LoadProperties reads a properties file as Java does. Settings of a client are read with [config.ReadClientProperties].
+// LoadProperties reads a properties file as Java does. Settings of a client are read with
+// [config.ReadClientProperties].
 func LoadProperties(path string) (map[string]string, error) {
 	props, err := config.ReadProperties(path)
 	if err != nil {
@@ -46,7 +47,13 @@ const hidden = "[hidden]"
 // MayHaveSecret reports whether an argument sets a password, a key or a login configuration.
 func MayHaveSecret(word string) bool {
 	word = strings.ToLower(word)
-	return slices.ContainsFunc([]string{"password=", "secret=", "passphrase=", "keystore.key=", "secret.key=", "jaas.config=", "user.info=", "auth.token=", "registry.url="}, func(s string) bool { return strings.Contains(word, s) })
+	return slices.ContainsFunc([]string{
+		"password=", "secret=", "passphrase=", "keystore.key=", "secret.key=", "jaas.config=", "user.info=", "auth.token=", "registry.url=",
+	}, func(
+		s string,
+	) bool {
+		return strings.Contains(word, s)
+	})
 }
 
 // HideSecret makes an argument safe to print, by hiding its value if that may be a secret.

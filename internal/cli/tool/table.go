@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// PrintTable prints rows as Kafka's newer tools do: every cell is padded to the width of its column and followed by a tab.
-// The first row has the names of the columns.
+// PrintTable prints rows as Kafka's newer tools do: every cell is padded to the width of its column
+// and followed by a tab. The first row has the names of the columns.
 func PrintTable(w io.Writer, rows [][]string) {
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// IsTerminal reports whether a reader or writer is a console. It also makes the console interpret colours and cursor movements, which
-// the window of cmd.exe would otherwise print as text.
+// IsTerminal reports whether a reader or writer is a console. It also makes the console interpret
+// colours and cursor movements, which the window of cmd.exe would otherwise print as text.
 func IsTerminal(v any) bool {
 	f, ok := v.(*os.File)
 	var mode uint32

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Broker starts a cluster of one node that gives prepared responses, and returns its address. The node coordinates every
-// group. Every topic exists, with one partition that has the offsets from 2 to 10. answer gets all other requests, one at a
-// time, and fills in their responses.
+// Broker starts a cluster of one node that gives prepared responses, and returns its address. The
+// node coordinates every group. Every topic exists, with one partition that has the offsets from 2
+// to 10. answer gets all other requests, one at a time, and fills in their responses.
 func Broker(t testing.TB, answer func(kmsg.Request, kmsg.Response)) string {
 	t.Helper()
 	return listen(t, &broker{t: t, answer: answer})
@@ -120,11 +120,17 @@ func (b *broker) respond(req kmsg.Request) kmsg.Response {
 		r.ControllerID, r.Brokers = 1, []kmsg.MetadataResponseBroker{{NodeID: 1, Host: "127.0.0.1", Port: b.port}}
 		for _, t := range req.(*kmsg.MetadataRequest).Topics {
 			name := *cmp.Or(t.Topic, new(strings.TrimRight(string(t.TopicID[:]), "\x00")))
-			r.Topics = append(r.Topics, kmsg.MetadataResponseTopic{Topic: &name, TopicID: TopicID(name), Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: 1}}})
+			r.Topics = append(r.Topics, kmsg.MetadataResponseTopic{
+				Topic:      &name,
+				TopicID:    TopicID(name),
+				Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: 1}},
+			})
 		}
 	case *kmsg.FindCoordinatorResponse:
 		for _, key := range req.(*kmsg.FindCoordinatorRequest).CoordinatorKeys {
-			r.Coordinators = append(r.Coordinators, kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: 1, Host: "127.0.0.1", Port: b.port})
+			r.Coordinators = append(r.Coordinators, kmsg.FindCoordinatorResponseCoordinator{
+				Key: key, NodeID: 1, Host: "127.0.0.1", Port: b.port,
+			})
 		}
 	case *kmsg.ListOffsetsResponse:
 		for _, t := range req.(*kmsg.ListOffsetsRequest).Topics {
@@ -132,7 +138,9 @@ func (b *broker) respond(req kmsg.Request) kmsg.Response {
 			if t.Partitions[0].Timestamp == -1 {
 				offset = 10
 			}
-			r.Topics = append(r.Topics, kmsg.ListOffsetsResponseTopic{Topic: t.Topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{{Offset: offset}}})
+			r.Topics = append(r.Topics, kmsg.ListOffsetsResponseTopic{
+				Topic: t.Topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{{Offset: offset}},
+			})
 		}
 	case *kmsg.GetTelemetrySubscriptionsResponse:
 		r.PushIntervalMillis = 300_000

@@ -19,7 +19,12 @@ import (
 )
 
 func DeleteRecordsCommand() tool.Command {
-	return tool.Command{Name: "delete-records", Script: "kafka-delete-records", Summary: "Delete the records of partitions up to an offset.", Build: buildDeleteRecords}
+	return tool.Command{
+		Name:    "delete-records",
+		Script:  "kafka-delete-records",
+		Summary: "Delete the records of partitions up to an offset.",
+		Build:   buildDeleteRecords,
+	}
 }
 
 func buildDeleteRecords(f *tool.Flags) tool.Action {
@@ -29,7 +34,8 @@ func buildDeleteRecords(f *tool.Flags) tool.Action {
 		"kafka-delete-records.sh --bootstrap-server localhost:9092 --offset-json-file offsets.json",
 	}
 	connection := client.NewConnection(f)
-	file := f.String("offset-json-file", "file", "REQUIRED: Which records: {\"partitions\":[{\"topic\":\"foo\",\"partition\":1,\"offset\":1}],\"version\":1}. Those below the offset are deleted; -1 means all.")
+	file := f.String("offset-json-file", "file",
+		"REQUIRED: Which records: {\"partitions\":[{\"topic\":\"foo\",\"partition\":1,\"offset\":1}],\"version\":1}. Those below the offset are deleted; -1 means all.")
 	f.Output()
 	return func(ctx context.Context, io tool.IO) error {
 		if err := tool.Require(connection.Bootstrap, file); err != nil {
@@ -105,7 +111,8 @@ func deleteRecords(ctx context.Context, admin *kadm.Client, offsets kadm.Offsets
 	responses := kadm.DeleteRecordsResponses{}
 	var err error
 	if len(offsets) > 0 {
-		if responses, err = admin.DeleteRecords(ctx, offsets); err != nil && len(responses) == 0 && !errors.Is(err, kerr.UnknownTopicOrPartition) && !errors.Is(err, kerr.InvalidTopicException) {
+		if responses, err = admin.DeleteRecords(ctx, offsets); err != nil && len(responses) == 0 &&
+			!errors.Is(err, kerr.UnknownTopicOrPartition) && !errors.Is(err, kerr.InvalidTopicException) {
 			return err
 		}
 	}

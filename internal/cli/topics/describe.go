@@ -136,7 +136,8 @@ func (f *options) describedTopics(ctx context.Context, c topicsClient) ([]string
 			if f.ifExists.Seen() {
 				return nil, nil
 			}
-			return nil, fmt.Errorf("TopicId '%s' does not exist as expected", f.topicID.Value()) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return nil, fmt.Errorf("TopicId '%s' does not exist as expected", f.topicID.Value())
 		}
 	}
 	topics, err := f.matching(ctx, c)
@@ -183,7 +184,12 @@ func (c topicsClient) describeTopics(ctx context.Context, names []string, size *
 			}
 			// A topic whose partitions did not fit into one page continues on the next page.
 			if len(topics) == 0 || topics[len(topics)-1].Topic != *t.Topic {
-				topics = append(topics, topicDescription{Topic: *t.Topic, TopicID: ident.UUID(t.TopicID).String(), Configs: map[string]string{}, Partitions: []partitionDescription{}})
+				topics = append(topics, topicDescription{
+					Topic:      *t.Topic,
+					TopicID:    ident.UUID(t.TopicID).String(),
+					Configs:    map[string]string{},
+					Partitions: []partitionDescription{},
+				})
 			}
 			last := &topics[len(topics)-1]
 			for _, p := range t.Partitions {
@@ -215,7 +221,9 @@ func (c topicsClient) describeByMetadata(ctx context.Context, names []string) ([
 			d.TopicID = ident.UUID(t.TopicID).String()
 		}
 		for _, p := range t.Partitions {
-			d.Partitions = append(d.Partitions, partitionDescription{Partition: p.Partition, Leader: leaderID(p.Leader), Replicas: p.Replicas, ISR: p.ISR})
+			d.Partitions = append(d.Partitions, partitionDescription{
+				Partition: p.Partition, Leader: leaderID(p.Leader), Replicas: p.Replicas, ISR: p.ISR,
+			})
 		}
 		topics = append(topics, d)
 	}
@@ -330,7 +338,8 @@ func (t topicDescription) print(w io.Writer) {
 	for _, name := range t.configOrder {
 		settings = append(settings, name+"="+t.Configs[name])
 	}
-	fmt.Fprintf(&b, "\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s\n", t.PartitionCount, t.ReplicationFactor, strings.Join(settings, ","))
+	fmt.Fprintf(&b, "\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s\n",
+		t.PartitionCount, t.ReplicationFactor, strings.Join(settings, ","))
 	_, _ = io.WriteString(w, b.String())
 }
 
@@ -340,7 +349,8 @@ func (p partitionDescription) print(w io.Writer, topic string) {
 	if p.Leader != nil {
 		leader = strconv.Itoa(int(*p.Leader))
 	}
-	fmt.Fprintf(&b, "\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s", topic, p.Partition, leader, tool.Join(p.Replicas, ","), tool.Join(p.ISR, ","))
+	fmt.Fprintf(&b, "\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s",
+		topic, p.Partition, leader, tool.Join(p.Replicas, ","), tool.Join(p.ISR, ","))
 	if p.moving {
 		fmt.Fprintf(&b, "\tAdding Replicas: %s\tRemoving Replicas: %s", tool.Join(p.Adding, ","), tool.Join(p.Removing, ","))
 	}

@@ -9,12 +9,14 @@ import (
 func TestTopicDescriptionMatchesKafka(t *testing.T) {
 	topic := topicDescription{
 		Topic: "orders", TopicID: "oIpHN3jxQlen3YZEYjBHTA", PartitionCount: 3, ReplicationFactor: 2,
-		Configs: map[string]string{"compression.type": "lz4", "retention.ms": "1000"}, configOrder: []string{"compression.type", "retention.ms"},
+		Configs:     map[string]string{"compression.type": "lz4", "retention.ms": "1000"},
+		configOrder: []string{"compression.type", "retention.ms"},
 	}
 	partitions := []partitionDescription{
 		{Partition: 0, Leader: new(int32(2)), Replicas: []int32{2, 0}, ISR: []int32{2, 0}},
 		{Partition: 1, Replicas: []int32{1, 2}, ISR: []int32{}, ELR: []int32{1}, LastKnownELR: []int32{}},
-		{Partition: 2, Leader: new(int32(0)), Replicas: []int32{0, 1, 2}, ISR: []int32{0}, ELR: []int32{}, LastKnownELR: []int32{}, moving: true, Adding: []int32{2}},
+		{Partition: 2, Leader: new(int32(0)), Replicas: []int32{0, 1, 2}, ISR: []int32{0},
+			ELR: []int32{}, LastKnownELR: []int32{}, moving: true, Adding: []int32{2}},
 	}
 	var out bytes.Buffer
 	topic.print(&out)

@@ -29,7 +29,12 @@ type offsetsFlags struct {
 }
 
 func GetOffsetsCommand() tool.Command {
-	return tool.Command{Name: "get-offsets", Script: "kafka-get-offsets", Summary: "Show the offsets of partitions.", Build: buildGetOffsets}
+	return tool.Command{
+		Name:    "get-offsets",
+		Script:  "kafka-get-offsets",
+		Summary: "Show the offsets of partitions.",
+		Build:   buildGetOffsets,
+	}
 }
 
 func buildGetOffsets(flags *tool.Flags) tool.Action {
@@ -41,10 +46,13 @@ func buildGetOffsets(flags *tool.Flags) tool.Action {
 	}
 	f := &offsetsFlags{Flags: flags, connection: client.NewConnection(flags)}
 	f.Alias(f.connection.Bootstrap, "broker-list")
-	f.topicPartitions = f.String("topic-partitions", "patterns", "Patterns of topics and partitions, separated by commas: topic, topic:1, topic:0-3 (3 is not included), topic:5-, topic:-3, :0. The topic is a regular expression.")
+	f.topicPartitions = f.String("topic-partitions", "patterns",
+		"Patterns of topics and partitions, separated by commas: topic, topic:1, topic:0-3 (3 is not included), topic:5-, topic:-3, :0. The topic is a regular expression.")
 	f.topic = f.String("topic", "topic", "The topic; a regular expression.")
 	f.partitions = f.String("partitions", "ids", "Partition ids, separated by commas.")
-	f.time = f.String("time", "time", "Which offset: a timestamp in ms (the first record of that time or later), -1 or latest, -2 or earliest, -3 or max-timestamp, -4 or earliest-local, -5 or latest-tiered, -6 or earliest-pending-upload.").Default("latest")
+	f.time = f.String("time", "time",
+		"Which offset: a timestamp in ms (the first record of that time or later), -1 or latest, -2 or earliest, -3 or max-timestamp, -4 or earliest-local, -5 or latest-tiered, -6 or earliest-pending-upload.").
+		Default("latest")
 	f.excludeInternal = f.Switch("exclude-internal-topics", "Leave internal topics out.")
 	f.Output()
 	return f.run
@@ -128,13 +136,23 @@ func (f *offsetsFlags) rules() ([]partitionRule, error) {
 }
 
 func parseOffsetTime(text string) (int64, error) {
-	names := map[string]int64{"latest": -1, "earliest": -2, "max-timestamp": -3, "earliest-local": -4, "latest-tiered": -5, "earliest-pending-upload": -6}
+	names := map[string]int64{
+		"latest":                  -1,
+		"earliest":                -2,
+		"max-timestamp":           -3,
+		"earliest-local":          -4,
+		"latest-tiered":           -5,
+		"earliest-pending-upload": -6,
+	}
 	if n, ok := names[text]; ok {
 		return n, nil
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("Malformed time argument %s. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long format timestamp", text) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return 0, fmt.Errorf(
+			"Malformed time argument %s. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long format timestamp",
+			text)
 	}
 	return n, nil
 }
@@ -190,7 +208,8 @@ func (f *offsetsFlags) list(ctx context.Context, io tool.IO) error {
 		}
 	}
 	if len(partitions) == 0 {
-		return errors.New("Could not match any topic-partitions with the specified filters") //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return errors.New("Could not match any topic-partitions with the specified filters")
 	}
 	return f.print(ctx, cl, request.NewListOffsets(at, partitions...), io)
 }

@@ -10,7 +10,8 @@ func TestRulesSelectTopicsAndPartitions(t *testing.T) {
 		want      bool
 	}{
 		{"orders", "orders", 5, true}, {"orders", "orders2", 0, false}, {"ord.*:1", "orders", 1, true}, {"ord.*:1", "orders", 2, false},
-		{"a:0-3", "a", 2, true}, {"a:0-3", "a", 3, false}, {"a:5-", "a", 5, true}, {"a:5-", "a", 4, false}, {"a:-3", "a", 2, true}, {"a:-3", "a", 3, false},
+		{"a:0-3", "a", 2, true}, {"a:0-3", "a", 3, false}, {"a:5-", "a", 5, true},
+		{"a:5-", "a", 4, false}, {"a:-3", "a", 2, true}, {"a:-3", "a", 3, false},
 		{":0", "anything", 0, true}, {":0", "anything", 1, false}, {"a:", "a", 9, true},
 	} {
 		r, err := parsePartitionRule(test.rule)

@@ -42,16 +42,21 @@ func buildTopics(flags *tool.Flags) tool.Action {
 	f.delete = f.Switch("delete", "Delete a topic.")
 	f.alter = f.Switch("alter", "Change the number of partitions. (Use kafka-configs to change settings.)")
 	f.describe = f.Switch("describe", "Show topics with their partitions.")
-	f.topic = f.String("topic", "topic", "The topic. Except with --create it may be a regular expression that names several; escape special characters with \\.")
+	f.topic = f.String("topic", "topic",
+		"The topic. Except with --create it may be a regular expression that names several; escape special characters with \\.")
 	f.topicID = f.String("topic-id", "topic-id", "The id of the topic to describe.")
-	f.config = f.String("config", "name=value", "A setting of the topic that is created, for example cleanup.policy=compact. May be repeated.").Repeatable()
+	f.config = f.String("config", "name=value",
+		"A setting of the topic that is created, for example cleanup.policy=compact. May be repeated.").Repeatable()
 	f.deleteConfig = f.String("delete-config", "name", "No longer supported: use kafka-configs.")
-	f.partitions = f.Int("partitions", "number", "How many partitions the topic gets. The cluster's default with --create if missing. With keyed records, adding partitions changes which partition a key belongs to.")
+	f.partitions = f.Int("partitions", "number",
+		"How many partitions the topic gets. The cluster's default with --create if missing. With keyed records, adding partitions changes which partition a key belongs to.")
 	f.replicationFactor = f.Int("replication-factor", "number", "How many replicas each partition gets. The cluster's default if missing.")
-	f.assignment = f.String("replica-assignment", "id:id,id:id,...", "The brokers of each partition, one list a partition, the preferred leader first.")
+	f.assignment = f.String("replica-assignment", "id:id,id:id,...",
+		"The brokers of each partition, one list a partition, the preferred leader first.")
 	f.underReplicated = f.Switch("under-replicated-partitions", "With --describe: only partitions with a replica that is not in sync.")
 	f.unavailable = f.Switch("unavailable-partitions", "With --describe: only partitions without a live leader.")
-	f.underMinISR = f.Switch("under-min-isr-partitions", "With --describe: only partitions with fewer in-sync replicas than min.insync.replicas.")
+	f.underMinISR = f.Switch("under-min-isr-partitions",
+		"With --describe: only partitions with fewer in-sync replicas than min.insync.replicas.")
 	f.atMinISR = f.Switch("at-min-isr-partitions", "With --describe: only partitions with exactly min.insync.replicas in-sync replicas.")
 	f.overrides = f.Switch("topics-with-overrides", "With --describe: only topics with settings of their own.")
 	f.ifExists = f.Switch("if-exists", "With --alter, --delete, --describe: no error if the topic does not exist.")
@@ -80,7 +85,8 @@ func (f *options) check() error {
 	}
 	if f.alter.Seen() {
 		if f.config.Seen() {
-			return tool.Usagef("Option combination \"[[bootstrap-server], [config]]\" can't be used with option \"[alter]\" (To alter topic configurations, the kafka-configs tool can be used.)")
+			return tool.Usagef(
+				"Option combination \"[[bootstrap-server], [config]]\" can't be used with option \"[alter]\" (To alter topic configurations, the kafka-configs tool can be used.)")
 		}
 		if err := tool.Require(f.partitions); err != nil {
 			return err

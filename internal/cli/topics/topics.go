@@ -25,7 +25,8 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 		return err
 	}
 	if f.deleteConfig.Seen() {
-		fmt.Fprintln(io.Err, "delete-config option is no longer supported and deprecated since version 4.0. The config will be fully removed in future releases.")
+		fmt.Fprintln(io.Err,
+			"delete-config option is no longer supported and deprecated since version 4.0. The config will be fully removed in future releases.")
 	}
 	if f.describe.Seen() && f.ifExists.Seen() && f.topic.Seen() && f.topicID.Seen() {
 		fmt.Fprintln(io.Out, "Only topic id will be used when both --topic and --topic-id are specified and topicId is not Uuid.ZERO_UUID")
@@ -70,15 +71,18 @@ func (f *options) runCreate(ctx context.Context, c topicsClient) error {
 			return err
 		}
 		for p, brokers := range lists {
-			t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(p), Replicas: brokers})
+			t.ReplicaAssignment = append(t.ReplicaAssignment,
+				kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(p), Replicas: brokers})
 		}
 	}
 	if strings.ContainsAny(name, "._") {
-		fmt.Fprintln(c.io.Out, "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To avoid issues it is best to use either, but not both.")
+		fmt.Fprintln(c.io.Out,
+			"WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To avoid issues it is best to use either, but not both.")
 	}
 	if f.replicationFactor.Seen() {
 		if n := f.replicationFactor.Int(); n < 1 || n > math.MaxInt16 {
-			return fmt.Errorf("The replication factor must be between 1 and %d inclusive", math.MaxInt16) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return fmt.Errorf("The replication factor must be between 1 and %d inclusive", math.MaxInt16)
 		}
 		t.ReplicationFactor = int16(f.replicationFactor.Int())
 	}
@@ -105,7 +109,8 @@ func topicConfigs(words []string) ([]kmsg.CreateTopicsRequestTopicConfig, error)
 		key, value, ok := strings.Cut(word, "=")
 		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
 		if !ok || key == "" || value == "" || strings.Contains(value, "=") {
-			return nil, errors.New(`requirement failed: Invalid topic config: all configs to be added must be in the format "key=val".`) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return nil, errors.New(`requirement failed: Invalid topic config: all configs to be added must be in the format "key=val".`)
 		}
 		i := slices.IndexFunc(configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == key })
 		if i < 0 {
@@ -125,7 +130,8 @@ func parseAssignment(text string) ([][]int32, error) {
 		for _, word := range strings.Split(part, ":") {
 			id, err := strconv.ParseInt(strings.TrimSpace(word), 10, 32)
 			if err != nil {
-				return nil, fmt.Errorf("--replica-assignment: %q is not a broker id; give one list of ids for each partition, for example 1:2,2:3", word)
+				return nil, fmt.Errorf(
+					"--replica-assignment: %q is not a broker id; give one list of ids for each partition, for example 1:2,2:3", word)
 			}
 			if slices.Contains(brokers, int32(id)) {
 				twice = append(twice, int32(id))
@@ -133,10 +139,12 @@ func parseAssignment(text string) ([][]int32, error) {
 			brokers = append(brokers, int32(id))
 		}
 		if twice != nil {
-			return nil, fmt.Errorf("Partition replica lists may not contain duplicate entries: %s", tool.Join(twice, ",")) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return nil, fmt.Errorf("Partition replica lists may not contain duplicate entries: %s", tool.Join(twice, ","))
 		}
 		if p > 0 && len(brokers) != len(lists[0]) {
-			return nil, fmt.Errorf("Partition %d has different replication factor: [%s]", p, tool.Join(brokers, ", ")) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return nil, fmt.Errorf("Partition %d has different replication factor: [%s]", p, tool.Join(brokers, ", "))
 		}
 		lists = append(lists, brokers)
 	}
@@ -190,7 +198,8 @@ func (f *options) matching(ctx context.Context, c topicsClient) ([]kmsg.Metadata
 // mustExist returns Kafka's error if --topic matched no topic, unless --if-exists is set.
 func (f *options) mustExist(found int) error {
 	if f.topic.Value() != "" && !f.ifExists.Seen() && found == 0 {
-		return fmt.Errorf("Topic '%s' does not exist as expected", f.topic.Value()) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return fmt.Errorf("Topic '%s' does not exist as expected", f.topic.Value())
 	}
 	return nil
 }

@@ -11,7 +11,12 @@ import (
 )
 
 func Command() tool.Command {
-	return tool.Command{Name: "transactions", Script: "kafka-transactions", Summary: "See transactions and the producers of a partition; find and abort hanging ones.", Build: buildTransactions}
+	return tool.Command{
+		Name:    "transactions",
+		Script:  "kafka-transactions",
+		Summary: "See transactions and the producers of a partition; find and abort hanging ones.",
+		Build:   buildTransactions,
+	}
 }
 
 // options contains the options of all subcommands of kafka-transactions.
@@ -43,13 +48,16 @@ func buildTransactions(flags *tool.Flags) tool.Action {
 	}
 	f := &options{Flags: flags, connection: client.NewConnection(flags), now: time.Now}
 	f.duration = f.Long("duration-filter", "ms", "With list: only transactions that have run for longer. Less than 0: all.")
-	f.pattern = f.String("transactional-id-pattern", "regex", "With list: only transactional ids that the regular expression (RE2) matches.")
+	f.pattern = f.String("transactional-id-pattern",
+		"regex", "With list: only transactional ids that the regular expression (RE2) matches.")
 	f.id = f.String("transactional-id", "id", "With describe and forceTerminateTransaction: the transactional id.")
 	f.Alias(f.id, "transactionalId")
-	f.broker = f.Int("broker-id", "id", "With describe-producers: the replica of this broker, not of the leader. With find-hanging: only partitions with a replica there.")
+	f.broker = f.Int("broker-id", "id",
+		"With describe-producers: the replica of this broker, not of the leader. With find-hanging: only partitions with a replica there.")
 	f.topic = f.String("topic", "topic", "With describe-producers, find-hanging and abort: the topic.")
 	f.partition = f.Int("partition", "number", "With describe-producers, find-hanging and abort: the partition.")
-	f.maxTimeout = f.Int("max-transaction-timeout", "minutes", "With find-hanging: how long a transaction may be open before it is looked at.").Default("15")
+	f.maxTimeout = f.Int("max-transaction-timeout",
+		"minutes", "With find-hanging: how long a transaction may be open before it is looked at.").Default("15")
 	f.start = f.Long("start-offset", "offset", "With abort: the offset at which the transaction begins.")
 	f.producer = f.Long("producer-id", "id", "With abort, instead of --start-offset (for brokers older than 3.0): the producer's id.")
 	f.epoch = f.Int("producer-epoch", "number", "With --producer-id: the producer's epoch.")
@@ -62,11 +70,15 @@ func buildTransactions(flags *tool.Flags) tool.Action {
 func (f *options) check(command string) error {
 	switch {
 	case command == "find-hanging" && !f.topic.Seen() && !f.broker.Seen():
-		return errors.New("The `find-hanging` command requires either --topic or --broker-id to limit the scope of the search") //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return errors.New("The `find-hanging` command requires either --topic or --broker-id to limit the scope of the search")
 	case command == "find-hanging" && f.partition.Seen() && !f.topic.Seen():
-		return errors.New("The --partition argument requires --topic to be provided") //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return errors.New("The --partition argument requires --topic to be provided")
 	case command == "abort" && !f.start.Seen() && !f.producer.Seen():
-		return errors.New("The transaction to abort must be identified either with --start-offset (for brokers on 3.0 or above) or with --producer-id, --producer-epoch, and --coordinator-epoch (for older brokers)") //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return errors.New(
+			"The transaction to abort must be identified either with --start-offset (for brokers on 3.0 or above) or with --producer-id, --producer-epoch, and --coordinator-epoch (for older brokers)")
 	case command == "abort" && !f.start.Seen() && !f.epoch.Seen():
 		return errors.New("Missing required argument --producer-epoch") //nolint:staticcheck // Kafka's words
 	case command == "abort" && !f.start.Seen() && !f.coordinatorEpoch.Seen():

@@ -34,27 +34,36 @@ func (f *options) describeProducers(ctx context.Context) error {
 		if f.broker.Seen() {
 			on = "broker " + f.broker.Value()
 		}
-		return fmt.Errorf("Failed to describe producers for partition %s on %s: %w", p, on, err) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return fmt.Errorf("Failed to describe producers for partition %s on %s: %w", p, on, err)
 	}
 	if f.JSON() {
 		return tool.PrintJSON(f.io.Out, append([]activeProducer{}, producers...))
 	}
-	rows := [][]string{{"ProducerId", "ProducerEpoch", "LatestCoordinatorEpoch", "LastSequence", "LastTimestamp", "CurrentTransactionStartOffset"}}
+	rows := [][]string{
+		{"ProducerId", "ProducerEpoch", "LatestCoordinatorEpoch", "LastSequence", "LastTimestamp", "CurrentTransactionStartOffset"},
+	}
 	for _, a := range producers {
-		rows = append(rows, []string{fmt.Sprint(a.ProducerID), fmt.Sprint(a.Epoch), fmt.Sprint(a.CoordinatorEpoch), fmt.Sprint(a.LastSequence), fmt.Sprint(a.LastTimestamp), orNone(a.StartOffset)})
+		rows = append(rows, []string{
+			fmt.Sprint(a.ProducerID), fmt.Sprint(a.Epoch), fmt.Sprint(a.CoordinatorEpoch),
+			fmt.Sprint(a.LastSequence), fmt.Sprint(a.LastTimestamp), orNone(a.StartOffset),
+		})
 	}
 	tool.PrintTable(f.io.Out, rows)
 	return nil
 }
 
-// producersOf asks a partition's leader, or the replica of --broker-id, for the producers of one partition.
+// producersOf asks a partition's leader, or the replica of --broker-id, for the producers of one
+// partition.
 func (f *options) producersOf(ctx context.Context, p ident.TopicPartition) ([]activeProducer, error) {
 	all, err := f.producersOfAll(ctx, []ident.TopicPartition{p})
 	return all[p], err
 }
 
 // producersOfAll is like producersOf, but for several partitions. It fails if any partition fails.
-func (f *options) producersOfAll(ctx context.Context, partitions []ident.TopicPartition) (map[ident.TopicPartition][]activeProducer, error) {
+func (f *options) producersOfAll(
+	ctx context.Context, partitions []ident.TopicPartition,
+) (map[ident.TopicPartition][]activeProducer, error) {
 	req := request.NewDescribeProducers(partitions...)
 	var responses []*kmsg.DescribeProducersResponse
 	if f.broker.Seen() {
@@ -79,7 +88,13 @@ func (f *options) producersOfAll(ctx context.Context, partitions []ident.TopicPa
 					return nil, errors.New(tool.KafkaMessage(err, p.ErrorMessage))
 				}
 				for _, a := range p.ActiveProducers {
-					producer := activeProducer{ProducerID: a.ProducerID, Epoch: a.ProducerEpoch, CoordinatorEpoch: a.CoordinatorEpoch, LastSequence: a.LastSequence, LastTimestamp: a.LastTimestamp}
+					producer := activeProducer{
+						ProducerID:       a.ProducerID,
+						Epoch:            a.ProducerEpoch,
+						CoordinatorEpoch: a.CoordinatorEpoch,
+						LastSequence:     a.LastSequence,
+						LastTimestamp:    a.LastTimestamp,
+					}
 					if start := a.CurrentTxnStartOffset; start >= 0 {
 						producer.StartOffset = &start
 					}
@@ -99,16 +114,19 @@ func (f *options) abort(ctx context.Context) error {
 	if f.start.Seen() {
 		producers, err := f.producersOf(ctx, p)
 		if err != nil {
-			return fmt.Errorf("Failed to validate producer state for partition %s: %w", p, err) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return fmt.Errorf("Failed to validate producer state for partition %s: %w", p, err)
 		}
 		i := slices.IndexFunc(producers, func(a activeProducer) bool { return a.StartOffset != nil && *a.StartOffset == f.start.Int64() })
 		if i < 0 {
-			return fmt.Errorf("Could not find any open transactions starting at offset %s on partition %s", f.start.Value(), p) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return fmt.Errorf("Could not find any open transactions starting at offset %s on partition %s", f.start.Value(), p)
 		}
 		marker.ProducerID, marker.ProducerEpoch = producers[i].ProducerID, int16(producers[i].Epoch)
 		marker.CoordinatorEpoch = producers[i].CoordinatorEpoch
 	} else {
-		marker.ProducerID, marker.ProducerEpoch, marker.CoordinatorEpoch = f.producer.Int64(), int16(f.epoch.Int()), int32(f.coordinatorEpoch.Int())
+		marker.ProducerID, marker.ProducerEpoch, marker.CoordinatorEpoch =
+			f.producer.Int64(), int16(f.epoch.Int()), int32(f.coordinatorEpoch.Int())
 	}
 	// The coordinator epoch is -1 if the producer has no marker in this partition yet. Use 0, which
 	// cannot fence a real coordinator.
@@ -119,7 +137,9 @@ func (f *options) abort(ctx context.Context) error {
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
 	req.Markers = append(req.Markers, marker)
 	failed := func(err error) error {
-		return fmt.Errorf("Failed to abort transaction of producer %d with epoch %d on %s: %w", marker.ProducerID, marker.ProducerEpoch, p, err) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return fmt.Errorf("Failed to abort transaction of producer %d with epoch %d on %s: %w",
+			marker.ProducerID, marker.ProducerEpoch, p, err)
 	}
 	for _, shard := range f.client.RequestSharded(ctx, req) {
 		if shard.Err != nil {
@@ -153,8 +173,8 @@ type hangingTransaction struct {
 // hangingBatch bounds how many partitions one request asks about.
 const hangingBatch = 500
 
-// findHanging finds transactions that have been open in a partition for too long and that no coordinator knows: nobody
-// will write their marker.
+// findHanging finds transactions that have been open in a partition for too long and that no
+// coordinator knows: nobody will write their marker.
 func (f *options) findHanging(ctx context.Context) error {
 	partitions, err := f.partitionsToSearch(ctx)
 	if err != nil {
@@ -165,12 +185,16 @@ func (f *options) findHanging(ctx context.Context) error {
 	for batch := range slices.Chunk(partitions, hangingBatch) {
 		producers, err := f.producersOfAll(ctx, batch)
 		if err != nil {
-			return fmt.Errorf("Failed to describe producers for %d partitions: %w", len(batch), err) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return fmt.Errorf("Failed to describe producers for %d partitions: %w", len(batch), err)
 		}
 		for _, p := range batch {
 			for _, a := range producers[p] {
 				if a.StartOffset != nil && a.LastTimestamp < limit {
-					candidates = append(candidates, hangingTransaction{p.Topic, p.Partition, a.ProducerID, a.Epoch, a.CoordinatorEpoch, *a.StartOffset, a.LastTimestamp, (f.now().UnixMilli() - a.LastTimestamp) / time.Minute.Milliseconds()})
+					candidates = append(candidates, hangingTransaction{
+						p.Topic, p.Partition, a.ProducerID, a.Epoch, a.CoordinatorEpoch, *a.StartOffset,
+						a.LastTimestamp, (f.now().UnixMilli() - a.LastTimestamp) / time.Minute.Milliseconds(),
+					})
 				}
 			}
 		}
@@ -182,9 +206,14 @@ func (f *options) findHanging(ctx context.Context) error {
 	if f.JSON() {
 		return tool.PrintJSON(f.io.Out, append([]hangingTransaction{}, hanging...))
 	}
-	rows := [][]string{{"Topic", "Partition", "ProducerId", "ProducerEpoch", "CoordinatorEpoch", "StartOffset", "LastTimestamp", "Duration(min)"}}
+	rows := [][]string{
+		{"Topic", "Partition", "ProducerId", "ProducerEpoch", "CoordinatorEpoch", "StartOffset", "LastTimestamp", "Duration(min)"},
+	}
 	for _, h := range hanging {
-		rows = append(rows, []string{h.Topic, fmt.Sprint(h.Partition), fmt.Sprint(h.ProducerID), fmt.Sprint(h.Epoch), fmt.Sprint(h.CoordinatorEpoch), fmt.Sprint(h.StartOffset), fmt.Sprint(h.LastTimestamp), fmt.Sprint(h.DurationMinutes)})
+		rows = append(rows, []string{
+			h.Topic, fmt.Sprint(h.Partition), fmt.Sprint(h.ProducerID), fmt.Sprint(h.Epoch), fmt.Sprint(h.CoordinatorEpoch),
+			fmt.Sprint(h.StartOffset), fmt.Sprint(h.LastTimestamp), fmt.Sprint(h.DurationMinutes),
+		})
 	}
 	tool.PrintTable(f.io.Out, rows)
 	return nil
@@ -206,7 +235,8 @@ func (f *options) partitionsToSearch(ctx context.Context) ([]ident.TopicPartitio
 	var all []ident.TopicPartition
 	for _, t := range resp.Topics {
 		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
-			return nil, fmt.Errorf("Failed to describe 1 topics: %s", tool.KafkaMessage(err, nil)) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return nil, fmt.Errorf("Failed to describe 1 topics: %s", tool.KafkaMessage(err, nil))
 		}
 		for _, p := range t.Partitions {
 			if t.Topic != nil && (!f.broker.Seen() || slices.Contains(p.Replicas, int32(f.broker.Int()))) {
@@ -218,8 +248,8 @@ func (f *options) partitionsToSearch(ctx context.Context) ([]ident.TopicPartitio
 	return all, nil
 }
 
-// unknownToCoordinators keeps the transactions that no coordinator will end: the producer's transactional id is not known,
-// or its transaction does not include the partition.
+// unknownToCoordinators keeps the transactions that no coordinator will end: the producer's
+// transactional id is not known, or its transaction does not include the partition.
 func (f *options) unknownToCoordinators(ctx context.Context, candidates []hangingTransaction) (hanging []hangingTransaction, err error) {
 	if len(candidates) == 0 {
 		return nil, nil
@@ -232,7 +262,8 @@ func (f *options) unknownToCoordinators(ctx context.Context, candidates []hangin
 	}
 	listed, err := f.ask(ctx, req)
 	if err != nil {
-		return nil, fmt.Errorf("Failed to list transactions for %d producers: %w", len(req.ProducerIDFilters), err) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return nil, fmt.Errorf("Failed to list transactions for %d producers: %w", len(req.ProducerIDFilters), err)
 	}
 	known := map[int64][]ident.TopicPartition{}
 	for _, t := range listed {
@@ -241,7 +272,8 @@ func (f *options) unknownToCoordinators(ctx context.Context, candidates []hangin
 		switch {
 		case errors.As(err, &unknown):
 		case err != nil:
-			return nil, fmt.Errorf("Failed to describe %d transactions: %w", len(listed), err) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return nil, fmt.Errorf("Failed to describe %d transactions: %w", len(listed), err)
 		default:
 			known[t.ProducerID] = append(known[t.ProducerID], d.Partitions...)
 		}

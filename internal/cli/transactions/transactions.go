@@ -37,7 +37,8 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 	}
 	c, ok := commands[f.Rest[0]]
 	if !ok {
-		return tool.Usagef("kafka-transactions.sh: error: invalid choice: '%s' (choose from '%s')", f.Rest[0], strings.Join(f.Words, "', '"))
+		return tool.Usagef("kafka-transactions.sh: error: invalid choice: '%s' (choose from '%s')",
+			f.Rest[0], strings.Join(f.Words, "', '"))
 	}
 	if len(f.Rest) > 1 {
 		return tool.Usagef("kafka-transactions.sh: error: unrecognized arguments: '%s'", strings.Join(f.Rest[1:], " "))
@@ -93,7 +94,8 @@ func (f *options) list(ctx context.Context) error {
 	return nil
 }
 
-// ask asks every broker for the transactions it coordinates, and puts them in the order of their ids.
+// ask asks every broker for the transactions it coordinates, and puts them in the order of their
+// ids.
 func (f *options) ask(ctx context.Context, req *kmsg.ListTransactionsRequest) ([]listedTransaction, error) {
 	var all []listedTransaction
 	for _, shard := range f.client.RequestSharded(ctx, req) {
@@ -136,7 +138,8 @@ func (f *options) describe(ctx context.Context) error {
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("Failed to describe transaction state of transactional-id `%s`: %w", f.id.Value(), err) //nolint:staticcheck // Kafka's words
+		//nolint:staticcheck // Kafka's words
+		return fmt.Errorf("Failed to describe transaction state of transactional-id `%s`: %w", f.id.Value(), err)
 	}
 	if f.JSON() {
 		return tool.PrintJSON(f.io.Out, d)
@@ -146,8 +149,10 @@ func (f *options) describe(ctx context.Context) error {
 		partitions = append(partitions, p.String())
 	}
 	tool.PrintTable(f.io.Out, [][]string{
-		{"CoordinatorId", "TransactionalId", "ProducerId", "ProducerEpoch", "TransactionState", "TransactionTimeoutMs", "CurrentTransactionStartTimeMs", "TransactionDurationMs", "TopicPartitions"},
-		{fmt.Sprint(d.Coordinator), d.ID, fmt.Sprint(d.ProducerID), fmt.Sprint(d.Epoch), d.State, fmt.Sprint(d.TimeoutMs), orNone(d.StartMs), orNone(d.DurationMs), strings.Join(partitions, ",")},
+		{"CoordinatorId", "TransactionalId", "ProducerId", "ProducerEpoch", "TransactionState",
+			"TransactionTimeoutMs", "CurrentTransactionStartTimeMs", "TransactionDurationMs", "TopicPartitions"},
+		{fmt.Sprint(d.Coordinator), d.ID, fmt.Sprint(d.ProducerID), fmt.Sprint(d.Epoch), d.State,
+			fmt.Sprint(d.TimeoutMs), orNone(d.StartMs), orNone(d.DurationMs), strings.Join(partitions, ",")},
 	})
 	return nil
 }
@@ -200,8 +205,8 @@ func (f *options) describeID(ctx context.Context, id string) (describedTransacti
 	return describedTransaction{}, errors.New("the coordinator has left the id out of its answer")
 }
 
-// forceTerminate fences the producer of a transactional id, as a new producer with that id does: its open transaction is
-// aborted. The timeout is the one that Kafka's tool uses.
+// forceTerminate fences the producer of a transactional id, as a new producer with that id does:
+// its open transaction is aborted. The timeout is the one that Kafka's tool uses.
 func (f *options) forceTerminate(ctx context.Context) error {
 	id := f.id.Value()
 	for {
@@ -224,7 +229,8 @@ func (f *options) forceTerminate(ctx context.Context) error {
 			err = ctx.Err()
 			fallthrough
 		case err != nil:
-			return fmt.Errorf("Failed to force terminate transactionalId `%s`: %s", id, tool.KafkaMessage(err, nil)) //nolint:staticcheck // Kafka's words
+			//nolint:staticcheck // Kafka's words
+			return fmt.Errorf("Failed to force terminate transactionalId `%s`: %s", id, tool.KafkaMessage(err, nil))
 		}
 		return nil
 	}

@@ -30,7 +30,8 @@ func buildRestore(f *tool.Flags) tool.Action {
 	o := newOptions(f)
 	as := f.String("as", "name", "The name that the topic gets, if not its own.")
 	settings := f.String("config", "name=value", "A setting that the topic gets instead of the one that it had.").Repeatable()
-	acceptLoss := f.Switch("accept-loss", "Restore what is left of partitions of which no broker has all records any more, and abort the transactions whose result is unknown.")
+	acceptLoss := f.Switch("accept-loss",
+		"Restore what is left of partitions of which no broker has all records any more, and abort the transactions whose result is unknown.")
 	execute := f.Switch("execute", "Restore the topic.")
 	return func(ctx context.Context, streams tool.IO) error {
 		if len(f.Rest) == 0 && !o.id.Seen() {
@@ -63,11 +64,14 @@ func (s *session) restore(ctx context.Context, r trash.Request) error {
 	}
 	r.EndWait = t.Restored
 	if len(t.Running) > 0 && r.Name != t.Name {
-		s.say("Transactions are still open in %s. They cannot follow the topic to another name, so the restore aborts them within seconds.", partitionsText(t.Running))
+		s.say("Transactions are still open in %s. They cannot follow the topic to another name, so the restore aborts them within seconds.",
+			partitionsText(t.Running))
 	}
 	err := trash.Restore(ctx, s.cluster, r)
 	if errors.Is(err, kerr.TopicAlreadyExists) {
-		return fmt.Errorf("topic %s already exists; a client may have created it again. Restore the deleted one under another name with --as NAME, or delete the new one first and choose the old one with --id", r.Name)
+		return fmt.Errorf(
+			"topic %s already exists; a client may have created it again. Restore the deleted one under another name with --as NAME, or delete the new one first and choose the old one with --id",
+			r.Name)
 	}
 	if err != nil {
 		return err
@@ -81,8 +85,9 @@ func (s *session) restore(ctx context.Context, r trash.Request) error {
 }
 
 func waitsForTransactions(topic string) error {
-	return fmt.Errorf("topic %s is back, but waits for transactions from before its deletion, whose results are unknown. Restore it once more by this name "+
-		"with --accept-loss, and without --as and --config. That aborts them, and may hide committed records", topic)
+	return fmt.Errorf(
+		"topic %s is back, but waits for transactions from before its deletion, whose results are unknown. Restore it once more by this name "+
+			"with --accept-loss, and without --as and --config. That aborts them, and may hide committed records", topic)
 }
 
 // finish waits until the restored topic is served.
@@ -93,8 +98,9 @@ func (s *session) finish(ctx context.Context, t trash.Topic, r trash.Request) er
 		if slices.ContainsFunc(list, func(other trash.Topic) bool { return other.ID == t.ID && other.Restored }) {
 			return waitsForTransactions(r.Name)
 		}
-		return fmt.Errorf("topic %s is back, but not all of it is served yet: %w. A partition waits for a replica with all its records, so start its brokers with their disks. "+
-			"If those are gone for good, gregor recover --bootstrap-server HOST:PORT shows what is left", r.Name, err)
+		return fmt.Errorf(
+			"topic %s is back, but not all of it is served yet: %w. A partition waits for a replica with all its records, so start its brokers with their disks. "+
+				"If those are gone for good, gregor recover --bootstrap-server HOST:PORT shows what is left", r.Name, err)
 	}
 	s.say("Restored topic %s with %s.", r.Name, words.Count(t.Partitions, "partition"))
 	s.reportFewerReplicas(ctx, t, r.Name)
@@ -102,7 +108,9 @@ func (s *session) finish(ctx context.Context, t trash.Topic, r trash.Request) er
 		s.say("Records are missing in %s.", partitionsText(t.Incomplete))
 	}
 	if len(t.Undecided) > 0 {
-		s.say("Transactions without a known result are aborted in %s, unless their coordinators can prove that they run or were committed. The leaders log their producers and offsets.", partitionsText(t.Undecided))
+		s.say(
+			"Transactions without a known result are aborted in %s, unless their coordinators can prove that they run or were committed. The leaders log their producers and offsets.",
+			partitionsText(t.Undecided))
 	}
 	if len(t.Waiting) > 0 {
 		s.say("Start the brokers that have %s. Until then there is no leader.", partitionsText(t.Waiting))
@@ -124,7 +132,8 @@ func (s *session) reportFewerReplicas(ctx context.Context, t trash.Topic, name s
 		replicas += len(p.Replicas)
 	}
 	if replicas < t.Replicas {
-		s.say("It has %s instead of %d: brokers were unregistered, and no suitable one is left. Add replicas with kafka-reassign-partitions.",
+		s.say(
+			"It has %s instead of %d: brokers were unregistered, and no suitable one is left. Add replicas with kafka-reassign-partitions.",
 			words.Count(replicas, "replica"), t.Replicas)
 	}
 }

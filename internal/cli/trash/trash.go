@@ -78,7 +78,8 @@ func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) er
 		return len(o.flags.Rest) > 0 && t.Name != o.flags.Rest[0] || o.id.Seen() && t.ID.String() != o.id.Value()
 	})
 	if len(s.topics) == 0 && (len(o.flags.Rest) > 0 || o.id.Seen()) {
-		return fmt.Errorf("the trash has no %s. It keeps a deleted topic for %s, unless a disk needs the space; gregor trash list shows what it has",
+		return fmt.Errorf(
+			"the trash has no %s. It keeps a deleted topic for %s, unless a disk needs the space; gregor trash list shows what it has",
 			o.wanted(), metadata.TrashRetentionKey)
 	}
 	if err := do(s); err != nil {
@@ -102,7 +103,8 @@ func (o *options) wanted() string {
 func (s *session) say(format string, args ...any) { fmt.Fprintf(s.text, format+"\n", args...) }
 
 func buildList(f *tool.Flags) tool.Action {
-	f.About = "Lists the deleted topics that can be restored, or those of one name. Brokers keep them for " + metadata.TrashRetentionKey + "."
+	f.About = "Lists the deleted topics that can be restored, or those of one name. Brokers keep them for " +
+		metadata.TrashRetentionKey + "."
 	f.Examples = []string{"gregor trash list --bootstrap-server localhost:9092"}
 	o := newOptions(f)
 	return func(ctx context.Context, streams tool.IO) error {
@@ -122,7 +124,9 @@ func (s *session) printTopics() {
 	}
 	rows := [][]string{{"TOPIC", "ID", "PARTITIONS", "DELETED", "EXPIRES", "STATE"}}
 	for _, t := range s.topics {
-		rows = append(rows, []string{t.Name, t.ID.String(), strconv.Itoa(t.Partitions), timeOf(t.DeletedMs), timeOf(t.ExpiresMs), stateOf(t)})
+		rows = append(rows, []string{
+			t.Name, t.ID.String(), strconv.Itoa(t.Partitions), timeOf(t.DeletedMs), timeOf(t.ExpiresMs), stateOf(t),
+		})
 	}
 	tool.PrintTable(s.text, rows)
 }

@@ -82,11 +82,13 @@ func (t *tutorial) withoutBroker(ctx context.Context, id int, signal os.Signal) 
 	gone := int32(id)
 	err = t.awaitFacts(ctx, topicName, "", func(f clusterFacts) error {
 		if slices.Contains(f.brokers, gone) || f.controller == gone || f.controller < 0 {
-			return missing(t.servers(), "broker %d has ended, and brokers %s serve with controller %d", id, tool.Join(f.brokers, ","), f.controller)
+			return missing(t.servers(), "broker %d has ended, and brokers %s serve with controller %d",
+				id, tool.Join(f.brokers, ","), f.controller)
 		}
 		for _, p := range f.partitions {
 			if p.leader < 0 || p.leader == gone || slices.Contains(p.isr, gone) {
-				return missing(t.servers(), "broker %d has ended, and partition %d has leader %d and ISR %s", id, p.id, p.leader, tool.Join(p.isr, ","))
+				return missing(t.servers(), "broker %d has ended, and partition %d has leader %d and ISR %s",
+					id, p.id, p.leader, tool.Join(p.isr, ","))
 			}
 		}
 		return nil
@@ -147,7 +149,8 @@ func (t *tutorial) endCoordinator(ctx context.Context) error {
 		return err
 	}
 	// Creating a topic requires ZooKeeper, so its success shows that ZooKeeper is back.
-	if _, err := t.mustRun(ctx, "kafka-topics.sh", "--create", "--bootstrap-server", t.stage.broker(2), "--topic", "after_the_coordinator", "--partitions", "3", "--replication-factor", "3"); err != nil {
+	if _, err := t.mustRun(ctx, "kafka-topics.sh", "--create", "--bootstrap-server", t.stage.broker(2),
+		"--topic", "after_the_coordinator", "--partitions", "3", "--replication-factor", "3"); err != nil {
 		return err
 	}
 	if err := t.awaitInSync(ctx, firstTopicName, topicName, "after_the_coordinator"); err != nil {

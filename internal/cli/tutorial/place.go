@@ -57,7 +57,8 @@ func (p place) makeDir() (dir string, created bool, err error) {
 func (p place) choosePorts() ([]int, error) {
 	switch {
 	case p.zookeeperPort != 0 && p.foreign != "":
-		return nil, tool.Usagef("--zookeeper-port is for the server that the tutorial starts; give either it or --zookeeper %s", words.Command(p.foreign))
+		return nil, tool.Usagef("--zookeeper-port is for the server that the tutorial starts; give either it or --zookeeper %s",
+			words.Command(p.foreign))
 	case p.zookeeperPort < 0 || p.zookeeperPort > maxPort:
 		return nil, tool.Usagef("--zookeeper-port %d: must be from 0 to %d", p.zookeeperPort, maxPort)
 	case p.port < 0 || p.port > maxPort-brokerCount:
@@ -83,7 +84,8 @@ func (p place) portsFrom(first int) (ports []int, _ error) {
 	}
 	switch {
 	case slices.Contains(ports, p.zookeeperPort):
-		return nil, tool.Usagef("--zookeeper-port %d: the brokers need the ports %d to %d; give another one", p.zookeeperPort, first, first+brokerCount-1)
+		return nil, tool.Usagef("--zookeeper-port %d: the brokers need the ports %d to %d; give another one",
+			p.zookeeperPort, first, first+brokerCount-1)
 	case p.zookeeperPort != 0:
 		ports = append(ports, p.zookeeperPort)
 	case p.foreign == "":

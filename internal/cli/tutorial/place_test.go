@@ -13,7 +13,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The files have the chosen ports and directory, and the removal leaves what the user has put there meanwhile.
+// The files have the chosen ports and directory, and the removal leaves what the user has put there
+// meanwhile.
 func TestChosenDirectoryAndPortsAreUsed(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), `my \tutorial`)
 	var s *stage
@@ -30,7 +31,8 @@ func TestChosenDirectoryAndPortsAreUsed(t *testing.T) {
 	}
 	props, err := config.ReadProperties(filepath.Join(dir, "config", "server2.properties"))
 	if err != nil || filepath.FromSlash(props["log.dirs"]) != filepath.Join(dir, "kafka-logs-2") ||
-		props["listeners"] != "PLAINTEXT://localhost:"+strconv.Itoa(ports[3]) || props["zookeeper.connect"] != "localhost:"+strconv.Itoa(ports[0]) {
+		props["listeners"] != "PLAINTEXT://localhost:"+strconv.Itoa(ports[3]) ||
+		props["zookeeper.connect"] != "localhost:"+strconv.Itoa(ports[0]) {
 		t.Errorf("got %v (%v), want the directory %s and the ports %v", props, err, dir, ports)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "notes"), nil, 0o644); err != nil {

@@ -83,7 +83,9 @@ func (s *stage) fill(scripts []string) error {
 	}
 	var err error
 	if s.ours {
-		err = s.config("zookeeper.properties", map[string]string{"dataDir": s.addDataDir("zookeeper"), "clientPort": strconv.Itoa(s.zkPort)})
+		err = s.config("zookeeper.properties", map[string]string{
+			"dataDir": s.addDataDir("zookeeper"), "clientPort": strconv.Itoa(s.zkPort),
+		})
 	}
 	for id := 0; id < brokerCount && err == nil; id++ {
 		err = s.config(fmt.Sprintf("server%d.properties", id), map[string]string{
@@ -127,7 +129,8 @@ func (s *stage) addScripts(scripts []string) error {
 	return err
 }
 
-// config copies a shipped properties file and replaces the values of some keys, each of which must be there.
+// config copies a shipped properties file and replaces the values of some keys, each of which must
+// be there.
 func (s *stage) config(name string, values map[string]string) error {
 	text, err := samples.ReadFile("config/" + name)
 	if err != nil {

@@ -171,7 +171,8 @@ var describedPartition = regexp.MustCompile(`Partition: (\d+)\s+Leader: (\S+)\s+
 func (t *tutorial) createTopics(ctx context.Context) error {
 	at := t.stage.broker(2)
 	for _, topic := range []string{firstTopicName, topicName} {
-		if _, err := t.mustRun(ctx, "kafka-topics.sh", "--create", "--bootstrap-server", at, "--topic", topic, "--partitions", "3", "--replication-factor", "3"); err != nil {
+		if _, err := t.mustRun(ctx, "kafka-topics.sh", "--create", "--bootstrap-server", at,
+			"--topic", topic, "--partitions", "3", "--replication-factor", "3"); err != nil {
 			return err
 		}
 		if err := t.awaitFacts(ctx, topic, "", clusterFacts.balanced); err != nil {
@@ -241,7 +242,8 @@ func (t *tutorial) send(n int) error {
 }
 
 func (t *tutorial) consume(ctx context.Context) error {
-	n, err := t.open("consumer", "kafka-console-consumer.sh", "--bootstrap-server", t.stage.broker(2), "--topic", topicName, "--from-beginning")
+	n, err := t.open("consumer", "kafka-console-consumer.sh",
+		"--bootstrap-server", t.stage.broker(2), "--topic", topicName, "--from-beginning")
 	if err != nil {
 		return err
 	}
@@ -277,7 +279,8 @@ func (t *tutorial) awaitPrinted(ctx context.Context, timeout time.Duration, mess
 
 func (t *tutorial) consumeAsGroup(ctx context.Context) error {
 	for i := range 3 {
-		n, err := t.open(fmt.Sprintf("consumer %d", i+1), "kafka-console-consumer.sh", "--bootstrap-server", t.stage.broker(2), "--topic", topicName, "--group", groupName)
+		n, err := t.open(fmt.Sprintf("consumer %d", i+1), "kafka-console-consumer.sh",
+			"--bootstrap-server", t.stage.broker(2), "--topic", topicName, "--group", groupName)
 		if err != nil {
 			return err
 		}

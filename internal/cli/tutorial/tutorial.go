@@ -83,7 +83,9 @@ func play(ctx context.Context, command tool.IO, scripts []string, at place, shor
 		return err
 	}
 	t.client, err = kgo.NewClient(kgo.SeedBrokers(t.stage.brokers()...), kgo.ClientID("gregor-tutorial"), kgo.DialTimeout(time.Second),
-		kgo.RetryTimeout(3*time.Second), kgo.MetadataMinAge(20*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }))
+		kgo.RetryTimeout(3*time.Second), kgo.MetadataMinAge(20*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration {
+			return 50 * time.Millisecond
+		}))
 	if err != nil {
 		t.stage.remove()
 		return err
@@ -202,10 +204,12 @@ func (t *tutorial) lookAt(failure error) {
 	t.say.text("Look at: %s", strings.Join(logs, ", "))
 }
 
-// sweep removes what the brokers have written to a ZooKeeper server that the tutorial did not start.
+// sweep removes what the brokers have written to a ZooKeeper server that the tutorial did not
+// start.
 func (t *tutorial) sweep() {
 	server, node, _ := strings.Cut(t.stage.zookeeper, "/")
 	if o, err := t.ask(context.Background(), "zookeeper-shell.sh", server, "deleteall", "/"+node); err != nil || o.code != 0 {
-		t.say.text("The node /%s of ZooKeeper at %s could not be removed: %s %s", node, server, tool.ScriptPath("zookeeper-shell.sh"), words.Command(server, "deleteall", "/"+node))
+		t.say.text("The node /%s of ZooKeeper at %s could not be removed: %s %s",
+			node, server, tool.ScriptPath("zookeeper-shell.sh"), words.Command(server, "deleteall", "/"+node))
 	}
 }

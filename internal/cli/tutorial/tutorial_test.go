@@ -60,8 +60,12 @@ func TestWrongOutcomesAreDetected(t *testing.T) {
 		{func(f *clusterFacts) { f.members = f.members[1:] }, func(f clusterFacts) error { return f.shared(3) }, "has 2 members, not 3"},
 		{func(f *clusterFacts) { f.members[1].id = "a" }, func(f clusterFacts) error { return f.shared(3) }, "have 2 ids"},
 		{func(f *clusterFacts) { f.members[1].partitions = []int32{1} }, func(f clusterFacts) error { return f.shared(3) }, "2 partitions"},
-		{func(f *clusterFacts) { f.members[1].partitions = nil }, func(f clusterFacts) error { return f.shared(3) }, "member b of group g has 0"},
-		{func(f *clusterFacts) { f.members = []memberFacts{{"a", three}, {"b", nil}} }, func(f clusterFacts) error { return f.shared(2) }, "member a of group g has 3"},
+		{func(f *clusterFacts) {
+			f.members[1].partitions = nil
+		}, func(f clusterFacts) error { return f.shared(3) }, "member b of group g has 0"},
+		{func(f *clusterFacts) {
+			f.members = []memberFacts{{"a", three}, {"b", nil}}
+		}, func(f clusterFacts) error { return f.shared(2) }, "member a of group g has 3"},
 	} {
 		f := good()
 		c.change(&f)
@@ -104,12 +108,14 @@ func TestStageChangesOnlyPortsAndDirectories(t *testing.T) {
 			t.Errorf("%s: %v differ, want %s", name, differ, keys)
 		}
 	}
-	if err := s.config("server0.properties", map[string]string{"nothing": "1"}); err == nil || !strings.Contains(err.Error(), "has no line nothing=") {
+	if err := s.config("server0.properties", map[string]string{"nothing": "1"}); err == nil ||
+		!strings.Contains(err.Error(), "has no line nothing=") {
 		t.Errorf("a line that is not there: %v", err)
 	}
 	for _, foreign := range []string{"nothing", "localhost:1"} {
 		var out, errs bytes.Buffer
-		if code := Command(nil).Exec(t.Context(), []string{"--zookeeper", foreign}, tool.IO{In: strings.NewReader(""), Out: &out, Err: &errs}); code != 1 || !strings.Contains(errs.String(), foreign) {
+		if code := Command(nil).Exec(t.Context(), []string{"--zookeeper", foreign},
+			tool.IO{In: strings.NewReader(""), Out: &out, Err: &errs}); code != 1 || !strings.Contains(errs.String(), foreign) {
 			t.Errorf("--zookeeper %s: %d %s", foreign, code, errs.String())
 		}
 	}

@@ -91,7 +91,8 @@ func showCluster(ctx context.Context, s *screen.Screen, l *layout, nodes []*brok
 				code = 1
 				break
 			}
-			s.Line(fmt.Sprintf("Broker %d ended (%s). The other brokers keep running. To restart it: %s %s", n.id, n.Outcome(), tool.ScriptPath("kafka-server-start.sh"), words.Command(n.file)))
+			s.Line(fmt.Sprintf("Broker %d ended (%s). The other brokers keep running. To restart it: %s %s",
+				n.id, n.Outcome(), tool.ScriptPath("kafka-server-start.sh"), words.Command(n.file)))
 		case <-slow.C:
 			if !serves {
 				s.Line("The brokers have not formed a cluster yet; their logs are above, --log-level INFO shows more.")

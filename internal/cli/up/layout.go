@@ -38,7 +38,8 @@ type layout struct {
 var (
 	optionKeys = []string{"web.listener", "web.console", "schema.registry.listener", config.StoreURLKey,
 		"remote.log.manager.task.interval.ms", "remote.log.backup.interval.ms", "log.retention.check.interval.ms"}
-	startKeys = append([]string{"node.id", "process.roles", "controller.quorum.voters", "controller.listener.names", "listeners", "log.dirs"}, optionKeys...)
+	startKeys = append([]string{"node.id", "process.roles", "controller.quorum.voters",
+		"controller.listener.names", "listeners", "log.dirs"}, optionKeys...)
 )
 
 const plainComment = "A broker of a cluster that `gregor up` starts."
@@ -47,14 +48,17 @@ const plainComment = "A broker of a cluster that `gregor up` starts."
 // start. It is the end of their first line.
 const rewrittenComment = "which writes this file anew."
 
-// plainLayout describes a cluster without security. Its brokers listen at port, port+1, ..., or at free ports if that is 0.
+// plainLayout describes a cluster without security. Its brokers listen at port, port+1, ..., or at
+// free ports if that is 0.
 func (s *start) plainLayout() (*layout, error) {
 	brokers, port := s.brokers.Int(), s.port.Int()
 	if highest := 65536 - controllerPortOffset - brokers; port > highest {
-		return nil, tool.Usagef("--port %d: the brokers' quorum listens at ports %d above theirs, so it must be at most %d", port, controllerPortOffset, highest)
+		return nil, tool.Usagef("--port %d: the brokers' quorum listens at ports %d above theirs, so it must be at most %d",
+			port, controllerPortOffset, highest)
 	}
 	if exists(s.dir, logfile.MetaPropertiesFile) {
-		return nil, fmt.Errorf("%s holds the data of a single broker; use another directory for a cluster (%s)", s.dir, s.commandWith("data", "DIR"))
+		return nil, fmt.Errorf("%s holds the data of a single broker; use another directory for a cluster (%s)",
+			s.dir, s.commandWith("data", "DIR"))
 	}
 	c, err := clusterdir.Open(s.dir, clusterdir.Plain)
 	if err != nil {
@@ -172,7 +176,8 @@ func (l *layout) checkStopped() error {
 		}
 		for _, n := range l.Nodes {
 			if slices.ContainsFunc(p.Args, func(arg string) bool { return tool.SameFile(p.Path(arg), n.File) }) {
-				return fmt.Errorf("the broker of %s still runs, as process %d; stop it, or use another directory with --data", n.File, p.Pid)
+				return fmt.Errorf("the broker of %s still runs, as process %d; stop it, or use another directory with --data",
+					n.File, p.Pid)
 			}
 		}
 	}

@@ -124,7 +124,8 @@ func TestTheOperatorsSettingsStayAndReachANewBroker(t *testing.T) {
 	l = prepared(t, dir, "--brokers=3")
 	for _, n := range l.Nodes {
 		v := valuesOf(t, n)
-		if v.Int("log.retention.hours") != 8760 || v.Int64("log.retention.check.interval.ms") != 7 || v.Int("default.replication.factor") != 3 || v.HasTiering() {
+		if v.Int("log.retention.hours") != 8760 || v.Int64("log.retention.check.interval.ms") != 7 ||
+			v.Int("default.replication.factor") != 3 || v.HasTiering() {
 			t.Errorf("want the operator's settings, three replicas and no store in:\n%s", n.Text())
 		}
 	}

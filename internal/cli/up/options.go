@@ -30,12 +30,19 @@ func newOptions() *options {
 	f := &options{Flags: tool.NewFlags("up", "Start a broker, or a cluster of several, on localhost. Ctrl-C ends it.")}
 	f.data = f.String("data", "DIR", "Where to keep the data. Created if it does not exist.").Default(server.DefaultUpData)
 	f.port = f.Int("port", "N", "The port to listen at on localhost; 0 takes a free one.").Default("9092")
-	f.brokers = f.Int("brokers", "N", "How many brokers. Each is a process of its own. They listen on --port and the ports after it.").Default("1")
-	f.secure = f.Switch("secure", "Encrypt connections, have clients log in, and check permissions. The first start makes certificates and a user in the directory secure below --data.")
-	f.tiered = f.Switch("tiered", "Turn tiered storage on, with a directory as the bucket: that of --data, with "+clusterdir.StoreSuffix+" after its name.")
-	f.registry = f.String("registry-port", "N", "The port of the schema registry; 0 takes a free one, and off turns it off. By default it is as far below --port as 8081 is below 9092, or a free one if that is busy.")
+	f.brokers = f.Int("brokers", "N",
+		"How many brokers. Each is a process of its own. They listen on --port and the ports after it.").Default("1")
+	f.secure = f.Switch("secure",
+		"Encrypt connections, have clients log in, and check permissions. The first start makes certificates and a user in the directory secure below --data.")
+	f.tiered = f.Switch("tiered", "Turn tiered storage on, with a directory as the bucket: that of --data, with "+
+		clusterdir.StoreSuffix+" after its name.")
+	f.registry = f.String("registry-port", "N",
+		"The port of the schema registry; 0 takes a free one, and off turns it off. By default it is as far below --port as 8081 is below 9092, or a free one if that is busy.")
 	f.level = f.String("log-level", "LEVEL", "What to log on standard error: TRACE, DEBUG, INFO, WARN or ERROR.").Default("WARN")
-	f.Examples = []string{"gregor up", "gregor up --data /tmp/k --port 19092", "gregor up --brokers 3", "gregor up --brokers 3 --secure", "gregor up --tiered"}
+	f.Examples = []string{
+		"gregor up", "gregor up --data /tmp/k --port 19092",
+		"gregor up --brokers 3", "gregor up --brokers 3 --secure", "gregor up --tiered",
+	}
 	return f
 }
 

@@ -8,7 +8,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// registryPortOffset is how far the first port of the schema registry is below the first port for clients: 8081 for 9092.
+// registryPortOffset is how far the first port of the schema registry is below the first port for
+// clients: 8081 for 9092.
 const registryPortOffset = 1011
 
 // registryChoice is the parsed value of --registry-port. The zero value is the default.
@@ -68,5 +69,6 @@ func withRegistry(text string, urls []string) string {
 	if urls == nil {
 		return text
 	}
-	return strings.Replace(text, "\nCtrl-C ends", "The schema registry is at "+strings.Join(urls[:min(len(urls), 3)], " and ")+"\n\nCtrl-C ends", 1)
+	return strings.Replace(text, "\nCtrl-C ends",
+		"The schema registry is at "+strings.Join(urls[:min(len(urls), 3)], " and ")+"\n\nCtrl-C ends", 1)
 }

@@ -23,7 +23,8 @@ const secureDir = "secure"
 // certificateDays is the lifetime of the node certificates that up creates.
 const certificateDays = 3650
 
-// securedLayout describes a cluster with TLS, SCRAM and ACLs. After its first start it always has the same brokers and ports.
+// securedLayout describes a cluster with TLS, SCRAM and ACLs. After its first start it always has
+// the same brokers and ports.
 func (s *start) securedLayout() (*layout, error) {
 	c, err := secure.Open(filepath.Join(s.dir, secureDir))
 	isNew := errors.Is(err, fs.ErrNotExist)
@@ -61,10 +62,12 @@ func (s *start) newSecured() (*secure.Cluster, error) {
 func (s *start) reuseSecured(c *secure.Cluster) error {
 	elsewhere := s.commandWith("secure", "", "data", "DIR")
 	if s.brokers.Seen() && s.brokers.Int() != len(c.Nodes) {
-		return fmt.Errorf("%s holds the data of a secured cluster of %d; start as many again, or use another directory (%s)", s.dir, len(c.Nodes), elsewhere)
+		return fmt.Errorf("%s holds the data of a secured cluster of %d; start as many again, or use another directory (%s)",
+			s.dir, len(c.Nodes), elsewhere)
 	}
 	if port := c.Nodes[0].ForClients().Port; s.port.Seen() && s.port.Int() != 0 && s.port.Int() != port {
-		return fmt.Errorf("%s holds the data of a secured cluster that listens at port %d; leave out --port, or use another directory (%s)", s.dir, port, elsewhere)
+		return fmt.Errorf("%s holds the data of a secured cluster that listens at port %d; leave out --port, or use another directory (%s)",
+			s.dir, port, elsewhere)
 	}
 	return relocate(c.Cluster)
 }

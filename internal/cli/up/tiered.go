@@ -63,7 +63,8 @@ func (s *start) prepareStore() error {
 		from := former + clusterdir.StoreSuffix
 		fmt.Fprintf(s.io.Out, "This data was in %s. Copying its store to %s; it no longer uses %s.\n", former, s.store(), from)
 		if err := clusterdir.CreateWhole(s.store(), func(dir string) error { return copyStore(from, dir) }); err != nil {
-			return fmt.Errorf("cannot copy the store %s: %w; stop the brokers that use it and try again, or move it to %s", from, err, s.store())
+			return fmt.Errorf("cannot copy the store %s: %w; stop the brokers that use it and try again, or move it to %s",
+				from, err, s.store())
 		}
 	}
 	if !s.tiered.Seen() {
@@ -115,6 +116,7 @@ func (s *start) withStore(text string) string {
 	if !s.tiered.Seen() {
 		return text
 	}
-	line := "Topics that are created with --config remote.storage.enable=true copy their full segments to " + tool.FromHere(s.store()) + ".\n\n"
+	line := "Topics that are created with --config remote.storage.enable=true copy their full segments to " +
+		tool.FromHere(s.store()) + ".\n\n"
 	return strings.Replace(text, "Ctrl-C ends", line+"Ctrl-C ends", 1)
 }

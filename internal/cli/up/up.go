@@ -38,8 +38,8 @@ type start struct {
 	registryChoice registryChoice
 }
 
-// run starts a broker, or a cluster of several, to try things out. All settings are defaults, except those that suit a
-// single machine better.
+// run starts a broker, or a cluster of several, to try things out. All settings are defaults,
+// except those that suit a single machine better.
 func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
 	s := &start{options: newOptions(), io: io, began: time.Now()}
 	ctx, release := process.AcceptStop(ctx)
@@ -101,10 +101,13 @@ func (s *start) layOut() (*layout, error) {
 // they have formatted those directories, logDirs keeps using them.
 func (s *start) logDirs() string {
 	parts := config.SplitDirs(s.dir)
-	if len(parts) < 2 || exists(s.dir, logfile.MetaPropertiesFile) || slices.ContainsFunc(parts, func(dir string) bool { return !exists(dir, logfile.MetaPropertiesFile) }) {
+	if len(parts) < 2 || exists(s.dir, logfile.MetaPropertiesFile) ||
+		slices.ContainsFunc(parts, func(dir string) bool { return !exists(dir, logfile.MetaPropertiesFile) }) {
 		return config.JoinDirs(s.dir)
 	}
-	fmt.Fprintf(s.io.Err, "gregor up: an earlier version has split the path at its comma, so the data is in %s. To begin anew, move these away.\n", strings.Join(parts, " and "))
+	fmt.Fprintf(s.io.Err,
+		"gregor up: an earlier version has split the path at its comma, so the data is in %s. To begin anew, move these away.\n",
+		strings.Join(parts, " and "))
 	return s.dir
 }
 

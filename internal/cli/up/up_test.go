@@ -20,9 +20,13 @@ import (
 
 func TestStatusLineSummarizesTheCluster(t *testing.T) {
 	for want, s := range map[string]clusterStatus{
-		"controller 2 | brokers 1 2 3 of 3 | topics 4 | under-replicated 0":                {controller: 2, brokers: []int32{1, 2, 3}, started: 3, topics: 4},
-		"no controller | no broker serves | topics 0 | under-replicated 0":                 {controller: -1, started: 3},
-		"controller 1 | brokers 1 of 3 | topics 1 | under-replicated 5 | without leader 2": {controller: 1, brokers: []int32{1}, started: 3, topics: 1, underReplicated: 5, leaderless: 2},
+		"controller 2 | brokers 1 2 3 of 3 | topics 4 | under-replicated 0": {
+			controller: 2, brokers: []int32{1, 2, 3}, started: 3, topics: 4,
+		},
+		"no controller | no broker serves | topics 0 | under-replicated 0": {controller: -1, started: 3},
+		"controller 1 | brokers 1 of 3 | topics 1 | under-replicated 5 | without leader 2": {
+			controller: 1, brokers: []int32{1}, started: 3, topics: 1, underReplicated: 5, leaderless: 2,
+		},
 	} {
 		if s.String() != want {
 			t.Errorf("%q, want %q", s.String(), want)
@@ -44,7 +48,8 @@ func TestUpWritesValidSettingsForAnyClusterSize(t *testing.T) {
 				t.Fatalf("broker %d of %d: %v, %v", id, n, err, warnings)
 			}
 			q, err := v.Quorum()
-			if err != nil || len(q.Voters) != min(n, clusterdir.MaxVoters) || v.Int("min.insync.replicas") > v.Int("default.replication.factor") {
+			if err != nil || len(q.Voters) != min(n, clusterdir.MaxVoters) ||
+				v.Int("min.insync.replicas") > v.Int("default.replication.factor") {
 				t.Errorf("broker %d of %d: %v, %v", id, n, q, err)
 			}
 			if v.Roles().Controller {
@@ -74,7 +79,8 @@ func TestUpRefusesInvalidOptions(t *testing.T) {
 		{"--data " + cluster, "holds the data of a cluster"},
 	} {
 		var out, errs bytes.Buffer
-		if code := run(t.Context(), strings.Fields(c.args), tool.IO{In: strings.NewReader(""), Out: &out, Err: &errs}, func() {}); code == 0 || !strings.Contains(errs.String(), c.want) {
+		if code := run(t.Context(), strings.Fields(c.args), tool.IO{In: strings.NewReader(""), Out: &out, Err: &errs},
+			func() {}); code == 0 || !strings.Contains(errs.String(), c.want) {
 			t.Errorf("%s: code %d, %s", c.args, code, errs.String())
 		}
 	}
@@ -83,7 +89,8 @@ func TestUpRefusesInvalidOptions(t *testing.T) {
 	}
 }
 
-// TestUpClusterFindsTakenPorts: a second cluster at the ports of the first must not take the first one for itself.
+// TestUpClusterFindsTakenPorts: a second cluster at the ports of the first must not take the first
+// one for itself.
 func TestUpClusterFindsTakenPorts(t *testing.T) {
 	port := kit.FreePorts(t, 2)
 	for _, busy := range []int{port, port + 1} {

@@ -8,7 +8,8 @@ import (
 // webPortOffset is subtracted from a broker's client port to get its preferred HTTP port.
 const webPortOffset = 1000
 
-// webURL chooses the HTTP listener of a broker. clientPort is 0 if the user asked for any free ports.
+// webURL chooses the HTTP listener of a broker. clientPort is 0 if the user asked for any free
+// ports.
 func webURL(planned *plannedPorts, clientPort int) string {
 	return localURL(planned.take(clientPort - webPortOffset))
 }

@@ -16,8 +16,11 @@ func TestConsolesAndRegistriesLeaveThePortsOfBrokersAlone(t *testing.T) {
 		l := prepared(t, t.TempDir(), "--brokers", "2")
 		l = &layout{Cluster: l.Cluster}
 		for i, port := range []int{port + distance, port} {
-			controllers := []clusterdir.Listener{{Name: "CONTROLLER", Host: "localhost", Port: 1}, {Name: "CONTROLLER", Host: "localhost", Port: 2}}
-			l.Nodes[i].SetForStart(startKeys, clusterdir.Quorum(i+1, controllers, clusterdir.Listener{Name: "PLAINTEXT", Host: "localhost", Port: port}))
+			controllers := []clusterdir.Listener{
+				{Name: "CONTROLLER", Host: "localhost", Port: 1}, {Name: "CONTROLLER", Host: "localhost", Port: 2},
+			}
+			l.Nodes[i].SetForStart(startKeys,
+				clusterdir.Quorum(i+1, controllers, clusterdir.Listener{Name: "PLAINTEXT", Host: "localhost", Port: port}))
 		}
 		s := &start{options: newOptions()}
 		kit.Must(t, s.parse([]string{"--port", fmt.Sprint(port + distance), "--data", t.TempDir()}))

@@ -48,7 +48,8 @@ func (f *consumerFlags) run(ctx context.Context, io tool.IO) error {
 	c.events.print(newEvent("startup_complete"))
 	cl.AddConsumeTopics(f.topic.Value())
 	err = c.consume(ctx, grace, cl)
-	// Kafka's tool prints shutdown_requested when its process begins to end. Without a signal, that is after shutdown_complete.
+	// Kafka's tool prints shutdown_requested when its process begins to end. Without a signal, that
+	// is after shutdown_complete.
 	interrupted := ctx.Err() != nil
 	if interrupted {
 		c.events.print(newEvent("shutdown_requested"))
@@ -86,7 +87,8 @@ func (c *consumer) configure(props map[string]string) (opts []kgo.Opt, err error
 	if err != nil {
 		return nil, err
 	}
-	opts = append(slices.Concat(consuming, group), kgo.OnPartitionsAssigned(c.assigned), kgo.OnPartitionsRevoked(c.revoked), kgo.OnPartitionsLost(c.lost))
+	opts = append(slices.Concat(consuming, group), kgo.OnPartitionsAssigned(c.assigned),
+		kgo.OnPartitionsRevoked(c.revoked), kgo.OnPartitionsLost(c.lost))
 	if strings.EqualFold(props["auto.offset.reset"], "none") {
 		opts = append(opts, kgo.ConsumeStartOffset(kgo.NewOffset().AtCommitted()))
 	}
@@ -142,7 +144,8 @@ func fatalError(fetches kgo.Fetches) error {
 		case errors.Is(e.Err, kerr.FencedMemberEpoch), errors.Is(e.Err, kerr.RebalanceInProgress):
 			// The client rejoins the group.
 		case errors.Is(e.Err, kerr.OffsetOutOfRange), strings.Contains(e.Err.Error(), "no prior committed offset"):
-			return client.FetchError(e.Topic, e.Partition, errors.New("the group has no valid offset, and --reset-policy is none. Use earliest or latest."))
+			return client.FetchError(e.Topic, e.Partition,
+				errors.New("the group has no valid offset, and --reset-policy is none. Use earliest or latest."))
 		case client.IsRefusal(e.Err):
 			return client.FetchError(e.Topic, e.Partition, e.Err)
 		}
@@ -161,12 +164,16 @@ func (c *consumer) report(fetches kgo.Fetches) (next []partitionOffset) {
 			return
 		}
 		last := p.Records[len(p.Records)-1].Offset
-		ranges = append(ranges, consumedRange{ident.TopicPartition{Topic: p.Topic, Partition: p.Partition}, len(p.Records), p.Records[0].Offset, last})
+		ranges = append(ranges, consumedRange{
+			ident.TopicPartition{Topic: p.Topic, Partition: p.Partition}, len(p.Records), p.Records[0].Offset, last,
+		})
 		next = append(next, partitionOffset{p.Topic, p.Partition, last + 1})
 	})
 	if c.flags.verbose.Seen() {
 		for r := range fetches.RecordsAll() {
-			c.events.print(recordEvent{newEvent("record_data"), nullableText(r.Key), nullableText(r.Value), partitionOffset{r.Topic, r.Partition, r.Offset}})
+			c.events.print(recordEvent{
+				newEvent("record_data"), nullableText(r.Key), nullableText(r.Value), partitionOffset{r.Topic, r.Partition, r.Offset},
+			})
 		}
 	}
 	c.consumed += int64(fetches.NumRecords())

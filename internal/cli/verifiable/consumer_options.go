@@ -25,17 +25,23 @@ type consumerFlags struct {
 
 func buildConsumer(flags *tool.Flags) tool.Action {
 	flags.About = "Consumes a topic as a member of a group. Prints a line of JSON for each rebalance, each poll and each commit."
-	flags.Examples = []string{"kafka-verifiable-consumer.sh --bootstrap-server localhost:9092 --topic numbers --group-id check --max-messages 1000 --verbose"}
+	flags.Examples = []string{
+		"kafka-verifiable-consumer.sh --bootstrap-server localhost:9092 --topic numbers --group-id check --max-messages 1000 --verbose",
+	}
 	f := &consumerFlags{options: newOptions(flags, "consumer")}
 	f.group = f.String("group-id", "id", "REQUIRED: The consumer group.")
 	f.instance = f.String("group-instance-id", "id", "Join as a static member with this id.")
 	f.protocol = f.String("group-protocol", "classic|consumer", "The protocol of the group.").Default("classic")
 	f.remoteAssignor = f.String("group-remote-assignor", "name", "The assignor, with the protocol consumer.")
-	f.strategy = f.String("assignment-strategy", "class", "The assignor, with the protocol classic.").Default("org.apache.kafka.clients.consumer.RangeAssignor")
+	f.strategy = f.String("assignment-strategy", "class", "The assignor, with the protocol classic.").
+		Default("org.apache.kafka.clients.consumer.RangeAssignor")
 	f.sessionTimeout = f.Int("session-timeout", "ms", "The session timeout, with the protocol classic.")
-	f.closeTimeout = f.Int("close-timeout", "ms", "How long to wait for the brokers at the end. The wait to leave the group, and any wait after Ctrl-C, is at most 3 seconds.").Default("30000")
+	f.closeTimeout = f.Int("close-timeout",
+		"ms", "How long to wait for the brokers at the end. The wait to leave the group, and any wait after Ctrl-C, is at most 3 seconds.").
+		Default("30000")
 	f.resetPolicy = f.String("reset-policy", "earliest|latest|none", "Where to begin if the group has no offset.").Default("earliest")
-	f.autoCommit = f.Switch("enable-autocommit", "Commit every auto.commit.interval.ms and print nothing about it, instead of after each poll.")
+	f.autoCommit = f.Switch("enable-autocommit",
+		"Commit every auto.commit.interval.ms and print nothing about it, instead of after each poll.")
 	f.verbose = f.Switch("verbose", "Print each record.")
 	return f.run
 }

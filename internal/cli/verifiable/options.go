@@ -41,7 +41,8 @@ func (f *options) readConfig(io tool.IO, required ...*tool.Flag) (map[string]str
 		return nil, err
 	}
 	if f.oldConfig.Seen() {
-		fmt.Fprintf(io.Out, "Option --%s has been deprecated and will be removed in a future version. Use --command-config instead.\n", f.oldConfig.Name())
+		fmt.Fprintf(io.Out, "Option --%s has been deprecated and will be removed in a future version. Use --command-config instead.\n",
+			f.oldConfig.Name())
 		f.connection.Config = f.oldConfig
 	}
 	return f.connection.Properties()

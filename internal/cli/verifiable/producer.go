@@ -95,7 +95,8 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 	return p.events.failure()
 }
 
-// awaitTurn waits until --throughput allows the next record. It returns false if the tool is interrupted before.
+// awaitTurn waits until --throughput allows the next record. It returns false if the tool is
+// interrupted before.
 func (p *producer) awaitTurn(ctx context.Context) bool {
 	rate := p.flags.throughput.Float()
 	if rate < 0 || p.sent == 0 {
@@ -181,7 +182,9 @@ func (p *producer) report(n int64, err error) {
 	delete(p.pending, n)
 	key, value := nullableText(r.Key), nullableText(r.Value)
 	if err != nil {
-		p.events.print(sendErrorEvent{newEvent("producer_send_error"), key, value, r.Topic, "class " + exceptionClass(err), tool.KafkaMessage(err, nil)})
+		p.events.print(sendErrorEvent{
+			newEvent("producer_send_error"), key, value, r.Topic, "class " + exceptionClass(err), tool.KafkaMessage(err, nil),
+		})
 		return
 	}
 	p.acked++
@@ -192,7 +195,8 @@ func (p *producer) report(n int64, err error) {
 	p.events.print(sendSuccessEvent{newEvent("producer_send_success"), key, value, offset, r.Topic, r.Partition})
 }
 
-// finish reports the records that are still unanswered as failed because of cause, and prints the totals.
+// finish reports the records that are still unanswered as failed because of cause, and prints the
+// totals.
 func (p *producer) finish(cause error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -201,7 +205,9 @@ func (p *producer) finish(cause error) {
 	}
 	p.events.print(newEvent("shutdown_complete"))
 	rate := float64(p.acked) / max(time.Since(p.start), time.Millisecond).Seconds()
-	p.events.print(toolDataEvent{newEvent("tool_data"), p.sent, p.acked, p.flags.throughput.Int64(), json.Number(javafloat.Format(rate, 64))})
+	p.events.print(toolDataEvent{
+		newEvent("tool_data"), p.sent, p.acked, p.flags.throughput.Int64(), json.Number(javafloat.Format(rate, 64)),
+	})
 }
 
 // timeoutError is the error for a record that the tool has stopped waiting for.

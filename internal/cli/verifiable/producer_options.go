@@ -9,8 +9,9 @@ import (
 // ProducerCommand returns the command kafka-verifiable-producer.
 func ProducerCommand() tool.Command {
 	return tool.Command{
-		Name: "verifiable-producer", Script: "kafka-verifiable-producer", Summary: "Produce numbered records, and print the result of each as JSON.",
-		Build: buildProducer, NoArgs: true,
+		Name: "verifiable-producer", Script: "kafka-verifiable-producer",
+		Summary: "Produce numbered records, and print the result of each as JSON.",
+		Build:   buildProducer, NoArgs: true,
 	}
 }
 
@@ -23,7 +24,9 @@ type producerFlags struct {
 func buildProducer(flags *tool.Flags) tool.Action {
 	flags.About = "Produces the numbers 0, 1, 2, ... and prints a line of JSON for each, which tells whether it was acknowledged.\n" +
 		"A record that fails does not change the exit code. It is sent again only if --command-config sets retries."
-	flags.Examples = []string{"kafka-verifiable-producer.sh --bootstrap-server localhost:9092 --topic numbers --max-messages 1000 --throughput 100"}
+	flags.Examples = []string{
+		"kafka-verifiable-producer.sh --bootstrap-server localhost:9092 --topic numbers --max-messages 1000 --throughput 100",
+	}
 	f := &producerFlags{options: newOptions(flags, "producer")}
 	f.throughput = f.Int("throughput", "records/s", "Produce about this many records a second; -1 for no limit.").Default("-1")
 	f.acks = f.Int("acks", "0|1|-1", "The setting acks, unless --command-config has it.").OneOf("0", "1", "-1").Default("-1")
@@ -41,11 +44,18 @@ func (f *producerFlags) properties(io tool.IO) (map[string]string, error) {
 	if f.createTime.Int64() < -1 {
 		return nil, tool.Usagef("--message-create-time is %s, but must be a number of milliseconds since 1970.", f.createTime.Value())
 	}
-	defaults := map[string]string{"acks": f.acks.Value(), "retries": "0", "client.id": "producer-1", "linger.ms": "5", "partitioner.class": ""}
+	defaults := map[string]string{
+		"acks":              f.acks.Value(),
+		"retries":           "0",
+		"client.id":         "producer-1",
+		"linger.ms":         "5",
+		"partitioner.class": "",
+	}
 	props := tool.Merge(defaults, file)
 	if strings.TrimSpace(props["retries"]) == "0" {
 		if strings.EqualFold(strings.TrimSpace(props["enable.idempotence"]), "true") {
-			return nil, tool.Usagef("Must set retries to non-zero when using the idempotent producer. Add retries to the file of --command-config.")
+			return nil, tool.Usagef(
+				"Must set retries to non-zero when using the idempotent producer. Add retries to the file of --command-config.")
 		}
 		props["enable.idempotence"] = "false"
 	}

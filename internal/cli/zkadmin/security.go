@@ -25,7 +25,8 @@ func buildSecurityMigration(f *tool.Flags) tool.Action {
 		"zookeeper-security-migration.sh --zookeeper.acl secure --zookeeper.connect localhost:2181/kafka",
 		"zookeeper-security-migration.sh --zookeeper.acl unsecure --zookeeper.connect localhost:2182 --zk-tls-config-file zk-tls.properties",
 	}
-	acl := f.String("zookeeper.acl", "secure|unsecure", "Whether only the brokers may change the znodes, or everybody.").OneOf("secure", "unsecure").Required()
+	acl := f.String("zookeeper.acl", "secure|unsecure", "Whether only the brokers may change the znodes, or everybody.").
+		OneOf("secure", "unsecure").Required()
 	connect := f.String("zookeeper.connect", "host:port[/path]", "The brokers' zookeeper.connect.").Default("localhost:2181")
 	session := f.Int("zookeeper.session.timeout", "ms", "The timeout of the session.").Default("30000")
 	connection := f.Int("zookeeper.connection.timeout", "ms", "How long to wait for ZooKeeper.").Default("30000")
@@ -57,7 +58,8 @@ func setACLs(ctx context.Context, t *zk.Tool, state string, io tool.IO) error {
 		return err
 	}
 	if len(missing) > 0 {
-		return fmt.Errorf("nothing was changed, because these znodes do not exist: %s; correct the path in --zookeeper.connect. A new cluster needs only zookeeper.set.acl=true",
+		return fmt.Errorf(
+			"nothing was changed, because these znodes do not exist: %s; correct the path in --zookeeper.connect. A new cluster needs only zookeeper.set.acl=true",
 			strings.Join(missing, ", "))
 	}
 	result, err := t.SetACLs(ctx, strings.EqualFold(state, "secure"))
@@ -73,7 +75,8 @@ func setACLs(ctx context.Context, t *zk.Tool, state string, io tool.IO) error {
 		return err
 	}
 	if len(result.Locked) > 0 {
-		return fmt.Errorf("the ACLs of some znodes do not let this user change them: %s; as a super user of ZooKeeper, change them with setAcl -R, and run the tool again",
+		return fmt.Errorf(
+			"the ACLs of some znodes do not let this user change them: %s; as a super user of ZooKeeper, change them with setAcl -R, and run the tool again",
 			zk.Examples(result.Locked))
 	}
 	fmt.Fprintf(io.Out, "The znodes are %s. Changed ACLs: %d.\n", strings.ToLower(state), result.Changed)

@@ -26,7 +26,8 @@ func permission(letter rune) int32 {
 	return 0
 }
 
-// parseACL reads scheme:id:perms,... An invalid entry is reported and skipped, as in ZooKeeper's shell.
+// parseACL reads scheme:id:perms,... An invalid entry is reported and skipped, as in ZooKeeper's
+// shell.
 func (s *shell) parseACL(text string) []proto.ACL {
 	var acls []proto.ACL
 	for _, entry := range strings.Split(text, ",") {

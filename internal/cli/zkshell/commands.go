@@ -28,7 +28,12 @@ type command struct {
 // commands, which Kafka does not need.
 func commands() map[string]command {
 	return map[string]command{
-		"addWatch":             {usage: "[-m mode] path # optional mode is one of [PERSISTENT, PERSISTENT_RECURSIVE] - default is PERSISTENT_RECURSIVE", flags: "m:", minArgs: 1, run: runAddWatch},
+		"addWatch": {
+			usage:   "[-m mode] path # optional mode is one of [PERSISTENT, PERSISTENT_RECURSIVE] - default is PERSISTENT_RECURSIVE",
+			flags:   "m:",
+			minArgs: 1,
+			run:     runAddWatch,
+		},
 		"addauth":              {usage: "scheme auth", minArgs: 1, run: runAddAuth},
 		"close":                {local: runClose},
 		"config":               {usage: "[-c] [-w] [-s]", flags: "cws", run: runConfig},
@@ -44,15 +49,19 @@ func commands() map[string]command {
 		"ls":                   {usage: "[-s] [-w] [-R] path", flags: "swR", minArgs: 1, watched: true, json: true, run: runLs},
 		"printwatches":         {usage: "on|off", local: runPrintWatches},
 		"quit":                 {local: runQuit},
-		"reconfig":             {usage: "[-s] [-v version] [[-file path] | [-members serverID=host:port1:port2;port3[,...]*]] | [-add serverId=host:port1:port2;port3[,...]]* [-remove serverId[,...]*]", whole: true, run: runReconfig},
-		"redo":                 {usage: "cmdno", local: runRedo},
-		"removewatches":        {usage: "path [-c|-d|-a] [-l]", flags: "cdal", minArgs: 1, run: runRemoveWatches},
-		"set":                  {usage: "[-s] [-v version] path data", flags: "sv:", minArgs: 2, run: runSet},
-		"setAcl":               {usage: "[-s] [-v version] [-R] path acl", flags: "sv:R", minArgs: 2, run: runSetACL},
-		"stat":                 {usage: "[-w] path", flags: "w", minArgs: 1, watched: true, json: true, run: runStat},
-		"sync":                 {usage: "path", minArgs: 1, run: runSync},
-		"version":              {local: runVersion},
-		"whoami":               {run: runWhoAmI},
+		"reconfig": {
+			usage: "[-s] [-v version] [[-file path] | [-members serverID=host:port1:port2;port3[,...]*]] | [-add serverId=host:port1:port2;port3[,...]]* [-remove serverId[,...]*]",
+			whole: true,
+			run:   runReconfig,
+		},
+		"redo":          {usage: "cmdno", local: runRedo},
+		"removewatches": {usage: "path [-c|-d|-a] [-l]", flags: "cdal", minArgs: 1, run: runRemoveWatches},
+		"set":           {usage: "[-s] [-v version] path data", flags: "sv:", minArgs: 2, run: runSet},
+		"setAcl":        {usage: "[-s] [-v version] [-R] path acl", flags: "sv:R", minArgs: 2, run: runSetACL},
+		"stat":          {usage: "[-w] path", flags: "w", minArgs: 1, watched: true, json: true, run: runStat},
+		"sync":          {usage: "path", minArgs: 1, run: runSync},
+		"version":       {local: runVersion},
+		"whoami":        {run: runWhoAmI},
 	}
 }
 
@@ -78,7 +87,8 @@ func (a arguments) version() (int32, error) {
 	return int32(n), nil
 }
 
-// parseArguments reads options and arguments as commons-cli does: options anywhere, several letters in one word.
+// parseArguments reads options and arguments as commons-cli does: options anywhere, several letters
+// in one word.
 func parseArguments(c command, name string, words []string) (arguments, error) {
 	a := arguments{usage: strings.TrimSpace(name + " " + c.usage), flags: map[byte]string{}}
 	if c.whole {
@@ -152,8 +162,9 @@ func (s *shell) ask(ctx context.Context, path string, req proto.Request) (proto.
 	text, ok := map[proto.Code]string{
 		proto.NoNode: "Node does not exist: ", proto.NoChildrenForEphemerals: "Ephemerals cannot have children: ",
 		proto.NodeExists: "Node already exists: ", proto.NotEmpty: "Node not empty: ", proto.NotReadOnly: "Not a read-only call: ",
-		proto.InvalidACL: "Acl is not valid : ", proto.NoAuth: "Insufficient permission : ", proto.BadArguments: "Arguments are not valid : ",
-		proto.BadVersion: "version No is not valid : ", proto.QuotaExceeded: "Quota has exceeded : ",
+		proto.InvalidACL: "Acl is not valid : ", proto.NoAuth: "Insufficient permission : ",
+		proto.BadArguments: "Arguments are not valid : ",
+		proto.BadVersion:   "version No is not valid : ", proto.QuotaExceeded: "Quota has exceeded : ",
 	}[code]
 	if !ok {
 		text = code.Error() + " for "

@@ -11,8 +11,10 @@ import (
 func javaDate(ms int64) string { return time.UnixMilli(ms).Format("Mon Jan 02 15:04:05 MST 2006") }
 
 func (s *shell) printStat(st proto.Stat) {
-	s.print("cZxid = 0x%x\nctime = %s\nmZxid = 0x%x\nmtime = %s\npZxid = 0x%x\ncversion = %d\ndataVersion = %d\naclVersion = %d\nephemeralOwner = 0x%x\ndataLength = %d\nnumChildren = %d\n",
-		uint64(st.Czxid), javaDate(st.CtimeMs), uint64(st.Mzxid), javaDate(st.MtimeMs), uint64(st.Pzxid), st.Cversion, st.Version, st.Aversion, uint64(st.EphemeralOwner), st.DataLength, st.NumChildren)
+	s.print(
+		"cZxid = 0x%x\nctime = %s\nmZxid = 0x%x\nmtime = %s\npZxid = 0x%x\ncversion = %d\ndataVersion = %d\naclVersion = %d\nephemeralOwner = 0x%x\ndataLength = %d\nnumChildren = %d\n",
+		uint64(st.Czxid), javaDate(st.CtimeMs), uint64(st.Mzxid), javaDate(st.MtimeMs), uint64(st.Pzxid),
+		st.Cversion, st.Version, st.Aversion, uint64(st.EphemeralOwner), st.DataLength, st.NumChildren)
 }
 
 // nodeJSON is what --output json prints of a node.
@@ -40,7 +42,9 @@ type statJSON struct {
 }
 
 func newStatJSON(s proto.Stat) *statJSON {
-	return &statJSON{s.Czxid, s.CtimeMs, s.Mzxid, s.MtimeMs, s.Pzxid, s.Cversion, s.Version, s.Aversion, s.EphemeralOwner, s.DataLength, s.NumChildren}
+	return &statJSON{
+		s.Czxid, s.CtimeMs, s.Mzxid, s.MtimeMs, s.Pzxid, s.Cversion, s.Version, s.Aversion, s.EphemeralOwner, s.DataLength, s.NumChildren,
+	}
 }
 
 func newDataJSON(path string, r *proto.GetDataReply) nodeJSON {

@@ -15,8 +15,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// TestMain lets the test binary play the shell, so that a script runs it as a process: with its exit code, and ended by
-// signals.
+// TestMain lets the test binary play the shell, so that a script runs it as a process: with its
+// exit code, and ended by signals.
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"zookeeper-shell": func() {
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -26,13 +26,16 @@ func TestMain(m *testing.M) {
 	}})
 }
 
-// TestScripts runs the stories of testdata, each with a ZooKeeper server of its own at $ZK. What the shell prints there is
-// what Apache's zookeeper-shell of Kafka 3.9.2 printed for the same commands.
+// TestScripts runs the stories of testdata, each with a ZooKeeper server of its own at $ZK. What
+// the shell prints there is what Apache's zookeeper-shell of Kafka 3.9.2 printed for the same
+// commands.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata",
 		Setup: func(env *testscript.Env) error {
-			s, err := zookeeper.Start(context.Background(), zookeeper.Config{DataDir: env.WorkDir + "/data", ClientPortAddress: "localhost", ExtendedTypes: true}, nil)
+			s, err := zookeeper.Start(context.Background(), zookeeper.Config{
+				DataDir: env.WorkDir + "/data", ClientPortAddress: "localhost", ExtendedTypes: true,
+			}, nil)
 			if err != nil {
 				return err
 			}

@@ -61,7 +61,8 @@ func Command() tool.Command {
 		Name: "zookeeper-shell", Script: "zookeeper-shell", Summary: "Run one ZooKeeper command, or several in a session.",
 		Run: run,
 		Words: func() []string {
-			return append(slices.Sorted(maps.Keys(commands())), "-zk-tls-config-file", "-timeout", "-waitforconnection", "-r", "--output", "--help")
+			return append(slices.Sorted(maps.Keys(commands())),
+				"-zk-tls-config-file", "-timeout", "-waitforconnection", "-r", "--output", "--help")
 		},
 	}
 }
@@ -301,7 +302,8 @@ func (s *shell) run(ctx context.Context, words []string) error {
 		return c.local(s, ctx, a)
 	}
 	if c.watched && len(a.args) > 1 {
-		s.warn("'%s path [watch]' has been deprecated. Please use '%[1]s %s' instead.", words[0], strings.Replace(c.usage, "[-s] [-w] [-R]", "[-w]", 1))
+		s.warn("'%s path [watch]' has been deprecated. Please use '%[1]s %s' instead.",
+			words[0], strings.Replace(c.usage, "[-s] [-w] [-R]", "[-w]", 1))
 		a.flags['w'] = ""
 	}
 	if s.zk == nil {
@@ -428,5 +430,6 @@ func (s *shell) connectionHint() string {
 	if err := s.zk.Failure(); err != nil && !(errors.As(err, &tcp) && tcp.Op == "dial") {
 		return "Cannot connect to " + s.server + ": " + err.Error()
 	}
-	return fmt.Sprintf("No ZooKeeper server answers at %s. Start it (%s FILE), or correct the address.", s.server, tool.ScriptPath("zookeeper-server-start.sh"))
+	return fmt.Sprintf("No ZooKeeper server answers at %s. Start it (%s FILE), or correct the address.",
+		s.server, tool.ScriptPath("zookeeper-server-start.sh"))
 }

@@ -30,24 +30,27 @@ func runAddWatch(s *shell, ctx context.Context, a arguments) error {
 	return err
 }
 
-// runRemoveWatches removes watches of this session. As in ZooKeeper's client, the server is not asked about a path without
-// watches, and the client itself reports the removal to its watcher.
+// runRemoveWatches removes watches of this session. As in ZooKeeper's client, the server is not
+// asked about a path without watches, and the client itself reports the removal to its watcher.
 func runRemoveWatches(s *shell, ctx context.Context, a arguments) error {
 	path, err := s.path(a)
 	if err != nil {
 		return err
 	}
-	kinds, watcher := []client.WatchKind{client.DataWatch, client.ExistWatch, client.ChildWatch, client.PersistentWatch, client.RecursiveWatch}, proto.WatcherAny
+	kinds, watcher := []client.WatchKind{client.DataWatch, client.ExistWatch,
+		client.ChildWatch, client.PersistentWatch, client.RecursiveWatch}, proto.WatcherAny
 	switch {
 	case a.has('c'):
 		kinds, watcher = []client.WatchKind{client.ChildWatch, client.PersistentWatch, client.RecursiveWatch}, proto.WatcherChildren
 	case a.has('d'):
-		kinds, watcher = []client.WatchKind{client.DataWatch, client.ExistWatch, client.PersistentWatch, client.RecursiveWatch}, proto.WatcherData
+		kinds, watcher =
+			[]client.WatchKind{client.DataWatch, client.ExistWatch, client.PersistentWatch, client.RecursiveWatch}, proto.WatcherData
 	}
 	if !s.zk.Watching(path, kinds...) {
 		return errorf("%v for %s", proto.NoWatcher, a.args[0])
 	}
-	if _, err := s.ask(ctx, a.args[0], &proto.WatchesRequest{Type: proto.OpRemoveWatches, Path: path, Watcher: watcher}); err != nil && !a.has('l') {
+	if _, err := s.ask(ctx, a.args[0],
+		&proto.WatchesRequest{Type: proto.OpRemoveWatches, Path: path, Watcher: watcher}); err != nil && !a.has('l') {
 		return err
 	}
 	told := map[string]bool{}

@@ -75,7 +75,8 @@ func Variables(p Program) []string {
 	case ZooKeeperShell:
 		names = append(names, "CLIENT_JVMFLAGS", "JVMFLAGS")
 	}
-	names = append(names, "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_GC_LOG_OPTS", "KAFKA_JMX_OPTS", "KAFKA_LOG4J_OPTS", "KAFKA_OPTS")
+	names = append(names, "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS",
+		"KAFKA_GC_LOG_OPTS", "KAFKA_JMX_OPTS", "KAFKA_LOG4J_OPTS", "KAFKA_OPTS")
 	if p == Broker || p == ZooKeeperServer {
 		names = append(names, "EXTRA_ARGS")
 	}
@@ -157,7 +158,8 @@ func (r *reader) readWords(words []string, source string, depth int) error {
 			err = r.readArguments(words[i][len("@"):], fileWords, source, depth)
 		case strings.HasPrefix(name, "-javaagent:"), strings.HasPrefix(name, "-agentlib:"), strings.HasPrefix(name, "-agentpath:"):
 			r.add(Option{Agent, name[strings.LastIndexAny(name, `:/\`)+1:], "", source})
-		case !strings.HasPrefix(name, "-") || strings.HasPrefix(name, "--D") || strings.HasPrefix(name, "-d") && strings.Contains(name, "."):
+		case !strings.HasPrefix(name, "-") || strings.HasPrefix(name, "--D") ||
+			strings.HasPrefix(name, "-d") && strings.Contains(name, "."):
 			r.add(Option{Stray, name, "", source})
 		}
 		if err != nil {

@@ -30,7 +30,8 @@ func texts(options Options) []string {
 	return all
 }
 
-// TestLaterVariablesOverrideEarlierVariables: each variable overrides those before it, and an option knows its variable.
+// TestLaterVariablesOverrideEarlierVariables: each variable overrides those before it, and an
+// option knows its variable.
 func TestLaterVariablesOverrideEarlierVariables(t *testing.T) {
 	env := pairs{}
 	for _, name := range []string{
@@ -64,10 +65,13 @@ func TestEachFormOfOptionIsRecognized(t *testing.T) {
 		{"KAFKA_OPTS", `"-Da=b -Dc=d"`, nil, []string{"system a=b", "system c=d"}},
 		{"KAFKA_OPTS", `-Da="b, c" -Dd=e`, nil, []string{"system a=b, c", "system d=e"}},
 		{"KAFKA_OPTS", "--add-opens java.base/x=y –Da.b=c", nil, []string{"stray –Da.b="}},
-		{"EXTRA_ARGS", "-name kafkaServer -loggc -javaagent:/opt/jmx.jar=7071:/a.yml -agentlib:jdwp=x", nil, []string{"agent jmx.jar=", "agent jdwp="}},
+		{"EXTRA_ARGS", "-name kafkaServer -loggc -javaagent:/opt/jmx.jar=7071:/a.yml -agentlib:jdwp=x",
+			nil, []string{"agent jmx.jar=", "agent jdwp="}},
 		{"JAVA_TOOL_OPTIONS", `-Da='b "c'd "-De=f\ g"`, nil, []string{`system a=b "cd`, `system e=f\ g`}},
 		{"_JAVA_OPTIONS", `-Da="secret`, nil, []string{"unreadable _JAVA_OPTIONS=a quote is not closed"}},
-		{"JDK_JAVA_OPTIONS", "-Da=1 @DIR/args -Dz=1", pairs{"args": "\ufeff# -Dno=1\r\n-Da=\"x #\\\r\n   y\\t\\\\\" # -Dno=2\r-Db=c:\\d -Dz=2 '-De=open\n-Df"},
+		{"JDK_JAVA_OPTIONS", "-Da=1 @DIR/args -Dz=1", pairs{
+			"args": "\ufeff# -Dno=1\r\n-Da=\"x #\\\r\n   y\\t\\\\\" # -Dno=2\r-Db=c:\\d -Dz=2 '-De=open\n-Df",
+		},
 			[]string{"system a=x #y\t\\", `system b=c:\d`, "system z=1", "system e=open", "system f="}},
 		{"KAFKA_OPTS", "@DIR/args", pairs{"args": "-XX:VMOptionsFile=DIR/vm", "vm": "-Da='b c'\n"}, []string{"system a=b c"}},
 	} {
@@ -85,15 +89,18 @@ func TestIncludesAreExpandedInPlace(t *testing.T) {
 	}
 	for _, name := range []string{"'DIR/a b'", "'=DIR/a b'", "file:DIR/a%20b", "=file://DIR/a%20b", "'${dir}/a b'"} {
 		options := read(t, Tool, pairs{"JAVA_TOOL_OPTIONS": "-Dwhich=x -Ddir=DIR -Djava.security.properties=" + name}, files)
-		if got, want := texts(options[3:]), []string{"security one=included", "security two=x, y", "security three=3"}; !slices.Equal(got, want) {
+		if got, want :=
+			texts(options[3:]), []string{"security one=included", "security two=x, y", "security three=3"}; !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
 	}
 }
 
 func TestUnreadableSourcesAreReported(t *testing.T) {
-	files := pairs{"circle": "include circle", "args": "@DIR/args", "large": strings.Repeat(" ", maxFileBytes+1), "includes": "include missing",
-		"cut": "-Xmx1g#heap\n-Dadmin.password=a#bcdef"}
+	files := pairs{
+		"circle": "include circle", "args": "@DIR/args", "large": strings.Repeat(" ", maxFileBytes+1), "includes": "include missing",
+		"cut": "-Xmx1g#heap\n-Dadmin.password=a#bcdef",
+	}
 	for text, want := range map[string]string{
 		"@DIR/missing": "missing", "@DIR/args": "nested", "@DIR/large": "larger", "@DIR/cut": "in quotes",
 		"-Djava.security.properties=DIR/circle":              "includes itself",
@@ -107,7 +114,8 @@ func TestUnreadableSourcesAreReported(t *testing.T) {
 	}
 }
 
-// FuzzWords: no text makes a splitter fail or invent letters, and all split a plain text in the same way.
+// FuzzWords: no text makes a splitter fail or invent letters, and all split a plain text in the
+// same way.
 func FuzzWords(f *testing.F) {
 	for _, seed := range []string{`-Da="b c" 'd`, "\"'-Da b'\"", "# a\n\"b\\\n c\\", `""`, "-cp", "file://%"} {
 		f.Add(seed)

@@ -10,7 +10,8 @@ const blanks = " \t\n\r\f\v"
 
 func isBlank(c rune) bool { return strings.ContainsRune(blanks, c) }
 
-// takesArgument reports whether the next word belongs to this option of Java, or of kafka-run-class.
+// takesArgument reports whether the next word belongs to this option of Java, or of
+// kafka-run-class.
 func takesArgument(word string) bool {
 	return slices.Contains([]string{
 		"-name", "-cp", "-classpath", "--class-path", "-p", "--module-path", "--upgrade-module-path", "--add-modules", "--add-opens",
@@ -51,8 +52,8 @@ func onlyOptions(words []string) bool {
 
 var errOpenQuote = errors.New("a quote is not closed")
 
-// quotedWords splits the variables that Java reads itself, and a VMOptionsFile. Single or double quotes may enclose any part of a
-// word. There are no escapes and no comments.
+// quotedWords splits the variables that Java reads itself, and a VMOptionsFile. Single or double
+// quotes may enclose any part of a word. There are no escapes and no comments.
 func quotedWords(text string) ([]string, error) {
 	var words []string
 	for {
@@ -79,8 +80,8 @@ func quotedWords(text string) ([]string, error) {
 	}
 }
 
-// fileWords splits a file of arguments (@FILE). Outside quotes, # begins a comment. Inside quotes, a backslash escapes a letter or
-// continues the line, and the end of the line closes the quote.
+// fileWords splits a file of arguments (@FILE). Outside quotes, # begins a comment. Inside quotes,
+// a backslash escapes a letter or continues the line, and the end of the line closes the quote.
 func fileWords(text string) ([]string, error) {
 	var words []string
 	var word strings.Builder

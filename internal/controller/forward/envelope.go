@@ -17,8 +17,8 @@ import (
 // clientID is the client id of the broker's requests to a controller.
 const clientID = "gregor-forwarder"
 
-// isNodeRequest reports whether req is of a type that brokers and controllers send on their own behalf. Such
-// requests are sent without an Envelope, in which controllers would refuse them.
+// isNodeRequest reports whether req is of a type that brokers and controllers send on their own
+// behalf. Such requests are sent without an Envelope, in which controllers would refuse them.
 func isNodeRequest(req kmsg.Request) bool {
 	switch req.(type) {
 	case *kmsg.BrokerRegistrationRequest, *kmsg.BrokerHeartbeatRequest, *kmsg.AlterPartitionRequest, *kmsg.AllocateProducerIDsRequest,
@@ -28,8 +28,9 @@ func isNodeRequest(req kmsg.Request) bool {
 	return false
 }
 
-// wrap puts the request of a client into an Envelope (KIP-590): the request with its header but without its length,
-// and the principal and the address of the client. It returns nil if a field is too long; [wire.TooLong] says which.
+// wrap puts the request of a client into an Envelope (KIP-590): the request with its header but
+// without its length, and the principal and the address of the client. It returns nil if a field is
+// too long; [wire.TooLong] says which.
 func wrap(from controller.Caller, req kmsg.Request) *kmsg.EnvelopeRequest {
 	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID(from.ClientID)).AppendRequest(nil, req, 0)
 	if frame == nil {
@@ -42,8 +43,8 @@ func wrap(from controller.Caller, req kmsg.Request) *kmsg.EnvelopeRequest {
 	return e
 }
 
-// unwrap decodes the response to req. An error code of the Envelope itself is returned as a *kerr.Error. Any other
-// error means that the response cannot be decoded.
+// unwrap decodes the response to req. An error code of the Envelope itself is returned as a
+// *kerr.Error. Any other error means that the response cannot be decoded.
 func unwrap(req kmsg.Request, e *kmsg.EnvelopeResponse) (kmsg.Response, error) {
 	if err := kerr.ErrorForCode(e.ErrorCode); err != nil {
 		return nil, err
@@ -72,8 +73,8 @@ func unwrap(req kmsg.Request, e *kmsg.EnvelopeResponse) (kmsg.Response, error) {
 	return resp, nil
 }
 
-// appendPrincipal encodes "Type:name" like Kafka's DefaultKafkaPrincipalBuilder: the version 0, followed by
-// DefaultPrincipalData of that version.
+// appendPrincipal encodes "Type:name" like Kafka's DefaultKafkaPrincipalBuilder: the version 0,
+// followed by DefaultPrincipalData of that version.
 func appendPrincipal(b []byte, principal string) []byte {
 	kind, name, ok := strings.Cut(principal, ":")
 	if !ok {
@@ -128,7 +129,8 @@ func readPrincipal(b []byte) (string, bool) {
 	return kind + ":" + name, true
 }
 
-// readCompact decodes a compact string of at most 32767 bytes, the limit for all of Kafka's strings.
+// readCompact decodes a compact string of at most 32767 bytes, the limit for all of Kafka's
+// strings.
 func readCompact(b []byte) (s string, rest []byte, ok bool) {
 	n, size := binary.Uvarint(b)
 	if size <= 0 || n == 0 || n > 1<<15 || n-1 > uint64(len(b)-size) {

@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// DefaultTimeout is how long a request waits for a controller to answer it (Kafka's request.timeout.ms).
+	// DefaultTimeout is how long a request waits for a controller to answer it (Kafka's
+	// request.timeout.ms).
 	DefaultTimeout = 30 * time.Second
 
 	retryAfter  = 20 * time.Millisecond // pause before a refused request is sent again
@@ -31,7 +32,8 @@ const (
 	redialAfter = 100 * time.Millisecond // pause after a failed connection attempt
 )
 
-// Controller handles requests. done is called exactly once. A controller that is not active answers NOT_CONTROLLER.
+// Controller handles requests. done is called exactly once. A controller that is not active answers
+// NOT_CONTROLLER.
 type Controller interface {
 	Do(ctx context.Context, from controller.Caller, req kmsg.Request, done func(kmsg.Response))
 }
@@ -82,8 +84,8 @@ type Forwarder struct {
 	dialing    int32
 	cancelDial context.CancelFunc // cancels opening the connection
 	redialAt   time.Time
-	// mustProbe is true if the connection to the controller broke, so that its address must be probed
-	// even without a pending request.
+	// mustProbe is true if the connection to the controller broke, so that its address must be
+	// probed even without a pending request.
 	mustProbe bool
 	logged    string // the last logged error, "" after a success
 }
@@ -112,9 +114,10 @@ func New(o Options) *Forwarder {
 	return f
 }
 
-// Do sends a request to the active controller. done is called exactly once, in any goroutine, and must not block. If
-// no controller answers within the request's own timeout or Options.Timeout, the answer is REQUEST_TIMED_OUT. After
-// Close it is NOT_CONTROLLER. The caller must not change req until done was called.
+// Do sends a request to the active controller. done is called exactly once, in any goroutine, and
+// must not block. If no controller answers within the request's own timeout or Options.Timeout, the
+// answer is REQUEST_TIMED_OUT. After Close it is NOT_CONTROLLER. The caller must not change req
+// until done was called.
 func (f *Forwarder) Do(ctx context.Context, from controller.Caller, req kmsg.Request, done func(kmsg.Response)) {
 	now := time.Now()
 	c := &call{ctx: ctx, from: from, req: req, done: done, deadline: now.Add(timeoutOf(req, f.o.Timeout))}
@@ -153,7 +156,8 @@ func (f *Forwarder) Close() {
 	}
 }
 
-// timeoutOf returns how long a request may take: the limit, or the request's own timeout if that is shorter.
+// timeoutOf returns how long a request may take: the limit, or the request's own timeout if that is
+// shorter.
 func timeoutOf(req kmsg.Request, limit time.Duration) time.Duration {
 	if t, ok := req.(kmsg.TimeoutRequest); ok && t.Timeout() > 0 {
 		return min(limit, time.Duration(t.Timeout())*time.Millisecond)

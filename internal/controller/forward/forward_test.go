@@ -454,7 +454,8 @@ func TestCloseAnswersAll(t *testing.T) {
 			a, b := do(f, createTopic(7, 20_000)), do(f, kmsg.NewPtrBrokerHeartbeatRequest())
 			synctest.Wait()
 			f.Close()
-			if !controller.IsNotController(<-a) || !controller.IsNotController(<-b) || !controller.IsNotController(<-do(f, createTopic(7, 1))) {
+			if !controller.IsNotController(<-a) || !controller.IsNotController(<-b) ||
+				!controller.IsNotController(<-do(f, createTopic(7, 1))) {
 				t.Error("not answered with NOT_CONTROLLER")
 			}
 			synctest.Wait()
@@ -466,7 +467,9 @@ func TestCloseAnswersAll(t *testing.T) {
 }
 
 func TestEnvelopePreservesItsSender(t *testing.T) {
-	for _, c := range []controller.Caller{someone, {Principal: "User:a:b", ClientHost: "/fe80::1"}, {Principal: "Group:ü", ClientHost: "/::1"}} {
+	for _, c := range []controller.Caller{
+		someone, {Principal: "User:a:b", ClientHost: "/fe80::1"}, {Principal: "Group:ü", ClientHost: "/::1"},
+	} {
 		principal, host, err := Sender(wrap(c, createTopic(7, 1)))
 		if err != nil || principal != c.Principal || host != c.ClientHost {
 			t.Errorf("%+v came as %q %q %v", c, principal, host, err)

@@ -128,7 +128,8 @@ func (f *Forwarder) dial(ctx context.Context, leader int32) {
 		}
 		if f.ctx.Err() == nil && !gaveUp && f.logged != err.Error() {
 			f.logged = err.Error()
-			f.o.Logger.Warn("cannot connect to the active controller, retrying; changes of the metadata wait until then", "controller", leader, "address", addr, "error", err.Error(), "retry_in", redialAfter.String())
+			f.o.Logger.Warn("cannot connect to the active controller, retrying; changes of the metadata wait until then",
+				"controller", leader, "address", addr, "error", err.Error(), "retry_in", redialAfter.String())
 		}
 	} else {
 		f.link, f.linked, f.logged = conn, leader, ""
@@ -266,7 +267,8 @@ func (f *Forwarder) leaderIsElsewhere(conn *peer.Conn) bool {
 	return ok && addr != conn.Addr()
 }
 
-// Obstacle says why there is no connection to the active controller. It returns "" if there is one, or if the cause is not known.
+// Obstacle says why there is no connection to the active controller. It returns "" if there is one,
+// or if the cause is not known.
 func (f *Forwarder) Obstacle() string {
 	if f.o.Leader() < 0 {
 		return "no active controller is known"

@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A controller that has not offered ReportLogs never gets it, because it would close the connection that the heartbeats use.
+// A controller that has not offered ReportLogs never gets it, because it would close the connection
+// that the heartbeats use.
 func TestReportLogsIsNotSentToAnOlderController(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(t)

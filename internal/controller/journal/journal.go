@@ -69,8 +69,9 @@ type Snapshot struct {
 // exception is Follow, which another goroutine may call while the journal is blocked on its disk.
 // The methods must not block for long and must not call Close.
 type Handler interface {
-	// Load replaces the whole state with a snapshot: at the start, or when this node has fallen behind the start of
-	// the log. Values must be read before Load returns. An error stops the journal.
+	// Load replaces the whole state with a snapshot: at the start, or when this node has fallen
+	// behind the start of the log. Values must be read before Load returns. An error stops the
+	// journal.
 	Load(s Snapshot) error
 	// Commit delivers the next committed batches. An error stops the journal.
 	Commit(batches []Batch) error
@@ -98,14 +99,14 @@ type Journal interface {
 	Append(epoch int32, offset, timestampMs int64, values [][]byte) error
 	// Campaign asks to become the leader now. The result is a call of Lead or Follow.
 	Campaign()
-	// Save stores a snapshot of the committed state up to s.LastOffset, and then deletes older parts of the log, as
-	// the retention settings allow. If all nodes share one snapshot, only the leader can store it; others get
-	// ErrNotLeader.
+	// Save stores a snapshot of the committed state up to s.LastOffset, and then deletes older
+	// parts of the log, as the retention settings allow. If all nodes share one snapshot, only the
+	// leader can store it; others get ErrNotLeader.
 	Save(ctx context.Context, s Snapshot) error
 	// Status returns the current leader, epoch and offsets of the log.
 	Status() Status
-	// Resign hands the leadership to the voter that has the most complete log. It returns when another node leads. It
-	// does nothing if this node does not lead or there are no other voters.
+	// Resign hands the leadership to the voter that has the most complete log. It returns when
+	// another node leads. It does nothing if this node does not lead or there are no other voters.
 	Resign(ctx context.Context) error
 	// Close stops the calls to the handler and closes the files. Uncommitted batches may be lost.
 	Close() error

@@ -10,7 +10,8 @@ import (
 var (
 	// ErrPositionOutOfRange is returned by a read after the end of a snapshot.
 	ErrPositionOutOfRange = errors.New("position is after the end of the snapshot")
-	// ErrSnapshotNotFound is returned by a read of a snapshot that does not exist, or no longer does.
+	// ErrSnapshotNotFound is returned by a read of a snapshot that does not exist, or no longer
+	// does.
 	ErrSnapshotNotFound = errors.New("no such snapshot")
 	// ErrOffsetOutOfRange is returned by a read after the end of the log.
 	ErrOffsetOutOfRange = errors.New("offset is not in the metadata log")
@@ -30,8 +31,8 @@ var (
 	ErrInvalidVoter = errors.New("invalid voter")
 )
 
-// DirectoryID identifies the directory of a voter's log; zero means unknown. A node with a new disk has a new id and
-// is a different voter (KIP-853).
+// DirectoryID identifies the directory of a voter's log; zero means unknown. A node with a new disk
+// has a new id and is a different voter (KIP-853).
 type DirectoryID = [16]byte
 
 // Endpoint is the address of a voter's controller listener.
@@ -75,7 +76,8 @@ func (v Voter) Addr(listener string) string {
 	return e.Addr()
 }
 
-// VoterChange is one change of the voters. Exactly one of Add, Remove, Update and Upgrade must be set.
+// VoterChange is one change of the voters. Exactly one of Add, Remove, Update and Upgrade must be
+// set.
 type VoterChange struct {
 	Add    *Voter
 	Remove *VoterKey
@@ -97,7 +99,8 @@ type VoterKey struct {
 	DirectoryID DirectoryID
 }
 
-// ReplicaState is the progress of one node's copy of the log, as known to the leader (KIP-595, KIP-836).
+// ReplicaState is the progress of one node's copy of the log, as known to the leader (KIP-595,
+// KIP-836).
 type ReplicaState struct {
 	ID             int32
 	DirectoryID    DirectoryID
@@ -159,12 +162,13 @@ type Quorum interface {
 	Describe() QuorumState
 	// Voters returns the voters of the newest change in the log, even if it is not committed.
 	Voters() []Voter
-	// ReadLog reads committed batches for an observer. The caller must check whether this node is the leader.
+	// ReadLog reads committed batches for an observer. The caller must check whether this node is
+	// the leader.
 	ReadLog(from FetchPosition, maxBytes int) (LogRead, error)
 	// ReadSnapshot reads a part of a snapshot file and returns the size of the file.
 	ReadSnapshot(id SnapshotID, position int64, maxBytes int) (data []byte, sizeBytes int64, err error)
-	// WaitCommitted waits until the high watermark is above an offset, the leader or epoch has changed, or ctx has
-	// ended.
+	// WaitCommitted waits until the high watermark is above an offset, the leader or epoch has
+	// changed, or ctx has ended.
 	WaitCommitted(ctx context.Context, above int64) error
 	// ObserverFetched records that an observer has fetched at offset, and therefore has all earlier
 	// records.

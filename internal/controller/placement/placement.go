@@ -141,13 +141,15 @@ func (p *Placer) Check(replicas int) error {
 	case p.live == 0:
 		return ErrAllFenced
 	case replicas > p.total:
-		return fmt.Errorf("The target replication factor of %d cannot be reached because only %d broker(s) are registered or some brokers have all their log directories cordoned.", replicas, p.total)
+		return fmt.Errorf(
+			"The target replication factor of %d cannot be reached because only %d broker(s) are registered or some brokers have all their log directories cordoned.",
+			replicas, p.total)
 	}
 	return nil
 }
 
-// Place returns the replicas of the next partition, starting with the preferred leader. The caller must have called
-// Check.
+// Place returns the replicas of the next partition, starting with the preferred leader. The caller
+// must have called Check.
 func (p *Placer) Place(replicas int) []int32 {
 	if p.used == p.live && p.live > 1 {
 		// Shuffle after as many partitions as there are unfenced brokers, so that the same replica

@@ -53,8 +53,9 @@ func (s *Service) JoinGroup(c Caller, req *kmsg.JoinGroupRequest, done func(*kms
 	ask(s, req.Group, e, done, refuse)
 }
 
-// memberIDFits reports whether the id of a new member would fit into a string of the protocol. The record of a group
-// stores its length as int16, so a longer id would make the record unreadable, also for Apache Kafka.
+// memberIDFits reports whether the id of a new member would fit into a string of the protocol. The
+// record of a group stores its length as int16, so a longer id would make the record unreadable,
+// also for Apache Kafka.
 func memberIDFits(c Caller, req *kmsg.JoinGroupRequest) bool {
 	const uuid, limit = 36, 1<<15 - 1
 	prefix := c.ClientID

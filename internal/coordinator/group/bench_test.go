@@ -76,7 +76,9 @@ func BenchmarkFetch(b *testing.B) {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	g := kmsg.NewOffsetFetchRequestGroup()
 	g.Group = "a-group-of-consumers"
-	g.Topics = append(g.Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: "a-topic-with-a-name", Partitions: []int32{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}})
+	g.Topics = append(g.Topics, kmsg.OffsetFetchRequestGroupTopic{
+		Topic: "a-topic-with-a-name", Partitions: []int32{0, 1, 2, 3, 4, 5, 6, 7, 8, 9},
+	})
 	req.Groups = append(req.Groups, g)
 	b.ReportAllocs()
 	for b.Loop() {
@@ -144,7 +146,8 @@ func rebalance(s *stepper, ids []string) {
 	}
 	req := sync(l.leader)
 	for _, id := range ids {
-		req.GroupAssignment = append(req.GroupAssignment, kmsg.SyncGroupRequestGroupAssignment{MemberID: id, MemberAssignment: make([]byte, 100)})
+		req.GroupAssignment = append(req.GroupAssignment,
+			kmsg.SyncGroupRequestGroupAssignment{MemberID: id, MemberAssignment: make([]byte, 100)})
 	}
 	s.step(Event{Request: req})
 	if l.state != Stable {
@@ -169,7 +172,8 @@ func BenchmarkRebalance(b *testing.B) {
 
 // BenchmarkReplay measures how many bytes of the log are loaded per second.
 func BenchmarkReplay(b *testing.B) {
-	r := offsetRecord("a-group-of-consumers", "a-topic-with-a-name", 7, &offset{at: 123456, leaderEpoch: 3, committedMs: 1_000_000, expiresMs: -1})
+	r := offsetRecord("a-group-of-consumers", "a-topic-with-a-name", 7,
+		&offset{at: 123456, leaderEpoch: 3, committedMs: 1_000_000, expiresMs: -1})
 	m := NewMachine(DefaultConfig, nil)
 	b.SetBytes(int64(len(r.Key) + len(r.Value)))
 	b.ReportAllocs()
@@ -206,7 +210,8 @@ func (l *endlessLog) StartOffset() int64              { return 0 }
 func (l *endlessLog) EndOffset() int64                { l.mu.Lock(); defer l.mu.Unlock(); return l.end }
 func (l *endlessLog) Committed() int64                { return l.EndOffset() }
 
-// BenchmarkService commits from many clients at the same time to one partition, including the event loop.
+// BenchmarkService commits from many clients at the same time to one partition, including the event
+// loop.
 func BenchmarkService(b *testing.B) {
 	s := NewService(Options{})
 	defer s.Close()

@@ -10,8 +10,8 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// groupNotFoundFrom is the first version of OffsetCommit that reports a missing group as GROUP_ID_NOT_FOUND
-// (KIP-848).
+// groupNotFoundFrom is the first version of OffsetCommit that reports a missing group as
+// GROUP_ID_NOT_FOUND (KIP-848).
 const groupNotFoundFrom = 9
 
 // commitOffsets handles OffsetCommit. This is the hot path of the package: its cost must depend
@@ -67,9 +67,11 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 	m.out.Reply(t, r)
 }
 
-// offsetToStore returns the record of an offset with its metadata, and its size in a batch. ok is false if the
-// metadata is too long.
-func offsetToStore(group, topic string, partition int32, o *offset, metadata *string, limit int) (r coordinator.Record, bytes int, ok bool) {
+// offsetToStore returns the record of an offset with its metadata, and its size in a batch. ok is
+// false if the metadata is too long.
+func offsetToStore(
+	group, topic string, partition int32, o *offset, metadata *string, limit int,
+) (r coordinator.Record, bytes int, ok bool) {
 	if metadata != nil {
 		o.metadata = *metadata
 	}
@@ -93,8 +95,8 @@ func longerThan(s string, limit int) bool {
 	return n > limit
 }
 
-// mayCommit checks whether the sender may commit offsets of the group. A valid commit also renews the session of the
-// member.
+// mayCommit checks whether the sender may commit offsets of the group. A valid commit also renews
+// the session of the member.
 func (m *Machine) mayCommit(c Caller, req *kmsg.OffsetCommitRequest) *kerr.Error {
 	if g := m.epochGroups[req.Group]; g != nil {
 		return m.mayCommitIn(g, commitOf(c, req))
@@ -124,8 +126,9 @@ func (m *Machine) mayCommit(c Caller, req *kmsg.OffsetCommitRequest) *kerr.Error
 	return nil
 }
 
-// isUnmanaged reports whether a commit comes from an administrator or from a consumer that assigns its partitions
-// itself, while the group has no members. The member id and instance id of such a consumer are ignored.
+// isUnmanaged reports whether a commit comes from an administrator or from a consumer that assigns
+// its partitions itself, while the group has no members. The member id and instance id of such a
+// consumer are ignored.
 func isUnmanaged(generation int32, g *group) bool {
 	return generation < 0 && (g == nil || g.live.state == Empty)
 }

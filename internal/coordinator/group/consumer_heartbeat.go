@@ -20,8 +20,11 @@ func (m *Machine) answerConsumer(h heldHeartbeat, resolved *resolution) {
 	m.out.Reply(h.token, withWork{Response: r})
 }
 
-// consumerHeartbeat handles ConsumerGroupHeartbeat. Fields that are null have not changed since the member's last heartbeat.
-func (m *Machine) consumerHeartbeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRequest, resolved *resolution, r *kmsg.ConsumerGroupHeartbeatResponse) *failure {
+// consumerHeartbeat handles ConsumerGroupHeartbeat. Fields that are null have not changed since the
+// member's last heartbeat.
+func (m *Machine) consumerHeartbeat(
+	c Caller, req *kmsg.ConsumerGroupHeartbeatRequest, resolved *resolution, r *kmsg.ConsumerGroupHeartbeatResponse,
+) *failure {
 	b := parseConsumerHeartbeat(c, req)
 	if f := cmp.Or(b.check(), m.checkConsumer(req)); f != nil {
 		return f
@@ -61,18 +64,29 @@ func (m *Machine) consumerHeartbeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRe
 	r.HeartbeatIntervalMillis = m.nextHeartbeat(g, mb)
 	// A client sends all fields after an error. It may have missed a response, so send the
 	// assignment again.
-	complete := req.RebalanceTimeoutMillis != -1 && req.Topics != nil && (req.SubscribedTopicNames != nil || req.SubscribedTopicRegex != nil)
+	complete := req.RebalanceTimeoutMillis != -1 && req.Topics != nil &&
+		(req.SubscribedTopicNames != nil || req.SubscribedTopicRegex != nil)
 	if moved || complete {
 		r.Assignment = &kmsg.ConsumerGroupHeartbeatResponseAssignment{}
 		for set, partitions := range mb.assigned.Sets(assign.Active) {
-			r.Assignment.Topics = append(r.Assignment.Topics, kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{TopicID: topicID(set), Partitions: partitions})
+			r.Assignment.Topics = append(r.Assignment.Topics, kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{
+				TopicID: topicID(set), Partitions: partitions,
+			})
 		}
 	}
 	return nil
 }
 
 func parseConsumerHeartbeat(c Caller, req *kmsg.ConsumerGroupHeartbeatRequest) *memberHeartbeat {
-	b := &memberHeartbeat{kind: Consumer, caller: c, group: req.Group, member: req.MemberID, epoch: req.MemberEpoch, instance: req.InstanceID, rack: req.RackID}
+	b := &memberHeartbeat{
+		kind:     Consumer,
+		caller:   c,
+		group:    req.Group,
+		member:   req.MemberID,
+		epoch:    req.MemberEpoch,
+		instance: req.InstanceID,
+		rack:     req.RackID,
+	}
 	if req.Topics != nil {
 		b.owned = assign.Tasks{}
 		for _, t := range req.Topics {
@@ -110,7 +124,8 @@ func (m *Machine) checkConsumer(req *kmsg.ConsumerGroupHeartbeatRequest) *failur
 	case joins && req.SubscribedTopicNames == nil && req.SubscribedTopicRegex == nil:
 		return invalid("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
 	case req.ServerAssignor != nil && !slices.Contains(m.cluster.Assignors, *req.ServerAssignor):
-		return fail(kerr.UnsupportedAssignor, "ServerAssignor %s is not supported. Supported assignors: %s.", *req.ServerAssignor, strings.Join(m.cluster.Assignors, ", "))
+		return fail(kerr.UnsupportedAssignor, "ServerAssignor %s is not supported. Supported assignors: %s.",
+			*req.ServerAssignor, strings.Join(m.cluster.Assignors, ", "))
 	}
 	return nil
 }

@@ -37,8 +37,8 @@ type matching struct {
 // topicList is an immutable, sorted list of topic names.
 type topicList struct{ names []string }
 
-// scan matches the topics of one version of the cluster, in the order of their names. Topics that change meanwhile have a higher
-// version, so the next scan finds them.
+// scan matches the topics of one version of the cluster, in the order of their names. Topics that
+// change meanwhile have a higher version, so the next scan finds them.
 type scan struct {
 	topics  Topics
 	version int64

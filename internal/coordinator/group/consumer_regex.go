@@ -114,7 +114,8 @@ func (m *Machine) storeRegex(g *epochGroup, e *expression, topics []string) bool
 	if !m.fits(r) {
 		m.logger.Error("the topics of a regular expression do not fit into a record, so the group gets no new ones; raise the limit",
 			"group", g.id, "regex", e.regex, "topics", len(topics), "setting", "max.message.bytes of "+ident.OffsetsTopic)
-		m.noteOversized(oversizedKey{g.id, "regex " + e.regex}, "the topics of a regular expression do not fit into a record, so it gets no new ones",
+		m.noteOversized(oversizedKey{g.id, "regex " + e.regex},
+			"the topics of a regular expression do not fit into a record, so it gets no new ones",
 			func() bool { return m.hasMembers(g) && g.soft.expressions[e.regex] != nil })
 		r.Topics = commonNames(before, topics)
 		if len(r.Topics) == len(before) {

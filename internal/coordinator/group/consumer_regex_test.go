@@ -17,7 +17,8 @@ import (
 
 const (
 	tooCostlyRegex = "(.*a?){900}(.*a?){900}x"
-	// slowRegex is within the limits. It matches the names that end with 7, and takes about 20,000 steps for one of addSlowTopics.
+	// slowRegex is within the limits. It matches the names that end with 7, and takes about 20,000
+	// steps for one of addSlowTopics.
 	slowRegex = `(?:.*\d?){500}(?:.*[0-4].{14})?(?:.*[2-7].{14})?.*7`
 )
 
@@ -27,7 +28,8 @@ func regexHeartbeat(group, member string, epoch int32, regex string) *kmsg.Consu
 	return req
 }
 
-// regexMember is a client that subscribes with a regular expression, and at once takes what it is assigned.
+// regexMember is a client that subscribes with a regular expression, and at once takes what it is
+// assigned.
 type regexMember struct {
 	w                *world
 	group, id, regex string
@@ -100,7 +102,8 @@ func (w *world) addTopics(names ...string) {
 	cluster.NoteTopicChanges(cluster.TopicsVersion+1, names)
 }
 
-// addSlowTopics creates topics whose names have little in common, and returns those that slowRegex matches.
+// addSlowTopics creates topics whose names have little in common, and returns those that slowRegex
+// matches.
 func (w *world) addSlowTopics(n int) (matching []string) {
 	random := rand.New(rand.NewPCG(1, 2))
 	var names []string
@@ -284,7 +287,8 @@ func TestLeaveDoesNotOvertakeAHeldJoin(t *testing.T) {
 	}
 }
 
-// The member waits longer than its session and its rebalance timeout, with a heartbeat that gives up a partition in time.
+// The member waits longer than its session and its rebalance timeout, with a heartbeat that gives
+// up a partition in time.
 func TestMemberIsNotRemovedWhileItsHeartbeatIsHeld(t *testing.T) {
 	w := newWorld()
 	c := &regexMember{w: w, group: "g", id: "a", regex: "t.*"}
@@ -426,8 +430,9 @@ func TestTopicsThatDoNotFitLeaveTheStoredOnes(t *testing.T) {
 	c.expect(t, "t")
 }
 
-// Topics, expressions and permissions change while jobs run, and coordinators fail. No member ever gets a topic that was never
-// permitted to it, and in the end each partition that somebody may read has one reader.
+// Topics, expressions and permissions change while jobs run, and coordinators fail. No member ever
+// gets a topic that was never permitted to it, and in the end each partition that somebody may read
+// has one reader.
 func TestNoChangeOfAnExpressionIsLost(t *testing.T) {
 	names := []string{"a1", "a2", "b1", "b2", "t"}
 	matches := map[string][]string{"a.": {"a1", "a2"}, ".1": {"a1", "b1"}, ".*": names}
@@ -442,7 +447,9 @@ func TestNoChangeOfAnExpressionIsLost(t *testing.T) {
 		w.holdJobs = true
 		var members []*regexMember
 		for i := range 3 {
-			members = append(members, &regexMember{w: w, group: "g", id: fmt.Sprint("m", i), regex: regexes[random.IntN(4)], denied: []string{names[i]}})
+			members = append(members, &regexMember{
+				w: w, group: "g", id: fmt.Sprint("m", i), regex: regexes[random.IntN(4)], denied: []string{names[i]},
+			})
 		}
 		for range 80 {
 			i := random.IntN(len(members))

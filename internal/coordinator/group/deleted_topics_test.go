@@ -6,7 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The deletion of a topic is not reported to a shard that is loading, and a commit may arrive after it.
+// The deletion of a topic is not reported to a shard that is loading, and a commit may arrive after
+// it.
 func TestOffsetOfATopicThatIsGoneIsNotReturned(t *testing.T) {
 	w := newWorld()
 	w.setTopic("again", 1)
@@ -21,7 +22,8 @@ func TestOffsetOfATopicThatIsGoneIsNotReturned(t *testing.T) {
 
 	byName := fetchOfAll("g")
 	for _, topic := range commit.Topics {
-		byName.Groups[0].Topics = append(byName.Groups[0].Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: topic.Topic, Partitions: []int32{0}})
+		byName.Groups[0].Topics = append(byName.Groups[0].Topics,
+			kmsg.OffsetFetchRequestGroupTopic{Topic: topic.Topic, Partitions: []int32{0}})
 	}
 	if got, want := w.tell(byName), "fetch: g( again-0=-1 gone-0=-1 old-0=3 t-0=4 )"; got != want {
 		t.Errorf("got %q, want %q", got, want)

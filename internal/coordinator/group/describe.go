@@ -12,8 +12,8 @@ import (
 // classicType is the type of classic groups in ListGroups (KIP-848).
 const classicType = "classic"
 
-// describeNotFoundFrom is the first version of DescribeGroups that reports a missing group as an error (KIP-1043),
-// not as a group in state Dead.
+// describeNotFoundFrom is the first version of DescribeGroups that reports a missing group as an
+// error (KIP-1043), not as a group in state Dead.
 const describeNotFoundFrom = 6
 
 func (m *Machine) describeGroups(t coordinator.Token, c Caller, req *kmsg.DescribeGroupsRequest) {
@@ -65,7 +65,8 @@ func (m *Machine) listGroups(t coordinator.Token, req *kmsg.ListGroupsRequest) {
 	// Filters ignore upper and lower case. An unknown name matches nothing.
 	states, types := map[string]bool{}, map[string]bool{}
 	for _, s := range req.StatesFilter {
-		states[strings.ToLower(strings.ReplaceAll(strings.TrimSpace(s), "_", ""))] = true // Kafka trims states but not types
+		// Kafka trims states but not types
+		states[strings.ToLower(strings.ReplaceAll(strings.TrimSpace(s), "_", ""))] = true
 	}
 	for _, s := range req.TypesFilter {
 		types[strings.ToLower(s)] = true

@@ -92,7 +92,11 @@ func (g *epochGroup) applyShare(r records.Record, deleted bool) {
 	case *records.ShareTarget:
 		put(g.target, r.Member, new(current).readPartitions(r.Topics), deleted)
 	case *records.ShareCurrent:
-		g.setCurrent(r.Member, deleted, current{epoch: r.Epoch, previousEpoch: r.PreviousEpoch, assigned: new(current).readPartitions(r.Assigned)})
+		g.setCurrent(r.Member, deleted, current{
+			epoch:         r.Epoch,
+			previousEpoch: r.PreviousEpoch,
+			assigned:      new(current).readPartitions(r.Assigned),
+		})
 	case *records.ShareTopics:
 		g.shared = *readLedger(r).record(g.id)
 		g.readsVersion++
@@ -114,7 +118,8 @@ func (g *epochGroup) applyStreams(r records.Record, deleted bool) {
 		put(g.target, r.Member, new(current).readTasks(r.Active, r.Standby, r.Warmup), deleted)
 	case *records.StreamsCurrent:
 		c := current{epoch: r.Epoch, previousEpoch: r.PreviousEpoch, since: map[assign.Task]int32{}}
-		c.assigned, c.revoking = c.readTasks(r.Active, r.Standby, r.Warmup), c.readTasks(r.RevokingActive, r.RevokingStandby, r.RevokingWarmup)
+		c.assigned, c.revoking =
+			c.readTasks(r.Active, r.Standby, r.Warmup), c.readTasks(r.RevokingActive, r.RevokingStandby, r.RevokingWarmup)
 		c.readState(r.State - firstStreamsState)
 		g.setCurrent(r.Member, deleted, c)
 	case *records.StreamsTopology:

@@ -8,7 +8,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// assignor returns the name of the group's assignor. In a consumer group it is the one that most members ask for.
+// assignor returns the name of the group's assignor. In a consumer group it is the one that most
+// members ask for.
 func (m *Machine) assignor(g *epochGroup) string {
 	switch g.kind {
 	case Share:
@@ -79,8 +80,8 @@ func (m *Machine) partitionAssignor(g *epochGroup, members []*epochMember) (cost
 	}
 }
 
-// setLookup turns subscriptions into the input of an assignor. It looks each topic up once, and members with the same subscription share
-// one list.
+// setLookup turns subscriptions into the input of an assignor. It looks each topic up once, and
+// members with the same subscription share one list.
 type setLookup struct {
 	topics     Topics
 	assignable func(*metadata.Topic) int32
@@ -91,7 +92,13 @@ type setLookup struct {
 }
 
 func newSetLookup(topics Topics, assignable func(*metadata.Topic) int32) *setLookup {
-	return &setLookup{topics: topics, assignable: assignable, sizes: assign.Sizes{}, byName: map[string]string{}, lists: map[string][]string{}}
+	return &setLookup{
+		topics:     topics,
+		assignable: assignable,
+		sizes:      assign.Sizes{},
+		byName:     map[string]string{},
+		lists:      map[string][]string{},
+	}
 }
 
 // setsOf returns the sorted ids of the existing topics of a subscription, in the form of
@@ -134,7 +141,8 @@ func (l *setLookup) setOf(name string) string {
 	return set
 }
 
-// appendText appends a text with its length, so that two lists of texts have the same bytes only if they are equal.
+// appendText appends a text with its length, so that two lists of texts have the same bytes only if
+// they are equal.
 func appendText(b []byte, text string) []byte {
 	b = binary.AppendUvarint(b, uint64(len(text)))
 	return append(b, text...)

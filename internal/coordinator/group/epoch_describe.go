@@ -29,7 +29,8 @@ func (m *Machine) describeConsumer(id string) kmsg.ConsumerGroupDescribeResponse
 	r.State, r.Epoch, r.AssignmentEpoch, r.AssignorName = m.state(g), g.epoch, g.targetEpoch, m.assignor(g)
 	for _, mb := range g.sorted() {
 		rm := kmsg.ConsumerGroupDescribeResponseGroupMember{
-			MemberID: mb.id, InstanceID: mb.instance, RackID: mb.rack, MemberEpoch: mb.epoch, ClientID: mb.clientID, ClientHost: mb.clientHost,
+			MemberID: mb.id, InstanceID: mb.instance, RackID: mb.rack,
+			MemberEpoch: mb.epoch, ClientID: mb.clientID, ClientHost: mb.clientHost,
 			SubscribedTopics: slices.Clone(mb.topics), SubscribedTopicRegex: new(mb.regex),
 			Assignment:       kmsg.Assignment{TopicPartitions: m.withTopicNames(slices.Concat(mb.assigned, mb.revoking).Sorted())},
 			TargetAssignment: kmsg.Assignment{TopicPartitions: m.withTopicNames(g.target[mb.id])},
@@ -53,10 +54,12 @@ func (m *Machine) describeShare(id string) kmsg.ShareGroupDescribeResponseGroup 
 	r.GroupState, r.GroupEpoch, r.AssignmentEpoch, r.Assignor = m.state(g), g.epoch, g.targetEpoch, m.assignor(g)
 	for _, mb := range g.sorted() {
 		rm := kmsg.ShareGroupDescribeResponseGroupMember{
-			MemberID: mb.id, RackID: mb.rack, MemberEpoch: mb.epoch, ClientID: mb.clientID, ClientHost: mb.clientHost, SubscribedTopicNames: slices.Clone(mb.topics),
+			MemberID: mb.id, RackID: mb.rack, MemberEpoch: mb.epoch, ClientID: mb.clientID,
+			ClientHost: mb.clientHost, SubscribedTopicNames: slices.Clone(mb.topics),
 		}
 		for _, t := range m.withTopicNames(mb.assigned) {
-			rm.Assignment.TopicPartitions = append(rm.Assignment.TopicPartitions, kmsg.ShareGroupDescribeResponseGroupMemberAssignmentTopicPartition(t))
+			rm.Assignment.TopicPartitions = append(rm.Assignment.TopicPartitions,
+				kmsg.ShareGroupDescribeResponseGroupMemberAssignmentTopicPartition(t))
 		}
 		r.Members = append(r.Members, rm)
 	}

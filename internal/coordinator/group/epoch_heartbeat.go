@@ -124,7 +124,8 @@ func (mb *epochMember) checkEpoch(b *memberHeartbeat) *failure {
 	case b.epoch == mb.previousEpoch && (b.kind == Share || b.owned != nil && foreign == nil):
 		return nil
 	case b.kind == Share:
-		return fail(kerr.FencedMemberEpoch, format, b.kind, "smaller", b.epoch, mb.epoch, fmt.Sprintf(", and it does not match the previous member epoch (%d)", mb.previousEpoch))
+		return fail(kerr.FencedMemberEpoch, format, b.kind, "smaller", b.epoch, mb.epoch,
+			fmt.Sprintf(", and it does not match the previous member epoch (%d)", mb.previousEpoch))
 	}
 	return fail(kerr.FencedMemberEpoch, format, b.kind, "smaller", b.epoch, mb.epoch, "")
 }
@@ -142,7 +143,9 @@ func (m *Machine) sender(g *epochGroup, b *memberHeartbeat) (*epochMember, *fail
 	mb := g.members[b.member]
 	if old := g.static[orEmpty(b.instance)]; b.instance != nil && old != nil && old != mb {
 		if mb != nil || old.epoch != staticLeaveEpoch && old.classic == nil && !b.classic {
-			return nil, fail(kerr.UnreleasedInstanceID, "Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.", b.member, *b.instance, old.id)
+			return nil, fail(kerr.UnreleasedInstanceID,
+				"Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.",
+				b.member, *b.instance, old.id)
 		}
 		return old, nil
 	}
@@ -165,7 +168,8 @@ func (m *Machine) admit(g *epochGroup, b *memberHeartbeat) (mb *epochMember, cha
 		old = mb.profile
 	}
 	p := old
-	p.instance, p.rack, p.clientID, p.clientHost = cmp.Or(b.instance, p.instance), cmp.Or(b.rack, p.rack), b.caller.ClientID, b.caller.ClientHost
+	p.instance, p.rack, p.clientID, p.clientHost =
+		cmp.Or(b.instance, p.instance), cmp.Or(b.rack, p.rack), b.caller.ClientID, b.caller.ClientHost
 	b.update(&p)
 	if mb != nil && mb.id == b.member && b.replaces == nil && reflect.DeepEqual(p, old) {
 		return mb, false, nil
@@ -186,7 +190,8 @@ func (m *Machine) admit(g *epochGroup, b *memberHeartbeat) (mb *epochMember, cha
 		m.write(record)
 	}
 	if mb == nil {
-		m.logger.Info("member joined the group", "group", g.id, "type", g.kind.String(), "member", b.member, "client_id", p.clientID, "members", len(g.members))
+		m.logger.Info("member joined the group", "group", g.id, "type", g.kind.String(),
+			"member", b.member, "client_id", p.clientID, "members", len(g.members))
 	}
 	return g.members[b.member], mb == nil || p.differsForAssignor(&old), nil
 }

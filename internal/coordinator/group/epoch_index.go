@@ -29,7 +29,8 @@ type epochIndex struct {
 	classicMembers   int
 	classicProtocols counts
 
-	// reads counts the members, resolved regular expressions and subtopologies that name each topic.
+	// reads counts the members, resolved regular expressions and subtopologies that name each
+	// topic.
 	reads counts
 	// readsVersion rises when the reads map gains or loses a topic, and whenever a topology or
 	// share state record is applied. Caches use it to detect that they are stale; see the type

@@ -51,7 +51,8 @@ func compacted(all []coordinator.Record) (kept []coordinator.Record) {
 	return kept
 }
 
-// TestEpochGroupsSettleWithOneOwnerForEachTask: whatever happens, no task has two owners, the log has the whole state, and the group settles.
+// TestEpochGroupsSettleWithOneOwnerForEachTask: whatever happens, no task has two owners, the log
+// has the whole state, and the group settles.
 func TestEpochGroupsSettleWithOneOwnerForEachTask(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w, kind := newWorld(), Kind(rapid.IntRange(0, 2).Draw(t, "kind"))

@@ -56,8 +56,8 @@ func (m *Machine) reconcile(g *epochGroup, mb *epochMember, owned assign.Tasks, 
 	return moved
 }
 
-// reconcileInputs is a snapshot of the group's counters. A member that waits for other members' tasks
-// cannot make progress until one of these counters changes.
+// reconcileInputs is a snapshot of the group's counters. A member that waits for other members'
+// tasks cannot make progress until one of these counters changes.
 type reconcileInputs struct {
 	epoch, targetEpoch int32
 	releases           int64
@@ -67,7 +67,8 @@ func (g *epochGroup) reconcileInputs() reconcileInputs {
 	return reconcileInputs{epoch: g.epoch, targetEpoch: g.targetEpoch, releases: g.releases}
 }
 
-// isBlocked reports whether a member waits for tasks, and nothing has happened since it last tried to take them.
+// isBlocked reports whether a member waits for tasks, and nothing has happened since it last tried
+// to take them.
 func (g *epochGroup) isBlocked(mb *epochMember) bool {
 	return mb.state == unreleased && mb.blocked == g.reconcileInputs()
 }

@@ -41,7 +41,14 @@ func (g *epochGroup) profileRecord(member string, p profile) records.Record {
 			Topics: p.topics, Regex: &p.regex, RebalanceTimeoutMs: p.rebalanceTimeoutMs, Assignor: p.assignor, Classic: p.classic,
 		}
 	case Share:
-		return &records.ShareMember{Group: g.id, Member: member, Rack: p.rack, ClientID: p.clientID, ClientHost: p.clientHost, Topics: p.topics}
+		return &records.ShareMember{
+			Group:      g.id,
+			Member:     member,
+			Rack:       p.rack,
+			ClientID:   p.clientID,
+			ClientHost: p.clientHost,
+			Topics:     p.topics,
+		}
 	}
 	return &records.StreamsMember{
 		Group: g.id, Member: member, InstanceID: p.instance, Rack: p.rack, ClientID: p.clientID, ClientHost: p.clientHost,
@@ -67,7 +74,13 @@ func (g *epochGroup) targetRecord(member string, ts assign.Tasks) records.Record
 	case Share:
 		return &records.ShareTarget{Group: g.id, Member: member, Topics: c.partitions(ts)}
 	}
-	return &records.StreamsTarget{Group: g.id, Member: member, Active: c.tasks(ts, assign.Active), Standby: c.tasks(ts, assign.Standby), Warmup: c.tasks(ts, assign.Warmup)}
+	return &records.StreamsTarget{
+		Group:   g.id,
+		Member:  member,
+		Active:  c.tasks(ts, assign.Active),
+		Standby: c.tasks(ts, assign.Standby),
+		Warmup:  c.tasks(ts, assign.Warmup),
+	}
 }
 
 func (g *epochGroup) currentRecord(member string, c current) records.Record {
@@ -81,7 +94,13 @@ func (g *epochGroup) currentRecord(member string, c current) records.Record {
 			Assigned: c.partitions(c.assigned), Revoking: c.partitions(c.revoking),
 		}
 	case Share:
-		return &records.ShareCurrent{Group: g.id, Member: member, Epoch: c.epoch, PreviousEpoch: c.previousEpoch, Assigned: c.partitions(c.assigned)}
+		return &records.ShareCurrent{
+			Group:         g.id,
+			Member:        member,
+			Epoch:         c.epoch,
+			PreviousEpoch: c.previousEpoch,
+			Assigned:      c.partitions(c.assigned),
+		}
 	}
 	return &records.StreamsCurrent{
 		Group: g.id, Member: member, Epoch: c.epoch, PreviousEpoch: c.previousEpoch, State: int8(c.state) + firstStreamsState,
@@ -166,7 +185,8 @@ func (m *Machine) fits(r records.Record) bool {
 
 // tooLarge returns the error for a part of a request that does not fit into a record.
 func tooLarge(what string) *failure {
-	return fail(kerr.InvalidRequest, "The %s is larger than max.message.bytes of %s. Make it smaller, or raise the limit.", what, ident.OffsetsTopic)
+	return fail(kerr.InvalidRequest, "The %s is larger than max.message.bytes of %s. Make it smaller, or raise the limit.",
+		what, ident.OffsetsTopic)
 }
 
 // divideIfLarge allows the pending records to be split over several batches if they exceed one

@@ -152,9 +152,9 @@ func (m *Machine) storeTargetOf(g *epochGroup, mb *epochMember, tasks assign.Tas
 	}
 }
 
-// byNextHeartbeat returns the members in the order of their next expected heartbeat, so that the assignor
-// gives a free partition to a member that picks it up soon. Overdue members come last, because they
-// may be dead.
+// byNextHeartbeat returns the members in the order of their next expected heartbeat, so that the
+// assignor gives a free partition to a member that picks it up soon. Overdue members come last,
+// because they may be dead.
 func (m *Machine) byNextHeartbeat(g *epochGroup, asking *epochMember) []*epochMember {
 	asking.dueMs = m.now
 	members := slices.AppendSeq(make([]*epochMember, 0, len(g.members)), maps.Values(g.members))
@@ -184,9 +184,11 @@ func (m *Machine) truncateToFit(g *epochGroup, mb *epochMember, ts assign.Tasks)
 			room -= 2 * (len(t.Set) + storedSetBytes)
 		}
 		if room < 0 {
-			m.logger.Error("the assignment of a member does not fit into a record, so nobody reads some partitions; add members or raise the limit",
+			m.logger.Error(
+				"the assignment of a member does not fit into a record, so nobody reads some partitions; add members or raise the limit",
 				"group", g.id, "member", mb.id, "unassigned", len(ts)-i, "setting", "max.message.bytes of "+ident.OffsetsTopic)
-			m.noteOversized(oversizedKey{g.id, "member " + mb.id}, "the assignment of a member does not fit into a record, so nobody reads some partitions",
+			m.noteOversized(oversizedKey{g.id, "member " + mb.id},
+				"the assignment of a member does not fit into a record, so nobody reads some partitions",
 				func() bool { return m.hasMembers(g) && g.members[mb.id] != nil })
 			return ts[:i]
 		}

@@ -17,7 +17,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// topicsWithIDs are topics that get a new id when they are created again: t.1, t.2 and so on. They count how often they are read.
+// topicsWithIDs are topics that get a new id when they are created again: t.1, t.2 and so on. They
+// count how often they are read.
 type topicsWithIDs struct {
 	byName  map[string]*metadata.Topic
 	created int
@@ -66,7 +67,9 @@ func (w *targetWorld) resize(partitions int, names ...string) {
 	w.topics.byName = maps.Clone(w.topics.byName)
 	for _, name := range names {
 		w.topics.created++
-		t := &metadata.Topic{Name: name, ID: idOf(fmt.Sprint(name, ".", w.topics.created)), Partitions: make([]*metadata.Partition, partitions)}
+		t := &metadata.Topic{
+			Name: name, ID: idOf(fmt.Sprint(name, ".", w.topics.created)), Partitions: make([]*metadata.Partition, partitions),
+		}
 		if old := w.topics.byName[name]; old != nil {
 			t.ID = old.ID
 		}
@@ -112,7 +115,8 @@ func (w *targetWorld) send(mb *targetMember, epoch int32) beatAnswer {
 	return answerOf(w.answered[w.ask(Caller{}, req)])
 }
 
-// heartbeat sends a heartbeat and follows the answer. A member that is refused drops its tasks, and joins with its next one.
+// heartbeat sends a heartbeat and follows the answer. A member that is refused drops its tasks, and
+// joins with its next one.
 func (w *targetWorld) heartbeat(mb *targetMember) {
 	a := w.send(mb, mb.epoch)
 	if a.code != 0 {
@@ -137,7 +141,8 @@ func (w *targetWorld) settle(members []*targetMember, rounds int) {
 	}
 }
 
-// checkAssigned returns an error unless the members have exactly the partitions that they subscribe to.
+// checkAssigned returns an error unless the members have exactly the partitions that they subscribe
+// to.
 func (w *targetWorld) checkAssigned(members []*targetMember) error {
 	var got, want assign.Tasks
 	for _, mb := range members {
@@ -171,7 +176,8 @@ func (w *targetWorld) checkAssigned(members []*targetMember) error {
 	return nil
 }
 
-// checkOwners returns an error if two members of the group have one task, or if one that has left has a target.
+// checkOwners returns an error if two members of the group have one task, or if one that has left
+// has a target.
 func (w *targetWorld) checkOwners(members []*targetMember) error {
 	g := w.group()
 	if g == nil {
@@ -197,8 +203,9 @@ func (w *targetWorld) checkOwners(members []*targetMember) error {
 	return nil
 }
 
-// TestNoEventHidesAStaleAssignment mixes changes of topics with everything that can happen before the next heartbeat. Jobs end late, and
-// a failover may keep any part of the records of the last decision.
+// TestNoEventHidesAStaleAssignment mixes changes of topics with everything that can happen before
+// the next heartbeat. Jobs end late, and a failover may keep any part of the records of the last
+// decision.
 func TestNoEventHidesAStaleAssignment(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newTargetWorld(Kind(rapid.IntRange(0, 2).Draw(t, "kind")))
@@ -286,7 +293,8 @@ func TestNoEventHidesAStaleAssignment(t *testing.T) {
 		}
 		t.Repeat(events)
 		checkSettles()
-		// In a long history a later event often makes up for a change that was missed. So a stable group gets one change and one event.
+		// In a long history a later event often makes up for a change that was missed. So a stable
+		// group gets one change and one event.
 		events[rapid.SampledFrom([]string{"grow", "create again", "create or delete"}).Draw(t, "change")](t)
 		events[rapid.SampledFrom(slices.Sorted(maps.Keys(events))).Draw(t, "event")](t)
 		checkSettles()

@@ -49,7 +49,9 @@ func testCluster() *Cluster {
 	l := Limits{SessionTimeoutMs: 45_000, HeartbeatIntervalMs: 5000, MaxSize: 100}
 	return &Cluster{
 		Topics: topicSizes{"t": 2}, TopicsVersion: 1, Assignors: []string{"uniform", "range"}, Upgrade: true, Downgrade: true,
-		RegexRefreshMs: 600_000, InitializeRetryMs: 30_000, Defaults: &Settings{Of: [3]Limits{l, l, l}, Warmups: 1, RecoveryLag: 10, TaskOffsetIntervalMs: 15_000},
+		RegexRefreshMs: 600_000, InitializeRetryMs: 30_000, Defaults: &Settings{
+			Of: [3]Limits{l, l, l}, Warmups: 1, RecoveryLag: 10, TaskOffsetIntervalMs: 15_000,
+		},
 	}
 }
 
@@ -60,13 +62,16 @@ func (w *world) setTopic(name string, partitions int) {
 	w.config.Cluster.NoteTopicChanges(w.config.Cluster.TopicsVersion+1, []string{name})
 }
 
-// heartbeatOf returns a heartbeat with all fields. A streams group has one subtopology with state, which has the name of its topic.
+// heartbeatOf returns a heartbeat with all fields. A streams group has one subtopology with state,
+// which has the name of its topic.
 func heartbeatOf(kind Kind, group, member string, epoch int32, topics []string, owned assign.Tasks) kmsg.Request {
 	switch kind {
 	case Share:
 		return &kmsg.ShareGroupHeartbeatRequest{GroupID: group, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: topics}
 	case Consumer:
-		req := &kmsg.ConsumerGroupHeartbeatRequest{Group: group, MemberID: member, MemberEpoch: epoch, RebalanceTimeoutMillis: 20_000, SubscribedTopicNames: topics}
+		req := &kmsg.ConsumerGroupHeartbeatRequest{
+			Group: group, MemberID: member, MemberEpoch: epoch, RebalanceTimeoutMillis: 20_000, SubscribedTopicNames: topics,
+		}
 		req.Topics = convert(owned, func(t assign.Task) kmsg.ConsumerGroupHeartbeatRequestTopic {
 			return kmsg.ConsumerGroupHeartbeatRequestTopic{TopicID: idOf(t.Set), Partitions: []int32{t.Partition}}
 		})
@@ -106,7 +111,9 @@ func answerOf(resp kmsg.Response) (a beatAnswer) {
 			a.tasks = a.tasks.Add(nameOf(setOf(t.TopicID)), assign.Active, t.Partitions)
 		}
 	case *kmsg.StreamsGroupHeartbeatResponse:
-		tasks := parseStreamsHeartbeat(Caller{}, &kmsg.StreamsGroupHeartbeatRequest{ActiveTasks: r.ActiveTasks, StandbyTasks: r.StandbyTasks, WarmupTasks: r.WarmupTasks}).owned
+		tasks := parseStreamsHeartbeat(Caller{}, &kmsg.StreamsGroupHeartbeatRequest{
+			ActiveTasks: r.ActiveTasks, StandbyTasks: r.StandbyTasks, WarmupTasks: r.WarmupTasks,
+		}).owned
 		a = beatAnswer{r.ErrorCode, r.MemberEpoch, r.HeartbeatIntervalMillis, tasks, orEmpty(r.ErrorMessage)}
 		for _, s := range r.Status {
 			a.text += s.StatusDetail
@@ -180,7 +187,8 @@ func (w *world) summary(g *epochGroup) string {
 }
 
 func (g *epochGroup) hardState() string {
-	text := fmt.Sprintln(g.kind, g.epoch, g.topicsHash, g.targetEpoch, g.targetMs, g.target, g.shared, g.topology, g.configs, g.names, len(g.owners), len(g.regexes))
+	text := fmt.Sprintln(g.kind, g.epoch, g.topicsHash, g.targetEpoch, g.targetMs,
+		g.target, g.shared, g.topology, g.configs, g.names, len(g.owners), len(g.regexes))
 	for _, mb := range g.sorted() {
 		text += fmt.Sprintf("%s %q %v\n", mb.id, records.Encode(g.profileRecord(mb.id, mb.profile)).Value, mb.current)
 	}
@@ -196,7 +204,8 @@ func (s *scenario) runEpoch(a args, c Caller, group string) {
 	case "acls":
 		cluster.AccessVersion++
 	case "settings":
-		cluster.RebalanceHeartbeatMs, cluster.Defaults.Of[Consumer].AssignmentIntervalMs = int32(a.number("hurry", 0)), int32(a.number("interval", 0))
+		cluster.RebalanceHeartbeatMs, cluster.Defaults.Of[Consumer].AssignmentIntervalMs =
+			int32(a.number("hurry", 0)), int32(a.number("interval", 0))
 		cluster.Defaults.InitialDelayMs, cluster.Upgrade = int64(a.number("delay", 0)), !a.has("no-upgrade")
 	case "offload-all":
 		cluster.OffloadAll = true
@@ -208,14 +217,16 @@ func (s *scenario) runEpoch(a args, c Caller, group string) {
 		w.decide(Event{Finished: &w.work})
 	case "consumer", "share", "streams":
 		kind := Kind(slices.Index([]string{"consumer", "share", "streams"}, a.d.Cmd))
-		req := heartbeatOf(kind, group, a.text("member", ""), int32(a.number("epoch", 0)), strings.Split(a.text("topics", "t"), "+"), convert(a.list("has"), parseTask))
+		req := heartbeatOf(kind, group, a.text("member", ""), int32(a.number("epoch", 0)),
+			strings.Split(a.text("topics", "t"), "+"), convert(a.list("has"), parseTask))
 		switch req := req.(type) {
 		case *kmsg.ConsumerGroupHeartbeatRequest:
 			req.InstanceID, req.SubscribedTopicRegex = a.optional("instance"), a.optional("regex")
 		case *kmsg.StreamsGroupHeartbeatRequest:
 			for _, lag := range a.list("lag") {
 				topic, p, behind := splitOffset(lag)
-				req.TaskOffsets, req.TaskEndOffsets = []kmsg.TaskOffset{{SubtopologyID: topic, Partition: p}}, []kmsg.TaskOffset{{SubtopologyID: topic, Partition: p, Offset: behind}}
+				req.TaskOffsets, req.TaskEndOffsets = []kmsg.TaskOffset{{SubtopologyID: topic, Partition: p}},
+					[]kmsg.TaskOffset{{SubtopologyID: topic, Partition: p, Offset: behind}}
 			}
 		}
 		c.Sees = func(topic string) bool { return topic != a.text("hidden", "") }

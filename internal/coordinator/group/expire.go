@@ -31,7 +31,8 @@ func (m *Machine) expireGroup(g *group) {
 			if s.latest == nil {
 				continue
 			}
-			if !s.latest.expired(m.retentionNowMs(), retentionMs, since) || reads(topic) || m.inOpenTxn(g, topic, p) || m.isKeptByTrash(topic, s.latest) {
+			if !s.latest.expired(m.retentionNowMs(), retentionMs, since) || reads(topic) ||
+				m.inOpenTxn(g, topic, p) || m.isKeptByTrash(topic, s.latest) {
 				kept = true
 				continue
 			}
@@ -69,8 +70,8 @@ func (g *group) retainedSince() (ms int64, ok bool) {
 	return 0, false
 }
 
-// expired reports whether an offset has expired. Offsets committed with their own retention time (OffsetCommit v2 to
-// v4) keep that time.
+// expired reports whether an offset has expired. Offsets committed with their own retention time
+// (OffsetCommit v2 to v4) keep that time.
 func (o *offset) expired(now, retentionMs, since int64) bool {
 	if o.expiresMs != -1 {
 		return now >= o.expiresMs

@@ -10,15 +10,17 @@ import (
 )
 
 const (
-	// newMemberTimeoutMs limits how long the JoinGroup of a new member may wait. Its client cannot send heartbeats
-	// yet, so this detects that the client has gone (Kafka's NewMemberJoinTimeoutMs).
+	// newMemberTimeoutMs limits how long the JoinGroup of a new member may wait. Its client cannot
+	// send heartbeats yet, so this detects that the client has gone (Kafka's
+	// NewMemberJoinTimeoutMs).
 	newMemberTimeoutMs = 5 * 60 * 1000
 	// memberIDRequiredFrom is the first version of JoinGroup in which a new member must repeat its
 	// request with the id that it was assigned (KIP-394). A client that gives up after the first
 	// request thus leaves no member behind.
 	memberIDRequiredFrom = 4
-	// skipAssignmentFrom is the first version in which a returning static leader is told that it is the leader but
-	// must not assign partitions (KIP-814). In older versions it is told the id of a leader that no longer exists.
+	// skipAssignmentFrom is the first version in which a returning static leader is told that it is
+	// the leader but must not assign partitions (KIP-814). In older versions it is told the id of a
+	// leader that no longer exists.
 	skipAssignmentFrom = 9
 	// maxProtocols limits the protocols that a member may offer. Real clients offer only a few. The
 	// group stores the list, so a huge list would slow down every later request that searches it.
@@ -131,8 +133,9 @@ func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRe
 	}
 }
 
-// accepts reports whether there is room for another member (group.max.size). During a join phase, only members that
-// have joined count. So a group that has become too large loses the members that join last.
+// accepts reports whether there is room for another member (group.max.size). During a join phase,
+// only members that have joined count. So a group that has become too large loses the members that
+// join last.
 func (l *live) accepts(memberID string, maxSize int) bool {
 	mb := l.members[memberID]
 	switch l.state {
@@ -207,8 +210,8 @@ func (m *Machine) joinAgain(g *group, j *joinAttempt) {
 	switch {
 	case l.state == PreparingRebalance:
 	case l.state == Stable && l.leader == id:
-		// A leader that joins again wants a rebalance. The reason may not be visible in its subscription, for example
-		// new partitions of a topic.
+		// A leader that joins again wants a rebalance. The reason may not be visible in its
+		// subscription, for example new partitions of a topic.
 	case !mb.offers(j.protocols):
 	default:
 		// No rebalance is needed: either the member has missed its JoinGroup response, or it is a
@@ -231,8 +234,8 @@ func reasonOf(said *string) string {
 	return "; reason given by the client: " + *said
 }
 
-// member returns a member by its id. For a static member the id must be the current one of that instance: two
-// processes with the same instance id must not both be members (KIP-345).
+// member returns a member by its id. For a static member the id must be the current one of that
+// instance: two processes with the same instance id must not both be members (KIP-345).
 func (l *live) member(id string, instance *string) (*member, *kerr.Error) {
 	if instance != nil {
 		current, ok := l.static[*instance]

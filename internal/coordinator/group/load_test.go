@@ -19,7 +19,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// logOfKafka returns the records that Apache Kafka 4.4.0 wrote to __consumer_offsets for TestTakeover of test/protocol/groups.
+// logOfKafka returns the records that Apache Kafka 4.4.0 wrote to __consumer_offsets for
+// TestTakeover of test/protocol/groups.
 func logOfKafka(t *testing.T) (log []coordinator.Record) {
 	archive, err := zip.OpenReader("../../../test/protocol/groups/testdata/takeover.zip")
 	if err != nil {
@@ -40,14 +41,17 @@ func logOfKafka(t *testing.T) (log []coordinator.Record) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			log = append(log, coordinator.Record{Key: slices.Clone(r.Key), Value: slices.Clone(r.Value), ProducerID: coordinator.NoProducer})
+			log = append(log, coordinator.Record{
+				Key: slices.Clone(r.Key), Value: slices.Clone(r.Value), ProducerID: coordinator.NoProducer,
+			})
 		}
 	}
 	return log
 }
 
-// partlyCompacted returns what a coordinator may read while the cleaner is at work: a first part without tombstones and old values,
-// and then any choice of the records that later ones have replaced.
+// partlyCompacted returns what a coordinator may read while the cleaner is at work: a first part
+// without tombstones and old values, and then any choice of the records that later ones have
+// replaced.
 func partlyCompacted(t *rapid.T, log []coordinator.Record) (kept []coordinator.Record) {
 	last := map[string]int{}
 	for i, r := range log {
@@ -203,7 +207,8 @@ type kafkaGroup struct {
 	hasTargetEpoch bool
 }
 
-// loadAsKafka returns the types of the groups in a log, or an error where Apache Kafka 4.4 would give up the whole partition.
+// loadAsKafka returns the types of the groups in a log, or an error where Apache Kafka 4.4 would
+// give up the whole partition.
 func loadAsKafka(log []coordinator.Record) (map[string]string, error) {
 	groups := map[string]*kafkaGroup{}
 	for i, r := range log {

@@ -55,16 +55,18 @@ type Machine struct {
 	out     *coordinator.Effects[kmsg.Response]
 }
 
-// NewMachine returns the state machine of an empty partition. config returns the current configuration. logger may be
-// nil.
+// NewMachine returns the state machine of an empty partition. config returns the current
+// configuration. logger may be nil.
 func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)
 	}
 	return &Machine{
 		config: config, logger: logger, countRebalance: func(string) {},
-		groups: map[string]*group{}, offsets: map[string]offsets{}, epochGroups: map[string]*epochGroup{}, transactions: map[int64]transaction{},
-		inTransactions: map[string]map[place]producers{}, deletedTopics: map[string]topicDeletion{}, groupsByTopic: map[string]map[string]struct{}{},
+		groups: map[string]*group{}, offsets: map[string]offsets{},
+		epochGroups: map[string]*epochGroup{}, transactions: map[int64]transaction{},
+		inTransactions: map[string]map[place]producers{},
+		deletedTopics:  map[string]topicDeletion{}, groupsByTopic: map[string]map[string]struct{}{},
 	}
 }
 

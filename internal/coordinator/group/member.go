@@ -7,7 +7,8 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// protocol is an assignment protocol that a member offers. Members list them in order of preference.
+// protocol is an assignment protocol that a member offers. Members list them in order of
+// preference.
 type protocol struct {
 	name     string
 	metadata []byte
@@ -24,8 +25,8 @@ type member struct {
 	protocols          []protocol
 	assignment         []byte
 
-	// The remaining fields are lost in a failover. Waiting requests then fail with NOT_COORDINATOR, and the client
-	// sends them again.
+	// The remaining fields are lost in a failover. Waiting requests then fail with NOT_COORDINATOR,
+	// and the client sends them again.
 
 	join      coordinator.Token // the waiting JoinGroup request, or 0
 	sync      coordinator.Token // the waiting SyncGroup request, or 0
@@ -38,8 +39,9 @@ type member struct {
 func (m *member) awaitsJoin() bool { return m.join != 0 }
 func (m *member) awaitsSync() bool { return m.sync != 0 }
 
-// needsNoHeartbeat reports whether the member need not send heartbeats because it waits for a response. This does not
-// apply to new members: otherwise nobody would notice a client that has gone while its JoinGroup waits.
+// needsNoHeartbeat reports whether the member need not send heartbeats because it waits for a
+// response. This does not apply to new members: otherwise nobody would notice a client that has
+// gone while its JoinGroup waits.
 func (m *member) needsNoHeartbeat() bool { return !m.isNew && (m.awaitsJoin() || m.awaitsSync()) }
 
 // metadata returns the metadata that the member sent with the named protocol.

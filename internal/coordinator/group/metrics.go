@@ -19,7 +19,8 @@ func (s *Service) Summaries(done func([]Summary)) {
 	s.runtime.Broadcast(s.runtime.Partitions(), Event{Summarize: true}, collect, func() { done(all) })
 }
 
-// Rebalances returns how many rebalances this broker has coordinated since its start, by the type of the group.
+// Rebalances returns how many rebalances this broker has coordinated since its start, by the type
+// of the group.
 func (s *Service) Rebalances() map[string]int64 {
 	counts := map[string]int64{}
 	for groupType, n := range s.rebalances {

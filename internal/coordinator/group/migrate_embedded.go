@@ -7,13 +7,15 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// Classic consumers send their subscriptions, and get their assignments, as bytes inside the requests.
+// Classic consumers send their subscriptions, and get their assignments, as bytes inside the
+// requests.
 
 // newestEmbedded is the newest known version of the embedded consumer protocol. Later versions only
 // append fields.
 const newestEmbedded = 3
 
-// parseSubscription reads the subscription of a member's first protocol. All its protocols have the same topics.
+// parseSubscription reads the subscription of a member's first protocol. All its protocols have the
+// same topics.
 func parseSubscription(protocols []protocol) (s kmsg.ConsumerMemberMetadata, ok bool) {
 	ok = len(protocols) > 0 && s.ReadFrom(protocols[0].metadata) == nil && s.Version >= 0
 	return s, ok
@@ -29,9 +31,11 @@ func (p *profile) setClassic(s kmsg.ConsumerMemberMetadata, protocols []protocol
 	if orEmpty(s.Rack) != "" {
 		p.rack = s.Rack
 	}
-	p.classic = &records.ClassicMember{SessionTimeoutMs: sessionTimeoutMs, Protocols: convert(protocols, func(p protocol) records.ClassicProtocol {
-		return records.ClassicProtocol{Name: p.name, Metadata: p.metadata}
-	})}
+	p.classic = &records.ClassicMember{
+		SessionTimeoutMs: sessionTimeoutMs, Protocols: convert(protocols, func(p protocol) records.ClassicProtocol {
+			return records.ClassicProtocol{Name: p.name, Metadata: p.metadata}
+		}),
+	}
 }
 
 func protocolsOf(c *records.ClassicMember) []protocol {

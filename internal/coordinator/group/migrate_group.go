@@ -75,7 +75,8 @@ func (m *Machine) planUpgrade(old *group, b *memberHeartbeat) (*epochGroup, *fai
 		case !ok || !okAssignment || !m.fits(g.profileRecord(mb.id, p)):
 			return refuse("the embedded consumer protocol is malformed")
 		case len(assignment.UserData) > 0:
-			return refuse("an unsupported custom assignor is in use. Please refer to the documentation or switch to a default assignor before re-attempting the upgrade")
+			return refuse(
+				"an unsupported custom assignor is in use. Please refer to the documentation or switch to a default assignor before re-attempting the upgrade")
 		}
 		c := current{epoch: l.generation, previousEpoch: l.generation}
 		for _, t := range assignment.Topics {

@@ -12,7 +12,8 @@ import (
 	"gregor/internal/coordinator/group/assign"
 )
 
-// classicConsumer is an eager consumer of topic t with the classic protocol. As the leader of a classic group it takes all partitions.
+// classicConsumer is an eager consumer of topic t with the classic protocol. As the leader of a
+// classic group it takes all partitions.
 type classicConsumer struct {
 	w          *world
 	id         string
@@ -127,8 +128,8 @@ func TestClassicMemberKeepsItsPartitionsWhileAnAssignmentIsComputed(t *testing.T
 	}
 }
 
-// Members of both protocols come and go, so the group changes its type, while jobs end late. In a consumer group no partition goes to a
-// second member, and in the end each has one.
+// Members of both protocols come and go, so the group changes its type, while jobs end late. In a
+// consumer group no partition goes to a second member, and in the end each has one.
 func TestMixedGroupKeepsOneOwnerDespiteLateJobs(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld()

@@ -21,7 +21,8 @@ func (m *Machine) joinAsClassic(g *epochGroup, j *joinAttempt) {
 	req, id := j.req, cmp.Or(j.req.MemberID, j.newID)
 	subscription, ok := parseSubscription(j.protocols)
 	switch {
-	case !ok || req.ProtocolType != consumerProtocolType || !g.supports(j.protocols), !m.cluster.Upgrade && !m.cluster.Downgrade && g.members[id] == nil:
+	case !ok || req.ProtocolType != consumerProtocolType || !g.supports(j.protocols),
+		!m.cluster.Upgrade && !m.cluster.Downgrade && g.members[id] == nil:
 		m.refuseJoin(j.token, "", kerr.InconsistentGroupProtocol)
 		return
 	case req.MemberID == "" && req.InstanceID == nil && j.caller.Version >= memberIDRequiredFrom:
@@ -33,9 +34,12 @@ func (m *Machine) joinAsClassic(g *epochGroup, j *joinAttempt) {
 			return
 		}
 	}
-	b := &memberHeartbeat{caller: j.caller, group: g.id, member: id, instance: req.InstanceID, owned: assign.Tasks{}, classic: true, update: func(p *profile) {
-		p.setClassic(subscription, j.protocols, req.SessionTimeoutMillis, req.RebalanceTimeoutMillis)
-	}}
+	b := &memberHeartbeat{
+		caller: j.caller, group: g.id, member: id, instance: req.InstanceID,
+		owned: assign.Tasks{}, classic: true, update: func(p *profile) {
+			p.setClassic(subscription, j.protocols, req.SessionTimeoutMillis, req.RebalanceTimeoutMillis)
+		},
+	}
 	for _, t := range subscription.OwnedPartitions {
 		b.owned = m.addByName(b.owned, t.Topic, t.Partitions)
 	}
@@ -56,7 +60,8 @@ func (m *Machine) joinAsClassic(g *epochGroup, j *joinAttempt) {
 	m.out.Reply(j.token, r)
 }
 
-// supports reports whether one of the protocols is common to all classic members, so that the group can become classic again.
+// supports reports whether one of the protocols is common to all classic members, so that the group
+// can become classic again.
 func (g *epochGroup) supports(protocols []protocol) bool {
 	return slices.ContainsFunc(protocols, func(p protocol) bool { return g.classicProtocols[p.name] >= g.classicMembers })
 }
@@ -113,7 +118,8 @@ func (m *Machine) heartbeatAsClassic(g *epochGroup, req *kmsg.HeartbeatRequest) 
 	return kerr.RebalanceInProgress
 }
 
-// waitsForOthers reports whether a classic member should not join yet, because another member still has one of its partitions.
+// waitsForOthers reports whether a classic member should not join yet, because another member still
+// has one of its partitions.
 func (g *epochGroup) waitsForOthers(mb *epochMember) bool {
 	if g.isBlocked(mb) {
 		return true

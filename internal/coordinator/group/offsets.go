@@ -102,7 +102,8 @@ func (m *Machine) setOffset(position int64, p place, to *offset) {
 	m.uncommitted = append(m.uncommitted, change{position, p, s, to})
 }
 
-// removeIfEmpty removes a slot without an offset, and the topic and group entries that become empty.
+// removeIfEmpty removes a slot without an offset, and the topic and group entries that become
+// empty.
 func (m *Machine) removeIfEmpty(p place) {
 	of := m.offsets[p.group]
 	if s := of.get(p.topic, p.partition); s == nil || s.changes > 0 || s.visible != nil {

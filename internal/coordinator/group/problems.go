@@ -57,7 +57,8 @@ func (m *Machine) Problems() (found []health.Problem) {
 	return found
 }
 
-// ReportProblems reports the partitions that cannot be loaded or written, and the groups that do not fit into their records.
+// ReportProblems reports the partitions that cannot be loaded or written, and the groups that do
+// not fit into their records.
 func (s *Service) ReportProblems(report health.Report) {
 	s.runtime.ReportProblems(ident.OffsetsTopic, report)
 }

@@ -55,7 +55,9 @@ func TestClassicGroupThatDoesNotFitIsAProblemWhileItHasMembers(t *testing.T) {
 	w.ask(Caller{ClientID: "c", Version: 3}, join)
 	w.pass(6000)
 	assignment := kmsg.SyncGroupRequestGroupAssignment{MemberID: "c-1", MemberAssignment: make([]byte, 3000)}
-	w.tell(&kmsg.SyncGroupRequest{Group: "g", MemberID: "c-1", Generation: 1, GroupAssignment: []kmsg.SyncGroupRequestGroupAssignment{assignment}})
+	w.tell(&kmsg.SyncGroupRequest{
+		Group: "g", MemberID: "c-1", Generation: 1, GroupAssignment: []kmsg.SyncGroupRequestGroupAssignment{assignment},
+	})
 	problems.Want(t, w.reportProblems, "group_blocked g: without an assignment")
 	w.pass(600_000)
 	problems.Want(t, w.reportProblems)

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// TestRandomHistoriesKeepAcknowledgedOffsets runs random requests, failures and failovers against a machine. After each step it checks that
+// TestRandomHistoriesKeepAcknowledgedOffsets runs random requests, failures and failovers against a
+// machine. After each step it checks that
 //   - a machine that replays the log has the same hard state, wherever the log is cut;
 //   - the counters of a group match its members;
 //   - an acknowledged offset, or a later one, is still there.
@@ -70,7 +71,8 @@ func (h *history) group(t *rapid.T) string {
 	return rapid.SampledFrom([]string{"g", "h"}).Draw(t, "group")
 }
 
-// somebody chooses a member or an assigned id of the group, or an unknown one, sometimes with an old generation.
+// somebody chooses a member or an assigned id of the group, or an unknown one, sometimes with an
+// old generation.
 func (h *history) somebody(t *rapid.T, id string) (member string, generation int32, instance *string) {
 	var ids []string
 	if g := h.w.m.groups[id]; g != nil {
@@ -110,7 +112,8 @@ func (h *history) join(t *rapid.T) {
 			req.MemberID = ""
 		}
 	}
-	for _, name := range rapid.SampledFrom([][]string{{"range"}, {"range", "sticky"}, {"sticky", "range"}, {"sticky"}}).Draw(t, "protocols") {
+	for _, name := range rapid.SampledFrom([][]string{{"range"}, {"range", "sticky"}, {"sticky", "range"}, {"sticky"}}).Draw(t,
+		"protocols") {
 		p := kmsg.NewJoinGroupRequestProtocol()
 		p.Name, p.Metadata = name, subscription(rapid.SampledFrom([]string{"t", "u", "t+u"}).Draw(t, "topics"))
 		req.Protocols = append(req.Protocols, p)
@@ -195,7 +198,8 @@ func (h *history) transaction(t *rapid.T) {
 		h.w.mark(coordinator.Marker{ProducerID: producer, Commit: rapid.Bool().Draw(t, "commit")})
 	default:
 		h.at++
-		r := offsetRecord(h.group(t), "t", rapid.Int32Range(0, 2).Draw(t, "partition"), &offset{at: h.at, leaderEpoch: -1, committedMs: h.w.now, expiresMs: -1})
+		r := offsetRecord(h.group(t), "t", rapid.Int32Range(0, 2).Draw(t, "partition"),
+			&offset{at: h.at, leaderEpoch: -1, committedMs: h.w.now, expiresMs: -1})
 		r.ProducerID = producer
 		h.w.apply(r)
 	}
@@ -284,7 +288,8 @@ func (h *history) check() {
 // position returns the position of an offset in the log.
 func (h *history) position(p place, at int64) int64 {
 	for i := range h.w.log {
-		if e, err := decode(h.w.log[i].Key, h.w.log[i].Value); err == nil && e.offset != nil && (place{e.group, e.topic, e.partition}) == p && e.offset.at == at {
+		if e, err := decode(h.w.log[i].Key, h.w.log[i].Value); err == nil && e.offset != nil &&
+			(place{e.group, e.topic, e.partition}) == p && e.offset.at == at {
 			return int64(i + 1)
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"gregor/internal/base/javahash"
 )
 
-// consumerProtocolType is the protocol type of consumers. Other users of the group protocol, such as Connect, have
-// their own.
+// consumerProtocolType is the protocol type of consumers. Other users of the group protocol, such
+// as Connect, have their own.
 const consumerProtocolType = "consumer"
 
 // selectProtocol chooses the assignment protocol. Each member votes for its first protocol that all
@@ -44,9 +44,9 @@ func (l *live) selectProtocol() string {
 	return best
 }
 
-// subscribedTopics returns the topics that any member subscribes to under the chosen protocol. It returns nil if that
-// is unknown: with another protocol type, or if the metadata does not parse. Newer versions of the metadata start
-// like version 0.
+// subscribedTopics returns the topics that any member subscribes to under the chosen protocol. It
+// returns nil if that is unknown: with another protocol type, or if the metadata does not parse.
+// Newer versions of the metadata start like version 0.
 func (l *live) subscribedTopics() map[string]struct{} {
 	if !l.usesConsumerProtocol() {
 		return nil
@@ -63,8 +63,8 @@ func (l *live) subscribedTopics() map[string]struct{} {
 	return topics
 }
 
-// readSubscription adds the topics of a ConsumerProtocolSubscription. It reads the fields of version 0: version
-// int16, topics [string].
+// readSubscription adds the topics of a ConsumerProtocolSubscription. It reads the fields of
+// version 0: version int16, topics [string].
 func readSubscription(b []byte, into map[string]struct{}) bool {
 	if len(b) < 6 {
 		return false
@@ -82,7 +82,8 @@ func readSubscription(b []byte, into map[string]struct{}) bool {
 		if size > len(b)-2 || size > 1<<15-1 {
 			return false
 		}
-		if _, known := into[string(b[2:2+size])]; !known { // look up first, because only an insertion allocates the string
+		// look up first, because only an insertion allocates the string
+		if _, known := into[string(b[2:2+size])]; !known {
 			into[string(b[2:2+size])] = struct{}{}
 		}
 		b = b[2+size:]

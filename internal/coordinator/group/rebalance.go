@@ -6,10 +6,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A rebalance has two phases. In the join phase (PreparingRebalance), JoinGroup requests wait for the other members,
-// at most for the longest rebalance timeout. Then a new generation starts and all requests are answered. In the sync
-// phase (CompletingRebalance), SyncGroup requests wait for the leader's, which has the assignment. When the
-// assignment is in the log, the group is Stable.
+// A rebalance has two phases. In the join phase (PreparingRebalance), JoinGroup requests wait for
+// the other members, at most for the longest rebalance timeout. Then a new generation starts and
+// all requests are answered. In the sync phase (CompletingRebalance), SyncGroup requests wait for
+// the leader's, which has the assignment. When the assignment is in the log, the group is Stable.
 
 // rebalanceOrComplete starts a rebalance if the group's state allows it. If the group is already in
 // the join phase, it instead ends that phase once all members have joined.
@@ -43,10 +43,10 @@ func (m *Machine) prepareRebalance(g *group, reason string) {
 	}
 }
 
-// minInitialDelayMs is the minimum time that a new group waits after the last member has joined, even without an initial
-// rebalance delay. Clients that start together join a few moments apart. A member that joins after the first
-// rebalance makes the others wait until their next heartbeat: 3 s with default settings. Apache Kafka does not wait
-// if the delay is 0.
+// minInitialDelayMs is the minimum time that a new group waits after the last member has joined,
+// even without an initial rebalance delay. Clients that start together join a few moments apart. A
+// member that joins after the first rebalance makes the others wait until their next heartbeat: 3 s
+// with default settings. Apache Kafka does not wait if the delay is 0.
 const minInitialDelayMs = 2
 
 func (m *Machine) initialDelayMs() int64 {
@@ -72,8 +72,8 @@ func (m *Machine) scheduleJoinTimeout(g *group) {
 	m.timers.schedule(&g.live.joinTimer, m.now+g.live.rebalanceTimeoutMs(), func() { m.completeJoin(g) })
 }
 
-// completeIfRebalanced ends the join phase if all members have joined. A new group always waits for its initial
-// delay.
+// completeIfRebalanced ends the join phase if all members have joined. A new group always waits for
+// its initial delay.
 func (m *Machine) completeIfRebalanced(g *group) {
 	if g.live.previous != Empty {
 		m.completeIfAllJoined(g)
@@ -146,8 +146,8 @@ func (m *Machine) removeAbsent(l *live, isAbsent func(*member) bool) (ids []stri
 	return ids
 }
 
-// scheduleSyncTimeout removes members that have joined but do not ask for their assignment within the rebalance
-// timeout. Otherwise nobody would read their partitions.
+// scheduleSyncTimeout removes members that have joined but do not ask for their assignment within
+// the rebalance timeout. Otherwise nobody would read their partitions.
 func (m *Machine) scheduleSyncTimeout(g *group) {
 	l := g.live
 	m.timers.schedule(&l.syncTimer, m.now+l.rebalanceTimeoutMs(), func() {

@@ -36,7 +36,8 @@ const (
 // ErrBadRecord is returned for an invalid record of a known type.
 var ErrBadRecord = errors.New("group: malformed record")
 
-// entry is a decoded record of __consumer_offsets. It does not share memory with the encoded record.
+// entry is a decoded record of __consumer_offsets. It does not share memory with the encoded
+// record.
 type entry struct {
 	keyType int16
 	group   string

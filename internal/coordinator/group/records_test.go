@@ -152,7 +152,8 @@ func TestRefusesBadRecords(t *testing.T) {
 	}
 }
 
-// FuzzDecode: no record causes a panic, and a decoded record is the same after encoding and decoding it again.
+// FuzzDecode: no record causes a panic, and a decoded record is the same after encoding and
+// decoding it again.
 func FuzzDecode(f *testing.F) {
 	for _, c := range fromKafka {
 		f.Add(unhex(f, c.key), unhex(f, c.value))

@@ -24,7 +24,8 @@ func firstHeartbeatOf(kind Kind) kmsg.Request {
 	return heartbeatOf(kind, "g", "new", joinEpoch, []string{"t"}, assign.Tasks{})
 }
 
-// groupsToRefuseIn returns ways to make the group g: of each type, with and without a member, and with and without offsets.
+// groupsToRefuseIn returns ways to make the group g: of each type, with and without a member, and
+// with and without offsets.
 func groupsToRefuseIn() map[string]func(*world) {
 	all := map[string]func(*world){"none": func(*world) {}}
 	all["classic"] = func(w *world) {
@@ -47,9 +48,11 @@ func groupsToRefuseIn() map[string]func(*world) {
 	for _, name := range []string{"none", "empty classic", "empty consumer", "empty streams"} {
 		all[name+" with an offset"] = func(w *world) {
 			all[name](w)
-			w.ask(Caller{Version: 9}, &kmsg.OffsetCommitRequest{Group: "g", Generation: -1, RetentionTimeMillis: -1, Topics: []kmsg.OffsetCommitRequestTopic{{
-				Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 42}},
-			}}})
+			w.ask(Caller{Version: 9}, &kmsg.OffsetCommitRequest{
+				Group: "g", Generation: -1, RetentionTimeMillis: -1, Topics: []kmsg.OffsetCommitRequestTopic{{
+					Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 42}},
+				}},
+			})
 		}
 	}
 	return all
@@ -67,7 +70,8 @@ func doubtfulRequests(tooLong []string) map[string]kmsg.Request {
 	noProtocol.Protocols = nil
 	manyPartitions := &kmsg.AlterShareGroupOffsetsRequest{GroupID: "g", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: "wide"}}}
 	for p := range int32(1000) {
-		manyPartitions.Topics[0].Partitions = append(manyPartitions.Topics[0].Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: p})
+		manyPartitions.Topics[0].Partitions = append(manyPartitions.Topics[0].Partitions,
+			kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: p})
 	}
 	all := map[string]kmsg.Request{
 		"topology with a pattern":   streams(func(s *subtopology) { s.SourceTopicRegex = []string{"t.*"} }),
@@ -85,7 +89,8 @@ func doubtfulRequests(tooLong []string) map[string]kmsg.Request {
 		all[fmt.Sprint("first ", kind, " heartbeat")] = firstHeartbeatOf(kind)
 		all[fmt.Sprint("large ", kind, " heartbeat")] = heartbeatOf(kind, "g", "new", joinEpoch, tooLong, assign.Tasks{})
 		for _, epoch := range []int32{leaveEpoch, 99} {
-			all[fmt.Sprint("stranger's ", kind, " heartbeat in epoch ", epoch)] = heartbeatOf(kind, "g", "new", epoch, []string{"t"}, assign.Tasks{})
+			all[fmt.Sprint("stranger's ", kind, " heartbeat in epoch ", epoch)] = heartbeatOf(kind,
+				"g", "new", epoch, []string{"t"}, assign.Tasks{})
 		}
 		all[fmt.Sprint("fenced ", kind, " heartbeat")] = heartbeatOf(kind, "g", "old", 99, []string{"t"}, assign.Tasks{})
 	}
@@ -121,7 +126,8 @@ func TestRefusedRequestChangesNothing(t *testing.T) {
 			}
 			refusals[request]++
 			if len(w.log) != records || hardState(w.m) != state || len(w.m.timers) != timers {
-				t.Errorf("group %q, %s: refused with %v, but the state has changed:\n%.600s", group, request, kerr.ErrorForCode(int16(code)), w.take())
+				t.Errorf("group %q, %s: refused with %v, but the state has changed:\n%.600s",
+					group, request, kerr.ErrorForCode(int16(code)), w.take())
 			}
 		}
 	}

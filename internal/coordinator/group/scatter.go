@@ -117,8 +117,9 @@ func (s *Service) DeleteGroups(c Caller, req *kmsg.DeleteGroupsRequest, done fun
 	})
 }
 
-// ListGroups lists the groups of the partitions that this broker leads. If one partition is still loading, the whole
-// request fails, so that nobody gets an incomplete list. Partitions that this broker has just lost are left out.
+// ListGroups lists the groups of the partitions that this broker leads. If one partition is still
+// loading, the whole request fails, so that nobody gets an incomplete list. Partitions that this
+// broker has just lost are left out.
 func (s *Service) ListGroups(c Caller, req *kmsg.ListGroupsRequest, done func(*kmsg.ListGroupsResponse)) {
 	r := kmsg.NewPtrListGroupsResponse()
 	s.runtime.Broadcast(s.runtime.Partitions(), Event{Caller: c, Request: req}, func(reply kmsg.Response, err error) {

@@ -14,8 +14,9 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// TestScenarios runs the scenarios in testdata/scenarios. Each command is followed by the records that it writes, the replies
-// (with the number of the request), and the resulting state of the group. -rewrite updates them.
+// TestScenarios runs the scenarios in testdata/scenarios. Each command is followed by the records
+// that it writes, the replies (with the number of the request), and the resulting state of the
+// group. -rewrite updates them.
 func TestScenarios(t *testing.T) {
 	datadriven.Walk(t, "testdata/scenarios", func(t *testing.T, path string) {
 		s := &scenario{world: newWorld()}
@@ -108,7 +109,8 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 		w.ask(c, joinRequest(a, group))
 	case "sync":
 		req := kmsg.NewPtrSyncGroupRequest()
-		req.Group, req.MemberID, req.Generation, req.InstanceID = group, a.text("member", ""), int32(a.number("gen", 1)), a.optional("instance")
+		req.Group, req.MemberID, req.Generation, req.InstanceID =
+			group, a.text("member", ""), int32(a.number("gen", 1)), a.optional("instance")
 		req.ProtocolType, req.Protocol = a.optional("type"), a.optional("protocol")
 		for _, pair := range a.list("assign") {
 			id, what, _ := strings.Cut(pair, ":")
@@ -119,7 +121,8 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 		w.ask(c, req)
 	case "heartbeat":
 		req := kmsg.NewPtrHeartbeatRequest()
-		req.Group, req.MemberID, req.Generation, req.InstanceID = group, a.text("member", ""), int32(a.number("gen", 1)), a.optional("instance")
+		req.Group, req.MemberID, req.Generation, req.InstanceID =
+			group, a.text("member", ""), int32(a.number("gen", 1)), a.optional("instance")
 		w.ask(c, req)
 	case "leave":
 		req := kmsg.NewPtrLeaveGroupRequest()
@@ -136,7 +139,8 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 		w.ask(c, req)
 	case "commit":
 		req := kmsg.NewPtrOffsetCommitRequest()
-		req.Group, req.MemberID, req.Generation, req.InstanceID = group, a.text("member", ""), int32(a.number("gen", -1)), a.optional("instance")
+		req.Group, req.MemberID, req.Generation, req.InstanceID =
+			group, a.text("member", ""), int32(a.number("gen", -1)), a.optional("instance")
 		req.RetentionTimeMillis = int64(a.number("retention", -1))
 		for _, o := range a.list("offsets") {
 			addOffset(req, o, int32(a.number("epoch", -1)), a.optional("metadata"))
@@ -152,7 +156,8 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 		}
 	case "txn-offset-commit":
 		req := kmsg.NewPtrTxnOffsetCommitRequest()
-		req.Group, req.MemberID, req.Generation, req.InstanceID = group, a.text("member", ""), int32(a.number("gen", -1)), a.optional("instance")
+		req.Group, req.MemberID, req.Generation, req.InstanceID =
+			group, a.text("member", ""), int32(a.number("gen", -1)), a.optional("instance")
 		req.ProducerID, req.ProducerEpoch = int64(a.number("producer", 1)), 0
 		for _, o := range a.list("offsets") {
 			topic, p, at := splitOffset(o)
@@ -181,7 +186,9 @@ func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
 		req.Group = group
 		for _, tp := range a.list("of") {
 			topic, p, _ := splitOffset(tp)
-			req.Topics = append(req.Topics, kmsg.OffsetDeleteRequestTopic{Topic: topic, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: p}}})
+			req.Topics = append(req.Topics, kmsg.OffsetDeleteRequestTopic{
+				Topic: topic, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: p}},
+			})
 		}
 		w.ask(c, req)
 	case "describe":
@@ -283,7 +290,8 @@ func addOffset(req *kmsg.OffsetCommitRequest, o string, epoch int32, metadata *s
 	req.Topics[i].Partitions = append(req.Topics[i].Partitions, rp)
 }
 
-// given creates an initial state: group g with members c-1 (the leader) and c-2, both subscribed to t.
+// given creates an initial state: group g with members c-1 (the leader) and c-2, both subscribed to
+// t.
 func (s *scenario) given(t *testing.T, state string, static bool) {
 	w := s.world
 	join := func(id string, n int) {

@@ -67,10 +67,10 @@ type Options struct {
 	Logger    *slog.Logger // if nil, nothing is logged
 }
 
-// Service coordinates the groups in the partitions that this broker leads. All methods can be called from any
-// goroutine. Only Close blocks. The caller must not change byte slices of a request until it is answered; strings may
-// be kept longer. done is called exactly once, in any goroutine, possibly before the method returns, and must not
-// block.
+// Service coordinates the groups in the partitions that this broker leads. All methods can be
+// called from any goroutine. Only Close blocks. The caller must not change byte slices of a request
+// until it is answered; strings may be kept longer. done is called exactly once, in any goroutine,
+// possibly before the method returns, and must not block.
 type Service struct {
 	config     func() Config
 	partitions atomic.Int32
@@ -102,8 +102,8 @@ func NewService(o Options) *Service {
 // Close drops all partitions. Pending requests get NOT_COORDINATOR. It waits for all goroutines.
 func (s *Service) Close() { s.runtime.Close() }
 
-// Elected must be called when this broker becomes leader of a partition of __consumer_offsets. The partition is
-// loaded in the background.
+// Elected must be called when this broker becomes leader of a partition of __consumer_offsets. The
+// partition is loaded in the background.
 func (s *Service) Elected(partition, epoch int32, log coordinator.Log) {
 	s.runtime.Elected(partition, epoch, log)
 }
@@ -111,7 +111,8 @@ func (s *Service) Elected(partition, epoch int32, log coordinator.Log) {
 // Resigned must be called when this broker is no longer the leader of a partition.
 func (s *Service) Resigned(partition, epoch int32) { s.runtime.Resigned(partition, epoch) }
 
-// SetPartitions sets the number of partitions of __consumer_offsets, or 0 if the topic does not exist.
+// SetPartitions sets the number of partitions of __consumer_offsets, or 0 if the topic does not
+// exist.
 func (s *Service) SetPartitions(n int32) { s.partitions.Store(n) }
 
 // PartitionFor returns the partition of __consumer_offsets that stores a group.

@@ -187,7 +187,8 @@ func TestServiceReportsFailedAppends(t *testing.T) {
 	})
 }
 
-// TestServiceEndsWaitingRequests: a member that waits for others gets an error when this broker loses the partition.
+// TestServiceEndsWaitingRequests: a member that waits for others gets an error when this broker
+// loses the partition.
 func TestServiceEndsWaitingRequests(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})
@@ -207,7 +208,8 @@ func TestServiceEndsWaitingRequests(t *testing.T) {
 	})
 }
 
-// TestServiceAnswersRepeatedItemsOnce names the same items repeatedly. A short request must not cause a huge answer.
+// TestServiceAnswersRepeatedItemsOnce names the same items repeatedly. A short request must not
+// cause a huge answer.
 func TestServiceAnswersRepeatedItemsOnce(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})
@@ -224,7 +226,8 @@ func TestServiceAnswersRepeatedItemsOnce(t *testing.T) {
 		}
 		describe := kmsg.NewPtrDescribeGroupsRequest()
 		describe.Groups = []string{commit.Group, "other", commit.Group}
-		if got := answer(t, s.DescribeGroups, 5, describe).Groups; len(got) != 2 || got[0].Group != commit.Group || got[1].Group != "other" {
+		if got := answer(t, s.DescribeGroups, 5, describe).Groups; len(got) != 2 ||
+			got[0].Group != commit.Group || got[1].Group != "other" {
 			t.Errorf("describe: %+v", got)
 		}
 		all, named := kmsg.NewOffsetFetchRequestGroup(), kmsg.NewOffsetFetchRequestGroup()
@@ -250,8 +253,8 @@ func TestServiceAnswersRepeatedItemsOnce(t *testing.T) {
 	})
 }
 
-// TestServiceRefusesOversizedJoins joins with a name that leaves no room for a member id, and with so many protocols that the
-// shard would be blocked for minutes if the cost were not linear.
+// TestServiceRefusesOversizedJoins joins with a name that leaves no room for a member id, and with
+// so many protocols that the shard would be blocked for minutes if the cost were not linear.
 func TestServiceRefusesOversizedJoins(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})

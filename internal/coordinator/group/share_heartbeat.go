@@ -14,11 +14,14 @@ const MaxShareMemberID = 36
 // shareHeartbeat handles ShareGroupHeartbeat. Partitions have no exclusive owner, so a member gets
 // its target assignment at once, without waiting for revocations.
 func (m *Machine) shareHeartbeat(c Caller, req *kmsg.ShareGroupHeartbeatRequest, r *kmsg.ShareGroupHeartbeatResponse, work *Work) *failure {
-	b := &memberHeartbeat{kind: Share, caller: c, group: req.GroupID, member: req.MemberID, epoch: req.MemberEpoch, rack: req.RackID, update: func(p *profile) {
-		if req.SubscribedTopicNames != nil {
-			p.topics = sortedSet(req.SubscribedTopicNames)
-		}
-	}}
+	b := &memberHeartbeat{
+		kind: Share, caller: c, group: req.GroupID, member: req.MemberID,
+		epoch: req.MemberEpoch, rack: req.RackID, update: func(p *profile) {
+			if req.SubscribedTopicNames != nil {
+				p.topics = sortedSet(req.SubscribedTopicNames)
+			}
+		},
+	}
 	if b.member == "" || len(b.member) > MaxShareMemberID {
 		return &failure{err: kerr.InvalidRequest}
 	}
@@ -50,7 +53,8 @@ func (m *Machine) shareHeartbeat(c Caller, req *kmsg.ShareGroupHeartbeatRequest,
 	if moved || req.SubscribedTopicNames != nil {
 		r.Assignment = &kmsg.ShareGroupHeartbeatResponseAssignment{}
 		for set, partitions := range mb.assigned.Sets(assign.Active) {
-			r.Assignment.TopicPartitions = append(r.Assignment.TopicPartitions, kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition{TopicID: topicID(set), Partitions: partitions})
+			r.Assignment.TopicPartitions = append(r.Assignment.TopicPartitions,
+				kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition{TopicID: topicID(set), Partitions: partitions})
 		}
 	}
 	return nil

@@ -54,7 +54,9 @@ func (m *Machine) alterShareOffsets(req *kmsg.AlterShareGroupOffsetsRequest, r *
 
 // acceptStarts validates the new start offsets of one topic, adds the valid offsets to starts, and
 // returns the topic's part of the response.
-func (m *Machine) acceptStarts(g *epochGroup, l stateLedger, t kmsg.AlterShareGroupOffsetsRequestTopic, starts map[records.UUID]map[int32]int64) kmsg.AlterShareGroupOffsetsResponseTopic {
+func (m *Machine) acceptStarts(
+	g *epochGroup, l stateLedger, t kmsg.AlterShareGroupOffsetsRequestTopic, starts map[records.UUID]map[int32]int64,
+) kmsg.AlterShareGroupOffsetsResponseTopic {
 	rt := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: t.Topic}
 	if topic := m.cluster.Topics.Topic(t.Topic); topic != nil {
 		rt.TopicID = topic.ID
@@ -102,7 +104,9 @@ func (m *Machine) planReset(g *epochGroup, l stateLedger, starts map[records.UUI
 }
 
 // deleteShareOffsets deletes the state of topics in an empty share group.
-func (m *Machine) deleteShareOffsets(req *kmsg.DeleteShareGroupOffsetsRequest, r *kmsg.DeleteShareGroupOffsetsResponse, work *Work) *failure {
+func (m *Machine) deleteShareOffsets(
+	req *kmsg.DeleteShareGroupOffsetsRequest, r *kmsg.DeleteShareGroupOffsetsResponse, work *Work,
+) *failure {
 	g, f := m.find(req.GroupID, Share)
 	switch {
 	case f != nil:

@@ -109,7 +109,8 @@ func resetOf(partitionsAndOffsets ...int) *kmsg.AlterShareGroupOffsetsRequest {
 	return &kmsg.AlterShareGroupOffsetsRequest{GroupID: "g", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{topic}}
 }
 
-// From each ledger that Apache Kafka can leave, a member gets all partitions, and no state in use is deleted or initialized again.
+// From each ledger that Apache Kafka can leave, a member gets all partitions, and no state in use
+// is deleted or initialized again.
 func TestShareGroupContinuesFromEveryLedgerOfKafka(t *testing.T) {
 	of := func(topic string, partitions ...int32) []records.NamedPartitions {
 		return []records.NamedPartitions{{TopicID: idOf(topic), Name: "<UNKNOWN>", Partitions: partitions}}
@@ -145,7 +146,8 @@ func TestShareGroupContinuesFromEveryLedgerOfKafka(t *testing.T) {
 	}
 }
 
-// Whatever happens between the growth of a topic and the next heartbeat, the new partitions start at offset 0 and are assigned.
+// Whatever happens between the growth of a topic and the next heartbeat, the new partitions start
+// at offset 0 and are assigned.
 func TestNewPartitionsGetState(t *testing.T) {
 	for name, between := range map[string]func(*world){
 		"nothing":  func(*world) {},
@@ -174,7 +176,8 @@ func TestNewPartitionsGetState(t *testing.T) {
 	}
 }
 
-// A first subscription starts where share.auto.offset.reset says, also after a partial failure, a failover and growth.
+// A first subscription starts where share.auto.offset.reset says, also after a partial failure, a
+// failover and growth.
 func TestNewTopicStaysNewUntilAllPartitionsHaveState(t *testing.T) {
 	w := newWorld()
 	work := wantWork(t, w.shareBeat("a"), "initialize t/0 t/1")
@@ -300,7 +303,8 @@ func TestCheckOfADeletedGroupIsIgnored(t *testing.T) {
 	wantWork(t, w.shareBeat("a"), "check t/0 t/1")
 }
 
-// If the group forgot the topic, its next subscription would go on from the position that was not deleted.
+// If the group forgot the topic, its next subscription would go on from the position that was not
+// deleted.
 func TestDeletionThatFailsInPartIsRepeated(t *testing.T) {
 	w := sharingWorld(2, "a")
 	w.shareLeave("a")

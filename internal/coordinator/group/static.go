@@ -4,8 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// replaceStatic replaces a static member by a new process with the same instance id (KIP-345). In a stable group, if
-// the choice of protocol does not change, the other members do not notice.
+// replaceStatic replaces a static member by a new process with the same instance id (KIP-345). In a
+// stable group, if the choice of protocol does not change, the other members do not notice.
 func (m *Machine) replaceStatic(g *group, j *joinAttempt, old *member, id string) {
 	l := g.live
 	formerLeader := l.leader

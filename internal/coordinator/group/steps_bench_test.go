@@ -58,7 +58,8 @@ func (l *timedLoop) finish() {
 	}
 }
 
-// BenchmarkLongestDecision measures how long work of the size n keeps other groups of the same partition waiting.
+// BenchmarkLongestDecision measures how long work of the size n keeps other groups of the same
+// partition waiting.
 func BenchmarkLongestDecision(b *testing.B) {
 	groups := func(s *stepper, n int) (ids []string) {
 		for i := range n {
@@ -86,7 +87,9 @@ func BenchmarkLongestDecision(b *testing.B) {
 		}},
 		{"groups are listed", groups, func(l *timedLoop, _ []string) { l.decide(Event{Request: &kmsg.ListGroupsRequest{}}) }},
 		{"groups are fetched", groups, func(l *timedLoop, ids []string) { l.decide(Event{Request: fetchOfAll(ids...)}) }},
-		{"groups are deleted", groups, func(l *timedLoop, ids []string) { l.decide(Event{Request: &kmsg.DeleteGroupsRequest{Groups: ids}}) }},
+		{"groups are deleted", groups, func(l *timedLoop, ids []string) {
+			l.decide(Event{Request: &kmsg.DeleteGroupsRequest{Groups: ids}})
+		}},
 		{"groups lose their topic", groups, func(l *timedLoop, _ []string) { l.decide(Event{DeletedTopics: []string{"t"}}) }},
 		{"groups expire", groups, func(l *timedLoop, _ []string) { l.nowMs += DefaultConfig().OffsetsRetentionMs }},
 	} {

@@ -29,7 +29,8 @@ func worldOfManyGroups() (w *world, ids []string) {
 	return w, ids
 }
 
-// runSteps runs the timers that are due. It returns their number, and the most records that one has written.
+// runSteps runs the timers that are due. It returns their number, and the most records that one has
+// written.
 func (w *world) runSteps() (steps, mostRecords int) {
 	for {
 		if at, _ := w.m.Deadline(); at > w.time().MonotonicMs {

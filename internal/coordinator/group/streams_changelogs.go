@@ -75,7 +75,8 @@ func (c *Measurement) lag(t assign.Task, offset int64) (lag int64, known bool) {
 		return 0, false
 	}
 	size := c.sizes[t.Set][t.Partition]
-	if size.unknown || size.end == 0 && offset > 0 { // an offset in an empty changelog means that the measurement is stale
+	// An offset in an empty changelog means that the measurement is stale.
+	if size.unknown || size.end == 0 && offset > 0 {
 		return 0, false
 	}
 	return min(size.records, size.end-offset), true

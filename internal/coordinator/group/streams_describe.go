@@ -38,7 +38,8 @@ func (m *Machine) describeStreams(id string, withDescription bool) kmsg.StreamsG
 	if withDescription {
 		r.TopologyDescriptionStatus = descriptionNotStored
 		if d := g.soft.description; d != nil {
-			r.TopologyDescriptionStatus, r.TopologyDescription = descriptionAvailable, (*kmsg.StreamsGroupDescribeResponseGroupTopologyDescription)(d)
+			r.TopologyDescriptionStatus, r.TopologyDescription =
+				descriptionAvailable, (*kmsg.StreamsGroupDescribeResponseGroupTopologyDescription)(d)
 		}
 	}
 	return r
@@ -47,7 +48,8 @@ func (m *Machine) describeStreams(id string, withDescription bool) kmsg.StreamsG
 func (g *epochGroup) describeThread(mb *epochMember) kmsg.StreamsGroupDescribeResponseGroupMember {
 	r := kmsg.StreamsGroupDescribeResponseGroupMember{
 		MemberID: mb.id, MemberEpoch: mb.epoch, InstanceID: mb.instance, RackID: mb.rack, ClientID: mb.clientID, ClientHost: mb.clientHost,
-		TopologyEpoch: mb.topologyEpoch, ProcessID: mb.process, Assignment: streamsAssignment(mb.assigned), TargetAssignment: streamsAssignment(g.target[mb.id]),
+		TopologyEpoch: mb.topologyEpoch, ProcessID: mb.process,
+		Assignment: streamsAssignment(mb.assigned), TargetAssignment: streamsAssignment(g.target[mb.id]),
 	}
 	if mb.endpoint != nil {
 		r.UserEndpoint = &kmsg.StreamsGroupDescribeResponseGroupMemberUserEndpoint{Host: mb.endpoint.Host, Port: mb.endpoint.Port}
@@ -72,14 +74,17 @@ func describeTopology(t *records.StreamsTopology, plan *topology.Plan) *kmsg.Str
 		if isReady(plan) {
 			t.Partitions = plan.Partitions[t.Name]
 		}
-		configs := convert(t.Configs, func(c records.KeyValue) kmsg.TopicInfoConfig { return kmsg.TopicInfoConfig{Key: c.Key, Value: c.Value} })
+		configs := convert(t.Configs, func(c records.KeyValue) kmsg.TopicInfoConfig {
+			return kmsg.TopicInfoConfig{Key: c.Key, Value: c.Value}
+		})
 		return kmsg.TopicInfo{Topic: t.Name, NumPartitions: t.Partitions, ReplicationFactor: t.ReplicationFactor, Configs: configs}
 	}
 	r := &kmsg.StreamsGroupDescribeResponseGroupTopology{Epoch: t.Epoch}
 	r.Subtopologies = convert(t.Subtopologies, func(s records.Subtopology) kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology {
 		return kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology{
-			SubtopologyID: s.ID, SourceTopics: slices.Sorted(slices.Values(s.Sources)), RepartitionSinkTopics: slices.Sorted(slices.Values(s.RepartitionSinks)),
-			StateChangelogTopics: convert(s.Changelogs, info), RepartitionSourceTopics: convert(s.RepartitionSources, info),
+			SubtopologyID: s.ID, SourceTopics: slices.Sorted(slices.Values(s.Sources)),
+			RepartitionSinkTopics: slices.Sorted(slices.Values(s.RepartitionSinks)),
+			StateChangelogTopics:  convert(s.Changelogs, info), RepartitionSourceTopics: convert(s.RepartitionSources, info),
 		}
 	})
 	return r

@@ -41,7 +41,8 @@ func (m *Machine) storeDescription(req *kmsg.StreamsGroupTopologyDescriptionUpda
 	case f != nil || g.topology == nil:
 		return f
 	case req.TopologyEpoch != g.topology.Epoch:
-		return fail(kerr.InvalidRequest, "Topology epoch %d does not match the group's current topology epoch %d.", req.TopologyEpoch, g.topology.Epoch)
+		return fail(kerr.InvalidRequest, "Topology epoch %d does not match the group's current topology epoch %d.",
+			req.TopologyEpoch, g.topology.Epoch)
 	case len(req.AppendTo(nil)) > m.maxRecordBytes():
 		return tooLarge("topology description")
 	}

@@ -73,7 +73,8 @@ func (m *Machine) endpointOf(g *epochGroup, mb *epochMember) endpointEntry {
 	}
 	for _, role := range []assign.Role{assign.Standby, assign.Warmup} {
 		for _, t := range m.inputPartitions(g, mb.assigned, role) {
-			entry.StandbyPartitions = append(entry.StandbyPartitions, kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpointStandbyPartition(t))
+			entry.StandbyPartitions = append(entry.StandbyPartitions,
+				kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpointStandbyPartition(t))
 		}
 	}
 	return entry

@@ -14,7 +14,9 @@ import (
 )
 
 // streamsHeartbeat handles StreamsGroupHeartbeat.
-func (m *Machine) streamsHeartbeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequest, r *kmsg.StreamsGroupHeartbeatResponse, work *Work) *failure {
+func (m *Machine) streamsHeartbeat(
+	c Caller, req *kmsg.StreamsGroupHeartbeatRequest, r *kmsg.StreamsGroupHeartbeatResponse, work *Work,
+) *failure {
 	if f := checkStreamsLimits(req); f != nil {
 		return f
 	}
@@ -77,7 +79,9 @@ func (m *Machine) streamsHeartbeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequ
 }
 
 // answerStreams fills in the heartbeat response, except for the assigned tasks.
-func (m *Machine) answerStreams(g *epochGroup, mb *epochMember, c Caller, req *kmsg.StreamsGroupHeartbeatRequest, r *kmsg.StreamsGroupHeartbeatResponse) {
+func (m *Machine) answerStreams(
+	g *epochGroup, mb *epochMember, c Caller, req *kmsg.StreamsGroupHeartbeatRequest, r *kmsg.StreamsGroupHeartbeatResponse,
+) {
 	r.MemberID = mb.id
 	r.MemberEpoch = mb.epoch
 	r.HeartbeatIntervalMillis = m.nextHeartbeat(g, mb)
@@ -93,7 +97,15 @@ func (m *Machine) answerStreams(g *epochGroup, mb *epochMember, c Caller, req *k
 }
 
 func parseStreamsHeartbeat(c Caller, req *kmsg.StreamsGroupHeartbeatRequest) *memberHeartbeat {
-	b := &memberHeartbeat{kind: Streams, caller: c, group: req.Group, member: req.MemberID, epoch: req.MemberEpoch, instance: req.InstanceID, rack: req.RackID}
+	b := &memberHeartbeat{
+		kind:     Streams,
+		caller:   c,
+		group:    req.Group,
+		member:   req.MemberID,
+		epoch:    req.MemberEpoch,
+		instance: req.InstanceID,
+		rack:     req.RackID,
+	}
 	if req.ActiveTasks != nil {
 		b.owned = assign.Tasks{}
 		for role, list := range [][]kmsg.TaskIDs{req.ActiveTasks, req.StandbyTasks, req.WarmupTasks} {
@@ -195,7 +207,8 @@ func (m *Machine) statuses(g *epochGroup, mb *epochMember, c Caller) (all []kmsg
 		all = append(all, kmsg.StreamsGroupHeartbeatResponseStatus{StatusCode: code, StatusDetail: *fail(nil, format, args...).text})
 	}
 	if mb.topologyEpoch < g.topology.Epoch {
-		add(topology.StaleTopology, "The member's topology epoch %d is behind the group's topology epoch %d.", mb.topologyEpoch, g.topology.Epoch)
+		add(topology.StaleTopology, "The member's topology epoch %d is behind the group's topology epoch %d.",
+			mb.topologyEpoch, g.topology.Epoch)
 	}
 	if m.now < g.soft.delayUntilMs {
 		add(topology.AssignmentDelayed, "Assignment delayed due to the configured initial rebalance delay.")
@@ -208,7 +221,8 @@ func (m *Machine) statuses(g *epochGroup, mb *epochMember, c Caller) (all []kmsg
 		add(p.Code, "%s", p.Detail)
 	}
 	if g.soft.shutdownBy != "" {
-		add(topology.Shutdown, "Streams group member %s encountered a fatal error and requested a shutdown for the entire application.", g.soft.shutdownBy)
+		add(topology.Shutdown, "Streams group member %s encountered a fatal error and requested a shutdown for the entire application.",
+			g.soft.shutdownBy)
 	}
 	var missing []string
 	for _, key := range m.cluster.settings(g.id).RackTags {
@@ -217,7 +231,9 @@ func (m *Machine) statuses(g *epochGroup, mb *epochMember, c Caller) (all []kmsg
 		}
 	}
 	if len(missing) > 0 && c.Version >= 1 {
-		add(topology.MissingClientTags, "Missing required client tags for rack-aware standby assignment: [%s]. Configure them via 'client.tag.<tagKey>' in your Streams config.", strings.Join(missing, ", "))
+		add(topology.MissingClientTags,
+			"Missing required client tags for rack-aware standby assignment: [%s]. Configure them via 'client.tag.<tagKey>' in your Streams config.",
+			strings.Join(missing, ", "))
 	}
 	return all
 }

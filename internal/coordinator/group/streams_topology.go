@@ -32,7 +32,8 @@ func (m *Machine) acceptTopology(g *epochGroup, sent *kmsg.StreamsGroupHeartbeat
 		}
 		for _, c := range s.Changelogs {
 			if c.Partitions != 0 {
-				return nil, fail(kerr.StreamsInvalidTopology, "Changelog topic %s must have an undefined partition count, but it is set to %d.", c.Name, c.Partitions)
+				return nil, fail(kerr.StreamsInvalidTopology,
+					"Changelog topic %s must have an undefined partition count, but it is set to %d.", c.Name, c.Partitions)
 			}
 		}
 	}
@@ -53,7 +54,9 @@ func (m *Machine) acceptTopology(g *epochGroup, sent *kmsg.StreamsGroupHeartbeat
 
 // canonical encodes a topology so that the order of its subtopologies does not matter.
 func canonical(t records.StreamsTopology) []byte {
-	t.Subtopologies = slices.SortedFunc(slices.Values(t.Subtopologies), func(a, b records.Subtopology) int { return cmp.Compare(a.ID, b.ID) })
+	t.Subtopologies = slices.SortedFunc(slices.Values(t.Subtopologies), func(a, b records.Subtopology) int {
+		return cmp.Compare(a.ID, b.ID)
+	})
 	return records.Encode(&t).Value
 }
 
@@ -64,12 +67,18 @@ func Subtopologies(t *kmsg.StreamsGroupHeartbeatRequestTopology) []records.Subto
 		return records.InternalTopic{Name: t.Topic, Partitions: t.NumPartitions, ReplicationFactor: t.ReplicationFactor, Configs: configs}
 	}
 	copartition := func(c kmsg.StreamsGroupHeartbeatRequestTopologySubtopologyCopartitionGroup) records.Copartition {
-		return records.Copartition{Sources: c.SourceTopics, SourceRegexes: c.SourceTopicRegex, RepartitionSources: c.RepartitionSourceTopics}
+		return records.Copartition{
+			Sources:            c.SourceTopics,
+			SourceRegexes:      c.SourceTopicRegex,
+			RepartitionSources: c.RepartitionSourceTopics,
+		}
 	}
 	return convert(t.Subtopologies, func(s kmsg.StreamsGroupHeartbeatRequestTopologySubtopology) records.Subtopology {
 		return records.Subtopology{
-			ID: s.SubtopologyID, Sources: s.SourceTopics, SourceRegexes: s.SourceTopicRegex, Changelogs: convert(s.StateChangelogTopics, internal),
-			RepartitionSinks: s.RepartitionSinkTopics, RepartitionSources: convert(s.RepartitionSourceTopics, internal), Copartitions: convert(s.CopartitionGroups, copartition),
+			ID: s.SubtopologyID, Sources: s.SourceTopics, SourceRegexes: s.SourceTopicRegex,
+			Changelogs:       convert(s.StateChangelogTopics, internal),
+			RepartitionSinks: s.RepartitionSinkTopics, RepartitionSources: convert(s.RepartitionSourceTopics, internal),
+			Copartitions: convert(s.CopartitionGroups, copartition),
 		}
 	})
 }
@@ -111,7 +120,8 @@ func (m *Machine) checkTasks(g *epochGroup, b *memberHeartbeat) *failure {
 		case !exists:
 			return fail(kerr.InvalidRequest, "Subtopology %s does not exist in the topology.", t.Set)
 		case mb == nil || !mb.assigned.HasInAnyRole(t) && !mb.revoking.HasInAnyRole(t):
-			return fail(kerr.InvalidRequest, "Task %d for subtopology %s is invalid. Number of tasks for this subtopology: %d", t.Partition, t.Set, n)
+			return fail(kerr.InvalidRequest, "Task %d for subtopology %s is invalid. Number of tasks for this subtopology: %d",
+				t.Partition, t.Set, n)
 		}
 	}
 	return nil

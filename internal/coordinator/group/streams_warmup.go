@@ -58,7 +58,8 @@ func readOffsets(list []kmsg.TaskOffset) (map[assign.Task]int64, *failure) {
 	for i, o := range list {
 		offsets[assign.Task{Set: o.SubtopologyID, Partition: o.Partition}] = o.Offset
 		if len(offsets) <= i {
-			return nil, fail(kerr.InvalidRequest, "Task offsets contain a duplicate entry for subtopology %s and partition %d.", o.SubtopologyID, o.Partition)
+			return nil, fail(kerr.InvalidRequest, "Task offsets contain a duplicate entry for subtopology %s and partition %d.",
+				o.SubtopologyID, o.Partition)
 		}
 	}
 	return offsets, nil
@@ -162,7 +163,13 @@ func (m *Machine) warmupSnapshotOf(g *epochGroup, mb *epochMember) warmupSnapsho
 	if mb.progress == nil {
 		return warmupSnapshot{}
 	}
-	return warmupSnapshot{progress: *mb.progress, heard: true, measurement: m.recentMeasurement(g), settings: m.cluster.settings(g.id), nowMs: m.now}
+	return warmupSnapshot{
+		progress:    *mb.progress,
+		heard:       true,
+		measurement: m.recentMeasurement(g),
+		settings:    m.cluster.settings(g.id),
+		nowMs:       m.now,
+	}
 }
 
 // isWarm reports whether the member has caught up enough to take over t from another member. A

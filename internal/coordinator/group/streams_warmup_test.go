@@ -12,7 +12,8 @@ import (
 
 const unknownEnd = math.MaxInt64
 
-// streamsApp is a streams group whose members follow each response at once. It has one subtopology with state, t.
+// streamsApp is a streams group whose members follow each response at once. It has one subtopology
+// with state, t.
 type streamsApp struct {
 	*world
 	t       *testing.T
@@ -62,7 +63,9 @@ func (a *streamsApp) request(th *streamThread) *kmsg.StreamsGroupHeartbeatReques
 	req.TaskEndOffsets = th.ends
 	req.UserEndpoint = th.endpoint
 	if req.Topology != nil {
-		req.Topology.Subtopologies[0].StateChangelogTopics = convert(a.stores, func(name string) kmsg.TopicInfo { return kmsg.TopicInfo{Topic: name} })
+		req.Topology.Subtopologies[0].StateChangelogTopics = convert(a.stores, func(name string) kmsg.TopicInfo {
+			return kmsg.TopicInfo{Topic: name}
+		})
 	}
 	if th.answer != nil {
 		req.EndpointInformationEpoch = th.answer.EndpointInformationEpoch
@@ -118,8 +121,8 @@ func (th *streamThread) report(partition int32, offset, end int64) {
 	th.ends = []kmsg.TaskOffset{{SubtopologyID: "t", Partition: partition, Offset: end}}
 }
 
-// warmingUp returns an application with two tasks, of which the second member has just got t/1 as a warm-up task. The acceptable lag is
-// 10, and streams.task.offset.interval.ms is 15 s.
+// warmingUp returns an application with two tasks, of which the second member has just got t/1 as a
+// warm-up task. The acceptable lag is 10, and streams.task.offset.interval.ms is 15 s.
 func warmingUp(t *testing.T, stores ...string) (*streamsApp, *streamThread) {
 	a := newStreamsApp(t, 2, stores...)
 	a.join("a")
@@ -171,7 +174,9 @@ func TestAWarmupOfASourceTableEndsAtTheCommittedOffset(t *testing.T) {
 	a.setChangelog("t", 0, 9000)
 	a.ask(Caller{Version: 9}, &kmsg.OffsetCommitRequest{
 		Group: "g", MemberID: "a", Generation: a.threads[0].epoch, RetentionTimeMillis: -1,
-		Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: 1, Offset: 500}}}},
+		Topics: []kmsg.OffsetCommitRequestTopic{
+			{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: 1, Offset: 500}}},
+		},
 	})
 	b.report(1, 100, unknownEnd)
 	a.run(4)

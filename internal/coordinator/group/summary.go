@@ -28,7 +28,13 @@ func (m *Machine) summarize(t coordinator.Token) {
 		if g := m.epochGroups[id]; g != nil {
 			all = append(all, Summary{ID: id, Type: g.kind.String(), State: m.state(g), Members: len(g.members), Epoch: g.epoch})
 		} else if g := m.groups[id]; g != nil {
-			all = append(all, Summary{ID: id, Type: classicType, State: g.live.state.String(), Members: len(g.live.members), Epoch: g.live.generation})
+			all = append(all, Summary{
+				ID:      id,
+				Type:    classicType,
+				State:   g.live.state.String(),
+				Members: len(g.live.members),
+				Epoch:   g.live.generation,
+			})
 		}
 		return 0
 	}

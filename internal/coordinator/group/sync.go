@@ -97,9 +97,12 @@ func (m *Machine) assign(g *group, assignments []kmsg.SyncGroupRequestGroupAssig
 	}
 	record := groupRecord(g.id, l)
 	if len(record.Key)+len(record.Value) > m.maxRecordBytes() {
-		m.logger.Error("the metadata of a group does not fit into a record, so the group rebalances without an assignment; raise the limit or use fewer members", "group", g.id, "bytes", len(record.Value),
+		m.logger.Error(
+			"the metadata of a group does not fit into a record, so the group rebalances without an assignment; raise the limit or use fewer members",
+			"group", g.id, "bytes", len(record.Value),
 			"limit", m.maxRecordBytes(), "setting", "max.message.bytes of "+ident.OffsetsTopic)
-		m.noteOversized(oversizedKey{g.id, "metadata"}, "the metadata of its members does not fit into a record, so it rebalances without an assignment",
+		m.noteOversized(oversizedKey{g.id, "metadata"},
+			"the metadata of its members does not fit into a record, so it rebalances without an assignment",
 			func() bool { return m.groups[g.id] == g && g.live == l && len(l.members) > 0 })
 		m.cancelAssignment(g, kerr.UnknownServerError)
 		m.rebalanceOrComplete(g, "its metadata became too large")

@@ -2,7 +2,8 @@ package group
 
 import "container/heap"
 
-// timer is an entry in a heap of deadlines. The zero value is not set. Setting a timer again moves it.
+// timer is an entry in a heap of deadlines. The zero value is not set. Setting a timer again moves
+// it.
 type timer struct {
 	at    int64
 	index int // position in the heap plus one; 0: not set
@@ -11,7 +12,8 @@ type timer struct {
 
 func (t *timer) isSet() bool { return t.index != 0 }
 
-// timers is the heap of a machine's timers. It is soft state: a newly elected machine sets all timers again.
+// timers is the heap of a machine's timers. It is soft state: a newly elected machine sets all
+// timers again.
 type timers []*timer
 
 func (h timers) Len() int           { return len(h) }

@@ -18,8 +18,9 @@ type TopicChanges struct {
 	names    []string
 }
 
-// Since returns the names of the topics that have changed after a TopicsVersion, some perhaps twice. The caller must not change
-// the list. known is false if that version is 0 or too old: then any topic may have changed.
+// Since returns the names of the topics that have changed after a TopicsVersion, some perhaps
+// twice. The caller must not change the list. known is false if that version is 0 or too old: then
+// any topic may have changed.
 func (c TopicChanges) Since(version int64) (names []string, known bool) {
 	if c.after == 0 || version < c.after {
 		return nil, false

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// Each copy of a cluster either names exactly the topics that have changed since a version, or says that it does not know.
+// Each copy of a cluster either names exactly the topics that have changed since a version, or says
+// that it does not know.
 func TestTopicChangesAreCompleteOrUnknown(t *testing.T) {
 	cluster := Cluster{TopicsVersion: 1}
 	var all []string

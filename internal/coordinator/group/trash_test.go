@@ -26,7 +26,8 @@ func (ts renamedTopics) TopicByID(id metadata.UUID) *metadata.Topic {
 	return nil
 }
 
-// trashWorld is a world whose topics can be deleted and restored. The machine sees a change at once, and is told of it by notify.
+// trashWorld is a world whose topics can be deleted and restored. The machine sees a change at
+// once, and is told of it by notify.
 type trashWorld struct {
 	*world
 	live   map[string]*metadata.Topic

@@ -55,8 +55,8 @@ func (m *Machine) commitInTransaction(t coordinator.Token, req *kmsg.TxnOffsetCo
 	m.out.Reply(t, r)
 }
 
-// mayCommitInTransaction checks whether the sender may commit offsets of the group (KIP-447). Older producers do not
-// name a member. They are fenced only by their transactional id.
+// mayCommitInTransaction checks whether the sender may commit offsets of the group (KIP-447). Older
+// producers do not name a member. They are fenced only by their transactional id.
 func (m *Machine) mayCommitInTransaction(req *kmsg.TxnOffsetCommitRequest) *kerr.Error {
 	g, epochGroup := m.groups[req.Group], m.epochGroups[req.Group]
 	switch anonymous := req.MemberID == "" && req.InstanceID == nil && req.Generation < 0; {
@@ -101,7 +101,9 @@ func refuseTxnCommit(req *kmsg.TxnOffsetCommitRequest, err *kerr.Error) *kmsg.Tx
 // TxnOffsetCommit stores offsets in a transaction. Each topic in req must exist, and have both its
 // name and its id set. guard is the verification token which proves that the transaction is open
 // (KIP-890). If the producer is fenced, done receives the log's error.
-func (s *Service) TxnOffsetCommit(c Caller, req *kmsg.TxnOffsetCommitRequest, guard uint64, done func(*kmsg.TxnOffsetCommitResponse, error)) {
+func (s *Service) TxnOffsetCommit(
+	c Caller, req *kmsg.TxnOffsetCommitRequest, guard uint64, done func(*kmsg.TxnOffsetCommitResponse, error),
+) {
 	s.runtime.Submit(s.PartitionFor(req.Group), Event{Caller: c, Request: req, Guard: guard}, func(r kmsg.Response, err error) {
 		switch {
 		case coordinator.IsRefused(err):

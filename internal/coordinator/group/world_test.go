@@ -15,7 +15,8 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// world runs one machine with a log in memory and its own clock. It does the work of a shard, one step at a time.
+// world runs one machine with a log in memory and its own clock. It does the work of a shard, one
+// step at a time.
 type world struct {
 	config  Config
 	m       *Machine
@@ -356,7 +357,8 @@ func describeReply(r kmsg.Response) string {
 			}
 			fmt.Fprintf(&b, ", %q/%q", g.ProtocolType, g.Protocol)
 			for _, m := range g.Members {
-				fmt.Fprintf(&b, ", %s(%s) client %s at %s %s=%q", m.MemberID, text(m.InstanceID), m.ClientID, m.ClientHost, topicsOf(m.ProtocolMetadata), m.MemberAssignment)
+				fmt.Fprintf(&b, ", %s(%s) client %s at %s %s=%q",
+					m.MemberID, text(m.InstanceID), m.ClientID, m.ClientHost, topicsOf(m.ProtocolMetadata), m.MemberAssignment)
 			}
 		}
 	case *kmsg.ListGroupsResponse:

@@ -9,7 +9,8 @@ func TestAllRecordSchemasParse(t *testing.T) {
 	}
 	v := all["ConsumerGroupMemberMetadataValue"].Versions[0]
 	f := v.Fields[len(v.Fields)-1]
-	if f.Name != "classicMemberMetadata" || f.Tag != 0 || f.fallback != "{}" || !f.Schema.nullable || f.Schema.Fields[1].Schema.element.Fields[1].Schema.Kind != "bytes" || !v.tagged {
+	if f.Name != "classicMemberMetadata" || f.Tag != 0 || f.fallback != "{}" || !f.Schema.nullable ||
+		f.Schema.Fields[1].Schema.element.Fields[1].Schema.Kind != "bytes" || !v.tagged {
 		t.Errorf("%+v", f)
 	}
 	v = all["GroupMetadataValue"].Versions[3]

@@ -22,10 +22,13 @@ func withRecordsHeld(t *testing.T, test func(f *fixture, a *consumer)) {
 	})
 }
 
-// TestEachTypeOfAcknowledgementIsStored checks that each type is stored, and that only a released record is delivered again.
+// TestEachTypeOfAcknowledgementIsStored checks that each type is stored, and that only a released
+// record is delivered again.
 func TestEachTypeOfAcknowledgementIsStored(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
-		receipt := a.Acknowledge(t0, []flight.Ack{{First: 0, Last: 3, Types: []int8{flight.Gap, flight.Release, flight.Accept, flight.Reject}}})
+		receipt := a.Acknowledge(t0, []flight.Ack{
+			{First: 0, Last: 3, Types: []int8{flight.Gap, flight.Release, flight.Accept, flight.Reject}},
+		})
 		f.wantError("the acknowledgement", receipt.Wait(f.t.Context()), nil)
 		f.wantStored("start 1, 1-1#1 available, 2-2#1 accepted, 3-3#1 archived")
 		a.wantFetch("1-1#2")
@@ -35,7 +38,8 @@ func TestEachTypeOfAcknowledgementIsStored(t *testing.T) {
 	})
 }
 
-// TestOnlyTheHolderMayAcknowledge checks that another consumer neither gets nor finishes a locked record.
+// TestOnlyTheHolderMayAcknowledge checks that another consumer neither gets nor finishes a locked
+// record.
 func TestOnlyTheHolderMayAcknowledge(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		b := f.join("b")
@@ -46,8 +50,8 @@ func TestOnlyTheHolderMayAcknowledge(t *testing.T) {
 	})
 }
 
-// TestAcknowledgementWaitsForItsOwnWrite checks that a write that began earlier confirms nothing, and that all acknowledgements that
-// arrive during a write share the next one.
+// TestAcknowledgementWaitsForItsOwnWrite checks that a write that began earlier confirms nothing,
+// and that all acknowledgements that arrive during a write share the next one.
 func TestAcknowledgementWaitsForItsOwnWrite(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		before := f.coordinator.countWrites()
@@ -71,9 +75,12 @@ func TestAcknowledgementWaitsForItsOwnWrite(t *testing.T) {
 	})
 }
 
-// TestAcknowledgementOutlastsAChangeOfCoordinators checks that the write is repeated until it succeeds, and that the locks stay.
+// TestAcknowledgementOutlastsAChangeOfCoordinators checks that the write is repeated until it
+// succeeds, and that the locks stay.
 func TestAcknowledgementOutlastsAChangeOfCoordinators(t *testing.T) {
-	for _, err := range []*kerr.Error{kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.UnknownTopicOrPartition} {
+	for _, err := range []*kerr.Error{
+		kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.UnknownTopicOrPartition,
+	} {
 		t.Run(err.Message, func(t *testing.T) {
 			withRecordsHeld(t, func(f *fixture, a *consumer) {
 				f.coordinator.refuse(sharestate.Write, err)
@@ -93,7 +100,8 @@ func TestAcknowledgementOutlastsAChangeOfCoordinators(t *testing.T) {
 	}
 }
 
-// TestUnstoredAcknowledgementIsNotConfirmed checks that it is not confirmed, and that its records are delivered again.
+// TestUnstoredAcknowledgementIsNotConfirmed checks that it is not confirmed, and that its records
+// are delivered again.
 func TestUnstoredAcknowledgementIsNotConfirmed(t *testing.T) {
 	for _, err := range []*kerr.Error{kerr.FencedLeaderEpoch, kerr.FencedStateEpoch, kerr.InvalidRequest, kerr.UnknownServerError} {
 		t.Run(err.Message, func(t *testing.T) {
@@ -108,7 +116,8 @@ func TestUnstoredAcknowledgementIsNotConfirmed(t *testing.T) {
 	}
 }
 
-// TestLateWriteIsFenced checks that a write has the epochs that its state was loaded with, so that it cannot change a newer state.
+// TestLateWriteIsFenced checks that a write has the epochs that its state was loaded with, so that
+// it cannot change a newer state.
 func TestLateWriteIsFenced(t *testing.T) {
 	for name, overtake := range map[string]func(*fakeCoordinator){
 		"by a new leader": func(c *fakeCoordinator) { c.do(sharestate.Read, t0, sharestate.State{LeaderEpoch: 1}) },
@@ -128,7 +137,8 @@ func TestLateWriteIsFenced(t *testing.T) {
 	}
 }
 
-// TestAcknowledgementTimesOut checks that the wait ends with its context, and that the write goes on.
+// TestAcknowledgementTimesOut checks that the wait ends with its context, and that the write goes
+// on.
 func TestAcknowledgementTimesOut(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		writes := f.coordinator.hold(sharestate.Write)
@@ -141,7 +151,8 @@ func TestAcknowledgementTimesOut(t *testing.T) {
 	})
 }
 
-// TestLockExpires checks that a waiting consumer gets the records exactly when their lock expires, and that the first holder has lost them.
+// TestLockExpires checks that a waiting consumer gets the records exactly when their lock expires,
+// and that the first holder has lost them.
 func TestLockExpires(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		wantEqual(f, "the lock time that consumers are told", int64(f.manager.LockMs(group)), lockTime.Milliseconds())
@@ -156,7 +167,8 @@ func TestLockExpires(t *testing.T) {
 	})
 }
 
-// TestExpiryIsStoredWithoutARequest checks that the delivery count is stored when a lock expires and no consumer asks.
+// TestExpiryIsStoredWithoutARequest checks that the delivery count is stored when a lock expires
+// and no consumer asks.
 func TestExpiryIsStoredWithoutARequest(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, _ *consumer) {
 		time.Sleep(lockTime)
@@ -164,7 +176,8 @@ func TestExpiryIsStoredWithoutARequest(t *testing.T) {
 	})
 }
 
-// TestRenewalExtendsTheLock checks that renewed records get a whole lock time again, and the others do not.
+// TestRenewalExtendsTheLock checks that renewed records get a whole lock time again, and the others
+// do not.
 func TestRenewalExtendsTheLock(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		time.Sleep(lockTime / 2)
@@ -176,7 +189,8 @@ func TestRenewalExtendsTheLock(t *testing.T) {
 	})
 }
 
-// TestDeliveriesEndAtTheLimit checks that releases, expiries and deliveries of an earlier leader all count, and that the limit ends the deliveries.
+// TestDeliveriesEndAtTheLimit checks that releases, expiries and deliveries of an earlier leader
+// all count, and that the limit ends the deliveries.
 func TestDeliveriesEndAtTheLimit(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.set(func(s *Settings) { s.MaxDeliveries = 3 })

@@ -34,7 +34,8 @@ func (l *ledger) take(member string, tp ident.TopicIDPartition, r flight.Range) 
 	for offset := r.First; offset <= r.Last; offset++ {
 		e := &l.records[tp][offset]
 		if *e != (ledgerEntry{deliveries: r.Deliveries - 1}) {
-			l.t.Errorf("%s got delivery %d of t%d@%d, which is %+v; want the next delivery of a free record", member, r.Deliveries, tp.Partition, offset, *e)
+			l.t.Errorf("%s got delivery %d of t%d@%d, which is %+v; want the next delivery of a free record",
+				member, r.Deliveries, tp.Partition, offset, *e)
 		}
 		e.holder, e.deliveries = member, r.Deliveries
 	}
@@ -57,8 +58,8 @@ func (l *ledger) remaining() int {
 	return l.left
 }
 
-// work takes the records of one fetch. It accepts or releases each range, or leaves it to the end of its lock or of the session.
-// It reports whether the session must end.
+// work takes the records of one fetch. It accepts or releases each range, or leaves it to the end
+// of its lock or of the session. It reports whether the session must end.
 func (l *ledger) work(c *consumer, rnd *rand.Rand) (leave bool) {
 	fetched := c.fetch(time.Second)
 	for _, got := range fetched {
@@ -90,14 +91,18 @@ func (l *ledger) work(c *consumer, rnd *rand.Rand) (leave bool) {
 	return leave
 }
 
-// TestConcurrentConsumersNeverShareARecord checks that no record has two holders, and that each is accepted once, while records are produced, locks
-// expire and sessions end.
+// TestConcurrentConsumersNeverShareARecord checks that no record has two holders, and that each is
+// accepted once, while records are produced, locks expire and sessions end.
 func TestConcurrentConsumersNeverShareARecord(t *testing.T) {
 	const consumers, batches, batchSize = 4, 40, 3
 	withBroker(t, func(f *fixture) {
 		const records = batches * batchSize
 		f.set(func(s *Settings) { s.LockMs, s.MaxLocks, s.MaxDeliveries = 100, 30, 1000 })
-		l := &ledger{t: f.t, left: 2 * records, records: map[ident.TopicIDPartition][]ledgerEntry{t0: make([]ledgerEntry, records), t1: make([]ledgerEntry, records)}}
+		l := &ledger{
+			t: f.t, left: 2 * records, records: map[ident.TopicIDPartition][]ledgerEntry{
+				t0: make([]ledgerEntry, records), t1: make([]ledgerEntry, records),
+			},
+		}
 		end := time.Now().Add(time.Minute)
 		var running sync.WaitGroup
 		for i := range consumers {
@@ -121,7 +126,8 @@ func TestConcurrentConsumersNeverShareARecord(t *testing.T) {
 		running.Wait()
 		wantEqual(f, "the records that were not accepted", l.remaining(), 0)
 		for _, tp := range []ident.TopicIDPartition{t0, t1} {
-			wantEqual(f, "the stored state", showState(f.coordinator.do(sharestate.Summarize, tp, sharestate.State{})), fmt.Sprint("start ", records))
+			wantEqual(f, "the stored state", showState(f.coordinator.do(sharestate.Summarize, tp, sharestate.State{})),
+				fmt.Sprint("start ", records))
 		}
 	})
 }

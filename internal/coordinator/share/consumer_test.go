@@ -31,7 +31,9 @@ func (f *fixture) join(member string, more ...ident.TopicIDPartition) *consumer 
 		f.t.Fatalf("opening the session of %s: %v", member, err)
 	}
 	s.Update(append([]ident.TopicIDPartition{t0}, more...), nil)
-	request := Fetch{MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: 500, BatchSize: 500, Check: func(ident.TopicIDPartition) error { return nil }}
+	request := Fetch{
+		MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: 500, BatchSize: 500, Check: func(ident.TopicIDPartition) error { return nil },
+	}
 	return &consumer{s, f, request, disconnect}
 }
 
@@ -88,7 +90,8 @@ func checkRecords(t *testing.T, got Fetched) {
 	}
 }
 
-// show writes a result as in "0-2#1 5-5#2": ranges of offsets, and their number of deliveries. Partitions other than t0 are named.
+// show writes a result as in "0-2#1 5-5#2": ranges of offsets, and their number of deliveries.
+// Partitions other than t0 are named.
 func show(all []Fetched) string {
 	var words []string
 	for _, got := range all {

@@ -111,7 +111,8 @@ func (p *partition) waitsForACL(refusal error) bool {
 	if p.deniedSince.IsZero() {
 		p.deniedSince = time.Now()
 		if p.mayLog("dead letters wait") {
-			p.logger().Warn("cannot write to the dead-letter queue; waiting for an ACL. If none comes in time, records are given up without a letter",
+			p.logger().Warn(
+				"cannot write to the dead-letter queue; waiting for an ACL. If none comes in time, records are given up without a letter",
 				"queue", p.settings().DeadLetterTopic, "wait", aclTimeout.String(), "error", refusal.Error())
 		}
 	}

@@ -86,7 +86,8 @@ func (p *partition) checkQueueName(s *Settings) error {
 	case strings.HasPrefix(name, "__"):
 		return fmt.Errorf("%w: its name %q must not begin with __", errNoQueue, name)
 	case !strings.HasPrefix(name, s.DeadLetterPrefix):
-		return fmt.Errorf("%w: its name %q must begin with errors.deadletterqueue.topic.name.prefix=%s", errNoQueue, name, s.DeadLetterPrefix)
+		return fmt.Errorf("%w: its name %q must begin with errors.deadletterqueue.topic.name.prefix=%s",
+			errNoQueue, name, s.DeadLetterPrefix)
 	case name == p.replica.Topic():
 		// The group would consume each dead letter as a new record, reject it too, and so fill the
 		// topic without end.

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// errRecordGone means that the log will not return a record again: it is deleted, truncated or damaged.
+// errRecordGone means that the log will not return a record again: it is deleted, truncated or
+// damaged.
 var errRecordGone = errors.New("the record cannot be read")
 
 // deadReader reads the records that are bound for the dead-letter queue from the log. It reads each
@@ -28,16 +29,17 @@ func newDeadReader(p *partition, dead []flight.Dead, found func(letter) error) *
 	return &deadReader{p: p, left: dead, next: dead[0].First, found: found}
 }
 
-// cooldown returns how long to pause before the next delivery of dead letters. A consumer can reject
-// the records of a large batch one by one, and each delivery decodes that batch from its start,
-// which would take quadratic time. The pause is several times the decoding time, so that many
-// rejections accumulate and share the next read.
+// cooldown returns how long to pause before the next delivery of dead letters. A consumer can
+// reject the records of a large batch one by one, and each delivery decodes that batch from its
+// start, which would take quadratic time. The pause is several times the decoding time, so that
+// many rejections accumulate and share the next read.
 func (r *deadReader) cooldown() time.Duration {
 	const perByte = 20 * time.Nanosecond
 	return min(time.Duration(r.passed)*perByte, 5*time.Second)
 }
 
-// readAll calls found for each dead record, in order. A record that cannot be read any more has no key and no value.
+// readAll calls found for each dead record, in order. A record that cannot be read any more has no
+// key and no value.
 func (r *deadReader) readAll() error {
 	for len(r.left) > 0 {
 		b, err := r.p.batchAt(r.next)

@@ -22,7 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// withQueue runs a test in which the consumer holds 0-3, and the queue has a leader. It gets the log of the broker.
+// withQueue runs a test in which the consumer holds 0-3, and the queue has a leader. It gets the
+// log of the broker.
 func withQueue(t *testing.T, leader int32, test func(f *fixture, a *consumer, logged *kit.Buffer)) {
 	withBroker(t, func(f *fixture) {
 		logged := new(kit.Buffer)
@@ -76,7 +77,8 @@ func (f *fixture) wantLogged(logged *kit.Buffer, parts ...string) {
 	}
 }
 
-// TestImpossibleLettersAreGivenUp checks that no lasting refusal stops the partition, and that the log has the offsets and the reason.
+// TestImpossibleLettersAreGivenUp checks that no lasting refusal stops the partition, and that the
+// log has the offsets and the reason.
 func TestImpossibleLettersAreGivenUp(t *testing.T) {
 	cases := map[string]func(f *fixture){
 		"create the topic dlq.g":     (*fixture).deleteQueue,
@@ -109,7 +111,8 @@ func TestImpossibleLettersAreGivenUp(t *testing.T) {
 	}
 }
 
-// TestLettersWaitForAnACL checks that an operator has time to add an ACL, and has it again if the ACL is lost later.
+// TestLettersWaitForAnACL checks that an operator has time to add an ACL, and has it again if the
+// ACL is lost later.
 func TestLettersWaitForAnACL(t *testing.T) {
 	withQueue(t, elsewhere, func(f *fixture, a *consumer, logged *kit.Buffer) {
 		var refusal atomic.Pointer[kerr.Error]
@@ -129,7 +132,8 @@ func TestLettersWaitForAnACL(t *testing.T) {
 	})
 }
 
-// TestPartitionWaitsOnceForAnACL checks that the wait has an end, and that later letters do not stop the partition again.
+// TestPartitionWaitsOnceForAnACL checks that the wait has an end, and that later letters do not
+// stop the partition again.
 func TestPartitionWaitsOnceForAnACL(t *testing.T) {
 	for reason, deny := range map[string]func(f *fixture){
 		"allow the brokers to write": func(f *fixture) { f.refuseLetters(kerr.TopicAuthorizationFailed) },
@@ -155,7 +159,8 @@ func TestPartitionWaitsOnceForAnACL(t *testing.T) {
 	}
 }
 
-// TestLettersWaitForAnOutage checks that no record is given up while the queue is down, and that an operator can end the wait.
+// TestLettersWaitForAnOutage checks that no record is given up while the queue is down, and that an
+// operator can end the wait.
 func TestLettersWaitForAnOutage(t *testing.T) {
 	ends := map[*kerr.Error]func(f *fixture){
 		kerr.NotEnoughReplicas:     (*fixture).deleteQueue,
@@ -177,7 +182,8 @@ func TestLettersWaitForAnOutage(t *testing.T) {
 	}
 }
 
-// TestCompactionCannotRemoveLetters checks that a letter without a key gets one of its own in a compacted topic, and is no tombstone.
+// TestCompactionCannotRemoveLetters checks that a letter without a key gets one of its own in a
+// compacted topic, and is no tombstone.
 func TestCompactionCannotRemoveLetters(t *testing.T) {
 	withQueue(t, here, func(f *fixture, a *consumer, _ *kit.Buffer) {
 		f.configureTopic(queueTopic, "cleanup.policy", "compact")
@@ -185,7 +191,8 @@ func TestCompactionCannotRemoveLetters(t *testing.T) {
 		f.set(func(s *Settings) { s.DeadLetterCopy = false })
 		a.wantAnswer(flight.Reject, 1, 2, nil)
 		key := keyOf(t0).String()
-		wantEqual(f, "the letters", f.letters(queueTopic), letterLine("key=0", 0, rejected)+letterLine(key+":1=", 1, rejected)+letterLine(key+":2=", 2, rejected))
+		wantEqual(f, "the letters", f.letters(queueTopic),
+			letterLine("key=0", 0, rejected)+letterLine(key+":1=", 1, rejected)+letterLine(key+":2=", 2, rejected))
 		batches, err := f.replica(ident.TopicIDPartition{TopicID: topicID(queueTopic), Partition: 0}).CoordinatorLog().Read(0, 1<<20)
 		f.must(err)
 		records, _ := recordsIn(f.t, batches)
@@ -194,8 +201,8 @@ func TestCompactionCannotRemoveLetters(t *testing.T) {
 	})
 }
 
-// TestLettersShrinkUntilTheyFit checks that a leader which takes less than max.message.bytes gets smaller batches, and letters without
-// their copy.
+// TestLettersShrinkUntilTheyFit checks that a leader which takes less than max.message.bytes gets
+// smaller batches, and letters without their copy.
 func TestLettersShrinkUntilTheyFit(t *testing.T) {
 	withQueue(t, here, func(f *fixture, a *consumer, _ *kit.Buffer) {
 		f.configureTopic(queueTopic, "internal.segment.bytes", "600")
@@ -218,7 +225,8 @@ func TestLettersShrinkUntilTheyFit(t *testing.T) {
 	})
 }
 
-// TestLettersFitARequest checks that a batch stays below what another broker reads from a connection.
+// TestLettersFitARequest checks that a batch stays below what another broker reads from a
+// connection.
 func TestLettersFitARequest(t *testing.T) {
 	withQueue(t, elsewhere, func(f *fixture, a *consumer, _ *kit.Buffer) {
 		f.set(func(s *Settings) { s.DeadLetterMaxBytes = 400 })
@@ -233,7 +241,8 @@ func TestLettersFitARequest(t *testing.T) {
 	})
 }
 
-// TestLetterIsNotTooOld checks that a topic which takes no timestamp from the past gets a letter that takes time to arrive.
+// TestLetterIsNotTooOld checks that a topic which takes no timestamp from the past gets a letter
+// that takes time to arrive.
 func TestLetterIsNotTooOld(t *testing.T) {
 	withQueue(t, elsewhere, func(f *fixture, a *consumer, logged *kit.Buffer) {
 		f.configureTopic(queueTopic, "message.timestamp.before.max.ms", "0")
@@ -251,7 +260,8 @@ func TestLetterIsNotTooOld(t *testing.T) {
 	})
 }
 
-// TestOnlyOffsetsThatHadARecordGetALetter checks which offsets get a letter if the log has no record at them.
+// TestOnlyOffsetsThatHadARecordGetALetter checks which offsets get a letter if the log has no
+// record at them.
 func TestOnlyOffsetsThatHadARecordGetALetter(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.useQueue()
@@ -285,7 +295,8 @@ func (f *fixture) appendValues(codec record.Codec, values ...string) {
 	f.must(err)
 }
 
-// withLargeBatch runs a test in which the consumer holds a compressed batch. It counts the letters that the queue takes.
+// withLargeBatch runs a test in which the consumer holds a compressed batch. It counts the letters
+// that the queue takes.
 func withLargeBatch(t *testing.T, records int, test func(f *fixture, a *consumer, letters *atomic.Int64)) {
 	withBroker(t, func(f *fixture) {
 		f.useQueue()
@@ -312,7 +323,8 @@ func withLargeBatch(t *testing.T, records int, test func(f *fixture, a *consumer
 	})
 }
 
-// TestLargeBatchIsReadOnceForAllItsLetters checks that the batch is read once for all ranges in it, and that their letters share batches.
+// TestLargeBatchIsReadOnceForAllItsLetters checks that the batch is read once for all ranges in it,
+// and that their letters share batches.
 func TestLargeBatchIsReadOnceForAllItsLetters(t *testing.T) {
 	records := kit.Size(8000, 100_000)
 	withLargeBatch(t, records, func(f *fixture, a *consumer, letters *atomic.Int64) {
@@ -330,7 +342,8 @@ func TestLargeBatchIsReadOnceForAllItsLetters(t *testing.T) {
 	})
 }
 
-// TestSingleRejectionsShareAReading checks that a large batch is not decoded again for each acknowledgement.
+// TestSingleRejectionsShareAReading checks that a large batch is not decoded again for each
+// acknowledgement.
 func TestSingleRejectionsShareAReading(t *testing.T) {
 	const records, rejections = 8000, 200
 	withLargeBatch(t, records, func(f *fixture, a *consumer, letters *atomic.Int64) {

@@ -17,7 +17,8 @@ import (
 
 const queueTopic = "dlq.g"
 
-// useQueue gives the group a dead-letter queue that gets copies of the records. The topic does not exist yet.
+// useQueue gives the group a dead-letter queue that gets copies of the records. The topic does not
+// exist yet.
 func (f *fixture) useQueue() {
 	f.set(func(s *Settings) {
 		s.DeadLetters, s.DeadLetterTopic, s.DeadLetterPrefix, s.DeadLetterCopy = true, queueTopic, "dlq.", true
@@ -29,7 +30,8 @@ func (f *fixture) createQueue(name string, leader int32) {
 	f.configureTopic(name, deadLetterSetting, "true")
 }
 
-// letters returns a line for each record of a topic on this broker, with its key, value and headers.
+// letters returns a line for each record of a topic on this broker, with its key, value and
+// headers.
 func (f *fixture) letters(topic string) (lines string) {
 	f.t.Helper()
 	synctest.Wait()
@@ -57,11 +59,12 @@ const (
 
 // letterLine is the line of a record of t0 that was delivered once.
 func letterLine(keyAndValue string, offset int64, why string) string {
-	return strings.ReplaceAll(fmt.Sprintf("%s @topic=t @partition=0 @offset=%d @group=g @delivery.count=1 @message=%s\n", keyAndValue, offset, why), "@", "__dlq.errors.")
+	return strings.ReplaceAll(fmt.Sprintf("%s @topic=t @partition=0 @offset=%d @group=g @delivery.count=1 @message=%s\n",
+		keyAndValue, offset, why), "@", "__dlq.errors.")
 }
 
-// TestEachDeadRecordGetsOneLetter checks that a rejected record and one at the delivery limit each get one letter, with a copy only if that is asked for
-// and the record still exists.
+// TestEachDeadRecordGetsOneLetter checks that a rejected record and one at the delivery limit each
+// get one letter, with a copy only if that is asked for and the record still exists.
 func TestEachDeadRecordGetsOneLetter(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		f.useQueue()
@@ -71,12 +74,14 @@ func TestEachDeadRecordGetsOneLetter(t *testing.T) {
 		time.Sleep(time.Second)
 		f.set(func(s *Settings) { s.DeadLetterCopy = false })
 		a.wantAnswer(flight.Release, 2, 2, nil)
-		wantEqual(f, "the letters", f.letters(queueTopic), letterLine("=", 0, rejected)+letterLine("key=1", 1, rejected)+letterLine("=", 2, tooOftenSent))
+		wantEqual(f, "the letters", f.letters(queueTopic),
+			letterLine("=", 0, rejected)+letterLine("key=1", 1, rejected)+letterLine("=", 2, tooOftenSent))
 		f.wantStored("start 3")
 	})
 }
 
-// TestRecordIsArchivedAfterItsLetterIsCommitted checks the order: the rejection is stored, the letter is committed, the record is archived.
+// TestRecordIsArchivedAfterItsLetterIsCommitted checks the order: the rejection is stored, the
+// letter is committed, the record is archived.
 func TestRecordIsArchivedAfterItsLetterIsCommitted(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		f.useQueue()
@@ -94,7 +99,8 @@ func TestRecordIsArchivedAfterItsLetterIsCommitted(t *testing.T) {
 	})
 }
 
-// TestLetterOutlastsFailures checks that a letter to another broker is sent until it is taken, also by the next leader.
+// TestLetterOutlastsFailures checks that a letter to another broker is sent until it is taken, also
+// by the next leader.
 func TestLetterOutlastsFailures(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		f.useQueue()
@@ -109,9 +115,12 @@ func TestLetterOutlastsFailures(t *testing.T) {
 			answer := kmsg.ProduceResponseTopicPartition{ErrorCode: kerr.NotEnoughReplicas.Code}
 			if time.Now().After(available) {
 				answer.ErrorCode = 0
-				taken <- fmt.Sprint(produce.Topics[0].Topic, " acks=", produce.Acks, " ", f.showLetters(produce.Topics[0].Partitions[0].Records))
+				taken <- fmt.Sprint(produce.Topics[0].Topic, " acks=", produce.Acks,
+					" ", f.showLetters(produce.Topics[0].Partitions[0].Records))
 			}
-			return &kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Partitions: []kmsg.ProduceResponseTopicPartition{answer}}}}, nil
+			return &kmsg.ProduceResponse{
+				Topics: []kmsg.ProduceResponseTopic{{Partitions: []kmsg.ProduceResponseTopicPartition{answer}}},
+			}, nil
 		}
 		a.wantAnswer(flight.Reject, 0, 0, nil)
 		time.Sleep(2 * time.Second)
@@ -145,7 +154,8 @@ func TestLettersFitTheQueue(t *testing.T) {
 	})
 }
 
-// TestLettersGoOnlyToDeadLetterTopics checks that whoever configures a group cannot make it write to a topic that is not meant for dead letters.
+// TestLettersGoOnlyToDeadLetterTopics checks that whoever configures a group cannot make it write
+// to a topic that is not meant for dead letters.
 func TestLettersGoOnlyToDeadLetterTopics(t *testing.T) {
 	for name, c := range map[string]struct{ topic, prefix, enabled string }{
 		"the topic does not allow it": {queueTopic, "dlq.", "false"},

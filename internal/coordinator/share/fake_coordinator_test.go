@@ -17,7 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fakeCoordinator is the real state machine of a share coordinator without a log. A test can delay or refuse its operations.
+// fakeCoordinator is the real state machine of a share coordinator without a log. A test can delay
+// or refuse its operations.
 type fakeCoordinator struct {
 	t *testing.T
 
@@ -130,8 +131,8 @@ func (c *fakeCoordinator) countWrites() int {
 	return c.writes
 }
 
-// wantStored compares the state of t0, once all goroutines wait, with a text such as "start 2, 3-4#1 accepted". After # comes the
-// number of deliveries.
+// wantStored compares the state of t0, once all goroutines wait, with a text such as "start 2,
+// 3-4#1 accepted". After # comes the number of deliveries.
 func (f *fixture) wantStored(want string) {
 	f.t.Helper()
 	synctest.Wait()
@@ -141,7 +142,8 @@ func (f *fixture) wantStored(want string) {
 func showState(s sharestate.State) string {
 	text := fmt.Sprint("start ", s.StartOffset)
 	for _, b := range s.Batches {
-		text += fmt.Sprintf(", %d-%d#%d %s", b.First, b.Last, b.Deliveries, []string{"available", "acquired", "accepted", "archiving", "archived"}[b.State])
+		text += fmt.Sprintf(", %d-%d#%d %s", b.First, b.Last, b.Deliveries,
+			[]string{"available", "acquired", "accepted", "archiving", "archived"}[b.State])
 	}
 	return text
 }

@@ -36,7 +36,8 @@ func TestFetchRespectsItsLimits(t *testing.T) {
 	}
 }
 
-// TestPartitionsTakeTurns checks that the limits hold for all partitions together, and that none starves.
+// TestPartitionsTakeTurns checks that the limits hold for all partitions together, and that none
+// starves.
 func TestPartitionsTakeTurns(t *testing.T) {
 	for name, limit := range map[string]func(r *Fetch, batchBytes int){
 		"MaxRecords": func(r *Fetch, _ int) { r.MaxRecords = 1 },
@@ -56,7 +57,8 @@ func TestPartitionsTakeTurns(t *testing.T) {
 	}
 }
 
-// TestFetchWaitsForCommittedRecords checks that a waiting fetch is answered when the high watermark moves, and then stops watching.
+// TestFetchWaitsForCommittedRecords checks that a waiting fetch is answered when the high watermark
+// moves, and then stops watching.
 func TestFetchWaitsForCommittedRecords(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.setISR("t", here, elsewhere)
@@ -70,7 +72,8 @@ func TestFetchWaitsForCommittedRecords(t *testing.T) {
 	})
 }
 
-// TestFetchWaitsForMinBytes checks that a fetch acquires nothing until its partitions together have MinBytes, or its time is up.
+// TestFetchWaitsForMinBytes checks that a fetch acquires nothing until its partitions together have
+// MinBytes, or its time is up.
 func TestFetchWaitsForMinBytes(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		a := f.join("a", t1)
@@ -88,7 +91,8 @@ func TestFetchWaitsForMinBytes(t *testing.T) {
 	})
 }
 
-// TestFetchWaitsForRoomInTheWindow checks share.partition.max.record.locks, and that an acknowledgement wakes a fetch that it held up.
+// TestFetchWaitsForRoomInTheWindow checks share.partition.max.record.locks, and that an
+// acknowledgement wakes a fetch that it held up.
 func TestFetchWaitsForRoomInTheWindow(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.set(func(s *Settings) { s.MaxLocks = 4 })
@@ -102,7 +106,8 @@ func TestFetchWaitsForRoomInTheWindow(t *testing.T) {
 	})
 }
 
-// TestForbiddenPartitionDeliversNothing checks that nothing is acquired from it, and that it ends the wait only if no other partition works.
+// TestForbiddenPartitionDeliversNothing checks that nothing is acquired from it, and that it ends
+// the wait only if no other partition works.
 func TestForbiddenPartitionDeliversNothing(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.produce(t0, 1)
@@ -124,7 +129,8 @@ func TestForbiddenPartitionDeliversNothing(t *testing.T) {
 	})
 }
 
-// TestReadCommittedDeliversOnlyCommittedRecords checks that read_committed leaves out exactly the aborted records, and waits for an open transaction.
+// TestReadCommittedDeliversOnlyCommittedRecords checks that read_committed leaves out exactly the
+// aborted records, and waits for an open transaction.
 func TestReadCommittedDeliversOnlyCommittedRecords(t *testing.T) {
 	for name, c := range map[string]struct {
 		committed      bool
@@ -160,7 +166,8 @@ func TestReadCommittedDeliversOnlyCommittedRecords(t *testing.T) {
 	}
 }
 
-// acceptAll accepts what one fetch acquires from t0, and returns the offsets that an application would see.
+// acceptAll accepts what one fetch acquires from t0, and returns the offsets that an application
+// would see.
 func (c *consumer) acceptAll() (offsets []int64) {
 	c.f.t.Helper()
 	for _, got := range c.fetch(time.Millisecond) {
@@ -178,7 +185,8 @@ func (c *consumer) acceptAll() (offsets []int64) {
 	return offsets
 }
 
-// TestFetchReadsPastAbortedRecords checks that a read with only aborted records does not end a fetch, and that the progress is stored.
+// TestFetchReadsPastAbortedRecords checks that a read with only aborted records does not end a
+// fetch, and that the progress is stored.
 func TestFetchReadsPastAbortedRecords(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.set(func(s *Settings) { s.ReadCommitted = true })
@@ -194,7 +202,8 @@ func TestFetchReadsPastAbortedRecords(t *testing.T) {
 	})
 }
 
-// TestRecordsBeforeTheLogStartAreSkipped checks that deleted records are skipped, but that their holder can still acknowledge them.
+// TestRecordsBeforeTheLogStartAreSkipped checks that deleted records are skipped, but that their
+// holder can still acknowledge them.
 func TestRecordsBeforeTheLogStartAreSkipped(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		f.produce(t0, 2, 3)
@@ -208,7 +217,8 @@ func TestRecordsBeforeTheLogStartAreSkipped(t *testing.T) {
 	})
 }
 
-// TestUnreadableLogLosesNoRecord checks that the consumer gets the error of the disk, and that no record is given up for it.
+// TestUnreadableLogLosesNoRecord checks that the consumer gets the error of the disk, and that no
+// record is given up for it.
 func TestUnreadableLogLosesNoRecord(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		a := f.join("a")
@@ -220,10 +230,14 @@ func TestUnreadableLogLosesNoRecord(t *testing.T) {
 	})
 }
 
-// TestFetchOfAnUnknownPartitionFails checks the errors for a partition and a topic that do not exist.
+// TestFetchOfAnUnknownPartitionFails checks the errors for a partition and a topic that do not
+// exist.
 func TestFetchOfAnUnknownPartitionFails(t *testing.T) {
 	withBroker(t, func(f *fixture) {
-		for tp, want := range map[ident.TopicIDPartition]error{{TopicID: t0.TopicID, Partition: 2}: replica.ErrUnknownPartition, {TopicID: topicID("u"), Partition: 0}: replica.ErrUnknownTopicID} {
+		for tp, want := range map[ident.TopicIDPartition]error{
+			{TopicID: t0.TopicID, Partition: 2}:   replica.ErrUnknownPartition,
+			{TopicID: topicID("u"), Partition: 0}: replica.ErrUnknownTopicID,
+		} {
 			a := f.join("a")
 			a.Update([]ident.TopicIDPartition{tp}, []ident.TopicIDPartition{t0})
 			a.wantFetchError(want)

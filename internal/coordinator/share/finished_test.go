@@ -9,8 +9,8 @@ import (
 	"gregor/internal/coordinator/share/flight"
 )
 
-// TestOwnFinishedRecordFailsNoAcknowledgement checks that the other records are acknowledged, wherever the finished one lies and whatever
-// has finished it.
+// TestOwnFinishedRecordFailsNoAcknowledgement checks that the other records are acknowledged,
+// wherever the finished one lies and whatever has finished it.
 func TestOwnFinishedRecordFailsNoAcknowledgement(t *testing.T) {
 	for name, finish := range map[string]func(*fixture, *consumer){
 		"before the start": func(_ *fixture, a *consumer) { a.wantAnswer(flight.Accept, 0, 0, nil) },
@@ -41,8 +41,8 @@ func TestOwnFinishedRecordFailsNoAcknowledgement(t *testing.T) {
 	}
 }
 
-// TestRecordThatAnotherHasFinishedIsIgnored checks that such a record fails an acknowledgement only while the other consumer holds it, or if the
-// acknowledgement has nothing else.
+// TestRecordThatAnotherHasFinishedIsIgnored checks that such a record fails an acknowledgement only
+// while the other consumer holds it, or if the acknowledgement has nothing else.
 func TestRecordThatAnotherHasFinishedIsIgnored(t *testing.T) {
 	for name, c := range map[string]struct {
 		offset int64
@@ -69,7 +69,8 @@ func TestRecordThatAnotherHasFinishedIsIgnored(t *testing.T) {
 	}
 }
 
-// TestRecordFinishedUnderAnEarlierLeaderIsIgnored checks that it does not matter whether the leader knows who has finished a record.
+// TestRecordFinishedUnderAnEarlierLeaderIsIgnored checks that it does not matter whether the leader
+// knows who has finished a record.
 func TestRecordFinishedUnderAnEarlierLeaderIsIgnored(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		a.wantAnswer(flight.Accept, 0, 0, nil)

@@ -40,8 +40,8 @@ func topicID(name string) (id metadata.UUID) {
 	return id
 }
 
-// fixture is one broker with real logs in memory. It leads t0 and t1, and the group has been given both. The share coordinator is on
-// the other broker.
+// fixture is one broker with real logs in memory. It leads t0 and t1, and the group has been given
+// both. The share coordinator is on the other broker.
 type fixture struct {
 	t           *testing.T
 	manager     *Manager
@@ -58,7 +58,8 @@ type fixture struct {
 	send func(kmsg.Request) (kmsg.Response, error)
 }
 
-// withBroker runs a test in a bubble of synctest, which also fails it if a goroutine is left after Close.
+// withBroker runs a test in a bubble of synctest, which also fails it if a goroutine is left after
+// Close.
 func withBroker(t *testing.T, test func(f *fixture)) {
 	kit.Bubble(t, func(t *testing.T) { test(newFixture(t)) })
 }
@@ -66,7 +67,9 @@ func withBroker(t *testing.T, test func(f *fixture)) {
 func newFixture(t *testing.T) *fixture {
 	f := &fixture{t: t}
 	logger := slog.New(slog.DiscardHandler)
-	f.settings.Store(&Settings{Earliest: true, Rules: flight.Rules{LockMs: lockTime.Milliseconds(), MaxLocks: 100, MaxDeliveries: 5, Renew: true}})
+	f.settings.Store(&Settings{
+		Earliest: true, Rules: flight.Rules{LockMs: lockTime.Milliseconds(), MaxLocks: 100, MaxDeliveries: 5, Renew: true},
+	})
 	f.openReplicas()
 	f.createTopic("t", here, here)
 	f.createTopic(ident.ShareStateTopic, elsewhere)
@@ -122,15 +125,17 @@ func (f *fixture) openReplicas() {
 	f.must(err)
 	f.t.Cleanup(func() { dirs.Close() })
 	f.image.Store(metadata.NewImage(cluster))
-	f.replicas = replica.NewManager(replica.Options{NodeID: here, Dirs: dirs, Tier: &f.tier, TopicConfig: func(_ string, overrides map[string]string) (replica.TopicConfig, error) {
-		c := log.DefaultConfig()
-		c.CleanupCompact = overrides["cleanup.policy"] == "compact"
-		c.Tiering.Enabled = overrides["remote.storage.enable"] == "true"
-		if bytes, err := strconv.Atoi(overrides["internal.segment.bytes"]); err == nil {
-			c.SegmentBytes = bytes
-		}
-		return replica.TopicConfig{Log: c, MinInSyncReplicas: 1}, nil
-	}})
+	f.replicas = replica.NewManager(replica.Options{
+		NodeID: here, Dirs: dirs, Tier: &f.tier, TopicConfig: func(_ string, overrides map[string]string) (replica.TopicConfig, error) {
+			c := log.DefaultConfig()
+			c.CleanupCompact = overrides["cleanup.policy"] == "compact"
+			c.Tiering.Enabled = overrides["remote.storage.enable"] == "true"
+			if bytes, err := strconv.Atoi(overrides["internal.segment.bytes"]); err == nil {
+				c.SegmentBytes = bytes
+			}
+			return replica.TopicConfig{Log: c, MinInSyncReplicas: 1}, nil
+		},
+	})
 	f.t.Cleanup(f.replicas.Close)
 }
 
@@ -175,7 +180,8 @@ func (f *fixture) publish(records ...metadata.Record) {
 	f.image.Store(image)
 }
 
-// createTopic makes a partition for each leader. Both brokers have a replica, and only the leader is in sync.
+// createTopic makes a partition for each leader. Both brokers have a replica, and only the leader
+// is in sync.
 func (f *fixture) createTopic(name string, leaders ...int32) {
 	records := []metadata.Record{&metadata.TopicRecord{Name: name, TopicID: topicID(name)}}
 	for i, leader := range leaders {
@@ -199,14 +205,16 @@ func (f *fixture) electWithISR(topic string, leader int32, isr ...int32) {
 	f.publish(r)
 }
 
-// setISR changes the ISR of the first partition of a topic. The other broker never fetches, so nothing is committed while it is in it.
+// setISR changes the ISR of the first partition of a topic. The other broker never fetches, so
+// nothing is committed while it is in it.
 func (f *fixture) setISR(topic string, isr ...int32) {
 	r := metadata.NewPartitionChangeRecord()
 	r.TopicID, r.PartitionID, r.ISR = topicID(topic), 0, isr
 	f.publish(r)
 }
 
-// failOver lets the other broker lead t0 for one epoch. This one then has nothing but the stored state.
+// failOver lets the other broker lead t0 for one epoch. This one then has nothing but the stored
+// state.
 func (f *fixture) failOver() {
 	f.elect("t", elsewhere)
 	f.elect("t", here)
@@ -219,7 +227,8 @@ func (f *fixture) replica(tp ident.TopicIDPartition) *replica.Partition {
 	return p
 }
 
-// produce appends a batch for each count. The value of a record is its offset. It returns the size of the last batch.
+// produce appends a batch for each count. The value of a record is its offset. It returns the size
+// of the last batch.
 func (f *fixture) produce(tp ident.TopicIDPartition, counts ...int) (bytes int) {
 	f.t.Helper()
 	for _, n := range counts {

@@ -13,7 +13,8 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// electAtOnce lets the brokers lead t0 in turn, in one step of the metadata. The replica sees only the last of them.
+// electAtOnce lets the brokers lead t0 in turn, in one step of the metadata. The replica sees only
+// the last of them.
 func (f *fixture) electAtOnce(leaders ...int32) {
 	var records []metadata.Record
 	for _, leader := range leaders {
@@ -26,7 +27,8 @@ func (f *fixture) electAtOnce(leaders ...int32) {
 	f.publish(records...)
 }
 
-// TestLocksOutlastANewLeaderEpoch checks that locks keep their holder and their end, and records their count, while nobody else has led.
+// TestLocksOutlastANewLeaderEpoch checks that locks keep their holder and their end, and records
+// their count, while nobody else has led.
 func TestLocksOutlastANewLeaderEpoch(t *testing.T) {
 	for name, change := range map[string]func(*fixture){
 		"one epoch":              func(f *fixture) { f.electAtOnce(here) },
@@ -56,7 +58,8 @@ func TestLocksOutlastANewLeaderEpoch(t *testing.T) {
 	}
 }
 
-// TestWriteOutlastsANewLeaderEpoch checks that the acknowledgements in the write and behind it are confirmed.
+// TestWriteOutlastsANewLeaderEpoch checks that the acknowledgements in the write and behind it are
+// confirmed.
 func TestWriteOutlastsANewLeaderEpoch(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		writes := f.coordinator.hold(sharestate.Write)
@@ -73,7 +76,8 @@ func TestWriteOutlastsANewLeaderEpoch(t *testing.T) {
 	})
 }
 
-// TestLongPollOutlastsANewLeaderEpoch checks that the fetch goes on waiting, and gets only the new records.
+// TestLongPollOutlastsANewLeaderEpoch checks that the fetch goes on waiting, and gets only the new
+// records.
 func TestLongPollOutlastsANewLeaderEpoch(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, _ *consumer) {
 		poll := f.join("b").poll()
@@ -98,7 +102,8 @@ func TestLoadOutlastsANewLeaderEpoch(t *testing.T) {
 	})
 }
 
-// TestUnseenLeaderWins checks that the window is dropped if another broker has used the state in an epoch that the replica never saw.
+// TestUnseenLeaderWins checks that the window is dropped if another broker has used the state in an
+// epoch that the replica never saw.
 func TestUnseenLeaderWins(t *testing.T) {
 	accepted := sharestate.State{StateEpoch: 1, LeaderEpoch: 1, Batches: []sharestate.Batch{
 		{First: 2, Last: 3, State: sharestate.Acknowledged, Deliveries: 1},

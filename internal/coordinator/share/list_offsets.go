@@ -39,7 +39,8 @@ func (m *Manager) ListOffsetsWith(ctx context.Context, send SendFunc, topics []s
 	}
 	var wg sync.WaitGroup
 	for leader, partitions := range byLeader {
-		// No lock is needed: a partition has one leader, so the goroutines write different elements.
+		// No lock is needed: a partition has one leader, so the goroutines write different
+		// elements.
 		wg.Go(func() {
 			listed, _ := request.ListOffsets(ctx, send.to(leader), request.NewListOffsets(timestamp, partitions...))
 			for _, p := range partitions {

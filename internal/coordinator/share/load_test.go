@@ -11,7 +11,8 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// TestDeliveryContinuesFromTheStoredState checks that finished records are left out, and that the others keep their delivery count.
+// TestDeliveryContinuesFromTheStoredState checks that finished records are left out, and that the
+// others keep their delivery count.
 func TestDeliveryContinuesFromTheStoredState(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.produce(t0, 2, 2, 2, 2, 2)
@@ -28,8 +29,9 @@ func TestDeliveryContinuesFromTheStoredState(t *testing.T) {
 	})
 }
 
-// TestNewPartitionStartsAtAutoOffsetReset checks each value of share.auto.offset.reset. The log starts at 1, and has two records that are two hours
-// old, two that are one hour old, and a new one in an open transaction.
+// TestNewPartitionStartsAtAutoOffsetReset checks each value of share.auto.offset.reset. The log
+// starts at 1, and has two records that are two hours old, two that are one hour old, and a new one
+// in an open transaction.
 func TestNewPartitionStartsAtAutoOffsetReset(t *testing.T) {
 	for _, c := range []struct {
 		name          string
@@ -61,7 +63,8 @@ func TestNewPartitionStartsAtAutoOffsetReset(t *testing.T) {
 	}
 }
 
-// TestStartIsStoredBeforeAnyDelivery checks that no record is delivered from a start that the next leader would not know.
+// TestStartIsStoredBeforeAnyDelivery checks that no record is delivered from a start that the next
+// leader would not know.
 func TestStartIsStoredBeforeAnyDelivery(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.set(func(s *Settings) { s.Earliest = false })
@@ -79,8 +82,8 @@ func TestStartIsStoredBeforeAnyDelivery(t *testing.T) {
 	})
 }
 
-// TestNewLeaderDoesNotGuessTheLatestOffset checks that nothing is stored while the high watermark may be too low, and that the
-// consumer gets an error after which it retries.
+// TestNewLeaderDoesNotGuessTheLatestOffset checks that nothing is stored while the high watermark
+// may be too low, and that the consumer gets an error after which it retries.
 func TestNewLeaderDoesNotGuessTheLatestOffset(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.set(func(s *Settings) { s.Earliest = false })
@@ -97,7 +100,8 @@ func TestNewLeaderDoesNotGuessTheLatestOffset(t *testing.T) {
 	})
 }
 
-// TestRefusedLoadIsReportedAndRetried checks the consumer's error for each refusal of the coordinator, and that the next fetch tries again.
+// TestRefusedLoadIsReportedAndRetried checks the consumer's error for each refusal of the
+// coordinator, and that the next fetch tries again.
 func TestRefusedLoadIsReportedAndRetried(t *testing.T) {
 	for refusal, want := range map[*kerr.Error]error{
 		kerr.InvalidRequest:             kerr.UnknownTopicOrPartition,
@@ -119,7 +123,8 @@ func TestRefusedLoadIsReportedAndRetried(t *testing.T) {
 	}
 }
 
-// TestNewSessionSeesAReset checks that a partition in memory does not serve a new session from the state before a reset of the offsets.
+// TestNewSessionSeesAReset checks that a partition in memory does not serve a new session from the
+// state before a reset of the offsets.
 func TestNewSessionSeesAReset(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.produce(t0, 4)
@@ -139,7 +144,8 @@ func TestNewSessionSeesAReset(t *testing.T) {
 	})
 }
 
-// TestNewSessionSeesADeletion checks that a new session gets no records of a group whose state was deleted.
+// TestNewSessionSeesADeletion checks that a new session gets no records of a group whose state was
+// deleted.
 func TestNewSessionSeesADeletion(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.join("a").wantFetch("")
@@ -149,7 +155,8 @@ func TestNewSessionSeesADeletion(t *testing.T) {
 	})
 }
 
-// TestResetBeyondTheEndWaitsForTheLog checks that a group waits without an error until the log reaches its start.
+// TestResetBeyondTheEndWaitsForTheLog checks that a group waits without an error until the log
+// reaches its start.
 func TestResetBeyondTheEndWaitsForTheLog(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.coordinator.initialize(t0, 3)

@@ -73,7 +73,12 @@ type Manager struct {
 
 // NewManager returns a manager without sessions. The caller must call Close.
 func NewManager(o Options) *Manager {
-	m := &Manager{o: o, clock: clock.New(nil, nil), sessions: map[[2]string]*Session{}, partitions: map[string]map[ident.TopicIDPartition]*partition{}}
+	m := &Manager{
+		o:          o,
+		clock:      clock.New(nil, nil),
+		sessions:   map[[2]string]*Session{},
+		partitions: map[string]map[ident.TopicIDPartition]*partition{},
+	}
 	m.logLimit = logging.NewLogLimiter(o.Logger)
 	m.lostLetters.Lasts = lossReportDuration
 	m.ctx, m.stop = context.WithCancel(context.Background())

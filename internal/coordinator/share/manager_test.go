@@ -22,7 +22,8 @@ func (f *fixture) loadedGroups() int {
 	return len(f.manager.partitions)
 }
 
-// TestLossOfLeadershipIsReportedAtOnce checks that consumers learn of it at once, also if they have another partition here, and that nothing more is stored.
+// TestLossOfLeadershipIsReportedAtOnce checks that consumers learn of it at once, also if they have
+// another partition here, and that nothing more is stored.
 func TestLossOfLeadershipIsReportedAtOnce(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		poll := f.join("b", t1).poll()
@@ -36,7 +37,8 @@ func TestLossOfLeadershipIsReportedAtOnce(t *testing.T) {
 	})
 }
 
-// TestReturningLeaderLoadsTheStateAgain checks that the state in memory is not used after another broker has led, and that old locks count for nothing.
+// TestReturningLeaderLoadsTheStateAgain checks that the state in memory is not used after another
+// broker has led, and that old locks count for nothing.
 func TestReturningLeaderLoadsTheStateAgain(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		f.elect("t", elsewhere)
@@ -52,7 +54,8 @@ func TestReturningLeaderLoadsTheStateAgain(t *testing.T) {
 	})
 }
 
-// TestDeletionOfATopicEndsItsFetches checks that a waiting fetch ends with an error, and that the partition leaves the memory.
+// TestDeletionOfATopicEndsItsFetches checks that a waiting fetch ends with an error, and that the
+// partition leaves the memory.
 func TestDeletionOfATopicEndsItsFetches(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		poll := f.join("a").poll()
@@ -66,7 +69,8 @@ func TestDeletionOfATopicEndsItsFetches(t *testing.T) {
 	})
 }
 
-// TestIdlePartitionIsDropped checks that a partition stays in memory while it has locks or a waiting fetch, and no longer.
+// TestIdlePartitionIsDropped checks that a partition stays in memory while it has locks or a
+// waiting fetch, and no longer.
 func TestIdlePartitionIsDropped(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.set(func(s *Settings) { s.LockMs = (10 * idleTime).Milliseconds() })
@@ -86,7 +90,8 @@ func TestIdlePartitionIsDropped(t *testing.T) {
 	})
 }
 
-// TestCloseEndsAllWaits checks that Close needs no answer of the coordinator, that all waits end, and that nothing starts afterwards.
+// TestCloseEndsAllWaits checks that Close needs no answer of the coordinator, that all waits end,
+// and that nothing starts afterwards.
 func TestCloseEndsAllWaits(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		f.coordinator.hold(sharestate.Write)

@@ -41,7 +41,9 @@ func (m *Manager) MissingState(ctx context.Context, group string, partitions []i
 
 // summaries reads the state summary of each partition once, and omits the partitions whose lookup
 // fails. Each broker gets one request at a time.
-func (m *Manager) summaries(ctx context.Context, group string, partitions []ident.TopicIDPartition) map[ident.TopicIDPartition]sharestate.Result {
+func (m *Manager) summaries(
+	ctx context.Context, group string, partitions []ident.TopicIDPartition,
+) map[ident.TopicIDPartition]sharestate.Result {
 	topic := m.o.Image().Topic(ident.ShareStateTopic)
 	if topic == nil {
 		return nil
@@ -92,7 +94,9 @@ func summaryRequest(group string, partitions []ident.TopicIDPartition, leaderEpo
 			req.Topics = append(req.Topics, kmsg.ReadShareGroupStateSummaryRequestTopic{TopicID: tp.TopicID})
 		}
 		t := &req.Topics[len(req.Topics)-1]
-		t.Partitions = append(t.Partitions, kmsg.ReadShareGroupStateSummaryRequestTopicPartition{Partition: tp.Partition, LeaderEpoch: leaderEpoch})
+		t.Partitions = append(t.Partitions, kmsg.ReadShareGroupStateSummaryRequestTopicPartition{
+			Partition: tp.Partition, LeaderEpoch: leaderEpoch,
+		})
 	}
 	return req
 }

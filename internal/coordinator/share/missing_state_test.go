@@ -23,7 +23,9 @@ func TestMissingStateAsksForManyPartitionsAtOnce(t *testing.T) {
 			all = append(all, ident.TopicIDPartition{TopicID: topicID("wide"), Partition: i})
 		}
 		for _, tp := range all[:size-1] {
-			f.coordinator.decide(sharestate.Event{Op: sharestate.Initialize, Key: keyOf(tp), State: sharestate.State{StateEpoch: 1, StartOffset: sharestate.Unknown}})
+			f.coordinator.decide(sharestate.Event{
+				Op: sharestate.Initialize, Key: keyOf(tp), State: sharestate.State{StateEpoch: 1, StartOffset: sharestate.Unknown},
+			})
 		}
 		requests := 0
 		f.send = func(req kmsg.Request) (kmsg.Response, error) {
@@ -36,7 +38,8 @@ func TestMissingStateAsksForManyPartitionsAtOnce(t *testing.T) {
 	})
 }
 
-// An error does not show that state is missing, and does not keep the other partitions from being checked.
+// An error does not show that state is missing, and does not keep the other partitions from being
+// checked.
 func TestMissingStateWaitsForCoordinators(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.coordinator.do(sharestate.Delete, t0, sharestate.State{})

@@ -21,7 +21,8 @@ func (c *fakeCoordinator) createAgain(stateEpoch int32, startOffset int64) {
 	c.do(sharestate.Initialize, t0, sharestate.State{StateEpoch: stateEpoch, StartOffset: startOffset})
 }
 
-// replacements are the ways in which the state of withOldState is replaced, and what the new state delivers.
+// replacements are the ways in which the state of withOldState is replaced, and what the new state
+// delivers.
 var replacements = map[string]struct {
 	replace       func(*fakeCoordinator)
 	stored, fetch string
@@ -34,7 +35,8 @@ var replacements = map[string]struct {
 	"new group at same epoch and start": {func(c *fakeCoordinator) { c.createAgain(1, 1) }, "start 1", "1-5#1"},
 }
 
-// withOldState runs a test in which the consumer a has accepted the offsets 0 and 2, and holds 1 and 3. Nobody has got 4 and 5.
+// withOldState runs a test in which the consumer a has accepted the offsets 0 and 2, and holds 1
+// and 3. Nobody has got 4 and 5.
 func withOldState(t *testing.T, test func(f *fixture, a *consumer)) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		a.wantAnswer(flight.Accept, 0, 0, nil)
@@ -44,7 +46,8 @@ func withOldState(t *testing.T, test func(f *fixture, a *consumer)) {
 	})
 }
 
-// TestSessionThatStaysGetsTheNewState checks that the first fetch after a notice has nothing of the old state.
+// TestSessionThatStaysGetsTheNewState checks that the first fetch after a notice has nothing of the
+// old state.
 func TestSessionThatStaysGetsTheNewState(t *testing.T) {
 	for from, tell := range map[string]func(*fixture){
 		"this broker": func(f *fixture) { f.manager.StateChanged(f.t.Context(), group, []ident.TopicIDPartition{t0}) },
@@ -68,7 +71,8 @@ func TestSessionThatStaysGetsTheNewState(t *testing.T) {
 	}
 }
 
-// TestNoticeDuringAFetchHidesTheOldState checks that a partition which a fetch has already found ready delivers nothing of the old state.
+// TestNoticeDuringAFetchHidesTheOldState checks that a partition which a fetch has already found
+// ready delivers nothing of the old state.
 func TestNoticeDuringAFetchHidesTheOldState(t *testing.T) {
 	withOldState(t, func(f *fixture, a *consumer) {
 		a.Update([]ident.TopicIDPartition{t1}, nil)
@@ -88,7 +92,8 @@ func TestNoticeDuringAFetchHidesTheOldState(t *testing.T) {
 	})
 }
 
-// TestOldStateIsNotStoredWithoutANotice checks that a late acknowledgement is neither confirmed nor stored.
+// TestOldStateIsNotStoredWithoutANotice checks that a late acknowledgement is neither confirmed nor
+// stored.
 func TestOldStateIsNotStoredWithoutANotice(t *testing.T) {
 	for name, c := range replacements {
 		t.Run(name, func(t *testing.T) {
@@ -102,7 +107,8 @@ func TestOldStateIsNotStoredWithoutANotice(t *testing.T) {
 	}
 }
 
-// TestWaitingFetchFindsAResetWithoutANotice checks that a partition which stores nothing compares its state once in idleTime.
+// TestWaitingFetchFindsAResetWithoutANotice checks that a partition which stores nothing compares
+// its state once in idleTime.
 func TestWaitingFetchFindsAResetWithoutANotice(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		a.wantAnswer(flight.Accept, 0, 3, nil)
@@ -141,7 +147,8 @@ func TestLateNoticeKeepsTheLocks(t *testing.T) {
 	})
 }
 
-// TestResetAtTheLocalCoordinatorNeedsNoNotice checks that a leader which is also the share coordinator needs no notice.
+// TestResetAtTheLocalCoordinatorNeedsNoNotice checks that a leader which is also the share
+// coordinator needs no notice.
 func TestResetAtTheLocalCoordinatorNeedsNoNotice(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.coordinateHere()
@@ -155,7 +162,8 @@ func TestResetAtTheLocalCoordinatorNeedsNoNotice(t *testing.T) {
 	})
 }
 
-// TestNoticesGoToTheLeaders checks that another broker gets one request for its partitions, and is not awaited for long.
+// TestNoticesGoToTheLeaders checks that another broker gets one request for its partitions, and is
+// not awaited for long.
 func TestNoticesGoToTheLeaders(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.createTopic("u", elsewhere, here, elsewhere)
@@ -167,7 +175,9 @@ func TestNoticesGoToTheLeaders(t *testing.T) {
 		}
 		began := time.Now()
 		u := topicID("u")
-		f.manager.StateChanged(f.t.Context(), group, []ident.TopicIDPartition{t0, {TopicID: u, Partition: 0}, {TopicID: u, Partition: 1}, {TopicID: u, Partition: 2}, {TopicID: u, Partition: 3}})
+		f.manager.StateChanged(f.t.Context(), group, []ident.TopicIDPartition{
+			t0, {TopicID: u, Partition: 0}, {TopicID: u, Partition: 1}, {TopicID: u, Partition: 2}, {TopicID: u, Partition: 3},
+		})
 		wantEqual(f, "the wait", time.Since(began), noticeTimeout)
 		synctest.Wait()
 		wantEqual(f, "the requests", len(requests), 1)

@@ -39,7 +39,8 @@ func (p *partition) available() int64 {
 		return 0
 	}
 	o := p.readOptions(offset, 0, false)
-	bytes, _ := replica.OnDisk(p.replica, func() (int64, error) { return p.replica.Available(&o), nil }) // a hung disk counts as 0 bytes
+	// A hung disk counts as 0 bytes.
+	bytes, _ := replica.OnDisk(p.replica, func() (int64, error) { return p.replica.Available(&o), nil })
 	return bytes
 }
 
@@ -63,7 +64,8 @@ func (p *partition) read(g *flight.Grant, maxBytes int, atLeastOne bool) ([]byte
 	return batches, nil
 }
 
-// acquire reads the log from the first available record on, until it has acquired something or makes no progress.
+// acquire reads the log from the first available record on, until it has acquired something or
+// makes no progress.
 func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log.Slice, []extent, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -90,7 +92,8 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 		if errors.Is(err, replica.ErrFencedEpoch) { // the leader epoch has changed; the replica will wake the fetch
 			err = nil
 		}
-		if errors.Is(err, log.ErrOffsetOutOfRange) { // the log start has just moved, or the group was reset beyond the log end
+		// The log start has just moved, or the group was reset beyond the log end.
+		if errors.Is(err, log.ErrOffsetOutOfRange) {
 			err = nil
 		}
 		if res.Pending != nil {
@@ -103,7 +106,8 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 		if res.Remote {
 			p.remoteBytesUsed = bytesUsed(res.Slice, extents)
 		}
-		if extents != nil && !errors.Is(err, replica.ErrStorage) { // after a storage error, reading the acquired batches would fail too
+		// after a storage error, reading the acquired batches would fail too
+		if extents != nil && !errors.Is(err, replica.ErrStorage) {
 			return res.Slice, extents, nil
 		}
 		res.Slice.Close()

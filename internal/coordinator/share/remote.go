@@ -21,7 +21,8 @@ import (
 
 const (
 	firstPause = 10 * time.Millisecond // the first pause of the backoff between retries
-	// requestTimeout limits the wait for one response or commit. A retry goes to the current leader.
+	// requestTimeout limits the wait for one response or commit. A retry goes to the current
+	// leader.
 	requestTimeout = 6 * time.Second
 	// produceTimeout is how long another broker may wait for its in-sync replicas.
 	produceTimeout = 5 * time.Second
@@ -30,7 +31,8 @@ const (
 // SendFunc sends a request to another broker, and calls done with the answer.
 type SendFunc func(broker int32, req kmsg.Request, done func(kmsg.Response, error))
 
-// to returns a requestor that sends to one broker, and waits at most requestTimeout for each response.
+// to returns a requestor that sends to one broker, and waits at most requestTimeout for each
+// response.
 func (send SendFunc) to(broker int32) request.Func {
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		if broker == metadata.NoLeader {
@@ -106,7 +108,8 @@ func (m *Manager) Coordinate(req kmsg.Request) kmsg.Response {
 	if topic := m.o.Image().Topic(ident.ShareStateTopic); topic != nil {
 		partitions = int32(len(topic.Partitions))
 	}
-	// The first pass submits all events, so that they share their writes. The second collects the results.
+	// The first pass submits all events, so that they share their writes. The second collects the
+	// results.
 	var results []<-chan sharestate.Result
 	sharestate.Answer(req, func(e sharestate.Event) sharestate.Result {
 		if !isNotice(e) {

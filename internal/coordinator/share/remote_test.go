@@ -21,7 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// stateLog is a replica as the log of a share coordinator, which never calls the methods for transactions.
+// stateLog is a replica as the log of a share coordinator, which never calls the methods for
+// transactions.
 type stateLog struct{ replica.CoordinatorLog }
 
 func (stateLog) AppendTransactional(int32, []byte, uint64) (int64, error) {
@@ -47,7 +48,8 @@ func (f *fixture) state(op sharestate.Op, s sharestate.State) sharestate.Result 
 	return f.manager.State(ctx, sharestate.Event{Op: op, Key: keyOf(t0), State: s})
 }
 
-// TestAcknowledgementWaitsForTheCommit checks with a real coordinator that an append is not enough while a replica lacks it.
+// TestAcknowledgementWaitsForTheCommit checks with a real coordinator that an append is not enough
+// while a replica lacks it.
 func TestAcknowledgementWaitsForTheCommit(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.coordinateHere()
@@ -65,7 +67,8 @@ func TestAcknowledgementWaitsForTheCommit(t *testing.T) {
 	})
 }
 
-// TestCoordinateAnswersEachPartition checks that each partition in a request of another broker gets its own result.
+// TestCoordinateAnswersEachPartition checks that each partition in a request of another broker gets
+// its own result.
 func TestCoordinateAnswersEachPartition(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		req := &kmsg.ReadShareGroupStateRequest{GroupID: group, Topics: []kmsg.ReadShareGroupStateRequestTopic{{
@@ -83,7 +86,8 @@ func TestCoordinateAnswersEachPartition(t *testing.T) {
 	})
 }
 
-// TestStateRepeatsLostRequests checks that a request is sent again after an error of the connection, and after no answer.
+// TestStateRepeatsLostRequests checks that a request is sent again after an error of the
+// connection, and after no answer.
 func TestStateRepeatsLostRequests(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		var requests atomic.Int32
@@ -101,7 +105,8 @@ func TestStateRepeatsLostRequests(t *testing.T) {
 	})
 }
 
-// TestStateCreatesItsTopicAndEndsWithItsContext checks that a missing state topic is created, and that the attempts end with the context.
+// TestStateCreatesItsTopicAndEndsWithItsContext checks that a missing state topic is created, and
+// that the attempts end with the context.
 func TestStateCreatesItsTopicAndEndsWithItsContext(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.electWithISR(ident.ShareStateTopic, metadata.NoLeader, elsewhere)
@@ -112,11 +117,14 @@ func TestStateCreatesItsTopicAndEndsWithItsContext(t *testing.T) {
 	})
 }
 
-// TestStateOfAnUnknownPartitionIsNotRetried checks that the coordinator's error is final if this broker does not know the partition either.
+// TestStateOfAnUnknownPartitionIsNotRetried checks that the coordinator's error is final if this
+// broker does not know the partition either.
 func TestStateOfAnUnknownPartitionIsNotRetried(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.coordinator.refuse(sharestate.Read, kerr.UnknownTopicOrPartition)
-		for _, tp := range []ident.TopicIDPartition{{TopicID: t0.TopicID, Partition: 2}, {TopicID: t0.TopicID, Partition: -1}, {TopicID: topicID("u"), Partition: 0}} {
+		for _, tp := range []ident.TopicIDPartition{
+			{TopicID: t0.TopicID, Partition: 2}, {TopicID: t0.TopicID, Partition: -1}, {TopicID: topicID("u"), Partition: 0},
+		} {
 			answer := start(f, func() *kerr.Error {
 				return f.manager.State(f.t.Context(), sharestate.Event{Op: sharestate.Read, Key: keyOf(tp)}).Err
 			})
@@ -125,7 +133,8 @@ func TestStateOfAnUnknownPartitionIsNotRetried(t *testing.T) {
 	})
 }
 
-// TestEndOffsetComesFromTheLeader checks that the high watermark comes from the leader, here or on another broker.
+// TestEndOffsetComesFromTheLeader checks that the high watermark comes from the leader, here or on
+// another broker.
 func TestEndOffsetComesFromTheLeader(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.produce(t0, 3)
@@ -143,7 +152,9 @@ func TestEndOffsetComesFromTheLeader(t *testing.T) {
 			if asked := req.(*kmsg.ListOffsetsRequest).Topics[0]; asked.Topic != "t" || asked.Partitions[0].Timestamp != request.Latest {
 				f.t.Errorf("got a request for %+v, want the latest offset of t", asked)
 			}
-			return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsResponseTopicPartition{answer}}}}, nil
+			return &kmsg.ListOffsetsResponse{
+				Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsResponseTopicPartition{answer}}},
+			}, nil
 		}
 		offset, err = f.manager.EndOffset(f.t.Context(), "t", 0)
 		f.wantError("asking the other broker", err, nil)

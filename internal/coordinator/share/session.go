@@ -168,7 +168,8 @@ func (s *Session) Acknowledge(tp ident.TopicIDPartition, acks []flight.Ack) Rece
 	return r
 }
 
-// Wait waits until the acknowledgements are stored. If ctx ends first, they may still be stored later.
+// Wait waits until the acknowledgements are stored. If ctx ends first, they may still be stored
+// later.
 func (r Receipt) Wait(ctx context.Context) error {
 	for r.p != nil {
 		// Read isDropped before isStored. In the opposite order, the round could end and the

@@ -18,7 +18,8 @@ func (f *fixture) wantSession(member string, epoch int32, want *kerr.Error) {
 	}
 }
 
-// TestEachRequestNeedsTheNextSessionEpoch checks that each request needs the next epoch, and that a refused one does not use it up.
+// TestEachRequestNeedsTheNextSessionEpoch checks that each request needs the next epoch, and that a
+// refused one does not use it up.
 func TestEachRequestNeedsTheNextSessionEpoch(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.wantSession("a", 1, kerr.ShareSessionNotFound)
@@ -44,7 +45,8 @@ func TestEachRequestNeedsTheNextSessionEpoch(t *testing.T) {
 	})
 }
 
-// TestSessionLimitRefusesOnlyNewMembers checks that only a new member is refused at the limit, and that a lost connection makes room.
+// TestSessionLimitRefusesOnlyNewMembers checks that only a new member is refused at the limit, and
+// that a lost connection makes room.
 func TestSessionLimitRefusesOnlyNewMembers(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.manager.o.MaxSessions = 2
@@ -58,7 +60,8 @@ func TestSessionLimitRefusesOnlyNewMembers(t *testing.T) {
 	})
 }
 
-// TestEndOfASessionReleasesItsRecords checks that its records, and no others, are delivered again at once, and that its fetch ends.
+// TestEndOfASessionReleasesItsRecords checks that its records, and no others, are delivered again
+// at once, and that its fetch ends.
 func TestEndOfASessionReleasesItsRecords(t *testing.T) {
 	for name, end := range map[string]func(*consumer){
 		"it is closed":           func(c *consumer) { c.Close() },
@@ -80,7 +83,8 @@ func TestEndOfASessionReleasesItsRecords(t *testing.T) {
 	}
 }
 
-// TestNewSessionKeepsTheMembersRecords checks that the end of a replaced session touches neither the records nor the new session.
+// TestNewSessionKeepsTheMembersRecords checks that the end of a replaced session touches neither
+// the records nor the new session.
 func TestNewSessionKeepsTheMembersRecords(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, old *consumer) {
 		poll := old.poll()
@@ -94,7 +98,8 @@ func TestNewSessionKeepsTheMembersRecords(t *testing.T) {
 	})
 }
 
-// TestRecordsAcquiredAfterTheSessionEndsAreReleased checks that records are released that a fetch acquires after the end of its session.
+// TestRecordsAcquiredAfterTheSessionEndsAreReleased checks that records are released that a fetch
+// acquires after the end of its session.
 func TestRecordsAcquiredAfterTheSessionEndsAreReleased(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		a := f.join("a")
@@ -110,7 +115,8 @@ func TestRecordsAcquiredAfterTheSessionEndsAreReleased(t *testing.T) {
 	})
 }
 
-// TestSessionFetchesEachOfItsPartitionsOnce checks that a session fetches from the partitions that were added and not forgotten, and from each once.
+// TestSessionFetchesEachOfItsPartitionsOnce checks that a session fetches from the partitions that
+// were added and not forgotten, and from each once.
 func TestSessionFetchesEachOfItsPartitionsOnce(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		a := f.join("a")

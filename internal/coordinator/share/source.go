@@ -146,7 +146,8 @@ func (p *partition) isDrained() bool {
 	defer p.mu.Unlock()
 	leadership := p.replica.Leadership()
 	l := p.replica.Log()
-	if p.ctx.Err() != nil || p.window == nil || l == nil || !leadership.Leads || leadership.Term != p.term || leadership.Epoch != p.leaderEpoch {
+	if p.ctx.Err() != nil || p.window == nil || l == nil || !leadership.Leads ||
+		leadership.Term != p.term || leadership.Epoch != p.leaderEpoch {
 		return false
 	}
 	next, _ := p.window.Next()

@@ -36,18 +36,21 @@ func (p *partition) ask(op sharestate.Op, leaderEpoch int32, s sharestate.State)
 	case r.Err == nil:
 		p.stored.confirmedMs = p.m.clock.MonotonicMs()
 		return r.State, nil
-	case r.Err == kerr.FencedLeaderEpoch && p.replica.Leadership().Epoch > leaderEpoch: // this broker may also lead the newer epoch
+	case r.Err == kerr.FencedLeaderEpoch && p.replica.Leadership().Epoch > leaderEpoch:
+		// This broker may also lead the newer epoch.
 		return s, errStale
 	case r.Err == kerr.FencedLeaderEpoch:
 		return s, replica.ErrNotLeader
 	case r.Err == kerr.FencedStateEpoch, p.ctx.Err() != nil, r.Err == kerr.InvalidRequest && p.window != nil:
 		return s, errStale
-	case r.Err == kerr.InvalidRequest, r.Err == kerr.UnknownTopicOrPartition: // the state is not initialized yet, or was deleted
+	case r.Err == kerr.InvalidRequest, r.Err == kerr.UnknownTopicOrPartition:
+		// The state is not initialized yet, or was deleted.
 		return s, flight.Refusal{Err: kerr.UnknownTopicOrPartition, Text: r.Text}
 	}
 	p.noteBlocked("the share coordinator refuses its state: " + r.Err.Message + ": " + r.Text)
 	if p.mayLog("refused state") {
-		p.logger().Error("the share coordinator refuses the state of a partition, so its records are not delivered", "error", r.Err.Message, "reason", r.Text)
+		p.logger().Error("the share coordinator refuses the state of a partition, so its records are not delivered",
+			"error", r.Err.Message, "reason", r.Text)
 	}
 	return s, flight.Refusal{Err: kerr.UnknownServerError, Text: r.Text}
 }
@@ -135,7 +138,8 @@ func (p *partition) store(r round) error {
 	return nil
 }
 
-// compareSummary returns errStale if the coordinator has another state epoch or start offset, or no state.
+// compareSummary returns errStale if the coordinator has another state epoch or start offset, or no
+// state.
 func (p *partition) compareSummary() error {
 	s, err := p.ask(sharestate.Summarize, p.leaderEpoch, sharestate.State{})
 	if err != nil {

@@ -51,12 +51,14 @@ func TestLogsOfKafkaLoadAsInKafka(t *testing.T) {
 		log  log
 		want string
 	}{
-		"update without a snapshot":          {log{update(10, accepted), update(11)}, "11 [{12 13 2 1}]"},
-		"pruned update before a snapshot":    {log{update(10, accepted), snapshot(3, 5)}, "5 []"},
-		"pruned update before a tombstone":   {log{update(10), tombstone(Key{})}, "no state"},
-		"update without a start offset":      {log{snapshot(3, 10), update(Unknown, accepted)}, "10 [{12 13 2 1}]"},
-		"start offset that goes back":        {log{snapshot(3, 100), update(10, accepted)}, "10 [{12 13 2 1}]"},
-		"reset in the same state epoch":      {log{snapshot(3, 10), update(11, accepted), records.Encode(&records.ShareSnapshot{StateEpoch: 3, SnapshotEpoch: 4})}, "0 []"},
+		"update without a snapshot":        {log{update(10, accepted), update(11)}, "11 [{12 13 2 1}]"},
+		"pruned update before a snapshot":  {log{update(10, accepted), snapshot(3, 5)}, "5 []"},
+		"pruned update before a tombstone": {log{update(10), tombstone(Key{})}, "no state"},
+		"update without a start offset":    {log{snapshot(3, 10), update(Unknown, accepted)}, "10 [{12 13 2 1}]"},
+		"start offset that goes back":      {log{snapshot(3, 100), update(10, accepted)}, "10 [{12 13 2 1}]"},
+		"reset in the same state epoch": {
+			log{snapshot(3, 10), update(11, accepted), records.Encode(&records.ShareSnapshot{StateEpoch: 3, SnapshotEpoch: 4})}, "0 []",
+		},
 		"new state after a deletion":         {log{snapshot(3, 10), update(11, accepted), tombstone(Key{}), snapshot(2, Unknown)}, "-1 []"},
 		"record that only another one knows": {log{snapshot(3, 10), {Key: []byte{0, 2}, Value: []byte{0, 0}}}, "10 []"},
 	} {
@@ -71,7 +73,8 @@ func TestLogsOfKafkaLoadAsInKafka(t *testing.T) {
 	}
 }
 
-// An initialization that a group repeats, or that arrives late, changes neither the position nor the epoch of a partition in use.
+// An initialization that a group repeats, or that arrives late, changes neither the position nor
+// the epoch of a partition in use.
 func TestRepeatedInitializationKeepsThePosition(t *testing.T) {
 	for _, c := range []struct {
 		stored, sent int64

@@ -33,7 +33,8 @@ func (o Op) String() string {
 	if o == Summarize {
 		return "read share group state summary"
 	}
-	return [...]string{Initialize: "initialize", Read: "read", Write: "write", Delete: "delete", snapshotAll: "snapshot"}[o] + " share group state"
+	return [...]string{Initialize: "initialize", Read: "read", Write: "write", Delete: "delete", snapshotAll: "snapshot"}[o] +
+		" share group state"
 }
 
 // Event is a request about one share partition.
@@ -79,7 +80,8 @@ type Config struct {
 	// Exists reports whether a partition exists. Partitions of topics in the trash count as
 	// existing.
 	Exists func(topicID [16]byte, partition int32) bool
-	// CoordinatorEpoch returns the leader epoch of a group's partition of __consumer_offsets in this broker's metadata.
+	// CoordinatorEpoch returns the leader epoch of a group's partition of __consumer_offsets in
+	// this broker's metadata.
 	CoordinatorEpoch func(group string) int32
 }
 
@@ -121,7 +123,10 @@ func (m *Machine) Apply(_ int64, stored coordinator.Record) {
 			e.Batches = mergeBatches(e.Batches, r.Batches, e.StartOffset)
 			return
 		}
-		m.entries[k] = &entry{State: State{r.StateEpoch, r.LeaderEpoch, r.StartOffset, r.Completed, combine(r.Batches, r.StartOffset)}, snapshotEpoch: r.SnapshotEpoch}
+		m.entries[k] = &entry{
+			State:         State{r.StateEpoch, r.LeaderEpoch, r.StartOffset, r.Completed, combine(r.Batches, r.StartOffset)},
+			snapshotEpoch: r.SnapshotEpoch,
+		}
 		if stored.Value == nil {
 			delete(m.entries, k)
 		}
@@ -163,7 +168,12 @@ func (m *Machine) Decide(t coordinator.Token, ev Event, at clock.Time, out *effe
 		r = m.snapshotAll(ev.only, now, out)
 	case ev.Op == Initialize:
 		if !ev.keeps(e) {
-			s := State{StateEpoch: ev.StateEpoch, LeaderEpoch: Unknown, StartOffset: ev.StartOffset, Completed: int32(min(ev.StartOffset, 0))}
+			s := State{
+				StateEpoch:  ev.StateEpoch,
+				LeaderEpoch: Unknown,
+				StartOffset: ev.StartOffset,
+				Completed:   int32(min(ev.StartOffset, 0)),
+			}
 			out.Append(snapshot(ev.Key, s, e.nextSnapshotEpoch(), now))
 		}
 	case e == nil:
@@ -184,7 +194,8 @@ func (m *Machine) Decide(t coordinator.Token, ev Event, at clock.Time, out *effe
 	out.Reply(t, r)
 }
 
-// keeps reports whether an Initialize leaves an entry as it is. A repeated request must not reset a partition that is in use.
+// keeps reports whether an Initialize leaves an entry as it is. A repeated request must not reset a
+// partition that is in use.
 func (ev *Event) keeps(e *entry) bool {
 	switch {
 	case e == nil:

@@ -11,8 +11,8 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// TestWritesAgreeWithAModel compares the machine with a model that has one state for each offset. The
-// machine is reloaded from a log that is pruned at random times.
+// TestWritesAgreeWithAModel compares the machine with a model that has one state for each offset.
+// The machine is reloaded from a log that is pruned at random times.
 func TestWritesAgreeWithAModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		config := func() Config {
@@ -43,7 +43,10 @@ func TestWritesAgreeWithAModel(t *testing.T) {
 			"initialize again": initialize,
 			"prune":            func(*rapid.T) { do(Event{Op: snapshotAll}) },
 			"write": func(t *rapid.T) {
-				b := Batch{First: offset.Draw(t, "first"), Last: offset.Draw(t, "last"), State: rapid.Int8Range(0, 4).Draw(t, "state"), Deliveries: rapid.Int16Range(1, 3).Draw(t, "count")}
+				b := Batch{
+					First: offset.Draw(t, "first"), Last: offset.Draw(t, "last"),
+					State: rapid.Int8Range(0, 4).Draw(t, "state"), Deliveries: rapid.Int16Range(1, 3).Draw(t, "count"),
+				}
 				w := State{StartOffset: offset.Draw(t, "start") / 3, Batches: []Batch{b}}
 				do(Event{Op: Write, State: w})
 				for o := b.First; o <= b.Last; o++ {
@@ -68,11 +71,15 @@ func TestWritesAgreeWithAModel(t *testing.T) {
 	})
 }
 
-// A reset from a former coordinator of the group leaves no position behind after the present one has deleted the group.
+// A reset from a former coordinator of the group leaves no position behind after the present one
+// has deleted the group.
 func TestLateResetOfAFormerCoordinatorIsRefused(t *testing.T) {
 	known := int32(4)
 	m := NewMachine(func() Config {
-		return Config{MaxBatchBytes: 1 << 20, Exists: func([16]byte, int32) bool { return true }, CoordinatorEpoch: func(string) int32 { return known }}
+		return Config{
+			MaxBatchBytes: 1 << 20, Exists: func([16]byte, int32) bool { return true },
+			CoordinatorEpoch: func(string) int32 { return known },
+		}
 	}, slog.Default())
 	send := func(op Op, epoch int32, want *kerr.Error) {
 		t.Helper()

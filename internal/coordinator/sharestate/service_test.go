@@ -77,7 +77,8 @@ func startService(t *testing.T) (*Service, *countingLog) {
 	return s, l
 }
 
-// An update is written while a round of snapshots waits for its commit. Later rounds prune it too, and then write nothing more.
+// An update is written while a round of snapshots waits for its commit. Later rounds prune it too,
+// and then write nothing more.
 func TestPruningSeesAWriteBehindTheSnapshots(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s, l := startService(t)

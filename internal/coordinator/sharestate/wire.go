@@ -42,27 +42,43 @@ func (e *Event) Request() kmsg.Request {
 		p := []kmsg.InitializeShareGroupStateRequestTopicPartition{{
 			Partition: e.Partition, StateEpoch: e.StateEpoch, StartOffset: e.StartOffset, UnknownTags: e.tags(),
 		}}
-		return &kmsg.InitializeShareGroupStateRequest{GroupID: e.Group, Topics: []kmsg.InitializeShareGroupStateRequestTopic{{TopicID: e.TopicID, Partitions: p}}}
+		return &kmsg.InitializeShareGroupStateRequest{
+			GroupID: e.Group,
+			Topics:  []kmsg.InitializeShareGroupStateRequestTopic{{TopicID: e.TopicID, Partitions: p}},
+		}
 	case Read:
 		p := []kmsg.ReadShareGroupStateRequestTopicPartition{{
 			Partition: e.Partition, LeaderEpoch: e.LeaderEpoch,
 		}}
-		return &kmsg.ReadShareGroupStateRequest{GroupID: e.Group, Topics: []kmsg.ReadShareGroupStateRequestTopic{{TopicID: e.TopicID, Partitions: p}}}
+		return &kmsg.ReadShareGroupStateRequest{
+			GroupID: e.Group,
+			Topics:  []kmsg.ReadShareGroupStateRequestTopic{{TopicID: e.TopicID, Partitions: p}},
+		}
 	case Write:
 		p := []kmsg.WriteShareGroupStateRequestTopicPartition{{
-			Partition: e.Partition, StateEpoch: e.StateEpoch, LeaderEpoch: e.LeaderEpoch, StartOffset: e.StartOffset, DeliveryCompleteCount: e.Completed, StateBatches: toWire[writtenBatch](e.Batches),
+			Partition: e.Partition, StateEpoch: e.StateEpoch, LeaderEpoch: e.LeaderEpoch, StartOffset: e.StartOffset,
+			DeliveryCompleteCount: e.Completed, StateBatches: toWire[writtenBatch](e.Batches),
 		}}
-		return &kmsg.WriteShareGroupStateRequest{GroupID: e.Group, Topics: []kmsg.WriteShareGroupStateRequestTopic{{TopicID: e.TopicID, Partitions: p}}}
+		return &kmsg.WriteShareGroupStateRequest{
+			GroupID: e.Group,
+			Topics:  []kmsg.WriteShareGroupStateRequestTopic{{TopicID: e.TopicID, Partitions: p}},
+		}
 	case Delete:
 		p := []kmsg.DeleteShareGroupStateRequestTopicPartition{{
 			Partition: e.Partition, UnknownTags: e.tags(),
 		}}
-		return &kmsg.DeleteShareGroupStateRequest{GroupID: e.Group, Topics: []kmsg.DeleteShareGroupStateRequestTopic{{TopicID: e.TopicID, Partitions: p}}}
+		return &kmsg.DeleteShareGroupStateRequest{
+			GroupID: e.Group,
+			Topics:  []kmsg.DeleteShareGroupStateRequestTopic{{TopicID: e.TopicID, Partitions: p}},
+		}
 	case Summarize:
 		p := []kmsg.ReadShareGroupStateSummaryRequestTopicPartition{{
 			Partition: e.Partition, LeaderEpoch: e.LeaderEpoch,
 		}}
-		return &kmsg.ReadShareGroupStateSummaryRequest{GroupID: e.Group, Topics: []kmsg.ReadShareGroupStateSummaryRequestTopic{{TopicID: e.TopicID, Partitions: p}}}
+		return &kmsg.ReadShareGroupStateSummaryRequest{
+			GroupID: e.Group,
+			Topics:  []kmsg.ReadShareGroupStateSummaryRequestTopic{{TopicID: e.TopicID, Partitions: p}},
+		}
 	}
 	panic("sharestate: no request for this event")
 }
@@ -78,7 +94,9 @@ func ResultOf(response kmsg.Response) Result {
 	case *kmsg.ReadShareGroupStateResponse:
 		if len(resp.Topics) == 1 && len(resp.Topics[0].Partitions) == 1 {
 			p := resp.Topics[0].Partitions[0]
-			return result(p.ErrorCode, p.ErrorMessage, State{StateEpoch: p.StateEpoch, StartOffset: p.StartOffset, Batches: fromWire(p.StateBatches)})
+			return result(p.ErrorCode, p.ErrorMessage, State{
+				StateEpoch: p.StateEpoch, StartOffset: p.StartOffset, Batches: fromWire(p.StateBatches),
+			})
 		}
 	case *kmsg.WriteShareGroupStateResponse:
 		if len(resp.Topics) == 1 && len(resp.Topics[0].Partitions) == 1 {
@@ -93,7 +111,12 @@ func ResultOf(response kmsg.Response) Result {
 	case *kmsg.ReadShareGroupStateSummaryResponse:
 		if len(resp.Topics) == 1 && len(resp.Topics[0].Partitions) == 1 {
 			p := resp.Topics[0].Partitions[0]
-			return result(p.ErrorCode, p.ErrorMessage, State{StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, StartOffset: p.StartOffset, Completed: p.DeliveryCompleteCount})
+			return result(p.ErrorCode, p.ErrorMessage, State{
+				StateEpoch:  p.StateEpoch,
+				LeaderEpoch: p.LeaderEpoch,
+				StartOffset: p.StartOffset,
+				Completed:   p.DeliveryCompleteCount,
+			})
 		}
 	}
 	return Result{Err: kerr.UnknownServerError, Text: "The share coordinator did not answer for the partition."}
@@ -121,7 +144,11 @@ func answerInitialize(req *kmsg.InitializeShareGroupStateRequest, do func(Event)
 	for _, t := range req.Topics {
 		rt := kmsg.InitializeShareGroupStateResponseTopic{TopicID: t.TopicID}
 		for _, p := range t.Partitions {
-			e := Event{Op: Initialize, Key: Key{req.GroupID, t.TopicID, p.Partition}, State: State{StateEpoch: p.StateEpoch, StartOffset: p.StartOffset}}
+			e := Event{
+				Op:    Initialize,
+				Key:   Key{req.GroupID, t.TopicID, p.Partition},
+				State: State{StateEpoch: p.StateEpoch, StartOffset: p.StartOffset},
+			}
 			p.UnknownTags.Each(e.readTag)
 			r := do(e)
 			rp := kmsg.InitializeShareGroupStateResponseTopicPartition{Partition: p.Partition}
@@ -139,7 +166,12 @@ func answerRead(req *kmsg.ReadShareGroupStateRequest, do func(Event) Result) kms
 		rt := kmsg.ReadShareGroupStateResponseTopic{TopicID: t.TopicID}
 		for _, p := range t.Partitions {
 			r := do(Event{Op: Read, Key: Key{req.GroupID, t.TopicID, p.Partition}, State: State{LeaderEpoch: p.LeaderEpoch}})
-			rp := kmsg.ReadShareGroupStateResponseTopicPartition{Partition: p.Partition, StateEpoch: r.StateEpoch, StartOffset: r.StartOffset, StateBatches: toWire[readBatch](r.Batches)}
+			rp := kmsg.ReadShareGroupStateResponseTopicPartition{
+				Partition:    p.Partition,
+				StateEpoch:   r.StateEpoch,
+				StartOffset:  r.StartOffset,
+				StateBatches: toWire[readBatch](r.Batches),
+			}
 			rp.ErrorCode, rp.ErrorMessage = r.Fields()
 			rt.Partitions = append(rt.Partitions, rp)
 		}
@@ -153,7 +185,17 @@ func answerWrite(req *kmsg.WriteShareGroupStateRequest, do func(Event) Result) k
 	for _, t := range req.Topics {
 		rt := kmsg.WriteShareGroupStateResponseTopic{TopicID: t.TopicID}
 		for _, p := range t.Partitions {
-			r := do(Event{Op: Write, Key: Key{req.GroupID, t.TopicID, p.Partition}, State: State{StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, StartOffset: p.StartOffset, Completed: p.DeliveryCompleteCount, Batches: fromWire(p.StateBatches)}})
+			r := do(Event{
+				Op:  Write,
+				Key: Key{req.GroupID, t.TopicID, p.Partition},
+				State: State{
+					StateEpoch:  p.StateEpoch,
+					LeaderEpoch: p.LeaderEpoch,
+					StartOffset: p.StartOffset,
+					Completed:   p.DeliveryCompleteCount,
+					Batches:     fromWire(p.StateBatches),
+				},
+			})
 			rp := kmsg.WriteShareGroupStateResponseTopicPartition{Partition: p.Partition}
 			rp.ErrorCode, rp.ErrorMessage = r.Fields()
 			rt.Partitions = append(rt.Partitions, rp)
@@ -186,7 +228,13 @@ func answerSummarize(req *kmsg.ReadShareGroupStateSummaryRequest, do func(Event)
 		rt := kmsg.ReadShareGroupStateSummaryResponseTopic{TopicID: t.TopicID}
 		for _, p := range t.Partitions {
 			r := do(Event{Op: Summarize, Key: Key{req.GroupID, t.TopicID, p.Partition}, State: State{LeaderEpoch: p.LeaderEpoch}})
-			rp := kmsg.ReadShareGroupStateSummaryResponseTopicPartition{Partition: p.Partition, StateEpoch: r.StateEpoch, LeaderEpoch: r.LeaderEpoch, StartOffset: r.StartOffset, DeliveryCompleteCount: r.Completed}
+			rp := kmsg.ReadShareGroupStateSummaryResponseTopicPartition{
+				Partition:             p.Partition,
+				StateEpoch:            r.StateEpoch,
+				LeaderEpoch:           r.LeaderEpoch,
+				StartOffset:           r.StartOffset,
+				DeliveryCompleteCount: r.Completed,
+			}
 			rp.ErrorCode, rp.ErrorMessage = r.Fields()
 			rt.Partitions = append(rt.Partitions, rp)
 		}

@@ -48,7 +48,8 @@ func (m *Machine) write(k Key, e *entry, w State, now int64, out *effects) {
 		out.Append(snapshot(k, next, e.nextSnapshotEpoch(), now))
 		return
 	}
-	// A failure may leave only the first updates. They are valid without the others, and the leader repeats the write.
+	// A failure may leave only the first updates. They are valid without the others, and the leader
+	// repeats the write.
 	out.Divisible = true
 	if len(w.Batches) == 0 {
 		out.Append(update(k, next, e.snapshotEpoch))
@@ -83,7 +84,8 @@ func (m *Machine) rewrite(k Key, e *entry, now int64, out *effects) {
 
 // isPartOf reports whether r is a partial snapshot of e, as written by rewrite. e may be nil.
 func isPartOf(r *records.ShareSnapshot, e *entry) bool {
-	return e != nil && len(r.Batches) > 0 && r.SnapshotEpoch == e.snapshotEpoch && r.StateEpoch == e.StateEpoch && r.StartOffset == e.StartOffset
+	return e != nil && len(r.Batches) > 0 && r.SnapshotEpoch == e.snapshotEpoch &&
+		r.StateEpoch == e.StateEpoch && r.StartOffset == e.StartOffset
 }
 
 // nextSnapshotEpoch returns the epoch of the snapshot that replaces e, which may be nil.

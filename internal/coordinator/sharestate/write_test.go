@@ -14,7 +14,8 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// loggedMachine is a coordinator of one share partition that keeps its records, and checks their size.
+// loggedMachine is a coordinator of one share partition that keeps its records, and checks their
+// size.
 type loggedMachine struct {
 	t        *testing.T
 	key      Key
@@ -79,8 +80,9 @@ func alternating(n int) (batches []Batch) {
 	return batches
 }
 
-// TestStateOfAnySizeIsStored checks that no record exceeds max.message.bytes, that a failure during the pruning loses nothing, and that
-// the records after the pruning have the form of a snapshot with updates.
+// TestStateOfAnySizeIsStored checks that no record exceeds max.message.bytes, that a failure during
+// the pruning loses nothing, and that the records after the pruning have the form of a snapshot
+// with updates.
 func TestStateOfAnySizeIsStored(t *testing.T) {
 	for maxBytes, n := range map[int]int{420: 30, 1000: 300, 1 << 20: 60_000} {
 		l := newLoggedMachine(t, maxBytes)
@@ -109,8 +111,8 @@ func TestStateOfAnySizeIsStored(t *testing.T) {
 	}
 }
 
-// TestSplitSnapshotCompletesAnEarlierUpdate checks a log that the pruning has cut just before a write. The write alone looks like a state of epoch 0,
-// which the snapshot after it must complete.
+// TestSplitSnapshotCompletesAnEarlierUpdate checks a log that the pruning has cut just before a
+// write. The write alone looks like a state of epoch 0, which the snapshot after it must complete.
 func TestSplitSnapshotCompletesAnEarlierUpdate(t *testing.T) {
 	l := newLoggedMachine(t, 1000)
 	l.load(nil)
@@ -125,7 +127,8 @@ func TestSplitSnapshotCompletesAnEarlierUpdate(t *testing.T) {
 	l.wantBatches("after the pruning", batches)
 }
 
-// TestTooSmallALimitFailsOnlyTheRequest checks that only the request fails: a record that the log refuses would stop the whole coordinator.
+// TestTooSmallALimitFailsOnlyTheRequest checks that only the request fails: a record that the log
+// refuses would stop the whole coordinator.
 func TestTooSmallALimitFailsOnlyTheRequest(t *testing.T) {
 	l := newLoggedMachine(t, 1000)
 	l.want(nil, Read, State{})
@@ -136,7 +139,8 @@ func TestTooSmallALimitFailsOnlyTheRequest(t *testing.T) {
 	l.wantBatches("after the refusals", nil)
 }
 
-// TestWriteNeedsARead checks that only a leader which has read the state may change it, also after a pruning and a failover.
+// TestWriteNeedsARead checks that only a leader which has read the state may change it, also after
+// a pruning and a failover.
 func TestWriteNeedsARead(t *testing.T) {
 	l := newLoggedMachine(t, 1000)
 	write := State{StateEpoch: 1, StartOffset: 5}
@@ -157,7 +161,8 @@ func TestWriteNeedsARead(t *testing.T) {
 	}
 }
 
-// TestAnswerOutlivesAWrite checks that a write does not change the batches of an answer that is still on its way.
+// TestAnswerOutlivesAWrite checks that a write does not change the batches of an answer that is
+// still on its way.
 func TestAnswerOutlivesAWrite(t *testing.T) {
 	l := newLoggedMachine(t, 1000)
 	l.want(nil, Read, State{})

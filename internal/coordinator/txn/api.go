@@ -53,7 +53,8 @@ func (s *Service) withID(id string, event func(newID int64) Event, done func(Rep
 		}
 		s.producerID(func(newID int64, err error) {
 			if err != nil {
-				done(nil, kerr.CoordinatorLoadInProgress) // retriable; idempotent producers get the same error if no id is available
+				// retriable; idempotent producers get the same error if no id is available
+				done(nil, kerr.CoordinatorLoadInProgress)
 				return
 			}
 			s.runtime.Submit(partition, event(newID), func(r Reply, err error) {
@@ -71,26 +72,29 @@ func (s *Service) withID(id string, event func(newID int64) Event, done func(Rep
 // if a broker adds them on behalf of a write, and 0 if the producer asks itself. If mayWait is set,
 // the request may wait for the markers of the previous transaction instead of failing with
 // CONCURRENT_TRANSACTIONS.
-func (s *Service) AddPartitions(id string, p Producer, partitions []ident.TopicPartition, version int16, mayWait bool, done func(*kerr.Error)) {
+func (s *Service) AddPartitions(
+	id string, p Producer, partitions []ident.TopicPartition, version int16, mayWait bool, done func(*kerr.Error),
+) {
 	if id == "" {
 		done(kerr.InvalidRequest)
 		return
 	}
-	s.runtime.Submit(s.PartitionFor(id), &addPartitions{id: id, producer: p, partitions: partitions, version: version, mayWait: mayWait}, func(r Reply, err error) {
-		if err != nil {
-			done(coordinator.Code(err))
-			return
-		}
-		refusal := r.(addReply).err
-		if refusal == nil && s.sender.trash.DelaysWrites(p, partitions) {
-			refusal = kerr.ConcurrentTransactions
-		}
-		done(refusal)
-	})
+	s.runtime.Submit(s.PartitionFor(id),
+		&addPartitions{id: id, producer: p, partitions: partitions, version: version, mayWait: mayWait}, func(r Reply, err error) {
+			if err != nil {
+				done(coordinator.Code(err))
+				return
+			}
+			refusal := r.(addReply).err
+			if refusal == nil && s.sender.trash.DelaysWrites(p, partitions) {
+				refusal = kerr.ConcurrentTransactions
+			}
+			done(refusal)
+		})
 }
 
-// VerifyPartitions checks for each partition whether it is in the producer's transaction. done gets nil or an error
-// for each.
+// VerifyPartitions checks for each partition whether it is in the producer's transaction. done gets
+// nil or an error for each.
 func (s *Service) VerifyPartitions(id string, p Producer, partitions []ident.TopicPartition, done func([]*kerr.Error)) {
 	errs := make([]*kerr.Error, len(partitions))
 	all := func(err *kerr.Error) {
@@ -103,23 +107,24 @@ func (s *Service) VerifyPartitions(id string, p Producer, partitions []ident.Top
 		all(kerr.InvalidRequest)
 		return
 	}
-	s.runtime.Submit(s.PartitionFor(id), &addPartitions{id: id, producer: p, partitions: partitions, verifyOnly: true}, func(r Reply, err error) {
-		if err != nil {
-			all(coordinator.Code(err))
-			return
-		}
-		reply := r.(addReply)
-		if reply.err != nil {
-			all(reply.err)
-			return
-		}
-		for i, missing := range reply.missing {
-			if missing {
-				errs[i] = kerr.TransactionAbortable
+	s.runtime.Submit(s.PartitionFor(id),
+		&addPartitions{id: id, producer: p, partitions: partitions, verifyOnly: true}, func(r Reply, err error) {
+			if err != nil {
+				all(coordinator.Code(err))
+				return
 			}
-		}
-		done(errs)
-	})
+			reply := r.(addReply)
+			if reply.err != nil {
+				all(reply.err)
+				return
+			}
+			for i, missing := range reply.missing {
+				if missing {
+					errs[i] = kerr.TransactionAbortable
+				}
+			}
+			done(errs)
+		})
 }
 
 // EndTxn commits or aborts a producer's transaction. done receives the producer id and epoch for
@@ -162,8 +167,8 @@ func (s *Service) Describe(id string, done func(*kmsg.DescribeTransactionsRespon
 	})
 }
 
-// List lists the transactional ids of this broker that match a request. It fails while a partition is loading.
-// It ignores the pattern: see [Service.ListMatching].
+// List lists the transactional ids of this broker that match a request. It fails while a partition
+// is loading. It ignores the pattern: see [Service.ListMatching].
 func (s *Service) List(req *kmsg.ListTransactionsRequest, done func(*kmsg.ListTransactionsResponse)) {
 	resp := kmsg.NewPtrListTransactionsResponse()
 	f := filter{anyState: len(req.StateFilters) == 0, durationMs: req.DurationFilterMillis}

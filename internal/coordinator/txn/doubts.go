@@ -58,7 +58,8 @@ func (m *Machine) rule(to coordinator.Token, e *askRulings) {
 		// that transaction as a whole. Otherwise it could later commit without those records.
 		if ruling == RuledAbort && mayBeSame && !t.state.preparing() && !fenced[t] {
 			m.logger.Info("aborting a transaction, because a partition cannot continue it after a restore, a recovery or a loss of records",
-				"transactional_id", t.id, "producer_id", t.producerID, "epoch", t.epoch, "topic", d.Partition.Topic, "partition", d.Partition.Partition)
+				"transactional_id", t.id, "producer_id", t.producerID, "epoch", t.epoch,
+				"topic", d.Partition.Topic, "partition", d.Partition.Partition)
 			fenced[t] = true
 			m.countEnd(outcomeTimedOut) // the metrics count all aborts that no producer caused as timeouts
 			m.fence(t)
@@ -103,7 +104,8 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 	switch {
 	case t.history.committed.contains(d.Producer.Epoch), isNextEpoch && t.commitsAsV2(d.Partition):
 		return RuledCommit, false
-	case isSameEpoch && !d.MayBeSkipped && t.history.hasOnlyCommitsAfter(d.First): // the history omits aborts that fenced the producer or skipped this log
+	case isSameEpoch && !d.MayBeSkipped && t.history.hasOnlyCommitsAfter(d.First):
+		// The history omits aborts that fenced the producer or skipped this log.
 		return RuledCommitV1, false
 	case t.state == PrepareAbort && t.contains(d.Partition) && !d.MayBeSkipped && (isSameEpoch || isNextEpoch):
 		return RuledAborting, true
@@ -147,7 +149,8 @@ func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 		return RuledAbort, found
 	case !found: // the coordinator's own log may have lost the record that added the partition
 		return RuledAbort, true
-	case d.MayBeSkipped && !isSameTopic && added != Stint{}: // a transaction can write to both a topic and its recreated successor
+	case d.MayBeSkipped && !isSameTopic && added != Stint{}:
+		// A transaction can write to both a topic and its recreated successor.
 		return RuledAbort, true
 	case t.state == Ongoing:
 		return RuledRunning, true

@@ -8,7 +8,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Each story begins with a transaction that has written to t. Without a recovery or an unclean election, the doubt comes from the trash.
+// Each story begins with a transaction that has written to t. Without a recovery or an unclean
+// election, the doubt comes from the trash.
 func TestRulingsFollowTheHistoryOfTheProducer(t *testing.T) {
 	for _, c := range []struct {
 		version int16
@@ -84,7 +85,8 @@ func TestRulingsFollowTheHistoryOfTheProducer(t *testing.T) {
 		if c.state == CompleteAbort {
 			limit++ // an abort without partitions is complete at once
 		}
-		if state := w.m.txns["a"].state; got[0] != RuledNothing || got[1] != c.want || got[2] != c.want || state != c.state || len(w.log) > limit {
+		if state := w.m.txns["a"].state; got[0] != RuledNothing || got[1] != c.want ||
+			got[2] != c.want || state != c.state || len(w.log) > limit {
 			t.Errorf("version %d, %q: the rulings are %v, with %d records and the state %v; want %v and %v",
 				c.version, c.story, got, len(w.log)-before, state, c.want, c.state)
 		}
@@ -130,13 +132,17 @@ func TestARulingWaitsUntilItsAbortIsCommitted(t *testing.T) {
 func (w endingWorld) play(version int16, story string) Doubt {
 	p := w.answered[w.init("a")].(initReply).producer
 	present := Stint{Topic: 1, Since: 3}
-	d := Doubt{Producer: p, Partition: ident.TopicPartition{Topic: "t", Partition: 0}, First: Position{Topic: 1, LeaderEpoch: 3}, MayBeSkipped: true, FromTrash: true}
+	d := Doubt{
+		Producer: p, Partition: ident.TopicPartition{Topic: "t", Partition: 0},
+		First: Position{Topic: 1, LeaderEpoch: 3}, MayBeSkipped: true, FromTrash: true,
+	}
 	end := Position{Topic: 1, LeaderEpoch: 3, Offset: 10}
 	for step := range strings.FieldsSeq(story) {
 		w.m.presentStint = func(ident.TopicPartition) Stint { return present }
 		switch step {
 		case "commit", "abort":
-			p = w.answered[w.submit(&endTxn{id: "a", producer: p, commit: step == "commit", version: version, newID: 500})].(endReply).producer
+			p = w.answered[w.submit(&endTxn{id: "a", producer: p,
+				commit: step == "commit", version: version, newID: 500})].(endReply).producer
 		case "done":
 			w.submit(&markersWritten{markers: w.m.txns["a"].sent})
 		case "reported": // done, with the position of the marker
@@ -178,7 +184,9 @@ func (w endingWorld) play(version int16, story string) Doubt {
 		case "rename":
 			d.Renamed = true
 		default:
-			w.submit(&addPartitions{id: "a", producer: p, partitions: []ident.TopicPartition{{Topic: step, Partition: 0}}, version: version})
+			w.submit(&addPartitions{
+				id: "a", producer: p, partitions: []ident.TopicPartition{{Topic: step, Partition: 0}}, version: version,
+			})
 		}
 	}
 	return d

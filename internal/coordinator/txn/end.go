@@ -8,7 +8,8 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// epochBump is the transaction version in which each end of a transaction raises the epoch (KIP-890).
+// epochBump is the transaction version in which each end of a transaction raises the epoch
+// (KIP-890).
 const epochBump = 2
 
 // outcome says how a transaction has ended.
@@ -42,8 +43,8 @@ func (m *Machine) endTxn(to coordinator.Token, e *endTxn) {
 	}
 }
 
-// verdict is the result of checking an EndTxn: an error, a repeated request, or, if both fields are unset, a
-// transaction to end.
+// verdict is the result of checking an EndTxn: an error, a repeated request, or, if both fields are
+// unset, a transaction to end.
 type verdict struct {
 	err      *kerr.Error
 	repeated bool
@@ -157,8 +158,8 @@ func (m *Machine) end(t *transaction, commit bool, version int16, newID int64) P
 	return next
 }
 
-// fence aborts the transaction of a producer that must be fenced: another producer uses the id, or the transaction
-// has timed out.
+// fence aborts the transaction of a producer that must be fenced: another producer uses the id, or
+// the transaction has timed out.
 func (m *Machine) fence(t *transaction) {
 	version := m.config().TransactionVersion
 	s := t.become(PrepareAbort, m.now.WallMs)

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Event is an event for the machine of one partition: a request, or the notice that the markers of a transaction are
-// written.
+// Event is an event for the machine of one partition: a request, or the notice that the markers of
+// a transaction are written.
 type Event interface{ event() }
 
 // Reply is an output of the machine: either the reply to an Event, or a *Markers that must be sent
@@ -82,7 +82,8 @@ type openReply struct {
 	oldestMs int64 // age of the oldest open transaction
 }
 
-// markersWritten says that each partition of a transaction has its marker or is deleted. The reply is nil.
+// markersWritten says that each partition of a transaction has its marker or is deleted. The reply
+// is nil.
 type markersWritten struct {
 	markers   *Markers   // the same pointer as was sent, because markers of an earlier transaction may be equal
 	positions []Position // where the markers were written, as far as the leaders have reported it

@@ -8,8 +8,9 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// initProducer assigns the producer id and next epoch of a transactional id. That fences all producers with an
-// earlier epoch. If a transaction is still open, it is aborted, and the client retries until that is done.
+// initProducer assigns the producer id and next epoch of a transactional id. That fences all
+// producers with an earlier epoch. If a transaction is still open, it is aborted, and the client
+// retries until that is done.
 func (m *Machine) initProducer(to coordinator.Token, e *initProducer) {
 	refuse := func(err *kerr.Error) { m.out.ReplyNow(to, initReply{err: err}) }
 	t := m.txns[e.id]
@@ -46,8 +47,8 @@ func (e *initProducer) lastEpoch() int16 {
 	return e.expected.Epoch
 }
 
-// mayInit reports whether the producer has the current producer id, or had the previous one until its epochs were
-// used up.
+// mayInit reports whether the producer has the current producer id, or had the previous one until
+// its epochs were used up.
 func (t *transaction) mayInit(expected *Producer) bool {
 	return expected == nil || expected.ID == t.producerID || expected.ID == t.previousID && exhausted(expected.Epoch)
 }

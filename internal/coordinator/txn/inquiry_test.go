@@ -54,7 +54,8 @@ func TestASlowShardDoesNotWithholdTheRulingsOfTheOthers(t *testing.T) {
 		began := time.Now()
 		s.Inquire(q.Request(), func(resp *kmsg.AddPartitionsToTxnResponse) { responses <- resp })
 		got, err := AnswerIn(<-responses)
-		if took := time.Since(began); err != nil || took > InquiryTimeout || got.Complete || len(got.Rulings) != 1 || got.Rulings[0] != RuledAbort {
+		if took := time.Since(began); err != nil || took > InquiryTimeout ||
+			got.Complete || len(got.Rulings) != 1 || got.Rulings[0] != RuledAbort {
 			t.Errorf("the answer after %v is %+v (%v), want only the first ruling, in time", took, got, err)
 		}
 		time.Sleep(time.Minute)

@@ -36,8 +36,11 @@ func (s *Service) ListMatching(ctx context.Context, req *kmsg.ListTransactionsRe
 	return resp
 }
 
-// selectMatching returns the transactions whose ids match. ok is false if the pattern is invalid or too costly.
-func selectMatching(all []kmsg.ListTransactionsResponseTransactionState, text string) (selected []kmsg.ListTransactionsResponseTransactionState, ok bool) {
+// selectMatching returns the transactions whose ids match. ok is false if the pattern is invalid or
+// too costly.
+func selectMatching(
+	all []kmsg.ListTransactionsResponseTransactionState, text string,
+) (selected []kmsg.ListTransactionsResponseTransactionState, ok bool) {
 	parsed, err := pattern.Parse(text)
 	if err != nil {
 		return nil, false

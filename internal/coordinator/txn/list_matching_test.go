@@ -14,7 +14,9 @@ func TestPatternOfListTransactionsHasLimits(t *testing.T) {
 	for i := range long {
 		long[i] = "ab"[random.IntN(2)]
 	}
-	all := []kmsg.ListTransactionsResponseTransactionState{{TransactionalID: "app-1"}, {TransactionalID: "my-app-1"}, {TransactionalID: string(long)}}
+	all := []kmsg.ListTransactionsResponseTransactionState{
+		{TransactionalID: "app-1"}, {TransactionalID: "my-app-1"}, {TransactionalID: string(long)},
+	}
 	if got, ok := selectMatching(all, "app-.*"); !ok || len(got) != 1 || got[0].TransactionalID != "app-1" {
 		t.Errorf("app-.* selects %d ids (%t), want only app-1", len(got), ok)
 	}

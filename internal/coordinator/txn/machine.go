@@ -15,9 +15,10 @@ import (
 // Machine is the transaction coordinator of one partition of __transaction_state. It implements
 // [coordinator.Machine].
 //
-// Its hard state is rebuilt from the log: the stored part of each transaction. lastEpoch is soft state. The stored
-// states show which transactions are open or being ended. The machine does not track the delivery of markers. It
-// sends all markers of a transaction once, when the decision to end it is committed, and again after an election.
+// Its hard state is rebuilt from the log: the stored part of each transaction. lastEpoch is soft
+// state. The stored states show which transactions are open or being ended. The machine does not
+// track the delivery of markers. It sends all markers of a transaction once, when the decision to
+// end it is committed, and again after an election.
 type Machine struct {
 	config func() Config
 	logger *slog.Logger
@@ -40,8 +41,8 @@ type Machine struct {
 	out *coordinator.Effects[Reply] // set only while an event or timer is handled
 }
 
-// NewMachine returns the state machine of an empty partition. config returns the current configuration. logger may be
-// nil.
+// NewMachine returns the state machine of an empty partition. config returns the current
+// configuration. logger may be nil.
 func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)

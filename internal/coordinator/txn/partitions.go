@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// addPartitions adds partitions to a transaction, or checks whether they are in it. A transaction starts with its
-// first partition.
+// addPartitions adds partitions to a transaction, or checks whether they are in it. A transaction
+// starts with its first partition.
 func (m *Machine) addPartitions(to coordinator.Token, e *addPartitions) {
 	t := m.txns[e.id]
 	if err := t.mayAdd(e.producer); err != nil {
@@ -38,7 +38,8 @@ func (m *Machine) addPartitions(to coordinator.Token, e *addPartitions) {
 	r := recordOf(t.id, &s, m.config().TransactionVersion)
 	if !m.fits(r, 0) {
 		// More partitions than fit into a record. Kafka only notices when the append fails.
-		m.logger.Error("a transaction has too many partitions for a record of "+ident.TransactionsTopic+"; use fewer partitions in one transaction", "transactional_id", t.id, "partitions", len(all), "bytes", len(r.Value))
+		m.logger.Error("a transaction has too many partitions for a record of "+ident.TransactionsTopic+
+			"; use fewer partitions in one transaction", "transactional_id", t.id, "partitions", len(all), "bytes", len(r.Value))
 		m.out.ReplyNow(to, addReply{err: kerr.UnknownServerError})
 		return
 	}

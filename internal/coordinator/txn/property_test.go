@@ -10,11 +10,13 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestRandomHistoriesKeepTransactionsAtomic runs producers that share a few transactional ids against a machine, with delays, held commits
-// and failovers. After each step it checks that
+// TestRandomHistoriesKeepTransactionsAtomic runs producers that share a few transactional ids
+// against a machine, with delays, held commits and failovers. After each step it checks that
 //   - a machine that replays the log has the same hard state, wherever the log is cut;
-//   - each producer id and epoch is assigned to only one producer, and no producer writes with an older one afterwards;
-//   - the markers of a transaction name all its partitions, and the outcome that its client was told.
+//   - each producer id and epoch is assigned to only one producer, and no producer writes with an
+//     older one afterwards;
+//   - the markers of a transaction name all its partitions, and the outcome that its client was
+//     told.
 //
 // In the end all markers are written, time passes, and no transaction is still open.
 func TestRandomHistoriesKeepTransactionsAtomic(t *testing.T) {

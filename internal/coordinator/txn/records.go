@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The versions of records in __transaction_state, as in Apache Kafka 4.4. Values of version 1 have tagged fields
-// (KIP-915). They are written if transaction.version is at least 1.
+// The versions of records in __transaction_state, as in Apache Kafka 4.4. Values of version 1 have
+// tagged fields (KIP-915). They are written if transaction.version is at least 1.
 const (
 	keyVersion      = 0
 	maxValueVersion = 1
@@ -25,7 +25,8 @@ var ErrBadRecord = errors.New("txn: malformed record")
 // errUnknownKey is returned for records of an unknown kind. They are ignored.
 var errUnknownKey = errors.New("txn: unknown kind of record")
 
-// decode decodes a record. s is nil for a tombstone. The result does not share memory with the record.
+// decode decodes a record. s is nil for a tombstone. The result does not share memory with the
+// record.
 func decode(key, value []byte) (id string, s *stored, err error) {
 	if len(key) < 2 {
 		return "", nil, fmt.Errorf("%w: key of %d bytes", ErrBadRecord, len(key))
@@ -57,7 +58,8 @@ func decode(key, value []byte) (id string, s *stored, err error) {
 	}
 	s = &stored{
 		state: State(v.State), producerID: v.ProducerID, previousID: v.PreviousProducerID, nextID: v.NextProducerID,
-		epoch: v.ProducerEpoch, nextEpoch: v.NextProducerEpoch, timeoutMs: v.TimeoutMillis, startMs: v.StartTimestamp, updateMs: v.LastUpdateTimestamp,
+		epoch: v.ProducerEpoch, nextEpoch: v.NextProducerEpoch, timeoutMs: v.TimeoutMillis,
+		startMs: v.StartTimestamp, updateMs: v.LastUpdateTimestamp,
 		version: v.ClientTransactionVersion,
 	}
 	for i := range v.Topics {
@@ -75,18 +77,19 @@ func keyOf(id string) []byte {
 	return k.AppendTo(make([]byte, 0, 4+len(id)))
 }
 
-// recordOf returns the record of a transactional id. The version of the value depends on the cluster's
-// transaction.version, so that all brokers can read it during an upgrade.
+// recordOf returns the record of a transactional id. The version of the value depends on the
+// cluster's transaction.version, so that all brokers can read it during an upgrade.
 //
-// kmsg would encode the value as nil, which is a tombstone, if a string had more than 32,767 bytes. The id and the
-// topics come unchanged from requests, in which package wire refuses such strings.
+// kmsg would encode the value as nil, which is a tombstone, if a string had more than 32,767 bytes.
+// The id and the topics come unchanged from requests, in which package wire refuses such strings.
 func recordOf(id string, s *stored, transactionVersion int16) coordinator.Record {
 	v := kmsg.NewTxnMetadataValue()
 	v.ProducerID, v.ProducerEpoch, v.TimeoutMillis, v.State = s.producerID, s.epoch, s.timeoutMs, kmsg.TransactionState(s.state)
 	v.StartTimestamp, v.LastUpdateTimestamp = s.startMs, s.updateMs
 	if transactionVersion >= 1 {
 		v.Version = 1
-		v.PreviousProducerID, v.NextProducerID, v.NextProducerEpoch, v.ClientTransactionVersion = s.previousID, s.nextID, s.nextEpoch, s.version
+		v.PreviousProducerID, v.NextProducerID, v.NextProducerEpoch, v.ClientTransactionVersion =
+			s.previousID, s.nextID, s.nextEpoch, s.version
 	}
 	if s.state != Empty { // in state Empty, Kafka writes a null list of topics
 		v.Topics = make([]kmsg.TxnMetadataValueTopic, 0, 1)

@@ -14,9 +14,9 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// TestScenarios runs the scenarios in testdata. Each command is followed by the records that it writes, the markers
-// that are sent, the replies (with the number of the request), and the resulting state of transactional id a.
-// -rewrite updates them.
+// TestScenarios runs the scenarios in testdata. Each command is followed by the records that it
+// writes, the markers that are sent, the replies (with the number of the request), and the
+// resulting state of transactional id a. -rewrite updates them.
 func TestScenarios(t *testing.T) {
 	datadriven.Walk(t, "testdata/scenarios", func(t *testing.T, path string) {
 		s := &scenario{world: newWorld()}
@@ -180,7 +180,8 @@ func (s *scenario) run(a args) string {
 	return w.take() + s.state(id)
 }
 
-// given creates an initial state: transactional id a with producer 101, in a transaction with t-0 if one has started.
+// given creates an initial state: transactional id a with producer 101, in a transaction with t-0
+// if one has started.
 func (s *scenario) given(t *testing.T, state string, version, epoch int16) {
 	w := s.world
 	end := func(commit bool) {
@@ -207,7 +208,9 @@ func (s *scenario) given(t *testing.T, state string, version, epoch int16) {
 		return
 	}
 	w.ask(func(int64) Event {
-		return &addPartitions{id: "a", producer: Producer{101, epoch}, partitions: []ident.TopicPartition{{Topic: "t", Partition: 0}}, version: version}
+		return &addPartitions{
+			id: "a", producer: Producer{101, epoch}, partitions: []ident.TopicPartition{{Topic: "t", Partition: 0}}, version: version,
+		}
 	})
 	switch state {
 	case "Ongoing":

@@ -17,11 +17,11 @@ import (
 
 // Cluster finds and reaches the brokers that lead the partitions of transactions.
 type Cluster interface {
-	// Leader returns the leader of a partition, or -1 if it has none. exists is false if the partition was deleted.
-	// Leader must not block.
+	// Leader returns the leader of a partition, or -1 if it has none. exists is false if the
+	// partition was deleted. Leader must not block.
 	Leader(p ident.TopicPartition) (broker int32, exists bool)
-	// WriteMarkers sends a request to a broker. done is called once, in any goroutine, possibly before WriteMarkers
-	// returns.
+	// WriteMarkers sends a request to a broker. done is called once, in any goroutine, possibly
+	// before WriteMarkers returns.
 	WriteMarkers(broker int32, req *kmsg.WriteTxnMarkersRequest, done func(*kmsg.WriteTxnMarkersResponse, error))
 }
 
@@ -32,12 +32,12 @@ const (
 	maxMarkers = 5000
 )
 
-// sender delivers the markers of decided transactions to the leaders of their partitions. Each broker gets one
-// request at a time with everything that waits for it. The sender retries until each partition has its marker or is
-// deleted. It has no goroutine: responses and a timer drive it.
+// sender delivers the markers of decided transactions to the leaders of their partitions. Each
+// broker gets one request at a time with everything that waits for it. The sender retries until
+// each partition has its marker or is deleted. It has no goroutine: responses and a timer drive it.
 //
-// A marker is never sent again before its request is answered. In transactions version 1, a second marker that
-// arrives late could end the producer's next transaction.
+// A marker is never sent again before its request is answered. In transactions version 1, a second
+// marker that arrives late could end the producer's next transaction.
 type sender struct {
 	cluster Cluster
 	trash   Trash
@@ -69,7 +69,8 @@ type markerDelivery struct {
 	positions []Position
 	dropped   bool
 
-	failures     map[ident.TopicPartition]string // the last error of each undelivered marker; nil before the first failure
+	// The last error of each undelivered marker; nil before the first failure.
+	failures     map[ident.TopicPartition]string
 	failingSince time.Time
 }
 
@@ -177,7 +178,8 @@ func (s *sender) route(p marker) {
 	case wait, !exists && present != [16]byte{}: // the topic may have been restored between Leader and StoreEnd
 		s.retryBecause(p, "the topic was deleted, and the controller has yet to store the end of the transaction")
 	case !exists:
-		s.logger.Info("no transaction marker needed: the partition was deleted", "topic", p.to.Topic, "partition", p.to.Partition, "transactional_id", p.delivery.key.id)
+		s.logger.Info("no transaction marker needed: the partition was deleted",
+			"topic", p.to.Topic, "partition", p.to.Partition, "transactional_id", p.delivery.key.id)
 		s.delivered(p)
 	case broker < 0:
 		s.retryBecause(p, "the partition has no leader")
@@ -189,7 +191,8 @@ func (s *sender) route(p marker) {
 		}
 		q.waiting = append(q.waiting, p)
 		if len(q.waiting) == 1 {
-			s.calls = append(s.calls, func() { s.do(func() { s.flush(q) }) }) // deferred, so that markers routed now share one request
+			// deferred, so that markers routed now share one request
+			s.calls = append(s.calls, func() { s.do(func() { s.flush(q) }) })
 		}
 	}
 }
@@ -237,7 +240,8 @@ func markersRequest(batch []marker) *kmsg.WriteTxnMarkersRequest {
 			i = len(req.Markers)
 			at[p.delivery] = i
 			m := kmsg.NewWriteTxnMarkersRequestMarker()
-			m.ProducerID, m.ProducerEpoch, m.Committed = p.delivery.markers.Producer.ID, p.delivery.markers.Producer.Epoch, p.delivery.markers.Commit
+			m.ProducerID, m.ProducerEpoch, m.Committed =
+				p.delivery.markers.Producer.ID, p.delivery.markers.Producer.Epoch, p.delivery.markers.Commit
 			// A partition refuses a marker with an older coordinator epoch than the producer's last
 			// marker had. So a delayed marker of a deposed coordinator cannot end a later
 			// transaction.
@@ -292,7 +296,8 @@ func (s *sender) handleResponse(q *brokerQueue, batch []marker, resp *kmsg.Write
 			s.delivered(p)
 			continue
 		}
-		log := s.logger.With("topic", p.to.Topic, "partition", p.to.Partition, "transactionalId", p.delivery.key.id, "producerId", p.delivery.markers.Producer.ID,
+		log := s.logger.With("topic", p.to.Topic, "partition", p.to.Partition,
+			"transactionalId", p.delivery.key.id, "producerId", p.delivery.markers.Producer.ID,
 			"epoch", p.delivery.markers.Producer.Epoch, "error", kerr.ErrorForCode(code))
 		switch {
 		case code == kerr.TransactionCoordinatorFenced.Code:
@@ -302,10 +307,12 @@ func (s *sender) handleResponse(q *brokerQueue, batch []marker, resp *kmsg.Write
 			// The producer has already written to the partition with a later epoch, which it got
 			// after the end of this transaction. So no records of this transaction are pending
 			// there.
-			log.Warn("no transaction marker written: the partition has a later epoch of the producer, so the transaction has already ended there")
+			log.Warn(
+				"no transaction marker written: the partition has a later epoch of the producer, so the transaction has already ended there")
 			s.delivered(p)
 		case code == kerr.UnsupportedForMessageFormat.Code, code == kerr.UnsupportedVersion.Code:
-			log.Warn("the partition does not support transaction markers; the transaction stays open there and blocks read_committed consumers")
+			log.Warn(
+				"the partition does not support transaction markers; the transaction stays open there and blocks read_committed consumers")
 			s.delivered(p)
 		default:
 			log.Debug("transaction marker not written, retrying")

@@ -129,17 +129,18 @@ type senderTest struct {
 func send(t *testing.T, f func(s *senderTest)) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := &senderTest{brokers: &brokers{t: t, leaders: map[ident.TopicPartition]int32{}}}
-		s.sender = newSender(s.brokers, coordinator.SystemClock{}, slog.New(slog.DiscardHandler), func(_ int32, e *markersWritten, done func(error)) {
-			m := e.markers
-			s.brokers.mu.Lock()
-			s.written = append(s.written, m.TransactionalID)
-			var err error
-			if len(s.errs) > 0 {
-				err, s.errs = s.errs[0], s.errs[1:]
-			}
-			s.brokers.mu.Unlock()
-			done(err)
-		})
+		s.sender = newSender(s.brokers, coordinator.SystemClock{},
+			slog.New(slog.DiscardHandler), func(_ int32, e *markersWritten, done func(error)) {
+				m := e.markers
+				s.brokers.mu.Lock()
+				s.written = append(s.written, m.TransactionalID)
+				var err error
+				if len(s.errs) > 0 {
+					err, s.errs = s.errs[0], s.errs[1:]
+				}
+				s.brokers.mu.Unlock()
+				done(err)
+			})
 		defer s.sender.close()
 		s.lead(1, ident.TopicPartition{Topic: "t", Partition: 0}, ident.TopicPartition{Topic: "t", Partition: 1})
 		s.lead(2, ident.TopicPartition{Topic: "t", Partition: 2}, ident.TopicPartition{Topic: "u", Partition: 0})
@@ -175,7 +176,8 @@ func markersOf(id string, producer int64, epoch int16, commit bool, ps ...ident.
 	return &Markers{TransactionalID: id, Producer: Producer{producer, epoch}, Commit: commit, Partitions: ps}
 }
 
-var t0, t1, t2, u0 = ident.TopicPartition{Topic: "t", Partition: 0}, ident.TopicPartition{Topic: "t", Partition: 1}, ident.TopicPartition{Topic: "t", Partition: 2}, ident.TopicPartition{Topic: "u", Partition: 0}
+var t0, t1, t2, u0 = ident.TopicPartition{Topic: "t", Partition: 0}, ident.TopicPartition{Topic: "t", Partition: 1},
+	ident.TopicPartition{Topic: "t", Partition: 2}, ident.TopicPartition{Topic: "u", Partition: 0}
 
 func TestMarkersOfSeveralTransactionsGoTogether(t *testing.T) {
 	send(t, func(s *senderTest) {
@@ -215,7 +217,8 @@ func TestMarkersAreTriedAgain(t *testing.T) {
 		s.expect("")
 		s.lead(2, t1)
 		s.retryNow()
-		s.expect("2: commit 10/1 by 5( t[1] )")[0].answer(with(kerr.UnknownTopicOrPartition)) // the new leader does not know the partition yet
+		// The new leader does not know the partition yet.
+		s.expect("2: commit 10/1 by 5( t[1] )")[0].answer(with(kerr.UnknownTopicOrPartition))
 		time.Sleep(maxRetry)
 		s.expect("2: commit 10/1 by 5( t[1] )")[0].answer(allWritten)
 		s.expectWritten("a")
@@ -255,7 +258,8 @@ func TestDeletedTopicNeedsNoMarker(t *testing.T) {
 	})
 }
 
-// In transactions version 1 a second marker that arrives late could end the producer's next transaction.
+// In transactions version 1 a second marker that arrives late could end the producer's next
+// transaction.
 func TestMarkerIsNotSentTwiceAtOnce(t *testing.T) {
 	send(t, func(s *senderTest) {
 		s.send(0, 5, markersOf("a", 10, 1, true, t0))
@@ -268,7 +272,8 @@ func TestMarkerIsNotSentTwiceAtOnce(t *testing.T) {
 	})
 }
 
-// The report that markers are written is lost. Meanwhile the producer's next transaction, with the same epoch, ends.
+// The report that markers are written is lost. Meanwhile the producer's next transaction, with the
+// same epoch, ends.
 func TestNextTransactionWithEqualMarkersGetsItsOwn(t *testing.T) {
 	send(t, func(s *senderTest) {
 		s.errs = []error{coordinator.ErrTimeout}
@@ -334,7 +339,8 @@ func TestResignedCoordinatorSendsNothing(t *testing.T) {
 		s.expectWritten("b")
 		s.expectIdle()
 
-		// The coordinator is elected in a later epoch before it learns that it lost the earlier one.
+		// The coordinator is elected in a later epoch before it learns that it lost the earlier
+		// one.
 		s.send(0, 7, markersOf("a", 10, 1, true, t0))
 		s.drop(0, 5)
 		s.expect("1: commit 10/1 by 7( t[0] )")[0].answer(allWritten)

@@ -12,14 +12,15 @@ import (
 
 // Config contains the broker settings that the transaction coordinator uses.
 type Config struct {
-	MaxTimeoutMs       int32 // transaction.max.timeout.ms
-	IDExpirationMs     int64 // transactional.id.expiration.ms
-	AbortIntervalMs    int64 // transaction.abort.timed.out.transaction.cleanup.interval.ms
-	ExpireIntervalMs   int64 // transaction.remove.expired.transaction.cleanup.interval.ms
-	Partitions         int32 // transaction.state.log.num.partitions: used until the topic exists
-	MaxBatchBytes      int   // max.message.bytes of __transaction_state
-	WriteTimeoutMs     int64 // request.timeout.ms
-	MarkerWaitMs       int64 // add.partitions.to.txn.retry.backoff.max.ms; 0: no request waits, as in Kafka's coordinator
+	MaxTimeoutMs     int32 // transaction.max.timeout.ms
+	IDExpirationMs   int64 // transactional.id.expiration.ms
+	AbortIntervalMs  int64 // transaction.abort.timed.out.transaction.cleanup.interval.ms
+	ExpireIntervalMs int64 // transaction.remove.expired.transaction.cleanup.interval.ms
+	Partitions       int32 // transaction.state.log.num.partitions: used until the topic exists
+	MaxBatchBytes    int   // max.message.bytes of __transaction_state
+	WriteTimeoutMs   int64 // request.timeout.ms
+	// add.partitions.to.txn.retry.backoff.max.ms; 0: no request waits, as in Kafka's coordinator
+	MarkerWaitMs       int64
 	TransactionVersion int16 // finalized level of the feature transaction.version
 }
 
@@ -53,9 +54,9 @@ type Options struct {
 	Logger    *slog.Logger // if nil, nothing is logged
 }
 
-// Service coordinates the transactions in the partitions of __transaction_state that this broker leads. All methods
-// can be called from any goroutine. Only Close and ListMatching block. done is called exactly once, in any goroutine,
-// possibly before the method returns, and must not block.
+// Service coordinates the transactions in the partitions of __transaction_state that this broker
+// leads. All methods can be called from any goroutine. Only Close and ListMatching block. done is
+// called exactly once, in any goroutine, possibly before the method returns, and must not block.
 type Service struct {
 	config     func() Config
 	producerID func(done func(id int64, err error))
@@ -109,20 +110,21 @@ func (s *Service) Close() {
 	s.runtime.Close()
 }
 
-// Elected must be called when this broker becomes leader of a partition of __transaction_state. The partition is
-// loaded in the background.
+// Elected must be called when this broker becomes leader of a partition of __transaction_state. The
+// partition is loaded in the background.
 func (s *Service) Elected(partition, epoch int32, log coordinator.Log) {
 	s.runtime.Elected(partition, epoch, log)
 }
 
-// Resigned must be called when this broker is no longer the leader of a partition. The next leader sends the
-// remaining markers.
+// Resigned must be called when this broker is no longer the leader of a partition. The next leader
+// sends the remaining markers.
 func (s *Service) Resigned(partition, epoch int32) {
 	s.runtime.Resigned(partition, epoch)
 	s.sender.drop(partition, epoch)
 }
 
-// SetPartitions sets the number of partitions of __transaction_state, or 0 if the topic does not exist.
+// SetPartitions sets the number of partitions of __transaction_state, or 0 if the topic does not
+// exist.
 func (s *Service) SetPartitions(n int32) { s.partitions.Store(n) }
 
 // PartitionFor returns the partition of __transaction_state that stores a transactional id.

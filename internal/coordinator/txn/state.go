@@ -17,7 +17,9 @@ const (
 	PrepareEpochFence State = 7 // unused: gregor raises the epoch and aborts in a single record
 )
 
-var stateNames = [...]string{"Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort", "Dead", "PrepareEpochFence"}
+var stateNames = [...]string{
+	"Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort", "Dead", "PrepareEpochFence",
+}
 
 // String returns Kafka's name of the state.
 func (s State) String() string {
@@ -33,8 +35,9 @@ func stateNamed(name string) (State, bool) {
 	return State(i), i >= 0
 }
 
-// validPrevious lists the possible previous states for each state. With transactions version 2, a transaction without
-// partitions may be aborted although it never started, because its client cannot know whether it has.
+// validPrevious lists the possible previous states for each state. With transactions version 2, a
+// transaction without partitions may be aborted although it never started, because its client
+// cannot know whether it has.
 var validPrevious = map[State][]State{
 	Empty:          {Empty, CompleteCommit, CompleteAbort},
 	Ongoing:        {Ongoing, Empty, CompleteCommit, CompleteAbort},

@@ -72,7 +72,8 @@ func (t *transaction) become(next State, now int64) stored {
 	return s
 }
 
-// union adds partitions to a sorted list. If all of them are already in it, it returns the list itself.
+// union adds partitions to a sorted list. If all of them are already in it, it returns the list
+// itself.
 func union(sorted, added []ident.TopicPartition) []ident.TopicPartition {
 	var missing []ident.TopicPartition
 	for _, p := range added {

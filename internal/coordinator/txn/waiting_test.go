@@ -20,7 +20,9 @@ func newEndingWorld(version int16) endingWorld {
 	w := endingWorld{world: newWorld()}
 	w.config.MarkerWaitMs = 100
 	p := w.answered[w.init("a")].(initReply).producer
-	w.add = &addPartitions{id: "a", producer: p, partitions: []ident.TopicPartition{{Topic: "t", Partition: 0}}, version: version, mayWait: true}
+	w.add = &addPartitions{
+		id: "a", producer: p, partitions: []ident.TopicPartition{{Topic: "t", Partition: 0}}, version: version, mayWait: true,
+	}
 	w.submit(w.add)
 	w.end = &endTxn{id: "a", producer: p, commit: true, version: version, newID: noProducerID}
 	w.add.producer = w.answered[w.submit(w.end)].(endReply).producer

@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// world runs one machine with a log in memory and its own clock. It does the work of a shard, one step at a time.
+// world runs one machine with a log in memory and its own clock. It does the work of a shard, one
+// step at a time.
 type world struct {
 	config  Config
 	m       *Machine
@@ -76,7 +77,8 @@ func replayed(config func() Config, log []coordinator.Record) *Machine {
 	return m
 }
 
-// ask submits an event, and again with a new producer id if it needs one. It returns the token of its reply.
+// ask submits an event, and again with a new producer id if it needs one. It returns the token of
+// its reply.
 func (w *world) ask(event func(newID int64) Event) coordinator.Token {
 	w.token++
 	w.asked[w.token] = event
@@ -93,7 +95,9 @@ func (w *world) decide(t coordinator.Token, e Event) {
 func (w *world) carryOut(out *coordinator.Effects[Reply]) {
 	for _, r := range out.Records {
 		fmt.Fprintf(&w.story, "record  %s\n", describeRecord(r))
-		w.log = append(w.log, coordinator.Record{Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value), Headers: r.Headers, ProducerID: r.ProducerID})
+		w.log = append(w.log, coordinator.Record{
+			Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value), Headers: r.Headers, ProducerID: r.ProducerID,
+		})
 		w.m.Apply(int64(len(w.log)), r)
 	}
 	for _, body := range out.Outgoing {
@@ -208,7 +212,8 @@ func describeMarkers(m *Markers) string {
 	if m.Commit {
 		what = "commit"
 	}
-	return fmt.Sprintf("%s of %s, producer %d/%d, version %d: %s", what, m.TransactionalID, m.Producer.ID, m.Producer.Epoch, m.TransactionVersion,
+	return fmt.Sprintf("%s of %s, producer %d/%d, version %d: %s",
+		what, m.TransactionalID, m.Producer.ID, m.Producer.Epoch, m.TransactionVersion,
 		describePartitions(m.Partitions))
 }
 
@@ -243,7 +248,8 @@ func describeReply(r Reply) string {
 		if r.ErrorCode != 0 {
 			return b.String() + " " + kerr.ErrorForCode(r.ErrorCode).(*kerr.Error).Message
 		}
-		fmt.Fprintf(&b, " is %s, producer %d/%d, timeout %d, since %d", r.State, r.ProducerID, r.ProducerEpoch, r.TimeoutMillis, r.StartTimestamp)
+		fmt.Fprintf(&b, " is %s, producer %d/%d, timeout %d, since %d",
+			r.State, r.ProducerID, r.ProducerEpoch, r.TimeoutMillis, r.StartTimestamp)
 		for _, t := range r.Topics {
 			fmt.Fprintf(&b, ", %s %d", t.Topic, t.Partitions)
 		}
@@ -263,7 +269,8 @@ func hardState(m *Machine) string {
 	var b strings.Builder
 	for _, id := range slices.Sorted(maps.Keys(m.txns)) {
 		s := m.txns[id].stored
-		fmt.Fprintf(&b, "%s: %s, timeout %d, start %d, update %d, ongoing %v\n", id, &s, s.timeoutMs, s.startMs, s.updateMs, m.ongoing[id] != nil)
+		fmt.Fprintf(&b, "%s: %s, timeout %d, start %d, update %d, ongoing %v\n",
+			id, &s, s.timeoutMs, s.startMs, s.updateMs, m.ongoing[id] != nil)
 	}
 	return b.String()
 }

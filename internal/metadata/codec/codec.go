@@ -1,4 +1,5 @@
-// Package codec reads and writes the fields of Kafka's stored records. The code that gen generates is built on it.
+// Package codec reads and writes the fields of Kafka's stored records. The code that gen generates
+// is built on it.
 package codec
 
 import (
@@ -83,8 +84,8 @@ func Tag(n int, write func(*Encoder)) Tagged {
 	return Tagged{n, e.B}
 }
 
-// Decoder decodes primitive types from the front of a buffer. After the first error all values are zero, so that a
-// record's ReadFrom needs only one check.
+// Decoder decodes primitive types from the front of a buffer. After the first error all values are
+// zero, so that a record's ReadFrom needs only one check.
 type Decoder struct {
 	B   []byte
 	Err error
@@ -154,8 +155,8 @@ func (d *Decoder) Uvarint() int {
 	return int(v)
 }
 
-// length decodes a compact length, or -1 for null. It must not exceed the rest of the buffer. So a wrong length never
-// causes a larger allocation than the data that was sent.
+// length decodes a compact length, or -1 for null. It must not exceed the rest of the buffer. So a
+// wrong length never causes a larger allocation than the data that was sent.
 func (d *Decoder) length() int {
 	n := d.Uvarint() - 1
 	if n > len(d.B) {
@@ -220,7 +221,8 @@ func ReadNullArray[T any](d *Decoder, item func(*Decoder) T) []T {
 	return items
 }
 
-// Tags decodes the tagged section. field decodes known tags and returns false for unknown ones, which are skipped.
+// Tags decodes the tagged section. field decodes known tags and returns false for unknown ones,
+// which are skipped.
 func (d *Decoder) Tags(field func(tag int, d *Decoder) bool) {
 	last := -1
 	for range d.Uvarint() {

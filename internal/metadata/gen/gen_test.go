@@ -47,7 +47,10 @@ func TestInvalidDefinitionsAreRefused(t *testing.T) {
 }
 
 func TestJSONNamesBecomeGoNames(t *testing.T) {
-	for json, want := range map[string]string{"topicId": "TopicID", "isr": "ISR", "lastKnownElr": "LastKnownELR", "isMigratingZkBroker": "IsMigratingZKBroker", "endPoints": "EndPoints"} {
+	for json, want := range map[string]string{
+		"topicId": "TopicID", "isr": "ISR", "lastKnownElr": "LastKnownELR",
+		"isMigratingZkBroker": "IsMigratingZKBroker", "endPoints": "EndPoints",
+	} {
 		if got := goName(json); got != want {
 			t.Errorf("%s: %s, want %s", json, got, want)
 		}

@@ -51,8 +51,10 @@ func (k *kind) writeType(p printer) {
 	k.writeDefaults(p)
 	p("}\n}\n")
 	p("\n// Type returns the API key of the record.\nfunc (*%s) Type() int16 { return %d }\n", k.name, k.typeID)
-	p("\n// TypeName returns the name of the type in Kafka's tools.\nfunc (*%s) TypeName() string { return %q }\n", k.name, screamingSnake(k.name))
-	p("\n// MaxVersion returns the newest supported version of the record.\nfunc (*%s) MaxVersion() int16 { return %d }\n", k.name, k.maxVersion)
+	p("\n// TypeName returns the name of the type in Kafka's tools.\nfunc (*%s) TypeName() string { return %q }\n",
+		k.name, screamingSnake(k.name))
+	p("\n// MaxVersion returns the newest supported version of the record.\nfunc (*%s) MaxVersion() int16 { return %d }\n",
+		k.name, k.maxVersion)
 }
 
 func (k *kind) writeStruct(p printer) {
@@ -103,7 +105,9 @@ func (k *kind) writeEncode(p printer) {
 		p("}\n")
 		return
 	}
-	p("\n// AppendTo appends the body of the record, encoded in the given version, to b.\nfunc (r *%s) AppendTo(b []byte, version int16) []byte {\n\te := &codec.Encoder{B: b}\n", k.name)
+	p(
+		"\n// AppendTo appends the body of the record, encoded in the given version, to b.\nfunc (r *%s) AppendTo(b []byte, version int16) []byte {\n\te := &codec.Encoder{B: b}\n",
+		k.name)
 	k.encodeFields(p)
 	p("\treturn e.B\n}\n")
 }
@@ -133,7 +137,9 @@ func (k *kind) writeDecode(p printer) {
 		p("\treturn r\n}\n")
 		return
 	}
-	p("\n// ReadFrom replaces the record with the body that b encodes in the given version.\nfunc (r *%s) ReadFrom(b []byte, version int16) error {\n\t*r = %[1]s{", k.name)
+	p(
+		"\n// ReadFrom replaces the record with the body that b encodes in the given version.\nfunc (r *%s) ReadFrom(b []byte, version int16) error {\n\t*r = %[1]s{",
+		k.name)
 	k.writeDefaults(p)
 	p("}\n\td := &codec.Decoder{B: b}\n")
 	k.decodeFields(p)

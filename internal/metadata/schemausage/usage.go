@@ -24,7 +24,8 @@ const (
 	validatesPrefix = "gregor.schema.validation."
 )
 
-// GroupProtocol is the protocol type of the groups in which Confluent's registry and Karapace elect their writer.
+// GroupProtocol is the protocol type of the groups in which Confluent's registry and Karapace elect
+// their writer.
 const GroupProtocol = "sr"
 
 // OtherRegistryKey is the setting with the external registry that Confluent Server validates

@@ -13,7 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// silentController is a broker that answers REQUEST_TIMED_OUT, or whose connection fails with an error.
+// silentController is a broker that answers REQUEST_TIMED_OUT, or whose connection fails with an
+// error.
 type silentController struct{ err error }
 
 func (s silentController) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {

@@ -110,7 +110,8 @@ func (m *Machine) reaches(other *Machine) bool {
 	return other == nil || other == m || m.reach == Everybody && other.reach == Everybody
 }
 
-// awaitClients waits until the machine can talk to clients. It returns false if cancel is closed first.
+// awaitClients waits until the machine can talk to clients. It returns false if cancel is closed
+// first.
 func (m *Machine) awaitClients(cancel <-chan struct{}) bool {
 	m.network.mu.Lock()
 	silence := m.silence

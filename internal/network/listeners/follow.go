@@ -56,7 +56,8 @@ func (s *Set) StopFollowing() {
 	s.following.Wait()
 }
 
-// updateListeners opens and closes listeners so that they match the configuration, and tells the controller.
+// updateListeners opens and closes listeners so that they match the configuration, and tells the
+// controller.
 func (s *Set) updateListeners(ctx context.Context, broker BrokerServer, report func(context.Context) error) {
 	values := s.o.Live.Load()
 	want, err := values.Listeners()
@@ -90,9 +91,14 @@ func (s *Set) updateListeners(ctx context.Context, broker BrokerServer, report f
 		}
 		more, err := s.listen(ctx, []config.Listener{l})
 		if err != nil {
-			s.o.Logger.Error("cannot open a listener; correct the cause and set listeners again", "listener", l.String(), "error", err.Error())
+			s.o.Logger.Error("cannot open a listener; correct the cause and set listeners again",
+				"listener", l.String(), "error", err.Error())
 			s.Security.Certificates.Remove(subjectOf(l.Name))
-			problems = append(problems, health.Problem{Kind: health.ListenerUnavailable, Subject: subjectOf(l.Name), Detail: err.Error() + "; correct that, and set listeners again"})
+			problems = append(problems, health.Problem{
+				Kind:    health.ListenerUnavailable,
+				Subject: subjectOf(l.Name),
+				Detail:  err.Error() + "; correct that, and set listeners again",
+			})
 			continue
 		}
 		kept = append(kept, more...)
@@ -113,8 +119,14 @@ func (s *Set) updateListeners(ctx context.Context, broker BrokerServer, report f
 			s.serve(broker, b, b.Socket)
 		}
 	}
-	s.o.Logger.Info("listeners changed", "opened", fmt.Sprint(opened), "closed", fmt.Sprint(closed), "advertised", fmt.Sprint(s.Advertised()))
-	unreported := health.Problem{Kind: health.ListenerUnavailable, Subject: "changed listeners", Detail: "the controller does not know them yet", Since: time.Now()}
+	s.o.Logger.Info("listeners changed", "opened", fmt.Sprint(opened),
+		"closed", fmt.Sprint(closed), "advertised", fmt.Sprint(s.Advertised()))
+	unreported := health.Problem{
+		Kind:    health.ListenerUnavailable,
+		Subject: "changed listeners",
+		Detail:  "the controller does not know them yet",
+		Since:   time.Now(),
+	}
 	s.lastChange.Store(new(append(slices.Clone(problems), unreported)))
 	defer s.lastChange.Store(&problems)
 	for ctx.Err() == nil {
@@ -122,7 +134,8 @@ func (s *Set) updateListeners(ctx context.Context, broker BrokerServer, report f
 		if err == nil {
 			return
 		}
-		s.o.Logger.Warn("could not report the changed listeners to the controller, so clients cannot find them yet; retrying", "error", err.Error())
+		s.o.Logger.Warn("could not report the changed listeners to the controller, so clients cannot find them yet; retrying",
+			"error", err.Error())
 		clock.Sleep(ctx, time.Second)
 	}
 }

@@ -35,7 +35,8 @@ func (s *Set) PrepareHTTP(key, name string) (*HTTPPort, error) {
 	text := s.o.Live.Load().String(key)
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" || strings.TrimSuffix(text, "/") != u.Scheme+"://"+u.Host {
-		return nil, fmt.Errorf("%s=%s: write it as http://HOST:PORT or https://HOST:PORT; without a host it listens on all addresses", key, text)
+		return nil, fmt.Errorf("%s=%s: write it as http://HOST:PORT or https://HOST:PORT; without a host it listens on all addresses",
+			key, text)
 	}
 	number, err := strconv.ParseUint(u.Port(), 10, 16)
 	if err != nil {
@@ -58,7 +59,8 @@ func (s *Set) PrepareHTTP(key, name string) (*HTTPPort, error) {
 func (s *Set) prepareHTTPS(l config.Listener) error {
 	named := func(other config.Listener) bool { return other.Name == l.Name }
 	if slices.ContainsFunc(slices.Concat(s.Configured.Broker, s.Configured.Controller), named) {
-		return fmt.Errorf("https uses the settings listener.name.%s.*, so no other listener may be named %s; rename it", strings.ToLower(l.Name), l.Name)
+		return fmt.Errorf("https uses the settings listener.name.%s.*, so no other listener may be named %s; rename it",
+			strings.ToLower(l.Name), l.Name)
 	}
 	if s.Security.Server(l) != nil {
 		return nil

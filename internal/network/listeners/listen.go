@@ -71,11 +71,15 @@ func explainListen(l config.Listener, disk vfs.FS, dirs []string, err error) err
 		free := config.Listener{Name: l.Name, Host: l.Host, Port: l.Port + 1}
 		p, ok := holder.OfPort(l.Port)
 		if !ok {
-			return fmt.Errorf("%w: %s is held by another process; stop it, or use another port in listeners (such as %s)", ErrPortInUse, l, free)
+			return fmt.Errorf("%w: %s is held by another process; stop it, or use another port in listeners (such as %s)",
+				ErrPortInUse, l, free)
 		}
-		if i := slices.IndexFunc(dirs, func(dir string) bool { return vfs.ReadOwner(disk, filepath.Join(dir, ".lock")).PID == p.PID }); i >= 0 {
+		if i := slices.IndexFunc(dirs, func(dir string) bool {
+			return vfs.ReadOwner(disk, filepath.Join(dir, ".lock")).PID == p.PID
+		}); i >= 0 {
 			return fmt.Errorf("%w: %s is held by %s, and so is the log directory %s: this broker is already running. Stop that process; "+
-				"or, to start another broker, give it its own broker.id, port in listeners (such as %s) and log.dirs", ErrPortInUse, l, p, dirs[i], free)
+				"or, to start another broker, give it its own broker.id, port in listeners (such as %s) and log.dirs",
+				ErrPortInUse, l, p, dirs[i], free)
 		}
 		return fmt.Errorf("%w: %s is held by %s; stop it, or use another port in listeners (such as %s)", ErrPortInUse, l, p, free)
 	case errors.Is(err, syscall.EACCES):

@@ -11,7 +11,11 @@ func (s *Set) ReportProblems(report health.Report) {
 	s.Security.Certificates.ReportProblems(report)
 	s.Logins.ReportProblems(report)
 	for _, name := range s.o.Live.BlockedListeners() {
-		report(health.Problem{Kind: health.ListenerUnavailable, Subject: subjectOf(name), Detail: "one of its security settings cannot be resolved"})
+		report(health.Problem{
+			Kind:    health.ListenerUnavailable,
+			Subject: subjectOf(name),
+			Detail:  "one of its security settings cannot be resolved",
+		})
 	}
 	if problems := s.lastChange.Load(); problems != nil {
 		for _, p := range *problems {

@@ -56,7 +56,13 @@ func TLSSettings(values func() *config.Values, l config.Listener) tls.Settings {
 func UsesTLS(l config.Listener) bool { return l.Protocol == "SSL" || l.Protocol == "SASL_SSL" }
 
 func newSecurity(live *config.Live, log *slog.Logger) *Security {
-	s := &Security{live: live.Load, log: log, servers: map[string]*tls.Server{}, betweenNodes: map[string]bool{}, others: map[string]config.Listener{}}
+	s := &Security{
+		live:         live.Load,
+		log:          log,
+		servers:      map[string]*tls.Server{},
+		betweenNodes: map[string]bool{},
+		others:       map[string]config.Listener{},
+	}
 	s.Certificates = tls.NewMonitor(log)
 	live.Subscribe(func(_, _ *config.Values) { s.reload() })
 	return s

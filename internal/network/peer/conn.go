@@ -26,15 +26,17 @@ var (
 	ErrTimeout = errors.New("timed out while waiting for the peer")
 	// ErrProtocol is the error of pending requests when the peer sent invalid data.
 	ErrProtocol = errors.New("the peer sent data that is not valid in Kafka's protocol")
-	// ErrUnsupported means that the peer does not support any version of a request that this program supports. The
-	// connection can still be used.
+	// ErrUnsupported means that the peer does not support any version of a request that this
+	// program supports. The connection can still be used.
 	ErrUnsupported = errors.New("the peer does not support this request")
-	// ErrBusy means that more than maxQueuedBytes are waiting to be sent. The connection can still be used.
+	// ErrBusy means that more than maxQueuedBytes are waiting to be sent. The connection can still
+	// be used.
 	ErrBusy = errors.New("too many requests are waiting to be sent to the peer")
 )
 
 const (
-	// DefaultTimeout is how long requests may wait while the peer sends no response (Kafka's request.timeout.ms).
+	// DefaultTimeout is how long requests may wait while the peer sends no response (Kafka's
+	// request.timeout.ms).
 	DefaultTimeout = 30 * time.Second
 	// DefaultMaxResponseBytes is the maximum size of a response (Kafka's socket.request.max.bytes).
 	DefaultMaxResponseBytes = 100 << 20
@@ -51,11 +53,11 @@ type Options struct {
 	Addr     string // "host:port"
 	ClientID string
 	Dial     Dialer // nil: TCP
-	// MaxResponseBytes is the maximum size of a response; 0: DefaultMaxResponseBytes. Memory is allocated only as the
-	// response arrives.
+	// MaxResponseBytes is the maximum size of a response; 0: DefaultMaxResponseBytes. Memory is
+	// allocated only as the response arrives.
 	MaxResponseBytes int
-	// Timeout closes the connection if requests are pending and no response comes for this long; 0: DefaultTimeout.
-	// It must be longer than any time that a request asks the peer to wait.
+	// Timeout closes the connection if requests are pending and no response comes for this long; 0:
+	// DefaultTimeout. It must be longer than any time that a request asks the peer to wait.
 	Timeout time.Duration
 	Logger  *slog.Logger
 }
@@ -141,7 +143,8 @@ func Dial(ctx context.Context, o Options) (*Conn, error) {
 // Addr returns the address that was passed to Dial.
 func (c *Conn) Addr() string { return c.o.Addr }
 
-// Done returns a channel that is closed when the connection has ended and all requests have their result.
+// Done returns a channel that is closed when the connection has ended and all requests have their
+// result.
 func (c *Conn) Done() <-chan struct{} { return c.done }
 
 // Err returns why the connection ended, or nil while it is open.
@@ -161,8 +164,8 @@ func (c *Conn) Close() {
 // Abort is like Close, but does not wait. A callback of Send may call it.
 func (c *Conn) Abort() { c.fail(ErrClosed) }
 
-// Do sends a request and waits for its response. The request is sent in the highest version that both sides support.
-// If ctx ends first, a later response is dropped.
+// Do sends a request and waits for its response. The request is sent in the highest version that
+// both sides support. If ctx ends first, a later response is dropped.
 func (c *Conn) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	return c.await(ctx, func(done func(kmsg.Response, error)) { c.Send(req, done) })
 }

@@ -26,8 +26,8 @@ type remote struct {
 	conn net.Conn
 }
 
-// connect returns a connection to a peer that serves Fetch up to version 17, Metadata and BrokerHeartbeat, and has
-// answered ApiVersions.
+// connect returns a connection to a peer that serves Fetch up to version 17, Metadata and
+// BrokerHeartbeat, and has answered ApiVersions.
 func connect(t *testing.T, o peer.Options) (*peer.Conn, *remote) {
 	t.Helper()
 	near, far := net.Pipe()
@@ -56,7 +56,8 @@ func versions() *kmsg.ApiVersionsResponse {
 	return resp
 }
 
-// read reads one request into req, which gets its version. It returns false at the end of the connection.
+// read reads one request into req, which gets its version. It returns false at the end of the
+// connection.
 func (r *remote) read(req kmsg.Request) (ok bool, correlation int32) {
 	var size [4]byte
 	if _, err := io.ReadFull(r.conn, size[:]); err != nil {
@@ -188,10 +189,14 @@ func TestEndOfConnectionTellsEveryRequest(t *testing.T) {
 		{"this side closes", func(c *peer.Conn, _ *remote) { c.Close() }, peer.ErrClosed},
 		{"a size beyond the limit", func(_ *peer.Conn, r *remote) { _, _ = r.conn.Write([]byte{0x7f, 0, 0, 0}) }, peer.ErrProtocol},
 		{"a negative size", func(_ *peer.Conn, r *remote) { _, _ = r.conn.Write([]byte{0xff, 0, 0, 0}) }, peer.ErrProtocol},
-		{"a response without a correlation id", func(_ *peer.Conn, r *remote) { _, _ = r.conn.Write([]byte{0, 0, 0, 2, 0, 0}) }, peer.ErrProtocol},
+		{"a response without a correlation id", func(_ *peer.Conn, r *remote) {
+			_, _ = r.conn.Write([]byte{0, 0, 0, 2, 0, 0})
+		}, peer.ErrProtocol},
 		{"another's correlation id", func(_ *peer.Conn, r *remote) { r.write(99, kmsg.NewPtrBrokerHeartbeatResponse()) }, peer.ErrProtocol},
 		{"text", func(_ *peer.Conn, r *remote) { _, _ = io.WriteString(r.conn, "HTTP/1.1 400 Bad Request\r\n\r\n") }, peer.ErrProtocol},
-		{"a response that is too short", func(_ *peer.Conn, r *remote) { _, _ = r.conn.Write([]byte{0, 0, 0, 6, 0, 0, 0, 1, 0, 0}) }, peer.ErrProtocol},
+		{"a response that is too short", func(_ *peer.Conn, r *remote) {
+			_, _ = r.conn.Write([]byte{0, 0, 0, 6, 0, 0, 0, 1, 0, 0})
+		}, peer.ErrProtocol},
 		{"silence", func(*peer.Conn, *remote) { time.Sleep(31 * time.Second) }, peer.ErrTimeout},
 	} {
 		t.Run(end.name, func(t *testing.T) {
@@ -313,7 +318,8 @@ func TestPartialWritesKeepRequestsInOrder(t *testing.T) {
 		r.write(correlation, versions())
 		accepted <- r
 	}()
-	// DialTCP would end the connection when nobody has read for four seconds, and a busy machine needs longer to queue the requests.
+	// DialTCP would end the connection when nobody has read for four seconds, and a busy machine
+	// needs longer to queue the requests.
 	dial := func(ctx context.Context, addr string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", addr)
 	}

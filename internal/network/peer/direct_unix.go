@@ -30,7 +30,8 @@ func newDirect(c net.Conn) *direct {
 	return d
 }
 
-// try writes as much of b as the socket accepts at once. It ignores errors: the next write gets the same error.
+// try writes as much of b as the socket accepts at once. It ignores errors: the next write gets the
+// same error.
 func (d *direct) try(b []byte) (n int) {
 	d.b, d.n = b, 0
 	_ = d.raw.Write(d.step)

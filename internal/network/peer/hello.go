@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// HelloKey is the API key of Hello, a private request between the nodes of this program. Each listener answers it as
-// soon as it is open, because nodes need it before they know their cluster.
+// HelloKey is the API key of Hello, a private request between the nodes of this program. Each
+// listener answers it as soon as it is open, because nodes need it before they know their cluster.
 const HelloKey = 26483
 
 // maxHelloVoters is the maximum length of a list in Hello.
@@ -98,8 +98,8 @@ func (r *HelloResponse) RequestKind() kmsg.Request  { return &HelloRequest{Versi
 func (r *HelloResponse) AppendTo(dst []byte) []byte { return r.appendTo(dst) }
 func (r *HelloResponse) ReadFrom(b []byte) error    { return r.readFrom(b) }
 
-// appendTo encodes the fields in order: strings with an INT16 length, flags as one byte, lists with a length of
-// one byte, all others with their fixed size.
+// appendTo encodes the fields in order: strings with an INT16 length, flags as one byte, lists with
+// a length of one byte, all others with their fixed size.
 func (i *Identity) appendTo(b []byte) []byte {
 	text := i.ClusterID[:min(len(i.ClusterID), maxHelloText)]
 	b = binary.BigEndian.AppendUint16(b, uint16(len(text)))

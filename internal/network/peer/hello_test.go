@@ -11,13 +11,15 @@ func TestHelloSurvivesARoundTrip(t *testing.T) {
 		HasPast: true, Voters: []int32{1, 2, 3}, Newcomers: []int32{3}, SeenOffset: 7, SeenEpoch: 2, SeenTimestampMs: 9, Quorum: []int32{2}}
 	for _, more := range []string{"", "later fields"} {
 		var resp HelloResponse
-		if err := resp.ReadFrom(append((&HelloResponse{Identity: id}).AppendTo(nil), more...)); err != nil || !reflect.DeepEqual(resp.Identity, id) {
+		if err := resp.ReadFrom(append((&HelloResponse{Identity: id}).AppendTo(nil), more...)); err != nil ||
+			!reflect.DeepEqual(resp.Identity, id) {
 			t.Errorf("%+v, %v", resp, err)
 		}
 	}
 }
 
-// TestHelloOfAnOlderVersionIsRead: a message that ends after the clock is read, and says nothing of voters.
+// TestHelloOfAnOlderVersionIsRead: a message that ends after the clock is read, and says nothing of
+// voters.
 func TestHelloOfAnOlderVersionIsRead(t *testing.T) {
 	id := Identity{ClusterID: "c", NodeID: 2, HasLog: true, ClockMs: 5}
 	old := (&HelloResponse{Identity: id}).AppendTo(nil)[:2+1+4+16+16+1+8]

@@ -70,7 +70,8 @@ func (c *Conn) writeAll(v net.Buffers) error {
 	return nil
 }
 
-// read is the reader goroutine. Only this goroutine passes results to requests, so they come in order.
+// read is the reader goroutine. Only this goroutine passes results to requests, so they come in
+// order.
 func (c *Conn) read() {
 	frames := wire.NewFrameReader(c.net, &c.pool, nil)
 	frames.FewSizes = true
@@ -123,7 +124,8 @@ func (c *Conn) answer(frame *wire.Frame) error {
 	c.mu.Unlock()
 	if err := decode(p, frame.Bytes[4:]); err != nil {
 		frame.Release()
-		err = fmt.Errorf("%w: cannot decode the response to %s version %d: %w", ErrProtocol, kmsg.NameForKey(p.resp.Key()), p.resp.GetVersion(), err)
+		err = fmt.Errorf("%w: cannot decode the response to %s version %d: %w",
+			ErrProtocol, kmsg.NameForKey(p.resp.Key()), p.resp.GetVersion(), err)
 		p.done(nil, nil, err)
 		return err
 	}

@@ -8,7 +8,8 @@ import (
 	"gregor/internal/base/tagged"
 )
 
-// offersTag is the tagged field of an ApiVersions response that lists the keys of private requests which the node serves.
+// offersTag is the tagged field of an ApiVersions response that lists the keys of private requests
+// which the node serves.
 const offersTag = 26490
 
 // needsOffer marks a private request that older peers do not support. A peer closes the connection

@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Near the end of its session a connection logs in again. Requests wait for that, keep their order, and fail if the login fails.
+// Near the end of its session a connection logs in again. Requests wait for that, keep their order,
+// and fail if the login fails.
 func TestSessionIsRenewed(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		near, far := net.Pipe()
@@ -27,11 +28,14 @@ func TestSessionIsRenewed(t *testing.T) {
 		}()
 		var refused error
 		logins := 0
-		session := peer.Session{Conn: near, Lifetime: time.Hour, Login: func(_ context.Context, ask func(kmsg.Request) (kmsg.Response, error)) (time.Duration, error) {
-			logins++
-			_, err := ask(kmsg.NewPtrSASLHandshakeRequest())
-			return time.Hour, errors.Join(err, refused)
-		}}
+		session := peer.Session{
+			Conn: near, Lifetime: time.Hour,
+			Login: func(_ context.Context, ask func(kmsg.Request) (kmsg.Response, error)) (time.Duration, error) {
+				logins++
+				_, err := ask(kmsg.NewPtrSASLHandshakeRequest())
+				return time.Hour, errors.Join(err, refused)
+			},
+		}
 		c, err := peer.Dial(t.Context(), peer.Options{Dial: func(context.Context, string) (net.Conn, error) { return session, nil }})
 		if err != nil {
 			t.Fatal(err)

@@ -16,14 +16,15 @@ import (
 // after the other machine falls silent, and dialing is retried at short intervals.
 
 const (
-	// lostAfter is how long the other machine may leave data unacknowledged, or send nothing, before the connection
-	// ends. The kernel acknowledges data, so a busy or paused process does not look lost until its receive buffer
-	// has been full for this long. Data resent within this time is at most 1.6 seconds late.
+	// lostAfter is how long the other machine may leave data unacknowledged, or send nothing,
+	// before the connection ends. The kernel acknowledges data, so a busy or paused process does
+	// not look lost until its receive buffer has been full for this long. Data resent within this
+	// time is at most 1.6 seconds late.
 	lostAfter = 4 * time.Second
 	// probeAfter is how long a connection is silent before a keep-alive probe is sent.
 	probeAfter = time.Second
-	// redialAfter is how long an attempt to connect may take before another one is started in parallel: its first
-	// packet may be lost.
+	// redialAfter is how long an attempt to connect may take before another one is started in
+	// parallel: its first packet may be lost.
 	redialAfter = time.Second
 )
 

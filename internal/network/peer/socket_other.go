@@ -7,6 +7,6 @@ import (
 	"time"
 )
 
-// limitUnacknowledged does nothing on this system: only Linux has such a limit. Keep-alive probes detect a silent
-// connection.
+// limitUnacknowledged does nothing on this system: only Linux has such a limit. Keep-alive probes
+// detect a silent connection.
 func limitUnacknowledged(*net.TCPConn, time.Duration) {}

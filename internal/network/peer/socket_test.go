@@ -11,7 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The first packet of a connection gets lost: another connection is begun, and does not wait for TCP to send that again.
+// The first packet of a connection gets lost: another connection is begun, and does not wait for
+// TCP to send that again.
 func TestDialTriesAgainBesideALostAttempt(t *testing.T) {
 	for _, c := range []struct {
 		name    string

@@ -19,7 +19,8 @@ const FirstPrivateKey = 26000
 // SoftwareName is the client software name in ApiVersions requests between nodes (KIP-511).
 const SoftwareName = "gregor-node"
 
-// GregorTag is an empty tagged field by which an ApiVersions response tells another node that it comes from gregor.
+// GregorTag is an empty tagged field by which an ApiVersions response tells another node that it
+// comes from gregor.
 const GregorTag = 26482
 
 // TieringTag is an empty tagged field of an ApiVersions response. It indicates that the node's
@@ -56,8 +57,8 @@ func (c *Conn) IsStarting() bool { return len(c.versions) == 1 }
 
 type versionRange struct{ min, max int16 }
 
-// negotiate asks which versions the peer supports. A peer that does not support our version of ApiVersions answers in
-// version 0 (KIP-511), and gets a second request in that version.
+// negotiate asks which versions the peer supports. A peer that does not support our version of
+// ApiVersions answers in version 0 (KIP-511), and gets a second request in that version.
 func (c *Conn) negotiate(ctx context.Context) error {
 	resp, err := c.askVersions(ctx, 3)
 	if err == nil && resp.ErrorCode == kerr.UnsupportedVersion.Code {
@@ -100,15 +101,16 @@ func (r versionsRequest) ResponseKind() kmsg.Response {
 
 type versionsResponse struct{ *kmsg.ApiVersionsResponse }
 
-// detectVersionZero switches the response to version 0 if body contains UNSUPPORTED_VERSION. The error code is
-// the first field in all versions.
+// detectVersionZero switches the response to version 0 if body contains UNSUPPORTED_VERSION. The
+// error code is the first field in all versions.
 func (r versionsResponse) detectVersionZero(body []byte) {
 	if len(body) >= 2 && int16(binary.BigEndian.Uint16(body)) == kerr.UnsupportedVersion.Code {
 		r.SetVersion(0)
 	}
 }
 
-// Version returns the version in which a request is sent. It returns false if the peer does not support the request.
+// Version returns the version in which a request is sent. It returns false if the peer does not
+// support the request.
 func (c *Conn) Version(req kmsg.Request) (int16, bool) {
 	v, err := c.version(req)
 	return v, err == nil

@@ -2,7 +2,8 @@ package quota
 
 import "testing"
 
-// Each of Kafka's eight levels goes before the next ones. The levels with a client id count for each id of a user on its own.
+// Each of Kafka's eight levels goes before the next ones. The levels with a client id count for
+// each id of a user on its own.
 func TestQuotasFollowKafkasPrecedence(t *testing.T) {
 	ann, app, all := Part{Name: "ann"}, Part{Name: "app"}, Part{Default: true}
 	client := Client{"ann", "app"}

@@ -89,7 +89,8 @@ func TestMeterForgetsIdleClients(t *testing.T) {
 	}
 }
 
-// With an Account a client waits as long as its plain Rate says, while quotas and clients change and rates are forgotten.
+// With an Account a client waits as long as its plain Rate says, while quotas and clients change
+// and rates are forgotten.
 func TestAccountChangesNoWait(t *testing.T) {
 	t.Logf("seed %d", kit.Seed())
 	window, random, now := Window{Samples: 3, Width: time.Second}, rand.New(rand.NewPCG(kit.Seed(), 2)), time.Unix(1e9, 0)

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Window is the time over which a rate is measured: quota.window.num samples of quota.window.size.seconds each.
+// Window is the time over which a rate is measured: quota.window.num samples of
+// quota.window.size.seconds each.
 type Window struct {
 	Samples int
 	Width   time.Duration

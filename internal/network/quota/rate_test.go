@@ -12,7 +12,8 @@ var (
 	kafkas = Window{11, time.Second} // the default
 )
 
-// A burst may use what the whole window allows. After it, each value waits until the rate is back at the limit.
+// A burst may use what the whole window allows. After it, each value waits until the rate is back
+// at the limit.
 func TestRateAllowsBursts(t *testing.T) {
 	r := NewRate(kafkas)
 	for i := range 100 {
@@ -34,8 +35,8 @@ func TestRateAllowsBursts(t *testing.T) {
 	}
 }
 
-// A client that waits each time for as long as it must uses about its limit, whatever the window and the size of its requests. Large requests get
-// more, because a sample expires at once.
+// A client that waits each time for as long as it must uses about its limit, whatever the window
+// and the size of its requests. Large requests get more, because a sample expires at once.
 func TestRateIsKept(t *testing.T) {
 	for _, w := range []Window{kafkas, {1, time.Second}, {2, time.Second}, {3, 200 * time.Millisecond}, {5, time.Minute}} {
 		for _, size := range []float64{1, 30, 5000} {

@@ -12,9 +12,9 @@ import (
 	"gregor/internal/config"
 )
 
-// admit waits until the limits allow one more connection, counts it and returns true. If the connection is refused,
-// admit closes it and returns false. Later connections of the same listener wait in the system's accept queue until
-// admit returns, as in Kafka.
+// admit waits until the limits allow one more connection, counts it and returns true. If the
+// connection is refused, admit closes it and returns false. Later connections of the same listener
+// wait in the system's accept queue until admit returns, as in Kafka.
 func (s *Server) admit(c *Conn) bool {
 	s.mu.Lock()
 	now := time.Now()
@@ -40,7 +40,8 @@ func (s *Server) admit(c *Conn) bool {
 		s.mu.Unlock()
 		s.refusals.Note(health.ConnectionsLimited, "listener "+c.listener, c.host+" was refused: "+refused)
 		if times, ok := s.MayLog(logging.SourceOf("", c.host), "refused connections", c.host); ok {
-			s.log.Warn("connection refused", "address", c.net.RemoteAddr().String(), "listener", c.listener, "reason", refused, "occurrences", times)
+			s.log.Warn("connection refused", "address", c.net.RemoteAddr().String(),
+				"listener", c.listener, "reason", refused, "occurrences", times)
 		}
 		c.cancel()
 		if delay == 0 {
@@ -60,8 +61,8 @@ func (s *Server) admit(c *Conn) bool {
 	return true
 }
 
-// awaitRoom returns "" when there is room for one more connection of the listener, or the reason why the connection is
-// refused. The caller holds s.mu, which awaitRoom releases while it waits.
+// awaitRoom returns "" when there is room for one more connection of the listener, or the reason
+// why the connection is refused. The caller holds s.mu, which awaitRoom releases while it waits.
 func (s *Server) awaitRoom(c *Conn, now time.Time) (refused string) {
 	if s.quotas.listeners[c.listener] == nil {
 		return "the listener is closed"
@@ -91,7 +92,8 @@ func (s *Server) awaitRoom(c *Conn, now time.Time) (refused string) {
 			s.problems.Set(health.ConnectionsLimited, "listener "+c.listener, full+" is reached")
 			defer s.problems.Clear(health.ConnectionsLimited, "listener "+c.listener)
 			if times, ok := s.MayLog(logging.Source{}, "full listeners", c.listener); ok {
-				s.log.Warn("connection limit reached: new connections wait until others close", "listener", c.listener, "limit", full, "occurrences", times)
+				s.log.Warn("connection limit reached: new connections wait until others close",
+					"listener", c.listener, "limit", full, "occurrences", times)
 			}
 		}
 		if wait > 0 {
@@ -167,8 +169,8 @@ func closeShed(all []*Conn) {
 	}
 }
 
-// perIPOverrides returns max.connections.per.ip.overrides by address. It resolves host names once, when the
-// configuration is read.
+// perIPOverrides returns max.connections.per.ip.overrides by address. It resolves host names once,
+// when the configuration is read.
 func perIPOverrides(v *config.Values) map[string]int {
 	if v.Source("max.connections.per.ip.overrides") == config.SourceDefault {
 		return nil

@@ -7,8 +7,9 @@ import (
 	"gregor/internal/base/health"
 )
 
-// SetIPQuotas sets how many connections an address may open per second (connection_creation_rate of --entity-type ips).
-// The keys are addresses or host names; "" is the default for all other addresses.
+// SetIPQuotas sets how many connections an address may open per second (connection_creation_rate of
+// --entity-type ips). The keys are addresses or host names; "" is the default for all other
+// addresses.
 func (s *Server) SetIPQuotas(limits map[string]int) {
 	known, named := map[string]int{}, map[string]int{}
 	for host, limit := range limits {
@@ -34,8 +35,8 @@ func (s *Server) SetIPQuotas(limits map[string]int) {
 // hostQuotas is the health.Problem subject for a quota whose host name cannot be resolved.
 const hostQuotas = "connection_creation_rate"
 
-// addHostQuotas resolves host names and adds their quotas. It drops them if SetIPQuotas was called again in the
-// meantime.
+// addHostQuotas resolves host names and adds their quotas. It drops them if SetIPQuotas was called
+// again in the meantime.
 func (s *Server) addHostQuotas(set int, named map[string]int) {
 	found := map[string]int{}
 	var unresolved error
@@ -43,7 +44,8 @@ func (s *Server) addHostQuotas(set int, named map[string]int) {
 		addrs, err := net.DefaultResolver.LookupHost(s.ctx, host)
 		if err != nil {
 			unresolved = err
-			s.log.Warn("cannot resolve a host name, so its connection rate is not limited: fix DNS or set the quota by address", "host", host, "error", err.Error())
+			s.log.Warn("cannot resolve a host name, so its connection rate is not limited: fix DNS or set the quota by address",
+				"host", host, "error", err.Error())
 		}
 		for _, a := range addrs {
 			found[a] = limit

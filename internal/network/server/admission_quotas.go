@@ -18,7 +18,8 @@ type connLimits struct {
 	of             func(listener string) listenerLimits
 }
 
-// listenerLimits are max.connections and max.connection.creation.rate of the broker or of one listener.
+// listenerLimits are max.connections and max.connection.creation.rate of the broker or of one
+// listener.
 type listenerLimits struct {
 	connections int
 	rate        int // new connections per second
@@ -58,9 +59,9 @@ func listenerInt(v *config.Values, prefix, key string, otherwise int) int {
 	return otherwise
 }
 
-// connQuotas counts connections and decides which are accepted, like Kafka's ConnectionQuotas. It has no clock and no
-// lock: the caller passes the time and holds Server.mu. Methods that take a listener may be called only while it is
-// open.
+// connQuotas counts connections and decides which are accepted, like Kafka's ConnectionQuotas. It
+// has no clock and no lock: the caller passes the time and holds Server.mu. Methods that take a
+// listener may be called only while it is open.
 type connQuotas struct {
 	limits    connLimits
 	rate      *quota.Rate
@@ -113,14 +114,15 @@ func (q *connQuotas) close(name string) {
 	}
 }
 
-// isProtected reports whether a listener is exempt from the limits of the whole broker: other brokers must be able to
-// connect when clients use all connections. If there is only one listener, brokers cannot be told from clients, and
-// nothing is exempt.
+// isProtected reports whether a listener is exempt from the limits of the whole broker: other
+// brokers must be able to connect when clients use all connections. If there is only one listener,
+// brokers cannot be told from clients, and nothing is exempt.
 func (q *connQuotas) isProtected(listener string) bool {
 	return listener == q.limits.interBroker && len(q.listeners) > 1
 }
 
-// countNew counts a new connection and returns how long it must wait to stay within the connection rates.
+// countNew counts a new connection and returns how long it must wait to stay within the connection
+// rates.
 func (q *connQuotas) countNew(listener string, now time.Time) (wait time.Duration) {
 	if !q.isProtected(listener) {
 		wait = q.countDelay(q.rate, q.limits.all.rate, now)
@@ -183,8 +185,8 @@ func (q *connQuotas) countAddress(listener, ip string, now time.Time) time.Durat
 	return wait
 }
 
-// add counts an accepted connection. ok is false if its address has too many connections. The caller must pass l to
-// remove when the connection ends.
+// add counts an accepted connection. ok is false if its address has too many connections. The
+// caller must pass l to remove when the connection ends.
 func (q *connQuotas) add(listener, ip string) (l *listenerQuota, ok bool) {
 	maximum, ok := q.limits.perIPOverrides[ip]
 	if !ok {
@@ -209,8 +211,8 @@ func (q *connQuotas) remove(l *listenerQuota, ip string) {
 	}
 }
 
-// excess returns how many connections must be closed. There can be too many because brokers are exempt from the limit,
-// or because the limit was lowered.
+// excess returns how many connections must be closed. There can be too many because brokers are
+// exempt from the limit, or because the limit was lowered.
 func (q *connQuotas) excess() int { return q.total - q.limits.all.connections }
 
 // removeExpired removes the rates of addresses that have not connected within the window.

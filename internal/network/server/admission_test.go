@@ -49,11 +49,14 @@ func TestConnectionAboveTheLimitWaits(t *testing.T) {
 	fourth.Receive(kmsg.NewPtrApiVersionsRequest(), fourth.Corr)
 }
 
-// twoListeners starts a server with one listener for clients and one for other brokers. dial connects to either.
+// twoListeners starts a server with one listener for clients and one for other brokers. dial
+// connects to either.
 func twoListeners(t *testing.T, props map[string]string) (ts *testServer, at func(listener string) *kit.Conn) {
 	t.Helper()
-	all := map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:2,CONTROLLER://127.0.0.1:1", "inter.broker.listener.name": "INSIDE",
-		"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT"}
+	all := map[string]string{
+		"listeners": "PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:2,CONTROLLER://127.0.0.1:1", "inter.broker.listener.name": "INSIDE",
+		"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT",
+	}
 	for k, v := range props {
 		all[k] = v
 	}
@@ -73,7 +76,8 @@ func twoListeners(t *testing.T, props map[string]string) (ts *testServer, at fun
 	}
 }
 
-// Clients that use all connections do not keep other brokers out: the client that was idle for longest is disconnected.
+// Clients that use all connections do not keep other brokers out: the client that was idle for
+// longest is disconnected.
 func TestMaxConnectionsExemptsBrokers(t *testing.T) {
 	ts, at := twoListeners(t, map[string]string{"max.connections": "3"})
 	oldest, other, newest := at("PLAINTEXT"), at("PLAINTEXT"), at("PLAINTEXT")
@@ -112,7 +116,8 @@ func TestListenerHasItsOwnConnectionLimit(t *testing.T) {
 	second.Receive(kmsg.NewPtrApiVersionsRequest(), second.Corr)
 }
 
-// If an address opens connections too fast, the next one is closed after a delay. Other addresses can connect.
+// If an address opens connections too fast, the next one is closed after a delay. Other addresses
+// can connect.
 func TestAddressAboveItsRateIsDisconnected(t *testing.T) {
 	ts := start(t, map[string]string{"quota.window.num": "2"})
 	ts.SetIPQuotas(map[string]int{"localhost": 3, "10.1.2.3": 1})

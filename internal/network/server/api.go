@@ -13,8 +13,8 @@ import (
 type API struct {
 	Key      kmsg.Key
 	Min, Max int16 // the range of supported versions
-	// Serve answers a request, at once or later. It must not block for long, because the next requests of the
-	// connection wait. ctx ends with the connection.
+	// Serve answers a request, at once or later. It must not block for long, because the next
+	// requests of the connection wait. ctx ends with the connection.
 	Serve func(ctx context.Context, r *Request)
 	// Pooled is set if the request's buffer is reused after the request ends. Strings in the
 	// decoded body point into that buffer, so the handler must not retain them. Only the data path
@@ -40,7 +40,8 @@ type API struct {
 	Private bool
 }
 
-// SelfDecoder is a request that decodes itself and holds its own [Request], so that the server allocates nothing for it.
+// SelfDecoder is a request that decodes itself and holds its own [Request], so that the server
+// allocates nothing for it.
 type SelfDecoder interface {
 	kmsg.Request
 	// Decode decodes body, and charges the memory of the decoded request to frame, so that it

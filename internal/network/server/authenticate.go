@@ -15,10 +15,11 @@ import (
 // Anonymous is the principal of a connection that did not authenticate.
 const Anonymous = "User:ANONYMOUS"
 
-// Authenticator is a connection that needs a handshake before its first request, such as TLS. The connections that a listener
-// accepts may implement it.
+// Authenticator is a connection that needs a handshake before its first request, such as TLS. The
+// connections that a listener accepts may implement it.
 type Authenticator interface {
-	// Authenticate does the handshake and returns the principal of the client, "" if it has none. It fails when ctx ends.
+	// Authenticate does the handshake and returns the principal of the client, "" if it has none.
+	// It fails when ctx ends.
 	Authenticate(ctx context.Context) (principal string, err error)
 }
 

@@ -24,8 +24,10 @@ func TestFailedHandshakeIsExplained(t *testing.T) {
 	}
 	defer l.Close()
 	for want, connect := range map[string]func(net.Conn){
-		"it must trust the certificate in ssl.keystore": func(c net.Conn) { _ = tls.Client(c, &tls.Config{ServerName: "localhost"}).Handshake() },
-		"set security.protocol=SSL in the client":       func(c net.Conn) { _, _ = c.Write(make([]byte, 64)) },
+		"it must trust the certificate in ssl.keystore": func(c net.Conn) {
+			_ = tls.Client(c, &tls.Config{ServerName: "localhost"}).Handshake()
+		},
+		"set security.protocol=SSL in the client": func(c net.Conn) { _, _ = c.Write(make([]byte, 64)) },
 	} {
 		client, err := net.Dial("tcp", l.Addr().String())
 		if err != nil {

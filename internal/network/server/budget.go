@@ -8,12 +8,13 @@ import (
 	"time"
 )
 
-// budget limits the memory that the requests of all connections use (queued.max.request.bytes). A caller that wants
-// more than is left waits in a queue.
+// budget limits the memory that the requests of all connections use (queued.max.request.bytes). A
+// caller that wants more than is left waits in a queue.
 //
-// A request that already holds memory and needs more goes first, and may exceed the limit, one such request at a time.
-// Otherwise requests that each hold a part could wait for each other for ever: four requests of 150 kB that hold 64 kB
-// each of a budget of 200 kB. So at most limit + socket.request.max.bytes are in use.
+// A request that already holds memory and needs more goes first, and may exceed the limit, one such
+// request at a time. Otherwise requests that each hold a part could wait for each other for ever:
+// four requests of 150 kB that hold 64 kB each of a budget of 200 kB. So at most limit +
+// socket.request.max.bytes are in use.
 type budget struct {
 	mu       sync.Mutex
 	limit    int64 // <= 0: no limit
@@ -126,8 +127,8 @@ func (c *connBudget) Acquire(n int, begun bool) (held int, err error) {
 	return n, nil
 }
 
-// With queued.max.request.bytes, an incomplete frame holds memory that other connections need. So it must arrive within
-// frameGrace, plus the time that its bytes take at slowestBytesPerSecond.
+// With queued.max.request.bytes, an incomplete frame holds memory that other connections need. So
+// it must arrive within frameGrace, plus the time that its bytes take at slowestBytesPerSecond.
 const (
 	frameGrace            = 30 * time.Second
 	slowestBytesPerSecond = 64 << 10

@@ -11,10 +11,12 @@ import (
 // queued.max.request.bytes of authenticated clients.
 const (
 	loginBudgetBytes = 16 << 20
-	// freeLoginBytes is what each connection may use outside the budget. A usual handshake and login need less, so any number of
-	// clients can reconnect at once. max.connections limits this memory.
+	// freeLoginBytes is what each connection may use outside the budget. A usual handshake and
+	// login need less, so any number of clients can reconnect at once. max.connections limits this
+	// memory.
 	freeLoginBytes = 16 << 10
-	// minLoginCharge is the minimum charge for a request, because its answer needs memory until the client reads it.
+	// minLoginCharge is the minimum charge for a request, because its answer needs memory until the
+	// client reads it.
 	minLoginCharge = 1 << 10
 )
 
@@ -67,7 +69,8 @@ func (b *loginBudget) release(c *Conn) {
 	delete(b.holders, c)
 }
 
-// mustLogIn reports whether the client has yet to finish its first login with SASL. Only the reader calls it.
+// mustLogIn reports whether the client has yet to finish its first login with SASL. Only the reader
+// calls it.
 func (c *Conn) mustLogIn() bool { return c.login != nil && !c.login.done }
 
 // chargeLogin counts n more bytes of a client that has not logged in. Only the reader calls it.

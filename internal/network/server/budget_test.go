@@ -7,8 +7,8 @@ import (
 	"gregor/test/kit"
 )
 
-// Requests that already hold a part of the memory budget go first. If they waited behind others, none of them could
-// finish.
+// Requests that already hold a part of the memory budget go first. If they waited behind others,
+// none of them could finish.
 func TestRequestsThatHoldMemoryGoFirst(t *testing.T) {
 	b := newBudget(100)
 	background := context.Background()

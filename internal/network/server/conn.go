@@ -178,8 +178,9 @@ func (c *Conn) end(err error) {
 	c.server.wg.Done()
 }
 
-// serveRequests reads frames, calls their handlers in order, and writes the finished responses before it waits for more frames.
-// It returns at the first error, or nil when the server shuts down.
+// serveRequests reads frames, calls their handlers in order, and writes the finished responses
+// before it waits for more frames. It returns at the first error, or nil when the server shuts
+// down.
 func (c *Conn) serveRequests() error {
 	frames := c.frames
 	for {
@@ -208,8 +209,8 @@ func (c *Conn) serveRequests() error {
 		// queued.max.request.bytes nor the budget for unauthenticated clients applies.
 		frames.Far = l.queuedMaxBytes <= 0 && !c.mustLogIn()
 		if !frames.Whole() {
-			// A frame must be complete in reasonable time. Otherwise a client could hold memory for ever with half a
-			// frame.
+			// A frame must be complete in reasonable time. Otherwise a client could hold memory for
+			// ever with half a frame.
 			c.setReadTimeout(l.idle)
 		}
 		if c.draining.Load() {
@@ -226,8 +227,8 @@ func (c *Conn) serveRequests() error {
 	}
 }
 
-// setReadTimeout makes reads fail after the given time. Only the reader calls it, and it sets or clears the deadline before
-// each wait for the client.
+// setReadTimeout makes reads fail after the given time. Only the reader calls it, and it sets or
+// clears the deadline before each wait for the client.
 func (c *Conn) setReadTimeout(timeout time.Duration) { c.setDeadline(time.Now().Add(timeout)) }
 
 func (c *Conn) clearDeadline() {
@@ -254,8 +255,8 @@ func (c *Conn) unlessDraining(err error) error {
 	return err
 }
 
-// flush writes the finished responses before the reader waits. full reports that the reader must not read on, because
-// too many responses are pending.
+// flush writes the finished responses before the reader waits. full reports that the reader must
+// not read on, because too many responses are pending.
 func (c *Conn) flush() (full bool) {
 	c.RunPostponed()
 	write, full := c.replies.uncork()
@@ -265,7 +266,8 @@ func (c *Conn) flush() (full bool) {
 	return full
 }
 
-// closeAfter closes the connection after an error of the reader. It logs the error, unless the client just disconnected.
+// closeAfter closes the connection after an error of the reader. It logs the error, unless the
+// client just disconnected.
 func (c *Conn) closeAfter(err error) {
 	switch {
 	case isDisconnect(err), errors.Is(err, errConnClosing):
@@ -299,8 +301,8 @@ func (c *Conn) Refuse(err error) {
 	c.close(err.Error())
 }
 
-// dispatch decodes one request and calls its handler. An error closes the connection, as in Kafka: the client could not
-// read a response in a version that it did not ask for.
+// dispatch decodes one request and calls its handler. An error closes the connection, as in Kafka:
+// the client could not read a response in a version that it did not ask for.
 func (c *Conn) dispatch(frame *wire.Frame) error {
 	if c.login != nil && c.login.raw {
 		return c.loginMessage(frame)
@@ -386,7 +388,8 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 	return nil
 }
 
-// serve calls the handler. If the handler panics because of a bug, only this client loses its connection.
+// serve calls the handler. If the handler panics because of a bug, only this client loses its
+// connection.
 func (c *Conn) serve(api *API, r *Request) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -468,7 +471,8 @@ func (c *Conn) SetSoftware(name, version string) {
 	}
 }
 
-// Software returns the name and version of the client's library, "" if the client did not send them (KIP-511).
+// Software returns the name and version of the client's library, "" if the client did not send them
+// (KIP-511).
 func (c *Conn) Software() string {
 	s, _ := c.software.Load().(string)
 	return s

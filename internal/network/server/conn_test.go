@@ -78,8 +78,8 @@ func TestBadInputIsLoggedOnce(t *testing.T) {
 	}
 }
 
-// Half-open connections, in the middle of a length or of a frame, use little memory and are closed when they were idle
-// for too long.
+// Half-open connections, in the middle of a length or of a frame, use little memory and are closed
+// when they were idle for too long.
 func TestHalfOpenConnectionsAreCheapAndTimeOut(t *testing.T) {
 	n := kit.Size(300, 2000)
 	ts := start(t, map[string]string{"connections.max.idle.ms": "20000"}) // enough time to open all of them
@@ -142,7 +142,8 @@ func TestRequestMemoryIsBounded(t *testing.T) {
 	}
 }
 
-// Clients that stop in the middle of a frame and use the whole budget do not keep others from sending for long.
+// Clients that stop in the middle of a frame and use the whole budget do not keep others from
+// sending for long.
 func TestHalfFramesReleaseTheBudget(t *testing.T) {
 	ts := start(t, map[string]string{"queued.max.request.bytes": "200000", "socket.request.max.bytes": "200000"})
 	limits := *ts.limits.Load()
@@ -208,7 +209,8 @@ func TestServerSurvivesRandomBytes(t *testing.T) {
 	kit.Until(t, "all connections are forgotten", func() bool { return ts.connections() == 0 })
 }
 
-// With connections.max.idle.ms=-1 a connection may be idle, and a request may take any time to arrive.
+// With connections.max.idle.ms=-1 a connection may be idle, and a request may take any time to
+// arrive.
 func TestIdleTimeoutCanBeTurnedOff(t *testing.T) {
 	ts := start(t, map[string]string{"connections.max.idle.ms": "-1"})
 	kit.Do[*kmsg.ProduceResponse](ts.dial(), produce(1<<20))
@@ -231,7 +233,8 @@ func TestIdleTimeoutCanBeTurnedOff(t *testing.T) {
 	})
 }
 
-// A connection is not idle while its last response is being written, however long ago the request came.
+// A connection is not idle while its last response is being written, however long ago the request
+// came.
 func TestConnectionIsNotIdleWhileItsResponseIsWritten(t *testing.T) {
 	values, _, err := config.ParseBroker(map[string]string{"node.id": "1", "connections.max.idle.ms": "60000"})
 	if err != nil {

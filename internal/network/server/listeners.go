@@ -26,7 +26,8 @@ func (s *Server) StopListener(ctx context.Context, name string) {
 	s.end(ctx, conns)
 }
 
-// end closes connections after their pending responses are sent, or when ctx ends. It returns when all are closed.
+// end closes connections after their pending responses are sent, or when ctx ends. It returns when
+// all are closed.
 func (s *Server) end(ctx context.Context, conns []*Conn) {
 	stop := context.AfterFunc(ctx, func() {
 		for _, c := range conns {

@@ -159,7 +159,8 @@ func (c *Conn) ContinueLogin(message []byte) (answer []byte, session time.Durati
 	return answer, session, nil
 }
 
-// MayGetTokens reports whether the client may ask for delegation tokens: it must be authenticated, and not with a token.
+// MayGetTokens reports whether the client may ask for delegation tokens: it must be authenticated,
+// and not with a token.
 func (c *Conn) MayGetTokens() bool {
 	if c.login != nil {
 		return !c.login.token
@@ -224,7 +225,8 @@ func (c *Conn) nextFrame(frames *wire.FrameReader, frame *wire.Frame, limit int)
 type loginSizeError struct{ *wire.FrameSizeError }
 
 func (e *loginSizeError) Error() string {
-	return fmt.Sprintf("%v: %d bytes, but a client that has not logged in may send %d (sasl.server.max.receive.size)", wire.ErrFrameSize, e.Size, e.Limit)
+	return fmt.Sprintf("%v: %d bytes, but a client that has not logged in may send %d (sasl.server.max.receive.size)",
+		wire.ErrFrameSize, e.Size, e.Limit)
 }
 
 func (e *loginSizeError) Unwrap() error { return e.FrameSizeError }

@@ -30,7 +30,8 @@ type limitedExchange struct {
 
 func (e limitedExchange) Terms() sasl.Terms { return sasl.Terms{ExpiresMs: e.expires.UnixMilli()} }
 
-// A session ends after connections.max.reauth.ms or when the credential expires, whichever comes first.
+// A session ends after connections.max.reauth.ms or when the credential expires, whichever comes
+// first.
 func TestSessionEndsWithItsCredential(t *testing.T) {
 	for _, test := range []struct{ reauth, valid, want time.Duration }{
 		{0, time.Minute, time.Minute},

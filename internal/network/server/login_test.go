@@ -53,7 +53,8 @@ func TestClientMayLogInAgainAfterASecond(t *testing.T) {
 	if err := login(); err != nil {
 		t.Error(err)
 	}
-	if len(results) != 3 || results[0].Again || results[1].Err == nil || results[2] != (LoginResult{Mechanism: sasl.Plain, Claimed: "alice", Again: true}) {
+	if len(results) != 3 || results[0].Again || results[1].Err == nil ||
+		results[2] != (LoginResult{Mechanism: sasl.Plain, Claimed: "alice", Again: true}) {
 		t.Errorf("reported %+v, want a first login, a failed one and a repeated one", results)
 	}
 	rules, c.login.began = nobody{}, time.Now().Add(-minReauthInterval)

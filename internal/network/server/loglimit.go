@@ -8,7 +8,8 @@ func (s *Server) MayLog(source logging.Source, class, text string) (times int, o
 	return s.logLimit.Allow(source, class, text)
 }
 
-// Warn logs a warning about the client, at most once a minute for each address and message. The message must be a fixed text.
+// Warn logs a warning about the client, at most once a minute for each address and message. The
+// message must be a fixed text.
 func (c *Conn) Warn(message string, args ...any) { c.warn(message, "", message, args...) }
 
 // warn logs a warning at most once a minute for each address, class and text. The line's
@@ -16,6 +17,7 @@ func (c *Conn) Warn(message string, args ...any) { c.warn(message, "", message, 
 // so it must not read c.principal, which a login changes.
 func (c *Conn) warn(class, text, message string, args ...any) {
 	if times, ok := c.server.logLimit.Allow(logging.SourceOf("", c.host), class, c.host+" "+text); ok {
-		c.server.log.Warn(message, append([]any{"address", c.net.RemoteAddr().String(), "listener", c.listener, "occurrences", times}, args...)...)
+		c.server.log.Warn(message,
+			append([]any{"address", c.net.RemoteAddr().String(), "listener", c.listener, "occurrences", times}, args...)...)
 	}
 }

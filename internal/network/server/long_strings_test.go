@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A response that cannot be encoded closes its connection with a log line, and other clients are still served.
+// A response that cannot be encoded closes its connection with a log line, and other clients are
+// still served.
 func TestResponseWithLongStringClosesTheConnection(t *testing.T) {
 	ts := start(t, nil)
 	ts.apis.Find(int16(kmsg.Metadata)).Serve = func(_ context.Context, r *Request) {

@@ -74,7 +74,8 @@ func TestMutedClientGetsLateResponses(t *testing.T) {
 	c.Receive(req, 1)
 }
 
-// A client that must wait for an hour delays neither a shutdown nor the limit for idle connections, and uses no memory of other clients.
+// A client that must wait for an hour delays neither a shutdown nor the limit for idle connections,
+// and uses no memory of other clients.
 func TestMutedClientIsInNobodysWay(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(*testServer) error{

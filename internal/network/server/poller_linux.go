@@ -31,7 +31,8 @@ type poller struct {
 	descriptors map[*Conn]int32 // the inverse of suspended
 }
 
-// add arranges to resume the reader of a connection when its socket is readable. It returns false if that is not possible.
+// add arranges to resume the reader of a connection when its socket is readable. It returns false
+// if that is not possible.
 func (p *poller) add(c *Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -96,7 +97,8 @@ func (p *poller) open() error {
 	return nil
 }
 
-// resumeReadable resumes the readers of all readable sockets. It returns false, so that Go calls it again at the next event.
+// resumeReadable resumes the readers of all readable sockets. It returns false, so that Go calls it
+// again at the next event.
 func (p *poller) resumeReadable(epollFD uintptr) (done bool) {
 	var events [64]syscall.EpollEvent
 	for {

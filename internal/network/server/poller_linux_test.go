@@ -87,7 +87,8 @@ func TestFrequentRequestsMarkAConnectionBusy(t *testing.T) {
 func listenTLS(t *testing.T) net.Listener {
 	t.Helper()
 	store := kit.NewAuthority(t).Issue("server", time.Now().Add(time.Hour))
-	secure, err := tls.NewServer(tls.Properties(map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": store}), slog.New(slog.DiscardHandler))
+	secure, err := tls.NewServer(tls.Properties(map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": store}),
+		slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +99,8 @@ func listenTLS(t *testing.T) net.Listener {
 	return tls.NewListener(l, secure)
 }
 
-// A reader is not suspended while TLS holds whole requests, and half a record survives a suspension.
+// A reader is not suspended while TLS holds whole requests, and half a record survives a
+// suspension.
 func TestSuspensionLeavesNoRequestInsideTLS(t *testing.T) {
 	const requests, requestBytes = 20, 1 << 10 // the reader's buffer ends between two of them
 	l := listenTLS(t)
@@ -121,7 +123,8 @@ func TestSuspensionLeavesNoRequestInsideTLS(t *testing.T) {
 	kit.Until(t, "the last request is served", func() bool { return ts.produced.Load() == requests })
 }
 
-// revocableListener hands the test the function that a revocation calls. The real check runs only every ten seconds.
+// revocableListener hands the test the function that a revocation calls. The real check runs only
+// every ten seconds.
 type revocableListener struct {
 	net.Listener
 	onRevoked chan func()
@@ -142,7 +145,8 @@ type revocableConn struct {
 
 func (c revocableConn) OnRevoked(closeConn func()) { c.onRevoked <- closeConn }
 
-// A revocation ends a suspended connection, and leaves neither its descriptor in the poller nor its place in the limits.
+// A revocation ends a suspended connection, and leaves neither its descriptor in the poller nor its
+// place in the limits.
 func TestRevocationEndsASuspendedConnection(t *testing.T) {
 	l := revocableListener{listenTLS(t), make(chan func(), 1)}
 	ts := start(t, nil)

@@ -6,8 +6,8 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// Limits for the pending responses of one connection. The reader stops reading from a client that does not read its
-// responses.
+// Limits for the pending responses of one connection. The reader stops reading from a client that
+// does not read its responses.
 const (
 	maxPending = 1024 // requests whose response is not sent yet
 	// maxPendingBytes limits the memory of finished responses. File ranges do not count, but
@@ -35,10 +35,11 @@ type slot struct {
 // slotID is the number of a request on its connection.
 type slotID uint64
 
-// replyQueue sends the responses of a connection in the order of the requests. The reader adds a slot for each request.
-// Any goroutine finishes a slot, in any order. The goroutine that has the right to write takes finished responses from
-// the front. Only one goroutine has this right at a time: the reader, before it waits for more requests; or, if a
-// response is finished while the reader waits, a worker that writes until nothing is ready.
+// replyQueue sends the responses of a connection in the order of the requests. The reader adds a
+// slot for each request. Any goroutine finishes a slot, in any order. The goroutine that has the
+// right to write takes finished responses from the front. Only one goroutine has this right at a
+// time: the reader, before it waits for more requests; or, if a response is finished while the
+// reader waits, a worker that writes until nothing is ready.
 type replyQueue struct {
 	pool        *wire.Pool
 	mu          sync.Mutex
@@ -187,8 +188,9 @@ func (q *replyQueue) take(dst []outgoing, limit int) (_ []outgoing, ok bool) {
 	return dst, true
 }
 
-// onEnd registers functions for a slot that is not finished: close is called once if the connection closes, drain once
-// if the server shuts down. If that has already happened, onEnd calls the function at once. Either may be nil.
+// onEnd registers functions for a slot that is not finished: close is called once if the connection
+// closes, drain once if the server shuts down. If that has already happened, onEnd calls the
+// function at once. Either may be nil.
 func (q *replyQueue) onEnd(id slotID, close, drain func()) {
 	q.mu.Lock()
 	var now func()
@@ -218,7 +220,8 @@ func (q *replyQueue) full() bool {
 	return int(q.next-q.first) >= maxPending || q.bytes > maxPendingBytes
 }
 
-// waitForRoom blocks the reader while too many responses are pending. It returns false if the connection closes.
+// waitForRoom blocks the reader while too many responses are pending. It returns false if the
+// connection closes.
 func (q *replyQueue) waitForRoom() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -282,8 +285,8 @@ func (q *replyQueue) allSent() bool {
 	return q.first == q.next && !q.writing
 }
 
-// close wakes all waiting goroutines, calls onClose of unfinished requests, and frees finished responses. Unfinished
-// requests keep their frames until their handlers finish.
+// close wakes all waiting goroutines, calls onClose of unfinished requests, and frees finished
+// responses. Unfinished requests keep their frames until their handlers finish.
 func (q *replyQueue) close() {
 	q.mu.Lock()
 	var callbacks []func()
@@ -314,7 +317,8 @@ func (o *outgoing) memory() int {
 	return size
 }
 
-// join appends the bytes of another response to o. It returns false if o has ranges of files or not enough capacity.
+// join appends the bytes of another response to o. It returns false if o has ranges of files or not
+// enough capacity.
 func (o *outgoing) join(head []byte) bool {
 	if len(o.parts) > 0 || len(head) > cap(o.head)-len(o.head) {
 		return false

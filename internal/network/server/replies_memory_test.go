@@ -15,7 +15,8 @@ type largeRange struct {
 func (r largeRange) Len() int       { return maxPendingBytes + 1 }
 func (r largeRange) InMemory() bool { return r.inMemory }
 
-// A client that does not read its responses must not hold the whole cache of remote records. Ranges of files hold no memory.
+// A client that does not read its responses must not hold the whole cache of remote records. Ranges
+// of files hold no memory.
 func TestRecordsInMemoryStopTheReader(t *testing.T) {
 	for _, inMemory := range []bool{false, true} {
 		q := queue()

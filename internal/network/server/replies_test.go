@@ -41,8 +41,8 @@ func (q *replyQueue) all() (sent string, replies int) {
 	}
 }
 
-// Responses leave in the order of the requests, no matter when they are finished, and in as few pieces as their buffers
-// allow.
+// Responses leave in the order of the requests, no matter when they are finished, and in as few
+// pieces as their buffers allow.
 func TestRepliesKeepTheirOrder(t *testing.T) {
 	q := queue()
 	var ids []slotID
@@ -76,8 +76,8 @@ func TestRepliesKeepTheirOrder(t *testing.T) {
 	}
 }
 
-// While the reader processes requests, it writes the finished responses itself before it waits. While it waits, the
-// goroutine that finishes a response writes.
+// While the reader processes requests, it writes the finished responses itself before it waits.
+// While it waits, the goroutine that finishes a response writes.
 func TestExactlyOneGoroutineGetsTheRightToWrite(t *testing.T) {
 	q := queue()
 	first, second, third := q.add(false), q.add(false), q.add(false)

@@ -9,11 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Request is one request on a connection. Its handler must end it exactly once, with one of the Reply functions, Drop
-// or DropConn, at once or later, from any goroutine.
+// Request is one request on a connection. Its handler must end it exactly once, with one of the
+// Reply functions, Drop or DropConn, at once or later, from any goroutine.
 //
-// If the API is pooled (Produce, Fetch), Body is valid only until the handler returns or ends the request: its strings
-// and byte slices lie in a buffer that is reused. Handlers of other APIs may keep the contents of Body.
+// If the API is pooled (Produce, Fetch), Body is valid only until the handler returns or ends the
+// request: its strings and byte slices lie in a buffer that is reused. Handlers of other APIs may
+// keep the contents of Body.
 type Request struct {
 	Key, Version  int16
 	CorrelationID int32
@@ -77,7 +78,8 @@ func (r *Request) replyAs(resp kmsg.Response) {
 	buf = wire.AppendResponse(buf, r.CorrelationID, resp)
 	if buf == nil {
 		err := wire.TooLong(resp)
-		r.Conn.server.log.Warn("closing a connection because a response cannot be sent", "address", r.Conn.ClientHost(), "error", err.Error())
+		r.Conn.server.log.Warn("closing a connection because a response cannot be sent",
+			"address", r.Conn.ClientHost(), "error", err.Error())
 		r.DropConn(err.Error())
 		return
 	}
@@ -94,8 +96,8 @@ func (r *Request) ReplyProduce(resp *kmsg.ProduceResponse) {
 	r.finish(outgoing{buf: buf, head: buf})
 }
 
-// inlineRecords is the size up to which the records of a Fetch response are copied into memory instead of sent with
-// sendfile.
+// inlineRecords is the size up to which the records of a Fetch response are copied into memory
+// instead of sent with sendfile.
 const inlineRecords = 8 << 10
 
 // ReplyFetch sends a response whose records are ranges of files.
@@ -120,13 +122,14 @@ func (r *Request) ReplyFetch(resp *wire.FetchResponse) {
 	r.finish(out)
 }
 
-// OnEnd registers functions for a request that is not answered yet: closed is called once if the connection closes,
-// draining once if the server shuts down. If that has already happened, OnEnd calls the function at once. The functions
-// must not block, and either may be nil. The handler must still end the request.
+// OnEnd registers functions for a request that is not answered yet: closed is called once if the
+// connection closes, draining once if the server shuts down. If that has already happened, OnEnd
+// calls the function at once. The functions must not block, and either may be nil. The handler must
+// still end the request.
 func (r *Request) OnEnd(closed, draining func()) { r.Conn.replies.onEnd(r.slot, closed, draining) }
 
-// OnClose calls f once if the connection closes before the request is answered, or at once if it is already closed. f
-// must not block. The handler must still end the request.
+// OnClose calls f once if the connection closes before the request is answered, or at once if it is
+// already closed. f must not block. The handler must still end the request.
 func (r *Request) OnClose(f func()) { r.Conn.replies.onEnd(r.slot, f, nil) }
 
 // Ahead returns how many responses are queued before this request's response, not counting
@@ -143,8 +146,9 @@ func (r *Request) DropConn(reason string) {
 	r.finish(outgoing{})
 }
 
-// Park returns the body of a request that is going to wait for other clients, and releases its memory from the budget:
-// a request that waits for minutes must not keep other clients from sending.
+// Park returns the body of a request that is going to wait for other clients, and releases its
+// memory from the budget: a request that waits for minutes must not keep other clients from
+// sending.
 func (r *Request) Park() kmsg.Request {
 	body := r.Body
 	r.Body = nil
@@ -165,10 +169,12 @@ func (r *Request) HoldConn(wait func()) {
 	}
 }
 
-// Size returns the length of the request in bytes, without its length prefix. It is 0 after Release.
+// Size returns the length of the request in bytes, without its length prefix. It is 0 after
+// Release.
 func (r *Request) Size() int { return len(r.frame.Bytes) }
 
-// Release releases the request's memory. A handler may call it before it ends the request, if it no longer needs Body.
+// Release releases the request's memory. A handler may call it before it ends the request, if it no
+// longer needs Body.
 func (r *Request) Release() {
 	if r.pooled {
 		r.frame.Release()
@@ -183,8 +189,8 @@ func (r *Request) ReadInner(api *API, h wire.RequestHeader, body []byte) (kmsg.R
 	return r.Conn.decode(api, h, body, &r.frame)
 }
 
-// refuseVersion answers an ApiVersions request of an unknown version. The response has version 0 and contains the
-// supported versions of ApiVersions, so that the client can retry (KIP-511).
+// refuseVersion answers an ApiVersions request of an unknown version. The response has version 0
+// and contains the supported versions of ApiVersions, so that the client can retry (KIP-511).
 func (r *Request) refuseVersion(api *API) {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	resp.ErrorCode = kerr.UnsupportedVersion.Code

@@ -25,14 +25,16 @@ type Options struct {
 	// Ready is closed when the server may answer clients. Until then, requests wait unless
 	// [API.BeforeReady] allows them. If Ready is nil, the server is ready immediately.
 	Ready <-chan struct{}
-	// MaxConnections returns a limit that applies in addition to max.connections. nil: no additional limit.
+	// MaxConnections returns a limit that applies in addition to max.connections. nil: no
+	// additional limit.
 	MaxConnections func() int
 	// NewState creates the value of [Conn.State] for each connection. nil: no value.
 	NewState func() any
 	// Login returns the SASL configuration of a listener, or nil if the listener does not use SASL.
 	// If Login is nil, no listener uses SASL.
 	Login func(listener string) Login
-	// OnLogin is called on the reader of a connection when a login has succeeded or failed. It must not block, and may be nil.
+	// OnLogin is called on the reader of a connection when a login has succeeded or failed. It must
+	// not block, and may be nil.
 	OnLogin func(*Conn, LoginResult)
 	// Authorize runs before the handler, and removes the denied parts of a request. If the whole
 	// request is denied, Authorize ends it and returns false. If Authorize is nil, all requests are
@@ -105,7 +107,8 @@ const forever = 100 * 365 * 24 * time.Hour
 // New returns a server without listeners.
 func New(o Options) *Server {
 	s := &Server{
-		apis: o.APIs, ready: o.Ready, maxConnections: o.MaxConnections, newState: o.NewState, login: o.Login, authorize: o.Authorize, quota: o.Quota, began: time.Now(), log: o.Logger, shapes: wire.NewShapes(),
+		apis: o.APIs, ready: o.Ready, maxConnections: o.MaxConnections, newState: o.NewState, login: o.Login,
+		authorize: o.Authorize, quota: o.Quota, began: time.Now(), log: o.Logger, shapes: wire.NewShapes(),
 		listeners: make(map[net.Listener]string), conns: make(map[*Conn]struct{}), quotas: newConnQuotas(),
 		workers: workers{next: make(chan Task, maxIdleWorkers)},
 	}
@@ -139,9 +142,9 @@ func (s *Server) configure(v *config.Values) {
 	s.limitConnections(newConnLimits(v, s.maxConnections))
 }
 
-// receiveBuffer returns socket.receive.buffer.bytes if it is configured, otherwise -1. Kafka's default of 100 KB is too
-// small for a large batch: the reader wakes up several times for each batch, which costs a tenth of the CPU time.
-// Without a setting the system adapts the size.
+// receiveBuffer returns socket.receive.buffer.bytes if it is configured, otherwise -1. Kafka's
+// default of 100 KB is too small for a large batch: the reader wakes up several times for each
+// batch, which costs a tenth of the CPU time. Without a setting the system adapts the size.
 func receiveBuffer(v *config.Values) int {
 	const key = "socket.receive.buffer.bytes"
 	if v.Source(key) == config.SourceDefault {
@@ -150,8 +153,8 @@ func receiveBuffer(v *config.Values) int {
 	return v.Int(key)
 }
 
-// Serve accepts connections until the listener fails or is closed, or the server is closed. name is the listener's name
-// in `listeners`.
+// Serve accepts connections until the listener fails or is closed, or the server is closed. name is
+// the listener's name in `listeners`.
 func (s *Server) Serve(name string, l net.Listener) error {
 	s.mu.Lock()
 	if s.closing {
@@ -172,8 +175,8 @@ func (s *Server) Serve(name string, l net.Listener) error {
 			if s.ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 				return nil
 			}
-			// The process has too many open files, or the connection was closed before it was accepted. The listener
-			// still works.
+			// The process has too many open files, or the connection was closed before it was
+			// accepted. The listener still works.
 			if !isTemporary(err) {
 				return err
 			}

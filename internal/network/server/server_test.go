@@ -25,8 +25,10 @@ type testServer struct {
 
 func start(t testing.TB, props map[string]string) *testServer {
 	t.Helper()
-	all := map[string]string{"node.id": "1", "process.roles": "broker,controller", "listeners": "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:1",
-		"controller.listener.names": "CONTROLLER", "controller.quorum.voters": "1@127.0.0.1:1", "log.dirs": t.TempDir()}
+	all := map[string]string{
+		"node.id": "1", "process.roles": "broker,controller", "listeners": "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:1",
+		"controller.listener.names": "CONTROLLER", "controller.quorum.voters": "1@127.0.0.1:1", "log.dirs": t.TempDir(),
+	}
 	for k, v := range props {
 		all[k] = v
 	}
@@ -92,7 +94,8 @@ func (ts *testServer) connections() int {
 	return len(ts.conns)
 }
 
-// awaitWriters waits until all responses are written. The server notes the time of a response after the client can have read it.
+// awaitWriters waits until all responses are written. The server notes the time of a response after
+// the client can have read it.
 func (ts *testServer) awaitWriters() {
 	ts.t.Helper()
 	kit.Until(ts.t, "all responses are written", func() bool {

@@ -33,7 +33,8 @@ func (c *heldConn) Write(b []byte) (int, error) {
 // Records that have arrived come at once. Half a record does not hold them back, and is not lost.
 func TestTLSSourceReadsWhatHasArrived(t *testing.T) {
 	store := kit.NewAuthority(t).Issue("server", time.Now().Add(time.Hour))
-	secure, err := tls.NewServer(tls.Properties(map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": store}), slog.New(slog.DiscardHandler))
+	secure, err := tls.NewServer(tls.Properties(map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": store}),
+		slog.New(slog.DiscardHandler))
 	kit.Must(t, err)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	kit.Must(t, err)

@@ -46,7 +46,8 @@ func socketOf(source io.Reader) *rawReader {
 	return socket
 }
 
-// rawReader reads a socket. It implements [wire.PooledReader]: it takes a buffer only when there is data to read.
+// rawReader reads a socket. It implements [wire.PooledReader]: it takes a buffer only when there is
+// data to read.
 type rawReader struct {
 	raw  syscall.RawConn
 	fd   uintptr               // valid until the connection is closed

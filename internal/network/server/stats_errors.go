@@ -155,5 +155,6 @@ func (c *codeFinder) count(resp kmsg.Response, counts *ErrorCounts) {
 // errorCounts returns the error counters of the request's API.
 func (r *Request) errorCounts() *ErrorCounts { return &r.Conn.server.stats.of(r.Key).Errors }
 
-// CountProduceErrors counts the errors of a response that is not sent because the request has acks=0.
+// CountProduceErrors counts the errors of a response that is not sent because the request has
+// acks=0.
 func (r *Request) CountProduceErrors(resp *kmsg.ProduceResponse) { r.errorCounts().addProduce(resp) }

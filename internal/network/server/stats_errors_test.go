@@ -10,7 +10,8 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// failEverything gives each slice of structs two elements, and sets each error code. It returns how many it has set.
+// failEverything gives each slice of structs two elements, and sets each error code. It returns how
+// many it has set.
 func failEverything(v reflect.Value, code int16, depth int) (set int64) {
 	switch {
 	case depth > 8:

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// All tasks run at the same time. Some of their goroutines are kept for later tasks. A closed server refuses tasks.
+// All tasks run at the same time. Some of their goroutines are kept for later tasks. A closed
+// server refuses tasks.
 func TestWorkersRunEveryAcceptedTask(t *testing.T) {
 	s := start(t, nil)
 	const n = 3 * maxIdleWorkers

@@ -57,7 +57,8 @@ func (c *Conn) sendFailed(err error) {
 		return
 	}
 	if !isClosed(err) {
-		c.server.log.Warn("closing connection: cannot write a response", "address", c.net.RemoteAddr().String(), "listener", c.listener, "error", err.Error())
+		c.server.log.Warn("closing connection: cannot write a response",
+			"address", c.net.RemoteAddr().String(), "listener", c.listener, "error", err.Error())
 	}
 	c.close("write failed")
 }
@@ -189,7 +190,8 @@ func (w *progressConn) Write(b []byte) (int, error) {
 	}
 }
 
-// SyscallConn allows sendfile to the connection. The deadline is renewed each time the socket takes more bytes.
+// SyscallConn allows sendfile to the connection. The deadline is renewed each time the socket takes
+// more bytes.
 func (w *progressConn) SyscallConn() (syscall.RawConn, error) {
 	if w.raw == nil {
 		return nil, errors.ErrUnsupported
@@ -202,7 +204,8 @@ type progressRaw struct {
 	w *progressConn
 }
 
-// Write calls f, which must not block, until it returns true. Each wait for the socket may take as long as the timeout.
+// Write calls f, which must not block, until it returns true. Each wait for the socket may take as
+// long as the timeout.
 func (r progressRaw) Write(f func(fd uintptr) (done bool)) error {
 	// Clear the deadline of an earlier write, which may have passed by now.
 	if r.w.timed {

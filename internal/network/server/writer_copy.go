@@ -44,7 +44,8 @@ func (c *copyBuffers) put(out *bufio.Writer, pool *sync.Pool) {
 	c.used.Add(-1)
 }
 
-// copyReplies writes responses to a TLS connection. Small responses and small ranges of files share their TLS records and system calls.
+// copyReplies writes responses to a TLS connection. Small responses and small ranges of files share
+// their TLS records and system calls.
 func (w *progressConn) copyReplies(batch []outgoing) error {
 	out, pool := w.copies.get(w)
 	defer w.copies.put(out, pool)

@@ -5,8 +5,9 @@ import (
 	"syscall"
 )
 
-// writeWithMore writes bytes and tells the kernel that a range of a file follows at once (MSG_MORE). So the head of the
-// response leaves in one packet with the first records. handled is false if the connection does not support this.
+// writeWithMore writes bytes and tells the kernel that a range of a file follows at once
+// (MSG_MORE). So the head of the response leaves in one packet with the first records. handled is
+// false if the connection does not support this.
 func (w *progressConn) writeWithMore(b []byte) (handled bool, err error) {
 	raw, err := w.SyscallConn()
 	if err != nil {

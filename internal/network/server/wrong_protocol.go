@@ -24,8 +24,8 @@ func (e *unsupportedError) Error() string {
 // httpMethods are the first four bytes of HTTP requests, including HTTP/2.
 var httpMethods = []string{"GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC", "CONN", "PRI "}
 
-// describeInvalid describes what is wrong with bytes that are not a valid request. Most often the client speaks another
-// protocol.
+// describeInvalid describes what is wrong with bytes that are not a valid request. Most often the
+// client speaks another protocol.
 func describeInvalid(err error) string {
 	if handshake, ok := errors.AsType[*handshakeError](err); ok {
 		return handshake.explain()
@@ -44,8 +44,8 @@ func describeInvalid(err error) string {
 	}
 	var request *unsupportedError
 	if errors.As(err, &request) && request.key == 0 && request.version == 0 && (request.size == 44 || request.size == 45) {
-		// The first request of a ZooKeeper session has protocol version 0, where Kafka has the API key and version, and
-		// a password of 16 bytes.
+		// The first request of a ZooKeeper session has protocol version 0, where Kafka has the API
+		// key and version, and a password of 16 bytes.
 		return "the client speaks ZooKeeper's protocol, but this port serves Kafka's"
 	}
 	return "invalid request"

@@ -34,7 +34,8 @@ type connection struct {
 	changed uint64 // value of connections.changes at the last state change
 }
 
-// accept is the server's ConnContext function. The server calls it with each new connection before it accepts the next.
+// accept is the server's ConnContext function. The server calls it with each new connection before
+// it accepts the next.
 func (c *connections) accept(ctx context.Context, conn net.Conn) context.Context {
 	ctx, cancel := context.WithCancel(ctx)
 	excess := c.add(conn, cancel)
@@ -84,9 +85,9 @@ func (c *connections) note(conn net.Conn, state http.ConnState) {
 	}
 }
 
-// chooseToClose returns the connection to close. It picks from the host with the most connections, so
-// that one host cannot push out the others. Within that host it prefers idle connections, and then
-// the least recently active connection.
+// chooseToClose returns the connection to close. It picks from the host with the most connections,
+// so that one host cannot push out the others. Within that host it prefers idle connections, and
+// then the least recently active connection.
 func (c *connections) chooseToClose() (chosen net.Conn) {
 	count := map[string]int{}
 	candidates := make([]net.Conn, 0, maxCandidates)

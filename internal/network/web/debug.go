@@ -12,8 +12,8 @@ import (
 	"gregor/internal/base/clock"
 )
 
-// debug serves the paths that `go tool pprof` expects. Package net/http/pprof is not used: importing it adds them to the default HTTP
-// server of any program that embeds a broker.
+// debug serves the paths that `go tool pprof` expects. Package net/http/pprof is not used:
+// importing it adds them to the default HTTP server of any program that embeds a broker.
 func (s *Server) debug(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, "/debug/pprof/")
 	number := func(key string) int {

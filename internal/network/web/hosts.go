@@ -25,7 +25,8 @@ func AllowsHost(allowed []string, r *http.Request) bool {
 func checkHost(allowed []string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !AllowsHost(allowed, r) {
-			text(w, http.StatusForbidden, "This listener does not answer under this name. Use localhost or its address, or add the name to web.allowed.hosts.")
+			text(w, http.StatusForbidden,
+				"This listener does not answer under this name. Use localhost or its address, or add the name to web.allowed.hosts.")
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -167,7 +167,8 @@ func (s *Server) other(w http.ResponseWriter, r *http.Request) {
 		text(w, http.StatusServiceUnavailable, "The console opens when the broker runs.")
 		return
 	}
-	text(w, http.StatusNotFound, "There are /metrics, /health and /ready. A running broker also has a console if web.console is set: here, or at web.console.listener.")
+	text(w, http.StatusNotFound,
+		"There are /metrics, /health and /ready. A running broker also has a console if web.console is set: here, or at web.console.listener.")
 }
 
 func text(w http.ResponseWriter, status int, body string) {

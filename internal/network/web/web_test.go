@@ -10,7 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A request beyond the limit is aborted without reaching the handler, and the next one after a free place is served.
+// A request beyond the limit is aborted without reaching the handler, and the next one after a free
+// place is served.
 func TestRequestsAtOnceAreLimited(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		finish := make(chan struct{})

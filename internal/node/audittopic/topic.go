@@ -64,7 +64,8 @@ func (t *Topic) Write(ctx context.Context, lines [][]byte, _ bool) (int, error) 
 	defer cancel()
 	if t.o.Image().Topic(t.o.Name) == nil {
 		if err := t.create(ctx); err != nil {
-			return 0, fmt.Errorf("cannot create topic %s with %d replicas (offsets.topic.replication.factor): %w", t.o.Name, t.o.ReplicationFactor, err)
+			return 0, fmt.Errorf("cannot create topic %s with %d replicas (offsets.topic.replication.factor): %w",
+				t.o.Name, t.o.ReplicationFactor, err)
 		}
 	}
 	topic := t.o.Image().Topic(t.o.Name)
@@ -99,7 +100,10 @@ func (t *Topic) Close() error {
 func hasLeader(p *metadata.Partition) bool { return p.Leader != metadata.NoLeader }
 
 func isTooLarge(err error) bool {
-	return slices.ContainsFunc([]error{kerr.MessageTooLarge, kerr.RecordListTooLarge, log.ErrTooLarge, log.ErrTooLargeForSegment}, func(e error) bool { return errors.Is(err, e) })
+	return slices.ContainsFunc([]error{kerr.MessageTooLarge, kerr.RecordListTooLarge, log.ErrTooLarge, log.ErrTooLargeForSegment},
+		func(e error) bool {
+			return errors.Is(err, e)
+		})
 }
 
 // keyOf returns a unique record key for an event. If an operator turns on compaction, the topic

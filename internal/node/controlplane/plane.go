@@ -29,10 +29,11 @@ import (
 // the methods from Join to BrokerReady in the order listed. A stopping node calls all methods from
 // BrokerStopping to Leave, even if its start has failed.
 type Plane interface {
-	// Join finds out which cluster the node belongs to, and may wait for other nodes. It completes [membership.Member.ID].
+	// Join finds out which cluster the node belongs to, and may wait for other nodes. It completes
+	// [membership.Member.ID].
 	Join(ctx context.Context) error
-	// Open opens the metadata log, the controller and the forwarder. When it returns, a voter takes part in elections. It does not
-	// wait for a leader, except in a quorum of this node alone.
+	// Open opens the metadata log, the controller and the forwarder. When it returns, a voter takes
+	// part in elections. It does not wait for a leader, except in a quorum of this node alone.
 	Open(ctx context.Context) error
 	// LogsOpened is called after the broker has accepted the metadata and opened its log
 	// directories.
@@ -211,12 +212,14 @@ func (p *parts) askNodes(done func([]health.Node)) {
 	p.o.Member.AskNodes(p.controller.Committed(), done)
 }
 
-// resign hands the leadership of the metadata log to another node, so that the cluster need not wait for an election.
+// resign hands the leadership of the metadata log to another node, so that the cluster need not
+// wait for an election.
 func (p *parts) resign(ctx context.Context) {
 	resigning, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	if err := p.journal.Resign(resigning); err != nil {
-		p.o.Logs.Part("node").Info("could not hand over the leadership of the metadata log; the other nodes elect a leader after a timeout", "error", err.Error())
+		p.o.Logs.Part("node").Info("could not hand over the leadership of the metadata log; the other nodes elect a leader after a timeout",
+			"error", err.Error())
 	}
 }
 

@@ -116,7 +116,10 @@ func (q *quorum) raftOptions() raft.ObserverOptions {
 		o.Bootstrap = q.o.Member.Quorum().Bootstrap
 	}
 	for _, voter := range q.o.Member.Quorum().Voters {
-		o.Voters = append(o.Voters, journal.Voter{ID: voter.ID, Endpoints: []journal.Endpoint{{Name: o.Listener, Host: voter.Host, Port: uint16(voter.Port)}}})
+		o.Voters = append(o.Voters, journal.Voter{
+			ID:        voter.ID,
+			Endpoints: []journal.Endpoint{{Name: o.Listener, Host: voter.Host, Port: uint16(voter.Port)}},
+		})
 	}
 	return o
 }
@@ -202,7 +205,8 @@ func (q *quorum) BrokerReady(context.Context) {
 	q.o.Listeners.ServeBroker(q.broker, q.o.Member.LeaveBrokerListeners())
 }
 
-// BrokerStopping has nothing to do: the controller has listeners of its own, and the broker may need it until it has stopped.
+// BrokerStopping has nothing to do: the controller has listeners of its own, and the broker may
+// need it until it has stopped.
 func (q *quorum) BrokerStopping(context.Context) {}
 
 func (q *quorum) StopServing(ctx context.Context) error {

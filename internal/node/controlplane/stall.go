@@ -14,7 +14,10 @@ const publishTimeout = 15 * time.Second
 // Stall implements Plane.
 func (p *parts) Stall() *membership.Stall {
 	if since := p.controller.PublishingSince(); !since.IsZero() && time.Since(since) > publishTimeout {
-		return &membership.Stall{Since: since, Cause: "the broker has not finished applying a change of the metadata; one of its disks may hang"}
+		return &membership.Stall{
+			Since: since,
+			Cause: "the broker has not finished applying a change of the metadata; one of its disks may hang",
+		}
 	}
 	return nil
 }
@@ -24,10 +27,19 @@ func (q *quorum) Stall() *membership.Stall {
 	status, dir := q.journal.Status(), q.o.Live.Load().MetadataDir()
 	onlyVoter := len(status.Voters) == 1 && status.Voters[0] == q.o.Member.ID().NodeID
 	if since, err := q.disk.Full(); err != nil {
-		return &membership.Stall{Since: since, Cause: "the disk of the metadata log is full: " + err.Error(), Readable: true, Everywhere: onlyVoter}
+		return &membership.Stall{
+			Since:      since,
+			Cause:      "the disk of the metadata log is full: " + err.Error(),
+			Readable:   true,
+			Everywhere: onlyVoter,
+		}
 	}
 	if status.Stall != nil {
-		return &membership.Stall{Since: status.Stall.Since, Cause: "the disk of the metadata log in " + dir + " does not answer", Everywhere: onlyVoter}
+		return &membership.Stall{
+			Since:      status.Stall.Since,
+			Cause:      "the disk of the metadata log in " + dir + " does not answer",
+			Everywhere: onlyVoter,
+		}
 	}
 	return q.parts.Stall()
 }

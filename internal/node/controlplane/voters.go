@@ -27,7 +27,8 @@ type voterState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 // lose its disk within a second.
 func (q *quorum) silentVoter() error {
 	if q.o.Live.Load().Roles().Controller && !q.journal.Status().Votes {
-		return errors.New("this controller does not vote; it must catch up with the metadata log, or be added with gregor metadata-quorum add-controller")
+		return errors.New(
+			"this controller does not vote; it must catch up with the metadata log, or be added with gregor metadata-quorum add-controller")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), voterTimeout)
 	defer cancel()

@@ -71,9 +71,11 @@ func (z *zooKeeper) warnAboutACLs(ctx context.Context, o zk.Options) error {
 		o.Logger.Warn("the znodes are protected by ACLs and stay so, although this broker has zookeeper.set.acl=false; " +
 			"set it to true, or open them with zookeeper-security-migration --zookeeper.acl unsecure")
 	case !protected && hasAuthorizer:
-		o.Problems.Set(health.ZooKeeperUnprotected, "zookeeper.set.acl", "it is false, and the znodes were open when this broker with an authorizer started")
-		o.Logger.Warn("this broker has an authorizer, but the znodes are open: every client of ZooKeeper can read the users' SCRAM keys and tokens, " +
-			"add users, change ACLs and delete topics; give all brokers the same login or certificate name for ZooKeeper, and set zookeeper.set.acl=true")
+		o.Problems.Set(health.ZooKeeperUnprotected, "zookeeper.set.acl",
+			"it is false, and the znodes were open when this broker with an authorizer started")
+		o.Logger.Warn(
+			"this broker has an authorizer, but the znodes are open: every client of ZooKeeper can read the users' SCRAM keys and tokens, " +
+				"add users, change ACLs and delete topics; give all brokers the same login or certificate name for ZooKeeper, and set zookeeper.set.acl=true")
 	}
 	return nil
 }
@@ -119,8 +121,9 @@ func (z *zooKeeper) LogsOpened(ctx context.Context, dirs *logdirs.Dirs) error {
 	return z.controller.AddControllerPublisher(ctx, z.o.Member.KeepMetadataCopy())
 }
 
-// BootstrapOnZooKeeper returns the first records of an empty metadata log in ZooKeeper: the usual ones without
-// eligible leader replicas, which Apache Kafka has only with a quorum of controllers (KIP-966).
+// BootstrapOnZooKeeper returns the first records of an empty metadata log in ZooKeeper: the usual
+// ones without eligible leader replicas, which Apache Kafka has only with a quorum of controllers
+// (KIP-966).
 func BootstrapOnZooKeeper() (records []metadata.Versioned) {
 	for _, r := range controller.BootstrapRecords() {
 		if f, ok := r.Record.(*metadata.FeatureLevelRecord); ok && f.Name == metadata.ELRVersionFeature {
@@ -131,8 +134,8 @@ func BootstrapOnZooKeeper() (records []metadata.Versioned) {
 	return records
 }
 
-// lockedDirectory returns the id of a log directory that this process has locked. An older process that registered
-// with the same directory must be dead.
+// lockedDirectory returns the id of a log directory that this process has locked. An older process
+// that registered with the same directory must be dead.
 func lockedDirectory(dirs *logdirs.Dirs) string {
 	for _, d := range dirs.Dirs() {
 		if d.Err == nil && d.ID != [16]byte{} {

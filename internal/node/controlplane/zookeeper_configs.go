@@ -34,15 +34,17 @@ func AddScramUsers(ctx context.Context, v *config.Values, users []*metadata.User
 	return nil
 }
 
-// CheckBrokerConfig checks all dynamic settings of a broker, or the default of all brokers, after a change by
-// kafka-configs --zookeeper. The tool and the controller both call it, so the controller refuses nothing that the tool has accepted.
+// CheckBrokerConfig checks all dynamic settings of a broker, or the default of all brokers, after a
+// change by kafka-configs --zookeeper. The tool and the controller both call it, so the controller
+// refuses nothing that the tool has accepted.
 func CheckBrokerConfig(values map[string]string, perBroker bool) error {
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		switch {
 		case len(key) > math.MaxInt16 || len(values[key]) > math.MaxInt16:
 			return fmt.Errorf("%.100s is longer than %d bytes", key, math.MaxInt16)
 		case strings.Contains(values[key], "encryptedPassword:"):
-			return fmt.Errorf("%s is encrypted with password.encoder.secret, which is not supported; put it into the broker's properties file", key)
+			return fmt.Errorf(
+				"%s is encrypted with password.encoder.secret, which is not supported; put it into the broker's properties file", key)
 		}
 	}
 	return config.ValidateBrokerUpdate(nil, values, perBroker)

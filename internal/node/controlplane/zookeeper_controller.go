@@ -16,7 +16,8 @@ import (
 // heartbeats during and shortly after an outage of ZooKeeper, as zookeeper_fencing.go explains.
 type zkController struct {
 	*controller.Controller
-	// contact is how long this node has been connected to ZooKeeper. It is negative while the node is disconnected.
+	// contact is how long this node has been connected to ZooKeeper. It is negative while the node
+	// is disconnected.
 	contact func() time.Duration
 	session time.Duration
 	// heardFrom is called with the sender of each heartbeat and registration.

@@ -44,7 +44,8 @@ func zooKeeperOptions(v *config.Values, dial peer.Dialer, log *slog.Logger) (zk.
 func zooKeeperDialer(v *config.Values, log *slog.Logger) (*zksecure.Dialer, error) {
 	dialer, err := zksecure.NewLoggingDialer(v.Static(), log)
 	if err == nil && v.Bool("zookeeper.set.acl") && !dialer.Authenticates() {
-		err = errors.New("zookeeper.set.acl=true needs a user or a certificate that owns the znodes: add a section Client to the login configuration, or set zookeeper.ssl.keystore.location")
+		err = errors.New(
+			"zookeeper.set.acl=true needs a user or a certificate that owns the znodes: add a section Client to the login configuration, or set zookeeper.ssl.keystore.location")
 	}
 	return dialer, err
 }

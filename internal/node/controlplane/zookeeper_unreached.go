@@ -98,7 +98,8 @@ func (z *zooKeeper) resignWhenUnreachable(ctx context.Context) {
 			leader = -1
 		}
 		if s.tick(leader, z.heard.Swap(false)) && z.hasWitnesses(ctx, timeout/2) && !z.heard.Load() {
-			z.o.Logs.Part("controller").Warn("no heartbeat reaches this controller although the other brokers run, so it gives way to one of them; check firewalls and advertised.listeners",
+			z.o.Logs.Part("controller").Warn(
+				"no heartbeat reaches this controller although the other brokers run, so it gives way to one of them; check firewalls and advertised.listeners",
 				"address", z.o.Listeners.Addr(z.o.Listeners.Configured.ControlPlane))
 			s.resigned = true
 			z.resign(ctx)

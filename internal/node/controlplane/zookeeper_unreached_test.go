@@ -10,7 +10,8 @@ func TestControllerAsksBeforeTheOldestSessionEnds(t *testing.T) {
 	for _, heartbeat := range []time.Duration{2 * time.Second, session / 3, session * 2 / 5} {
 		timeout := toleratedSilence(session, heartbeat)
 		if latest := heartbeat + timeout + timeout/silentTicks; timeout <= heartbeat || latest >= session {
-			t.Errorf("with a heartbeat every %v, the controller tolerates %v of silence, and asks %v into a session of %v", heartbeat, timeout, latest, session)
+			t.Errorf("with a heartbeat every %v, the controller tolerates %v of silence, and asks %v into a session of %v",
+				heartbeat, timeout, latest, session)
 		}
 	}
 }

@@ -17,8 +17,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// InitialVoter is one of the first controllers of a quorum that keeps its voters in the metadata log (KIP-853).
-// kafka-storage writes it as id@host:port:directoryId.
+// InitialVoter is one of the first controllers of a quorum that keeps its voters in the metadata
+// log (KIP-853). kafka-storage writes it as id@host:port:directoryId.
 type InitialVoter struct {
 	ID          int32
 	Host        string
@@ -37,7 +37,11 @@ func Directory(disk vfs.FS, v *config.Values, dir, clusterID string, nodeID int3
 	var own [16]byte
 	name := v.ControllerListener().Name
 	for _, o := range voters {
-		list = append(list, journal.Voter{ID: o.ID, DirectoryID: o.DirectoryID, Endpoints: []journal.Endpoint{{Name: name, Host: o.Host, Port: o.Port}}})
+		list = append(list, journal.Voter{
+			ID:          o.ID,
+			DirectoryID: o.DirectoryID,
+			Endpoints:   []journal.Endpoint{{Name: name, Host: o.Host, Port: o.Port}},
+		})
 		if o.ID == nodeID {
 			own = o.DirectoryID
 		}
@@ -75,7 +79,9 @@ func otherEndpoints(v *config.Values, except string) (endpoints []journal.Endpoi
 // FirstRecords returns the initial metadata records of a new cluster: the default feature levels of
 // metadataVersion, overridden by features, and the SCRAM users. It returns nil if a node would
 // write the same records by default.
-func FirstRecords(metadataVersion int16, features map[string]int16, users []*metadata.UserScramCredentialRecord) (values [][]byte, err error) {
+func FirstRecords(
+	metadataVersion int16, features map[string]int16, users []*metadata.UserScramCredentialRecord,
+) (values [][]byte, err error) {
 	if metadataVersion == metadata.MaxMetadataVersion && len(features) == 0 && len(users) == 0 {
 		return nil, nil
 	}

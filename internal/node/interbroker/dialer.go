@@ -31,13 +31,20 @@ func (d Dialer) Addr(id int32) (string, error) {
 	return e.Addr(), nil
 }
 
-// Connect opens a connection to a broker. purpose is part of the client id. timeout limits each request; 0 is the default.
+// Connect opens a connection to a broker. purpose is part of the client id. timeout limits each
+// request; 0 is the default.
 func (d Dialer) Connect(ctx context.Context, id int32, purpose string, timeout time.Duration, logger *slog.Logger) (*peer.Conn, error) {
 	addr, err := d.Addr(id)
 	if err != nil {
 		return nil, err
 	}
-	return peer.Dial(ctx, peer.Options{Addr: addr, Dial: d.Dial, ClientID: fmt.Sprintf("broker-%d-%s", d.NodeID, purpose), Timeout: timeout, Logger: logger})
+	return peer.Dial(ctx, peer.Options{
+		Addr:     addr,
+		Dial:     d.Dial,
+		ClientID: fmt.Sprintf("broker-%d-%s", d.NodeID, purpose),
+		Timeout:  timeout,
+		Logger:   logger,
+	})
 }
 
 // Links returns a new set of on-demand connections to all brokers. purpose becomes part of the

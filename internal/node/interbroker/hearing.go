@@ -113,7 +113,8 @@ func (t *Transactions) awaitAnswer(broker int32, q txn.Inquiry) (answer txn.Answ
 		answer, err = txn.AnswerIn(resp)
 	}
 	if err != nil {
-		t.logger.Debug("cannot ask a coordinator about transactions that may have missed their markers, retrying", "broker", broker, "error", err)
+		t.logger.Debug("cannot ask a coordinator about transactions that may have missed their markers, retrying",
+			"broker", broker, "error", err)
 		return txn.Answer{}
 	}
 	return answer

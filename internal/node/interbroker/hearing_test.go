@@ -11,7 +11,8 @@ import (
 
 func TestNoTransactionIsAbortedWhileItsCoordinatorMayStillAnswer(t *testing.T) {
 	const answers, silent, older, loading = 2, 3, 4, 5
-	// These are the rulings for a producer that nobody has: after the trash, after a recovery, and long after a recovery.
+	// These are the rulings for a producer that nobody has: after the trash, after a recovery, and
+	// long after a recovery.
 	for leader, want := range map[int32][3]txn.Ruling{
 		answers:           {txn.RuledAbort, txn.RuledNothing, txn.RuledAbort},
 		silent:            {},

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Links are the connections to other brokers. A connection is opened by the first request, and again after it was
-// closed.
+// Links are the connections to other brokers. A connection is opened by the first request, and
+// again after it was closed.
 type Links struct {
 	connect func(ctx context.Context, broker int32) (*peer.Conn, error)
 	ctx     context.Context

@@ -18,8 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Transactions connects the transaction coordinator of this broker with other brokers. It sends markers to partition
-// leaders, and asks other coordinators about transactions whose records arrive here.
+// Transactions connects the transaction coordinator of this broker with other brokers. It sends
+// markers to partition leaders, and asks other coordinators about transactions whose records arrive
+// here.
 type Transactions struct {
 	*txn.Service
 	nodeID int32

@@ -144,7 +144,13 @@ func (t *trashEnds) DelaysWrites(producer txn.Producer, partitions []ident.Topic
 			if !stored || end.InDoubt || end.TransactionVersion >= 2 || end.ProducerEpoch != producer.Epoch || !t.mayStillBeWritten(p) {
 				continue
 			}
-			doubt := logreport.TxnEnd{TopicID: topic.id, Partition: name.Partition, LeaderEpoch: p.Comeback.LeaderEpoch, ProducerID: producer.ID, Outcome: logreport.InDoubt}
+			doubt := logreport.TxnEnd{
+				TopicID:     topic.id,
+				Partition:   name.Partition,
+				LeaderEpoch: p.Comeback.LeaderEpoch,
+				ProducerID:  producer.ID,
+				Outcome:     logreport.InDoubt,
+			}
 			if time.Since(topic.seen) >= listTimeout {
 				t.store(doubt)
 			}

@@ -30,8 +30,10 @@ func newEndsTest(t *testing.T) *endsTest {
 	e.trashEnds = newTrashEnds(1, metadata.NewImage("c"), func(news logreport.TrashNews, done func(error)) {
 		e.told, e.answer = append(e.told, news.TxnEnds...), done
 	})
-	e.apply(&metadata.TopicRecord{Name: ident.TransactionsTopic, TopicID: metadata.UUID{1}}, &metadata.PartitionRecord{TopicID: metadata.UUID{1}, Replicas: []int32{1}, Leader: 1},
-		&metadata.TopicRecord{Name: "t", TopicID: deletedID}, &metadata.PartitionRecord{TopicID: deletedID, Replicas: []int32{2}, ISR: []int32{2}, Leader: 2},
+	e.apply(&metadata.TopicRecord{Name: ident.TransactionsTopic, TopicID: metadata.UUID{1}},
+		&metadata.PartitionRecord{TopicID: metadata.UUID{1}, Replicas: []int32{1}, Leader: 1},
+		&metadata.TopicRecord{Name: "t", TopicID: deletedID},
+		&metadata.PartitionRecord{TopicID: deletedID, Replicas: []int32{2}, ISR: []int32{2}, Leader: 2},
 		&metadata.RemoveTopicRecord{TopicID: deletedID, ExpiresMs: 1})
 	return e
 }

@@ -95,8 +95,11 @@ func (t *Transactions) coordinatorOf(transactionalID string) (broker int32, know
 	return broker, b != nil && !b.Fenced
 }
 
-// addPartitions sends a request to this broker, or over links to another one, and waits for the response. Close ends the wait.
-func (t *Transactions) addPartitions(links *Links, broker int32, req *kmsg.AddPartitionsToTxnRequest) (resp *kmsg.AddPartitionsToTxnResponse, err error) {
+// addPartitions sends a request to this broker, or over links to another one, and waits for the
+// response. Close ends the wait.
+func (t *Transactions) addPartitions(
+	links *Links, broker int32, req *kmsg.AddPartitionsToTxnRequest,
+) (resp *kmsg.AddPartitionsToTxnResponse, err error) {
 	answered := make(chan struct{})
 	done := func(r *kmsg.AddPartitionsToTxnResponse, failure error) {
 		resp, err = r, failure

@@ -22,7 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// answerer returns the error code with which another broker's coordinator answers. It may block its connection.
+// answerer returns the error code with which another broker's coordinator answers. It may block its
+// connection.
 type answerer func(*kmsg.AddPartitionsToTxnRequest) int16
 
 // serve answers the requests of a connection in order.
@@ -37,7 +38,9 @@ func (answer answerer) serve(conn net.Conn) {
 		h, body, _ := wire.ReadRequestHeader(frame)
 		body, _ = wire.SkipTags(body)
 		req := &kmsg.AddPartitionsToTxnRequest{Version: h.Version}
-		var resp kmsg.Response = &kmsg.ApiVersionsResponse{ApiKeys: []kmsg.ApiVersionsResponseApiKey{{ApiKey: req.Key(), MaxVersion: verifyVersion}}}
+		var resp kmsg.Response = &kmsg.ApiVersionsResponse{
+			ApiKeys: []kmsg.ApiVersionsResponseApiKey{{ApiKey: req.Key(), MaxVersion: verifyVersion}},
+		}
 		if h.Key == req.Key() && req.ReadFrom(body) == nil {
 			partitions := []kmsg.AddPartitionsToTxnResponseTransactionTopicPartition{{ErrorCode: answer(req)}}
 			topics := []kmsg.AddPartitionsToTxnResponseTransactionTopic{{Topic: "t", Partitions: partitions}}
@@ -48,7 +51,8 @@ func (answer answerer) serve(conn net.Conn) {
 	}
 }
 
-// verifyAt returns a function that starts to add a partition to a transaction which another broker coordinates.
+// verifyAt returns a function that starts to add a partition to a transaction which another broker
+// coordinates.
 func verifyAt(t *testing.T, answer answerer) func(id string) <-chan error {
 	values, _, err := config.ParseBroker(map[string]string{"zookeeper.connect": "localhost:2181"})
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// recordCaller records what a client of the startup server has claimed about itself. Such a claim can
-// make the start wait or fail, so it counts only if the principal may act as a node.
+// recordCaller records what a client of the startup server has claimed about itself. Such a claim
+// can make the start wait or fail, so it counts only if the principal may act as a node.
 //
 // The node has no ACLs yet, so it authorizes as a new cluster without ACLs would: it trusts super
 // users, and everybody if there is no authorizer or allow.everyone.if.no.acl.found is set.
@@ -45,7 +45,9 @@ func (m *Member) noteWitness(who peer.Identity) {
 	w.forgetSilent()
 	delete(w.byNode, who.NodeID)
 	if len(w.byNode) < maxCallers {
-		w.byNode[who.NodeID] = witness{journal.Mark{Offset: who.SeenOffset, Epoch: who.SeenEpoch, TimestampMs: who.SeenTimestampMs}, time.Now()}
+		w.byNode[who.NodeID] = witness{
+			journal.Mark{Offset: who.SeenOffset, Epoch: who.SeenEpoch, TimestampMs: who.SeenTimestampMs}, time.Now(),
+		}
 	}
 }
 

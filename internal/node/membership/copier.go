@@ -113,7 +113,8 @@ func (c *copier) write() {
 		err := errs[i]
 		o.Problems.Track(health.NodeStateNotStored, filepath.Join(d.Path, MetadataCopyFile), err)
 		if err != nil && !warned {
-			o.Logger.Warn("cannot store a copy of the metadata, from which it could be recovered if ZooKeeper lost it", "dir", d.Path, "error", err.Error())
+			o.Logger.Warn("cannot store a copy of the metadata, from which it could be recovered if ZooKeeper lost it",
+				"dir", d.Path, "error", err.Error())
 		}
 		c.failing = c.failing || err != nil
 	}
@@ -130,7 +131,8 @@ func (c *copier) writeIn(dir string, image *metadata.Image) error {
 	}
 	if aside != "" {
 		o.Logger.Warn("set a copy of the metadata log aside", "copy", aside, "cause", "ZooKeeper has metadata that gregor recover has made",
-			"action", "if the cluster has all its topics, remove the copy with "+logfile.RemoveSetAsideCommand+"; otherwise stop the brokers, and give it to "+recoverCommand+" with --from")
+			"action", "if the cluster has all its topics, remove the copy with "+logfile.RemoveSetAsideCommand+
+				"; otherwise stop the brokers, and give it to "+recoverCommand+" with --from")
 	}
 	return WriteMetadataCopy(o.Disk, dir, image, o.Now().UnixMilli())
 }

@@ -33,9 +33,11 @@ func (s *situation) beginAnew() string {
 	case s.ZooKeeper != nil && s.ZooKeeper.ID == "":
 		return purpose + "stop all brokers, delete the directories of each " + dirs + ", and start them again"
 	case s.Settings.ZooKeeper != nil:
-		return purpose + "stop all brokers and ZooKeeper, delete ZooKeeper's dataDir and dataLogDir and the directories of each broker " + dirs + ", and start them again"
+		return purpose + "stop all brokers and ZooKeeper, delete ZooKeeper's dataDir and dataLogDir and the directories of each broker " +
+			dirs + ", and start them again"
 	case len(q.Voters) == 0 && len(q.Bootstrap) > 1:
-		return purpose + "stop all nodes, delete the directories of each " + dirs + ", run kafka-storage format as for the first start, and start them again"
+		return purpose + "stop all nodes, delete the directories of each " + dirs +
+			", run kafka-storage format as for the first start, and start them again"
 	}
 	return purpose + "stop all nodes, delete the directories of each " + dirs + ", and start them again"
 }
@@ -49,7 +51,8 @@ func (f *Finding) orBeginAnew(s *situation) *Finding {
 // orJoinEmpty appends the advice on how to join the other cluster that this node has found. That
 // cluster may be in use, so the advice deletes only this node's data.
 func (f *Finding) orJoinEmpty(s *situation) *Finding {
-	f.Action += "; to begin anew in the other cluster and lose all records of this node, delete its directories (this node has " + s.ownDirectories() + "), and start it again"
+	f.Action += "; to begin anew in the other cluster and lose all records of this node, delete its directories (this node has " +
+		s.ownDirectories() + "), and start it again"
 	return f
 }
 
@@ -68,13 +71,17 @@ func begunBesideOlderCluster(s *situation) *Finding {
 }
 
 func (s *situation) secondCluster() *Finding {
-	return because("this node has begun a new cluster, because %s had no metadata log, but then a running node has called that knows it as a controller of an existing one", s.own.Path).
-		advise("mount the disk with the old metadata log; if it is lost, move this node's directories away, and then name the other voters in controller.quorum.bootstrap.servers, "+
-			"or run %s if there are none; to keep the new cluster, stop the old nodes and delete %s", recoverCommand, filepath.Join(s.own.Path, NodeStateFile)).orBeginAnew(s)
+	return because(
+		"this node has begun a new cluster, because %s had no metadata log, but then a running node has called that knows it as a controller of an existing one",
+		s.own.Path).
+		advise(
+			"mount the disk with the old metadata log; if it is lost, move this node's directories away, and then name the other voters in controller.quorum.bootstrap.servers, "+
+				"or run %s if there are none; to keep the new cluster, stop the old nodes and delete %s",
+			recoverCommand, filepath.Join(s.own.Path, NodeStateFile)).orBeginAnew(s)
 }
 
-// mostControllersAreEmpty reports whether this node has been part of a cluster that cannot elect a leader, because too many
-// controllers have lost their metadata.
+// mostControllersAreEmpty reports whether this node has been part of a cluster that cannot elect a
+// leader, because too many controllers have lost their metadata.
 func (s *situation) mostControllersAreEmpty() bool {
 	all, empty := len(s.controllers()), 0
 	for _, who := range s.matchingControllers() {

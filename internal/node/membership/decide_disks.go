@@ -32,7 +32,9 @@ func (disks Disks) claims() (claims []claim) {
 			claims = append(claims, claim{&disks[i], filepath.Join(d.Path, NodeStateFile), d.State.ClusterID, d.State.NodeID})
 		}
 		if d.Meta == nil && d.hasMetadata() {
-			claims = append(claims, claim{&disks[i], filepath.Join(d.Path, metalog.TopicDir, "quorum-state"), d.MetadataLog.ClusterID, noNodeID})
+			claims = append(claims, claim{
+				&disks[i], filepath.Join(d.Path, metalog.TopicDir, "quorum-state"), d.MetadataLog.ClusterID, noNodeID,
+			})
 		}
 	}
 	return claims
@@ -49,7 +51,8 @@ func (d *Directory) rewritten() bool {
 
 // undoRewrite returns the advice for a directory whose meta.properties contradicts its node state.
 func undoRewrite(d *Directory) string {
-	return fmt.Sprintf("%s was changed since the last start: delete that file, and the node writes it again with its old ids, cluster %s and node.id=%d",
+	return fmt.Sprintf(
+		"%s was changed since the last start: delete that file, and the node writes it again with its old ids, cluster %s and node.id=%d",
 		logfile.MetaPropertiesPath(d.Path), d.State.ClusterID, d.State.NodeID)
 }
 
@@ -90,9 +93,12 @@ func otherKindOfCluster(s *situation) *Finding {
 		switch {
 		case err == nil:
 		case s.Settings.ZooKeeper != nil:
-			return because("%v", err).as(ErrIdentity).advise("after gregor migrate to-controllers, start the node with the file that this command has written").orBeginAnew(s)
+			return because("%v", err).as(ErrIdentity).
+				advise("after gregor migrate to-controllers, start the node with the file that this command has written").orBeginAnew(s)
 		default:
-			return because("%v", err).as(ErrIdentity).advise("to leave ZooKeeper, or to finish that, run gregor migrate to-controllers --config FILE with the broker's old file").orBeginAnew(s)
+			return because("%v", err).as(ErrIdentity).
+				advise("to leave ZooKeeper, or to finish that, run gregor migrate to-controllers --config FILE with the broker's old file").
+				orBeginAnew(s)
 		}
 	}
 	return nil
@@ -103,7 +109,8 @@ func directoryOfOtherCluster(s *situation) *Finding {
 		if c.clusterID == "" || c.clusterID == s.clusterID {
 			continue
 		}
-		found := because("%s belongs to cluster %s, but %s says cluster %s", c.dir.Path, c.clusterID, s.clusterIDFrom, s.clusterID).as(ErrIdentity)
+		found := because("%s belongs to cluster %s, but %s says cluster %s",
+			c.dir.Path, c.clusterID, s.clusterIDFrom, s.clusterID).as(ErrIdentity)
 		if d := s.Disks.first((*Directory).rewritten); d != nil {
 			return found.advise("%s", undoRewrite(d)).orBeginAnew(s)
 		}
@@ -134,7 +141,8 @@ func noValidNodeID(s *situation) *Finding {
 		return because("broker.id=%d is above reserved.broker.max.id=%d, in the range of generated ids", s.nodeID, z.ReservedMaxID).
 			advise("use a smaller number, raise reserved.broker.max.id, or set broker.id.generation.enable=false")
 	case z != nil && s.nodeID == noNodeID && s.past != nil:
-		return because("%s has partitions, but no file says which broker they belong to", s.past.Path).advise("set broker.id to the id that this broker had").orBeginAnew(s)
+		return because("%s has partitions, but no file says which broker they belong to",
+			s.past.Path).advise("set broker.id to the id that this broker had").orBeginAnew(s)
 	case z == nil && s.nodeID == noNodeID:
 		return because("node.id is not set").advise("each node of a cluster needs its own number")
 	}
@@ -147,14 +155,16 @@ func sameDirectoryTwice(s *situation) *Finding {
 			continue
 		}
 		if other := s.Disks[:i].withID(d.id()); other != nil {
-			return because("%s and %s have the same directory id %s: they are one directory, or one is a copy of the other", other.Path, d.Path, d.id()).
+			return because("%s and %s have the same directory id %s: they are one directory, or one is a copy of the other",
+				other.Path, d.Path, d.id()).
 				advise("name only the one that was used last in log.dirs and metadata.log.dir")
 		}
 	}
 	return nil
 }
 
-// otherMetadataLog returns a directory that has a metadata log although the settings put it elsewhere, or nil.
+// otherMetadataLog returns a directory that has a metadata log although the settings put it
+// elsewhere, or nil.
 func (s *situation) otherMetadataLog() *Directory {
 	return s.Disks.first(func(d *Directory) bool { return !d.ForMetadata && d.hasMetadata() })
 }
@@ -219,8 +229,11 @@ func onlyVoterWithoutLog(s *situation) *Finding {
 	if i := slices.IndexFunc(s.state.Directories, func(k KnownDirectory) bool { return k.MetadataLog }); i >= 0 {
 		was = " (it was in " + s.state.Directories[i].Path + ")"
 	}
-	return because("%s has no metadata log%s, but %s shows that this node has been part of a cluster, and the settings name no other voter", s.own.Path, was, s.past.Path).
-		advise("mount the disk with the metadata log, or correct log.dirs, metadata.log.dir or the controller.quorum settings; if that log is lost for good, run %s", recoverCommand).orBeginAnew(s)
+	return because("%s has no metadata log%s, but %s shows that this node has been part of a cluster, and the settings name no other voter",
+		s.own.Path, was, s.past.Path).
+		advise(
+			"mount the disk with the metadata log, or correct log.dirs, metadata.log.dir or the controller.quorum settings; if that log is lost for good, run %s",
+			recoverCommand).orBeginAnew(s)
 }
 
 // onlyVoterWithOlderLog matches a sole voter whose metadata log lacks a batch that the node has
@@ -231,7 +244,8 @@ func onlyVoterWithOlderLog(s *situation) *Finding {
 	if !s.onlyVoter() || seen.IsZero() || held.Damaged || held.EndOffset > seen.Offset && !held.Contradicts {
 		return nil
 	}
-	return because("the metadata log in %s is older than what this node has seen, or of another history: it ends before offset %d, and lacks the batch at offset %d of epoch %d",
+	return because(
+		"the metadata log in %s is older than what this node has seen, or of another history: it ends before offset %d, and lacks the batch at offset %d of epoch %d",
 		s.own.Path, held.EndOffset, seen.Offset, seen.Epoch).advise(restoreOwnLog).orBeginAnew(s)
 }
 
@@ -252,7 +266,8 @@ func foundingBesideUnreadable(s *situation) *Finding {
 	if d == nil || !s.foundsAlone() {
 		return nil
 	}
-	return because("this node would begin a new cluster, but cannot tell whether %s belongs to an old one: %v", d.Path, ExplainDir(d.Err, "log.dirs"))
+	return because("this node would begin a new cluster, but cannot tell whether %s belongs to an old one: %v",
+		d.Path, ExplainDir(d.Err, "log.dirs"))
 }
 
 func missingMetaProperties(s *situation) *Finding {
@@ -268,7 +283,8 @@ func damagedNodeState(s *situation) *Finding {
 	if d == nil {
 		return nil
 	}
-	return because("ignoring what a directory remembers of its cluster, so this start cannot use it to detect older metadata: %v", d.StateErr)
+	return because("ignoring what a directory remembers of its cluster, so this start cannot use it to detect older metadata: %v",
+		d.StateErr)
 }
 
 // directoryChanged matches if a disk was mounted or unmounted while the node waited. All earlier
@@ -278,5 +294,6 @@ func directoryChanged(s *situation) *Finding {
 	if s.Changed == "" {
 		return nil
 	}
-	return because("%s has changed while this node waited: a disk was mounted there, or taken away", s.Changed).advise("start the node again")
+	return because("%s has changed while this node waited: a disk was mounted there, or taken away",
+		s.Changed).advise("start the node again")
 }

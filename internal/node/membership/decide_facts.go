@@ -90,7 +90,13 @@ type Settings struct {
 
 // SettingsOf extracts the Settings from a configuration.
 func SettingsOf(v *config.Values) (Settings, error) {
-	s := Settings{ClusterID: v.String("cluster.id"), NodeID: noNodeID, Roles: v.Roles(), Alone: v.IsAlone(), MetadataDirSet: v.String("metadata.log.dir") != ""}
+	s := Settings{
+		ClusterID:      v.String("cluster.id"),
+		NodeID:         noNodeID,
+		Roles:          v.Roles(),
+		Alone:          v.IsAlone(),
+		MetadataDirSet: v.String("metadata.log.dir") != "",
+	}
 	if strings.ContainsAny(s.ClusterID, " \t\r\n") {
 		return s, fmt.Errorf("cluster.id=%s is invalid: it must not contain spaces", s.ClusterID)
 	}

@@ -134,7 +134,8 @@ func onlyVoterHasOlderMetadata(s *situation) *Finding {
 	if s.whyOlder() == "" || !s.onlyVoter() {
 		return nil
 	}
-	return because("the metadata log in %s is older than what this node has seen, or of another history: %s", s.own.Path, s.whyOlder()).advise(restoreOwnLog).orBeginAnew(s)
+	return because("the metadata log in %s is older than what this node has seen, or of another history: %s",
+		s.own.Path, s.whyOlder()).advise(restoreOwnLog).orBeginAnew(s)
 }
 
 // controllersHaveOlderMetadata matches if the controllers' metadata is older than the broker has
@@ -144,11 +145,15 @@ func controllersHaveOlderMetadata(s *situation) *Finding {
 	if s.whyOlder() == "" || s.Settings.ZooKeeper != nil {
 		return nil
 	}
-	return because("waiting, because the metadata of the controllers is older than what this node has seen, or of another history: %s", s.whyOlder()).
-		advise("put the newest data of the controllers back; if it is lost for good, run %s on one voter, with this broker's directories as --from", recoverCommand).orBeginAnew(s)
+	return because("waiting, because the metadata of the controllers is older than what this node has seen, or of another history: %s",
+		s.whyOlder()).
+		advise(
+			"put the newest data of the controllers back; if it is lost for good, run %s on one voter, with this broker's directories as --from",
+			recoverCommand).orBeginAnew(s)
 }
 
-// OlderCopies returns the log directories that were replaced by an older copy of themselves, according to the current metadata.
+// OlderCopies returns the log directories that were replaced by an older copy of themselves,
+// according to the current metadata.
 func (disks Disks) OlderCopies(nodeID int32, image *metadata.Image) (older Disks) {
 	newest, b := disks.state(), image.Broker(nodeID)
 	for _, d := range disks {
@@ -215,8 +220,10 @@ func olderCopyOfOnlyReplica(s *situation) *Finding {
 			continue
 		}
 		if only := s.onlyReplicasIn(d); len(only) > 0 {
-			return because("%s is an older copy: this broker has run with a later one, and it has the only replica of %s", d.Path, someOf(only)).
-				advise("put the newest copy back; if it is lost for good, accept this one, and the loss of the later records, with %s", recoverCommand)
+			return because("%s is an older copy: this broker has run with a later one, and it has the only replica of %s",
+				d.Path, someOf(only)).
+				advise("put the newest copy back; if it is lost for good, accept this one, and the loss of the later records, with %s",
+					recoverCommand)
 		}
 	}
 	return nil
@@ -241,7 +248,8 @@ func olderCopy(s *situation) *Finding {
 	if len(older) == 0 {
 		return nil
 	}
-	return because("%s is an older copy: this broker has run with a later one; its replicas count as incomplete until they have caught up", older[0].Path)
+	return because("%s is an older copy: this broker has run with a later one; its replicas count as incomplete until they have caught up",
+		older[0].Path)
 }
 
 // absentRegisteredIDs returns the directory ids of the last registration that no readable directory
@@ -263,7 +271,8 @@ func (s *situation) absentRegisteredIDs() (ids []ID) {
 	return slices.DeleteFunc(ids, func(id ID) bool { return s.Disks.withID(id) != nil })
 }
 
-// missingDirectories names the log directories that the broker had at its last registration, and no longer has.
+// missingDirectories names the log directories that the broker had at its last registration, and no
+// longer has.
 func (s *situation) missingDirectories() (names []string) {
 	restored := s.directoryIDs()
 	for _, id := range s.absentRegisteredIDs() {
@@ -284,7 +293,9 @@ func logDirectoryMissing(s *situation) *Finding {
 	if len(missing) == 0 {
 		return nil
 	}
-	return because("a log directory of the last start is empty, unreadable or no longer in log.dirs: %s; its replicas are filled from other brokers, and those without another copy stay offline", someOf(missing)).
+	return because(
+		"a log directory of the last start is empty, unreadable or no longer in log.dirs: %s; its replicas are filled from other brokers, and those without another copy stay offline",
+		someOf(missing)).
 		advise("if that is a mistake, stop this broker, and mount the disk or correct log.dirs")
 }
 

@@ -72,7 +72,9 @@ func (s *situation) directoryIDs() map[string][16]byte {
 		if d.Meta != nil || d.Err != nil || d.isEmpty() {
 			continue
 		}
-		known := slices.IndexFunc(s.state.Directories, func(k KnownDirectory) bool { return k.Path == d.Path && s.Disks.withID(k.ID) == nil })
+		known := slices.IndexFunc(s.state.Directories, func(k KnownDirectory) bool {
+			return k.Path == d.Path && s.Disks.withID(k.ID) == nil
+		})
 		voter := slices.IndexFunc(d.MetadataLog.Voters, func(v journal.Voter) bool { return v.ID == s.nodeID })
 		switch {
 		case !d.id().IsZero():

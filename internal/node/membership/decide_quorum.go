@@ -49,8 +49,8 @@ func (s *situation) isStaticVoter() bool {
 	return s.Settings.Roles.Controller && s.Settings.ZooKeeper == nil && named && len(s.own.MetadataLog.Voters) == 0
 }
 
-// bootstrapsFromItself reports whether controller.quorum.bootstrap.servers has only this node's own address, as in the
-// server.properties that comes with Apache Kafka.
+// bootstrapsFromItself reports whether controller.quorum.bootstrap.servers has only this node's own
+// address, as in the server.properties that comes with Apache Kafka.
 func (s *situation) bootstrapsFromItself() bool {
 	q := s.Settings.Quorum
 	if !s.Settings.Roles.Controller || s.Settings.Alone || len(q.Voters) > 0 || len(q.Bootstrap) != 1 {
@@ -79,7 +79,8 @@ func (s *situation) foundsAlone() bool {
 	return s.Joined == "" && s.onlyVoter() && !s.own.hasMetadata()
 }
 
-// emptyVoter reports whether this node is one of several voters, and has never used its metadata log.
+// emptyVoter reports whether this node is one of several voters, and has never used its metadata
+// log.
 func (s *situation) emptyVoter() bool {
 	return (s.isStaticVoter() || s.isDynamicVoter()) && !s.onlyVoter() && !s.own.MetadataLog.Used
 }
@@ -210,10 +211,12 @@ func otherProcessAtOwnAddress(s *situation) *Finding {
 	isTwin := who.NodeID == s.nodeID && who.ClusterID == s.clusterID
 	switch {
 	case isTwin || s.ownAddressMustMatch() && (who.NodeID == s.nodeID || who.NodeID == noNodeID):
-		return because("node.id=%d belongs to another process, which answers at %s (the address of this node among the voters)", s.nodeID, own.Addr).
+		return because("node.id=%d belongs to another process, which answers at %s (the address of this node among the voters)",
+			s.nodeID, own.Addr).
 			advise("stop that process, or give this one a node.id, listeners and directories of its own").as(ErrNodeInUse)
 	case s.ownAddressMustMatch():
-		return because("controller.quorum.voters has %s, but node %d answers there", own, who.NodeID).advise("correct the ids or the addresses").as(ErrIdentity)
+		return because("controller.quorum.voters has %s, but node %d answers there",
+			own, who.NodeID).advise("correct the ids or the addresses").as(ErrIdentity)
 	}
 	return nil
 }
@@ -223,7 +226,8 @@ func ownAddressUnreachable(s *situation) *Finding {
 	if !ok || !s.ownAddressMustMatch() || s.Answers[own.Addr].Err == nil {
 		return nil
 	}
-	return because("cannot connect to this node at its address in controller.quorum.voters, %s: %v", own, neterr.Root(s.Answers[own.Addr].Err)).
+	return because("cannot connect to this node at its address in controller.quorum.voters, %s: %v",
+		own, neterr.Root(s.Answers[own.Addr].Err)).
 		advise("correct the address, unless only other machines can use it")
 }
 
@@ -257,7 +261,8 @@ func mostControllersForeign(s *situation) *Finding {
 	}
 	found := because("the controllers are not those that the settings name: %s", s.statusOf(foreign))
 	if s.clusterID != "" {
-		found = because("%s says cluster %s, but the controllers are not those of that cluster: %s", s.clusterIDFrom, s.clusterID, s.statusOf(foreign))
+		found = because("%s says cluster %s, but the controllers are not those of that cluster: %s",
+			s.clusterIDFrom, s.clusterID, s.statusOf(foreign))
 	}
 	return found.as(ErrIdentity).advise("correct controller.quorum.voters, controller.quorum.bootstrap.servers or log.dirs; "+
 		"if the controllers were started with empty disks, mount their old ones, or run %s on one of them", recoverCommand).orJoinEmpty(s)
@@ -266,7 +271,9 @@ func mostControllersForeign(s *situation) *Finding {
 // namesController reports whether addr is in controller.quorum.voters or
 // controller.quorum.bootstrap.servers.
 func (s Settings) namesController(addr string) bool {
-	return slices.Contains(s.Quorum.Bootstrap, addr) || slices.ContainsFunc(s.Quorum.Voters, func(v config.Voter) bool { return v.Addr() == addr })
+	return slices.Contains(s.Quorum.Bootstrap, addr) || slices.ContainsFunc(s.Quorum.Voters, func(v config.Voter) bool {
+		return v.Addr() == addr
+	})
 }
 
 func someControllersForeign(s *situation) *Finding {
@@ -299,9 +306,12 @@ func calledByExistingCluster(s *situation) *Finding {
 	if i < 0 {
 		return nil
 	}
-	return because("%s has no metadata log, so this node would begin a new cluster, but node %d knows it as a controller of an existing one", s.own.Path, callers[i].NodeID).
-		advise("mount the disk with the metadata log; if it is lost and other voters run, name them in controller.quorum.bootstrap.servers in place of this node, "+
-			"and start it with a directory that is not formatted; if it was the only voter, run %s", recoverCommand).orBeginAnew(s)
+	return because(
+		"%s has no metadata log, so this node would begin a new cluster, but node %d knows it as a controller of an existing one",
+		s.own.Path, callers[i].NodeID).
+		advise(
+			"mount the disk with the metadata log; if it is lost and other voters run, name them in controller.quorum.bootstrap.servers in place of this node, "+
+				"and start it with a directory that is not formatted; if it was the only voter, run %s", recoverCommand).orBeginAnew(s)
 }
 
 func calledByOtherCluster(s *situation) *Finding {
@@ -310,8 +320,10 @@ func calledByOtherCluster(s *situation) *Finding {
 		return nil
 	}
 	c := s.Callers[i]
-	return because("node %d of cluster %q calls this node as one of its controllers, but %s says cluster %s", c.NodeID, c.ClusterID, s.clusterIDFrom, s.clusterID).
-		advise("if this node belongs to that cluster, stop it and mount its old disk; otherwise correct the controller.quorum settings of the other node")
+	return because("node %d of cluster %q calls this node as one of its controllers, but %s says cluster %s",
+		c.NodeID, c.ClusterID, s.clusterIDFrom, s.clusterID).
+		advise(
+			"if this node belongs to that cluster, stop it and mount its old disk; otherwise correct the controller.quorum settings of the other node")
 }
 
 func stillListening(s *situation) *Finding {
@@ -334,5 +346,6 @@ func clusterIDUnknown(s *situation) *Finding {
 		return nil
 	}
 	return because("waiting for a controller that knows the cluster id; asked %s", s.statusOf(s.controllers())).
-		advise("start the controllers; for a new quorum without controller.quorum.voters, first run kafka-storage format --cluster-id $(kafka-storage random-uuid) --standalone --config FILE on one controller")
+		advise(
+			"start the controllers; for a new quorum without controller.quorum.voters, first run kafka-storage format --cluster-id $(kafka-storage random-uuid) --standalone --config FILE on one controller")
 }

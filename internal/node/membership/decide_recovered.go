@@ -38,7 +38,8 @@ func formerVotersNotAsked(s *situation) *Finding {
 	if s.allTried(s.formerVoters()) {
 		return nil
 	}
-	return because("waiting for the former voters to say whether one of them has been recovered too; asked %s", s.statusOf(s.formerVoters()))
+	return because("waiting for the former voters to say whether one of them has been recovered too; asked %s",
+		s.statusOf(s.formerVoters()))
 }
 
 // formerVoterHasOwnQuorum matches if a voter that the recovery has removed belongs to a quorum
@@ -61,7 +62,9 @@ func formerVoterHasOwnQuorum(s *situation) *Finding {
 		if isFromBefore && len(who.Quorum) > 1 && !who.Leads {
 			continue
 		}
-		return because("a recovery has made this node the only voter, but %s has a quorum of its own, with the voters %v, so the cluster would have two leaders", p, who.Quorum).
+		return because(
+			"a recovery has made this node the only voter, but %s has a quorum of its own, with the voters %v, so the cluster would have two leaders",
+			p, who.Quorum).
 			advise("%s", raft.TwoLeadersAdvice(filepath.Join(s.own.Path, metalog.TopicDir)))
 	}
 	return nil

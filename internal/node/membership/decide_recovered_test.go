@@ -9,7 +9,8 @@ import (
 
 const recoveredEpoch = 100_003
 
-// recoveredHere is the log that gregor recover has written on this node, in place of that of three voters.
+// recoveredHere is the log that gregor recover has written on this node, in place of that of three
+// voters.
 var recoveredHere = all(ranWith(1, 2, 3), logNames(1), in("/a", func(d *Directory) {
 	d.MetadataLog.EndOffset, d.MetadataLog.LastEpoch = 1e9, recoveredEpoch
 	for id := int32(2); id <= 3; id++ {
@@ -29,10 +30,14 @@ var recoveredExamples = []example{
 	{"the former voters are down", ofThree, all(recoveredHere, silent(2, 3)), serves("ours")},
 	{"the former voters have their old logs", ofThree, all(recoveredHere, votesIn(2, 3, 1, 2, 3), votesIn(3, 3, 2, 3)), serves("ours")},
 	{"a former voter follows this log", ofThree, all(recoveredHere, votesIn(2, recoveredEpoch, 1), silent(3)), serves("ours")},
-	{"a former voter was recovered too", ofThree, all(recoveredHere, votesIn(2, 3, 2), silent(3)), refuses("2@c2:9093", "two leaders", "/a/__cluster_metadata-0")},
+	{"a former voter was recovered too",
+		ofThree, all(recoveredHere, votesIn(2, 3, 2), silent(3)), refuses("2@c2:9093", "two leaders", "/a/__cluster_metadata-0")},
 	{"a former voter leads a quorum without this node", ofThree, all(recoveredHere, silent(2),
-		answersAs(3, peer.Identity{NodeID: 3, ClusterID: "ours", Controller: true, SeenEpoch: 3, Quorum: []int32{2, 3}, Leads: true})), refuses("two leaders")},
-	{"a second cluster", onlyVoter, all(ranWith(1), secondCluster), refuses("has begun a new cluster", "/a/"+NodeStateFile, "(this node has /a /b)")},
+		answersAs(3, peer.Identity{NodeID: 3, ClusterID: "ours", Controller: true, SeenEpoch: 3, Quorum: []int32{2, 3}, Leads: true})),
+		refuses("two leaders")},
+	{"a second cluster", onlyVoter, all(ranWith(1), secondCluster),
+		refuses("has begun a new cluster", "/a/"+NodeStateFile, "(this node has /a /b)")},
 	{"a second cluster was recovered", ofThree, all(recoveredHere, secondCluster, silent(2, 3)), serves("ours")},
-	{"that one has taken another back", ofThree, all(recoveredHere, silent(2), votesIn(3, recoveredEpoch-5, 2, 3)), refuses("3@c3:9093", "two leaders")},
+	{"that one has taken another back",
+		ofThree, all(recoveredHere, silent(2), votesIn(3, recoveredEpoch-5, 2, 3)), refuses("3@c3:9093", "two leaders")},
 }

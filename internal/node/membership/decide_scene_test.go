@@ -21,8 +21,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The scenes of decide_test.go are made of these parts. This node is number 1 of cluster "ours", with the directories /a and /b.
-// Controller N listens at cN:9093.
+// The scenes of decide_test.go are made of these parts. This node is number 1 of cluster "ours",
+// with the directories /a and /b. Controller N listens at cN:9093.
 
 // The properties of this node.
 const (
@@ -94,7 +94,8 @@ func formatted(f *Facts) {
 	}
 }
 
-// ranWith gives the node the directories of a clean stop in a static quorum: the metadata log in /a, and topic orders in both.
+// ranWith gives the node the directories of a clean stop in a static quorum: the metadata log in
+// /a, and topic orders in both.
 func ranWith(voters ...int32) change {
 	return func(f *Facts) {
 		formatted(f)
@@ -111,7 +112,9 @@ func ranWith(voters ...int32) change {
 			}
 		}
 		if f.Settings.ZooKeeper == nil {
-			held := metalog.Summary{Used: true, EndOffset: 101, LastEpoch: 3, ClusterID: "ours", LastVoters: voters, Observer: !slices.Contains(voters, 1)}
+			held := metalog.Summary{
+				Used: true, EndOffset: 101, LastEpoch: 3, ClusterID: "ours", LastVoters: voters, Observer: !slices.Contains(voters, 1),
+			}
 			in("/a", func(d *Directory) { d.MetadataLog = held })(f)
 		}
 	}
@@ -121,7 +124,9 @@ func ranWith(voters ...int32) change {
 func logNames(voters ...int32) change {
 	return in("/a", func(d *Directory) {
 		for _, id := range voters {
-			v := journal.Voter{ID: id, DirectoryID: ID{byte(id)}, Endpoints: []journal.Endpoint{{Name: "C", Host: fmt.Sprint("c", id), Port: 9093}}}
+			v := journal.Voter{
+				ID: id, DirectoryID: ID{byte(id)}, Endpoints: []journal.Endpoint{{Name: "C", Host: fmt.Sprint("c", id), Port: 9093}},
+			}
 			if id == 1 {
 				v.DirectoryID = idA
 			}
@@ -155,11 +160,14 @@ var (
 	killed = inBoth(func(d *Directory) { d.CleanStop, d.CleanStopEpoch, d.State.Stopped = false, -1, false })
 )
 
-// answers says what controller id answers: "" if it is new, "ours" if it knows that cluster, "ours+log" if it also has a log, and
-// "ours+past" if it has partitions but no log. voters is its controller.quorum.voters.
+// answers says what controller id answers: "" if it is new, "ours" if it knows that cluster,
+// "ours+log" if it also has a log, and "ours+past" if it has partitions but no log. voters is its
+// controller.quorum.voters.
 func answers(id int32, text string, voters ...int32) change {
 	cluster, has, _ := strings.Cut(text, "+")
-	return answersAs(id, peer.Identity{NodeID: id, ClusterID: cluster, Controller: true, HasLog: has == "log", HasPast: has != "", Voters: voters})
+	return answersAs(id, peer.Identity{
+		NodeID: id, ClusterID: cluster, Controller: true, HasLog: has == "log", HasPast: has != "", Voters: voters,
+	})
 }
 
 func answersAs(id int32, who peer.Identity) change {
@@ -185,7 +193,8 @@ func calledBy(c Caller) change { return func(f *Facts) { f.Callers = append(f.Ca
 
 func zooKeeperHas(c zk.Cluster) change { return func(f *Facts) { f.ZooKeeper = &c } }
 
-// cluster is metadata with this broker and topic orders, which has a partition in each of its directories.
+// cluster is metadata with this broker and topic orders, which has a partition in each of its
+// directories.
 type cluster struct {
 	offset         int64
 	registration   KnownRegistration // zero: none
@@ -204,15 +213,19 @@ func (c cluster) image() *metadata.Image {
 	}
 	if c.registration.BrokerEpoch > 0 {
 		records = append(records, &metadata.RegisterBrokerRecord{
-			Features: features, BrokerID: 1, BrokerEpoch: c.registration.BrokerEpoch, IncarnationID: metadata.UUID(c.registration.Incarnation),
-			EndPoints: []metadata.RecordEndpoint{{Name: "PLAINTEXT", Host: c.host, Port: 9092}}, LogDirs: []metadata.UUID{metadata.UUID(idA), metadata.UUID(idB)},
+			Features: features, BrokerID: 1, BrokerEpoch: c.registration.BrokerEpoch,
+			IncarnationID: metadata.UUID(c.registration.Incarnation),
+			EndPoints:     []metadata.RecordEndpoint{{Name: "PLAINTEXT", Host: c.host, Port: 9092}},
+			LogDirs:       []metadata.UUID{metadata.UUID(idA), metadata.UUID(idB)},
 		})
 	}
 	if c.replicas != nil {
 		records = append(records, &metadata.TopicRecord{Name: "orders", TopicID: ordersID})
 		for i, dir := range []ID{idA, idB} {
 			dirs := slices.Repeat([]metadata.UUID{metadata.UUID(dir)}, len(c.replicas))
-			records = append(records, &metadata.PartitionRecord{TopicID: ordersID, PartitionID: int32(i), Replicas: c.replicas, ISR: c.replicas, Leader: 1, Directories: dirs})
+			records = append(records, &metadata.PartitionRecord{
+				TopicID: ordersID, PartitionID: int32(i), Replicas: c.replicas, ISR: c.replicas, Leader: 1, Directories: dirs,
+			})
 		}
 	}
 	return imageOf(c.offset, append(records, c.more...)...)
@@ -260,8 +273,10 @@ func describe(p Plan) string {
 		words[0] = "new"
 	}
 	flags := map[string]bool{
-		"alone": p.Alone, "standalone": p.Standalone, "joining": p.Joining, "never-voted": p.NeverVoted, "unclean": p.Unclean, "dir-missing": p.DirMissing,
-		"forget": p.ForgetHistory, fmt.Sprint("old", p.OldVoters): p.OldVoters != nil, fmt.Sprint("newcomers", p.Newcomers): p.Newcomers != nil,
+		"alone": p.Alone, "standalone": p.Standalone, "joining": p.Joining,
+		"never-voted": p.NeverVoted, "unclean": p.Unclean, "dir-missing": p.DirMissing,
+		"forget": p.ForgetHistory, fmt.Sprint("old", p.OldVoters): p.OldVoters != nil,
+		fmt.Sprint("newcomers", p.Newcomers): p.Newcomers != nil,
 	}
 	for path, id := range p.DirectoryIDs {
 		flags[fmt.Sprintf("%s=%x", path, id[0])] = true

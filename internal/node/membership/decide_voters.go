@@ -78,7 +78,8 @@ func common(a, b []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(a), func(id int32) bool { return !slices.Contains(b, id) })
 }
 
-// oldVotersSetting returns the value that controller.quorum.voters had, as far as the addresses are known.
+// oldVotersSetting returns the value that controller.quorum.voters had, as far as the addresses are
+// known.
 func (s *situation) oldVotersSetting() string {
 	var list []string
 	for _, id := range s.oldVoters() {
@@ -98,8 +99,10 @@ func staticVotersRemoved(s *situation) *Finding {
 	if !s.Settings.Roles.Controller || s.isStaticVoter() || s.own.MetadataLog.Observer || !slices.Contains(s.oldVoters(), s.nodeID) {
 		return nil
 	}
-	return because("this node is a voter of a static quorum, whose metadata log does not name the voters, but controller.quorum.voters is not set").
-		advise("set %s again; to do without it, run kafka-features upgrade --feature kraft.version=1 while the cluster runs", s.oldVotersSetting())
+	return because(
+		"this node is a voter of a static quorum, whose metadata log does not name the voters, but controller.quorum.voters is not set").
+		advise("set %s again; to do without it, run kafka-features upgrade --feature kraft.version=1 while the cluster runs",
+			s.oldVotersSetting())
 }
 
 // votersReplaced matches a change of the voters that can never become safe: the new list lacks a
@@ -107,14 +110,16 @@ func staticVotersRemoved(s *situation) *Finding {
 func votersReplaced(s *situation) *Finding {
 	if s.onlyVoter() && s.isStaticVoter() && s.own.hasMetadata() && s.own.MetadataLog.Observer {
 		return because("the settings make this node the only voter, but its metadata log is a copy of that of other controllers").
-			advise("restore process.roles and the controller.quorum settings; if those controllers are lost for good, run %s", recoverCommand)
+			advise("restore process.roles and the controller.quorum settings; if those controllers are lost for good, run %s",
+				recoverCommand)
 	}
 	old := s.oldVoters()
 	if !s.needsConfirmation() || len(common(old, s.configuredVoters())) >= majorityOf(len(old)) {
 		return nil
 	}
 	return because("the voters were %v, but the settings say %v, so the cluster could split in two", old, s.configuredVoters()).
-		advise("set %s again, and change the voters with add-controller and remove-controller of kafka-metadata-quorum; if the other voters are lost for good, run %s",
+		advise(
+			"set %s again, and change the voters with add-controller and remove-controller of kafka-metadata-quorum; if the other voters are lost for good, run %s",
 			s.oldVotersSetting(), recoverCommand)
 }
 
@@ -181,7 +186,9 @@ func (s *situation) mustJoin() bool {
 		return s.past != nil || slices.ContainsFunc(s.matchingControllers(), func(who peer.Identity) bool { return who.HasPast })
 	}
 	id := s.agreedClusterID()
-	return id != "" && !s.quorumIsNew() && slices.ContainsFunc(s.matchingControllers(), func(who peer.Identity) bool { return who.HasLog && who.ClusterID == id })
+	return id != "" && !s.quorumIsNew() && slices.ContainsFunc(s.matchingControllers(), func(who peer.Identity) bool {
+		return who.HasLog && who.ClusterID == id
+	})
 }
 
 // quorumIsNew reports whether all other voters have responded, and no known node has seen any
@@ -198,7 +205,8 @@ func (s *situation) quorumIsNew() bool {
 func (s *situation) anybodyHasPast() bool {
 	// Older releases report neither HasPast nor Voters, so assume that they have seen metadata.
 	mayHavePast := func(who peer.Identity) bool { return who.HasPast || len(who.Voters) == 0 }
-	return s.past != nil || slices.ContainsFunc(s.matchingControllers(), mayHavePast) || slices.ContainsFunc(s.Callers, func(c Caller) bool { return c.HasPast })
+	return s.past != nil || slices.ContainsFunc(s.matchingControllers(), mayHavePast) ||
+		slices.ContainsFunc(s.Callers, func(c Caller) bool { return c.HasPast })
 }
 
 // firstElectionIsOpen matches a voter with an empty log that cannot tell whether the cluster's
@@ -208,7 +216,8 @@ func firstElectionIsOpen(s *situation) *Finding {
 	if s.Joined != "" || !s.emptyVoter() || !s.isStaticVoter() || !s.mustJoin() || s.anybodyHasPast() {
 		return nil
 	}
-	return because("waiting for the other voters to agree on a cluster: the first election has begun, and a silent voter may have won it; asked %s",
+	return because(
+		"waiting for the other voters to agree on a cluster: the first election has begun, and a silent voter may have won it; asked %s",
 		s.statusOf(s.controllers())).advise("start all voters")
 }
 
@@ -241,8 +250,11 @@ func noVoterHasTheLog(s *situation) *Finding {
 	if witness == "" {
 		return nil
 	}
-	return because("waiting for a voter that has the metadata log: %s has none, but %s has been part of a cluster; asked %s", s.own.Path, witness, s.statusOf(s.controllers())).
-		advise("start the other voters, or mount the disks with their metadata logs; if all of those are lost for good, run %s on one voter", recoverCommand).orBeginAnew(s)
+	return because("waiting for a voter that has the metadata log: %s has none, but %s has been part of a cluster; asked %s",
+		s.own.Path, witness, s.statusOf(s.controllers())).
+		advise(
+			"start the other voters, or mount the disks with their metadata logs; if all of those are lost for good, run %s on one voter",
+			recoverCommand).orBeginAnew(s)
 }
 
 // votersNotAgreed matches until the empty voters agree to create a cluster. All voters must
@@ -271,8 +283,11 @@ func votersNotAgreed(s *situation) *Finding {
 	case len(matching) == len(others) && (id != "" || s.nodeID == s.configuredVoters()[0]):
 		return nil
 	}
-	return because("waiting for the other voters to agree on a cluster, whose id the voter with the lowest id creates; asked %s", s.statusOf(others)).
-		advise("start them; do not format this node if the cluster has run before: if its other voters are lost for good, run %s on a node that has data", recoverCommand)
+	return because("waiting for the other voters to agree on a cluster, whose id the voter with the lowest id creates; asked %s",
+		s.statusOf(others)).
+		advise(
+			"start them; do not format this node if the cluster has run before: if its other voters are lost for good, run %s on a node that has data",
+			recoverCommand)
 }
 
 func firstVotersNotAsked(s *situation) *Finding {

@@ -13,8 +13,10 @@ func zooKeeperHasOtherCluster(s *situation) *Finding {
 	if s.ZooKeeper == nil || s.ZooKeeper.ID == "" || s.clusterID == "" || s.ZooKeeper.ID == s.clusterID {
 		return nil
 	}
-	return because("%s says cluster %s, but ZooKeeper at %s holds cluster %s", s.clusterIDFrom, s.clusterID, s.Settings.ZooKeeper.Connect, s.ZooKeeper.ID).
-		advise("correct zookeeper.connect or log.dirs; if ZooKeeper has lost its data, restore it, or run %s", recoverCommand).orJoinEmpty(s).as(ErrIdentity)
+	return because("%s says cluster %s, but ZooKeeper at %s holds cluster %s",
+		s.clusterIDFrom, s.clusterID, s.Settings.ZooKeeper.Connect, s.ZooKeeper.ID).
+		advise("correct zookeeper.connect or log.dirs; if ZooKeeper has lost its data, restore it, or run %s",
+			recoverCommand).orJoinEmpty(s).as(ErrIdentity)
 }
 
 // zooKeeperHasNoCluster matches if the directories belong to a cluster, but ZooKeeper has none. The
@@ -28,7 +30,8 @@ func zooKeeperHasNoCluster(s *situation) *Finding {
 	connect := s.Settings.ZooKeeper.Connect
 	switch {
 	case s.ZooKeeper.ID == "" && s.past != nil:
-		found = because("%s has been part of cluster %s, but ZooKeeper at %s has no cluster", s.past.Path, cmp.Or(s.clusterID, "(unknown)"), connect)
+		found = because("%s has been part of cluster %s, but ZooKeeper at %s has no cluster",
+			s.past.Path, cmp.Or(s.clusterID, "(unknown)"), connect)
 	case s.ZooKeeper.ID == "" && s.clusterID != "" && s.Settings.ClusterID == "":
 		found = because("%s belongs to cluster %s, but ZooKeeper at %s has no cluster", s.clusterIDFrom, s.clusterID, connect)
 	case s.state.hasPast():
@@ -36,7 +39,8 @@ func zooKeeperHasNoCluster(s *situation) *Finding {
 	default:
 		return nil
 	}
-	return found.advise("correct zookeeper.connect; if ZooKeeper has lost its data, restore it, or run %s", recoverCommand).orBeginAnew(s).as(ErrIdentity)
+	return found.advise("correct zookeeper.connect; if ZooKeeper has lost its data, restore it, or run %s", recoverCommand).orBeginAnew(s).
+		as(ErrIdentity)
 }
 
 // olderZooKeeperDiffers matches if the metadata in ZooKeeper is stale, and its topics, settings,
@@ -54,7 +58,9 @@ func olderZooKeeperDiffers(s *situation) *Finding {
 	case s.MetadataCopy == nil:
 		differences = []string{"this broker has no " + MetadataCopyFile + " to compare it with"}
 	case s.MetadataCopy.Offset() < s.Disks.epochOfOtherProgram():
-		differences = []string{"this broker's " + MetadataCopyFile + " is from before the last run, in which an older version has not updated it"}
+		differences = []string{
+			"this broker's " + MetadataCopyFile + " is from before the last run, in which an older version has not updated it",
+		}
 	default:
 		differences = differencesOf(s.Metadata, s.MetadataCopy, s.NowMs)
 	}
@@ -70,7 +76,8 @@ func olderZooKeeperDiffers(s *situation) *Finding {
 	if len(differences) == 0 {
 		return nil
 	}
-	return because("the metadata in ZooKeeper at %s is older than what this broker has seen (%s), and differs: %s", s.Settings.ZooKeeper.Connect, s.whyOlder(), someOf(differences)).
+	return because("the metadata in ZooKeeper at %s is older than what this broker has seen (%s), and differs: %s",
+		s.Settings.ZooKeeper.Connect, s.whyOlder(), someOf(differences)).
 		advise("put the newest data of ZooKeeper back; if it is lost for good, stop all brokers and run %s", recoverCommand).orBeginAnew(s)
 }
 
@@ -78,8 +85,9 @@ func olderZooKeeper(s *situation) *Finding {
 	if s.Settings.ZooKeeper == nil || s.whyOlder() == "" {
 		return nil
 	}
-	return because("the metadata in ZooKeeper is older than what this broker has seen (%s), but has the same topics, configurations, ACLs, users and quotas; "+
-		"the most complete replica of each partition leads when all of them have started", s.whyOlder())
+	return because(
+		"the metadata in ZooKeeper is older than what this broker has seen (%s), but has the same topics, configurations, ACLs, users and quotas; "+
+			"the most complete replica of each partition leads when all of them have started", s.whyOlder())
 }
 
 func missingTopic(name string) string { return "topic " + name + " is missing" }
@@ -93,7 +101,8 @@ func differencesOf(current, known *metadata.Image, nowMs int64) (differences []s
 		switch {
 		case now == nil:
 			differences = append(differences, missingTopic(t.Name))
-		case !slices.EqualFunc(now.Partitions, t.Partitions, func(a, b *metadata.Partition) bool { return slices.Equal(a.Replicas, b.Replicas) }):
+		case !slices.EqualFunc(now.Partitions, t.Partitions,
+			func(a, b *metadata.Partition) bool { return slices.Equal(a.Replicas, b.Replicas) }):
 			differences = append(differences, "the partitions or replicas of topic "+t.Name)
 		}
 	}

@@ -106,8 +106,11 @@ func (m *Member) watchFounding() {
 					m.o.Fail(s.secondCluster().err())
 					return
 				}
-				found := because("this node has begun a new cluster in %s, but node %d knows it as a controller of an older one", s.own.Path, c.nodeID).
-					advise("if the disk with the old metadata log is not mounted, stop this node and mount it; otherwise see the log of node %d", c.nodeID)
+				found := because("this node has begun a new cluster in %s, but node %d knows it as a controller of an older one",
+					s.own.Path, c.nodeID).
+					advise(
+						"if the disk with the old metadata log is not mounted, stop this node and mount it; otherwise see the log of node %d",
+						c.nodeID)
 				if silence == nil {
 					m.warn(*found)
 				}

@@ -102,7 +102,8 @@ func (g *Registration) heartbeatRequest(shutdown, wantFence bool) *kmsg.BrokerHe
 		logreport.SetUnreachedLeaders(&req.UnknownTags, g.unreached())
 	}
 	if b := g.image().Broker(g.id); b != nil {
-		// Controllers before 4.3 do not know version 2. It is needed only if there are cordoned directories.
+		// Controllers before 4.3 do not know version 2. It is needed only if there are cordoned
+		// directories.
 		if cordoned := g.cordoned(); len(cordoned) > 0 || len(b.CordonedDirs) > 0 {
 			req.SetVersion(2)
 			req.CordonedLogDirs = append([][16]byte{}, cordoned...)

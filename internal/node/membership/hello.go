@@ -30,7 +30,12 @@ type asker struct {
 func (a asker) hello(ctx context.Context, addr string) (peer.Identity, error) {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
-	c, err := peer.Dial(ctx, peer.Options{Addr: addr, ClientID: fmt.Sprintf("node-%d", a.self().NodeID), Dial: a.dial, MaxResponseBytes: 64 << 10})
+	c, err := peer.Dial(ctx, peer.Options{
+		Addr:             addr,
+		ClientID:         fmt.Sprintf("node-%d", a.self().NodeID),
+		Dial:             a.dial,
+		MaxResponseBytes: 64 << 10,
+	})
 	if err != nil {
 		return peer.Identity{}, err
 	}
@@ -55,7 +60,8 @@ func (m *Member) AskCandidate(ctx context.Context, addr string) (peer.Identity, 
 	return asker{dial: m.o.Listeners.DialControllers, self: m.Hello}.hello(ctx, addr)
 }
 
-// errApacheWithoutMetadata is the answer of a controller of Apache Kafka that has not had a leader since its start.
+// errApacheWithoutMetadata is the answer of a controller of Apache Kafka that has not had a leader
+// since its start.
 var errApacheWithoutMetadata = errors.New("a controller of Apache Kafka that has no metadata yet")
 
 // apacheIdentity builds the identity of an Apache Kafka controller from DescribeCluster, because
@@ -71,12 +77,13 @@ func apacheIdentity(ctx context.Context, c *peer.Conn) (peer.Identity, error) {
 	return peer.Identity{ClusterID: r.ClusterID, NodeID: noNodeID, Controller: true, HasLog: true}, nil
 }
 
-// maxClockSkew is the difference between two clocks that causes a warning. It is far below what breaks the cluster,
-// but wrong timestamps already affect records, retention and the comparison of logs.
+// maxClockSkew is the difference between two clocks that causes a warning. It is far below what
+// breaks the cluster, but wrong timestamps already affect records, retention and the comparison of
+// logs.
 const maxClockSkew = time.Minute
 
-// clockSkew returns how far the clock of another node was ahead of ours when it answered, or 0 if that is within
-// maxClockSkew. asked and answered are our times before and after the request.
+// clockSkew returns how far the clock of another node was ahead of ours when it answered, or 0 if
+// that is within maxClockSkew. asked and answered are our times before and after the request.
 func clockSkew(who peer.Identity, asked, answered time.Time) time.Duration {
 	theirs := time.UnixMilli(who.ClockMs)
 	switch {

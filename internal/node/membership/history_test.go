@@ -24,12 +24,18 @@ func TestHistoryAdvancesOnlyFromTheSeenBatch(t *testing.T) {
 		differs  bool
 		latest   journal.Mark
 	}{
-		"the log is replayed up to it":   {batches: []journal.Batch{earlier, same}},
-		"the log goes on":                {batches: []journal.Batch{same, later, {Offset: 96, LastOffset: 96, Epoch: 4}}, latest: later.Mark()},
+		"the log is replayed up to it": {batches: []journal.Batch{earlier, same}},
+		"the log goes on": {
+			batches: []journal.Batch{same, later, {Offset: 96, LastOffset: 96, Epoch: 4}}, latest: later.Mark(),
+		},
 		"it was written at another time": {batches: []journal.Batch{batch(89, 90, 1500), later}, differs: true},
 		"another batch spans its offset": {batches: []journal.Batch{batch(89, 92, 1000), later}, differs: true},
-		"a snapshot covers it":           {snapshot: journal.Snapshot{LastOffset: 94, Epoch: 3}, batches: []journal.Batch{later}, latest: later.Mark()},
-		"a snapshot of an older epoch":   {snapshot: journal.Snapshot{LastOffset: 94, Epoch: 2}, batches: []journal.Batch{later}, differs: true},
+		"a snapshot covers it": {
+			snapshot: journal.Snapshot{LastOffset: 94, Epoch: 3}, batches: []journal.Batch{later}, latest: later.Mark(),
+		},
+		"a snapshot of an older epoch": {
+			snapshot: journal.Snapshot{LastOffset: 94, Epoch: 2}, batches: []journal.Batch{later}, differs: true,
+		},
 	} {
 		h := newHistory()
 		h.watch(ignoringHandler{}, lastSeen)

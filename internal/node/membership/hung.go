@@ -13,7 +13,8 @@ import (
 // These errors are the reasons for which hung disks make a broker ask to be fenced.
 var (
 	errAllDisksHang = errors.New("no disk of this broker's log directories answers")
-	errHangIgnored  = errors.New("the disk of a log directory does not answer, and the controller cannot move the leaderships of a single disk")
+	errHangIgnored  = errors.New(
+		"the disk of a log directory does not answer, and the controller cannot move the leaderships of a single disk")
 )
 
 // hungDisks adds the hung and full log directories to heartbeats. Its zero value reports no

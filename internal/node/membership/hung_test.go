@@ -25,7 +25,10 @@ func TestBrokerAsksForTheFenceIfNothingElseHelpsAgainstAHungDisk(t *testing.T) {
 			hung      twoDisks
 			confirmed bool
 			want      error
-		}{{1, true, nil}, {1, true, nil}, {1, false, nil}, {1, false, errHangIgnored}, {0, false, nil}, {1, false, nil}, {2, true, errAllDisksHang}} {
+		}{
+			{1, true, nil}, {1, true, nil}, {1, false, nil}, {1, false, errHangIgnored},
+			{0, false, nil}, {1, false, nil}, {2, true, errAllDisksHang},
+		} {
 			g.hung.dirs = step.hung
 			req, resp := &kmsg.BrokerHeartbeatRequest{}, &kmsg.BrokerHeartbeatResponse{}
 			g.hung.tell(req)

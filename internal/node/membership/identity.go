@@ -54,14 +54,17 @@ func (id Identity) ApplyTo(v *config.Values) (*config.Values, error) {
 	return v.Set(set)
 }
 
-// ExplainDir adds to an error why the directory cannot be used, which process holds it if there is one, and which
-// setting to change.
+// ExplainDir adds to an error why the directory cannot be used, which process holds it if there is
+// one, and which setting to change.
 func ExplainDir(err error, setting string) error {
 	if locked, ok := errors.AsType[*vfs.LockedError](err); ok {
-		return fmt.Errorf("%w: %s is held by %s; stop it, or use another directory in %s", logdirs.ErrLocked, filepath.Dir(locked.Path), holder.OfLock(locked.PID), setting)
+		return fmt.Errorf("%w: %s is held by %s; stop it, or use another directory in %s",
+			logdirs.ErrLocked, filepath.Dir(locked.Path), holder.OfLock(locked.PID), setting)
 	}
 	if _, ok := errors.AsType[*fs.PathError](err); ok {
-		return fmt.Errorf("%w; this user must be able to create the directory and write to it; fix the permissions, or use another directory in %s", err, setting)
+		return fmt.Errorf(
+			"%w; this user must be able to create the directory and write to it; fix the permissions, or use another directory in %s",
+			err, setting)
 	}
 	return err
 }

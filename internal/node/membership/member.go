@@ -71,7 +71,14 @@ type Member struct {
 
 // New returns a Member with the identity that [Identify] has found. It asks no other node yet.
 func New(id Identity, o Options) *Member {
-	m := &Member{o: o, id: id, facts: id.facts, warned: map[Finding]bool{}, news: make(chan struct{}, 1), heartbeatSoon: make(chan struct{}, 1)}
+	m := &Member{
+		o:             o,
+		id:            id,
+		facts:         id.facts,
+		warned:        map[Finding]bool{},
+		news:          make(chan struct{}, 1),
+		heartbeatSoon: make(chan struct{}, 1),
+	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.facts.Process = ident.NewUUID()
 	m.facts.Listened = o.NoOlderCluster
@@ -84,7 +91,8 @@ func New(id Identity, o Options) *Member {
 	m.witnesses.byNode = map[int32]witness{}
 	m.history = newHistory()
 	m.who.Store(&peer.Identity{
-		ClusterID: id.ClusterID, NodeID: id.NodeID, Process: m.facts.Process, Controller: m.facts.Settings.Roles.Controller, Voters: m.facts.Settings.configuredVoters(),
+		ClusterID: id.ClusterID, NodeID: id.NodeID, Process: m.facts.Process,
+		Controller: m.facts.Settings.Roles.Controller, Voters: m.facts.Settings.configuredVoters(),
 	})
 	m.reportDisks()
 	return m
@@ -150,14 +158,16 @@ func (m *Member) reportDisks() {
 	})
 }
 
-// OpenStartupServer answers Hello on the controller listeners until CloseStartupServer. The listeners must be open.
+// OpenStartupServer answers Hello on the controller listeners until CloseStartupServer. The
+// listeners must be open.
 func (m *Member) OpenStartupServer() {
 	m.facts.Settings.BrokerAddr = m.o.Listeners.Addr(m.facts.Settings.BrokerListener)
-	m.startupServer = newStartupServer(m.o.Listeners.Controller(), m.Hello, m.recordCaller, newStartupLogins(m.o.Audit, m.o.Logger), m.diagnosis())
+	m.startupServer = newStartupServer(m.o.Listeners.Controller(), m.Hello,
+		m.recordCaller, newStartupLogins(m.o.Audit, m.o.Logger), m.diagnosis())
 }
 
-// CloseStartupServer stops the startup server, so that the controller's own server can take over the
-// listeners.
+// CloseStartupServer stops the startup server, so that the controller's own server can take over
+// the listeners.
 func (m *Member) CloseStartupServer() {
 	if m.startupServer != nil {
 		m.startupServer.stop()

@@ -12,13 +12,14 @@ import (
 	"gregor/internal/metadata"
 )
 
-// MetadataCopyFile is the name of the file in each log directory in which a broker on ZooKeeper keeps a copy of the metadata. It is a
-// snapshot in Kafka's format. Topics, assignments, configurations, ACLs, users and quotas are a few seconds old at most. Leaders, ISRs,
-// epochs and producer ids may be as old as the broker's last start.
+// MetadataCopyFile is the name of the file in each log directory in which a broker on ZooKeeper
+// keeps a copy of the metadata. It is a snapshot in Kafka's format. Topics, assignments,
+// configurations, ACLs, users and quotas are a few seconds old at most. Leaders, ISRs, epochs and
+// producer ids may be as old as the broker's last start.
 const MetadataCopyFile = "gregor-metadata.checkpoint"
 
-// ReadMetadataCopy returns the metadata in a MetadataCopyFile, or nil if there is no file at path. The image has the offset and the
-// epoch at which the copy was taken.
+// ReadMetadataCopy returns the metadata in a MetadataCopyFile, or nil if there is no file at path.
+// The image has the offset and the epoch at which the copy was taken.
 func ReadMetadataCopy(fsys vfs.FS, path, clusterID string) (*metadata.Image, error) {
 	snapshot, err := metalog.ReadSnapshotFile(fsys, path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -43,8 +44,8 @@ func ReadMetadataCopy(fsys vfs.FS, path, clusterID string) (*metadata.Image, err
 	return delta.Image(snapshot.LastOffset, snapshot.Epoch), nil
 }
 
-// WriteMetadataCopy replaces the MetadataCopyFile of a directory, atomically and durably. Only its owner may read it, because it has
-// the credentials of the users.
+// WriteMetadataCopy replaces the MetadataCopyFile of a directory, atomically and durably. Only its
+// owner may read it, because it has the credentials of the users.
 func WriteMetadataCopy(fsys vfs.FS, dir string, image *metadata.Image, nowMs int64) error {
 	return metalog.WriteSnapshotFile(fsys, filepath.Join(dir, MetadataCopyFile), journal.Snapshot{
 		LastOffset: image.Offset(), Epoch: image.Epoch(), TimestampMs: nowMs,

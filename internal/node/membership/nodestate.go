@@ -17,20 +17,20 @@ import (
 // NodeStateFile is the name of the file beside meta.properties that stores the [NodeState].
 const NodeStateFile = "gregor-node.json"
 
-// nodeStateVersion is the version of the file format. Raise it only if older releases must ignore the
-// file; they skip unknown fields.
+// nodeStateVersion is the version of the file format. Raise it only if older releases must ignore
+// the file; they skip unknown fields.
 const nodeStateVersion = 1
 
 // maxNodeStateBytes limits the size of the file. A valid file is far smaller.
 const maxNodeStateBytes = 1 << 20
 
-// ErrDamagedNodeState is wrapped if a NodeStateFile cannot be parsed. A node ignores such a file, and
-// starts anyway.
+// ErrDamagedNodeState is wrapped if a NodeStateFile cannot be parsed. A node ignores such a file,
+// and starts anyway.
 var ErrDamagedNodeState = errors.New("damaged file")
 
-// NodeState is what a node records about itself and its cluster for its next start. All directories of
-// a node store the same state, except for DirectoryID. So the remaining directories reveal that a
-// directory is missing, or was replaced by an older copy.
+// NodeState is what a node records about itself and its cluster for its next start. All directories
+// of a node store the same state, except for DirectoryID. So the remaining directories reveal that
+// a directory is missing, or was replaced by an older copy.
 //
 // Apache Kafka and older releases of gregor do not update the file. The state is therefore a lower
 // bound: the node has seen at least this much.
@@ -139,8 +139,9 @@ func WriteNodeState(fsys vfs.FS, dir string, m *NodeState) error {
 	return jsonfile.Write(fsys, filepath.Join(dir, NodeStateFile), stored)
 }
 
-// clearProcessID overwrites the process id in a NodeStateFile with zero, to record that the directory
-// was used after the file was written. It changes a few bytes in place, so it works on a full disk.
+// clearProcessID overwrites the process id in a NodeStateFile with zero, to record that the
+// directory was used after the file was written. It changes a few bytes in place, so it works on a
+// full disk.
 func clearProcessID(fsys vfs.FS, dir string) error {
 	const key = `"processId": `
 	path := filepath.Join(dir, NodeStateFile)

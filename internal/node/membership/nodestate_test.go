@@ -36,8 +36,10 @@ func TestNodeStateIsReadAsItWasWritten(t *testing.T) {
 		t.Fatalf("got %+v, %v from a directory without the file, want nothing", m, err)
 	}
 	want := &NodeState{
-		Version: 1, Sequence: 4, ClusterID: "ours", NodeID: 2, DirectoryID: ID{1}, Directories: []KnownDirectory{{ID{1}, "/a", true, KnownRegistration{7, ID{3}}}},
-		Voter: true, Voters: []KnownVoter{{2, "b:9093"}}, Seen: journal.Mark{Offset: 9, Epoch: 1, TimestampMs: 5}, Registration: KnownRegistration{7, ID{3}},
+		Version: 1, Sequence: 4, ClusterID: "ours", NodeID: 2, DirectoryID: ID{1},
+		Directories: []KnownDirectory{{ID{1}, "/a", true, KnownRegistration{7, ID{3}}}},
+		Voter:       true, Voters: []KnownVoter{{2, "b:9093"}},
+		Seen: journal.Mark{Offset: 9, Epoch: 1, TimestampMs: 5}, Registration: KnownRegistration{7, ID{3}},
 	}
 	kit.Must(t, WriteNodeState(disk, "/a", want))
 	if got, err := ReadNodeState(disk, "/a"); err != nil || !reflect.DeepEqual(got, want) {
@@ -47,7 +49,9 @@ func TestNodeStateIsReadAsItWasWritten(t *testing.T) {
 
 func TestInvalidNodeStateIsReportedAsDamaged(t *testing.T) {
 	tooLarge := strings.Repeat("?", maxNodeStateBytes+1)
-	for _, text := range []string{"", tooLarge, "{", "{}", `{"version":2,"clusterId":"c"}`, `{"version":1}`, `{"version":1,"clusterId":"c","directoryId":"?"}`} {
+	for _, text := range []string{
+		"", tooLarge, "{", "{}", `{"version":2,"clusterId":"c"}`, `{"version":1}`, `{"version":1,"clusterId":"c","directoryId":"?"}`,
+	} {
 		disk := vfstest.NewMem(time.Now)
 		kit.Must(t, disk.MkdirAll("/a"))
 		kit.Must(t, vfs.WriteFile(disk, "/a/"+NodeStateFile, []byte(text), vfs.Unsynced))

@@ -70,8 +70,8 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 	return g
 }
 
-// HeartbeatNow sends the next heartbeat of this broker without waiting for the interval. Does nothing if this node is
-// not a broker.
+// HeartbeatNow sends the next heartbeat of this broker without waiting for the interval. Does
+// nothing if this node is not a broker.
 func (m *Member) HeartbeatNow() { wake.Up(m.heartbeatSoon) }
 
 func (m *Member) registrationRequest(dirs *logdirs.Dirs, announced []string) *kmsg.BrokerRegistrationRequest {

@@ -20,8 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Registration keeps this broker in the cluster: it registers the broker and sends a heartbeat every
-// broker.heartbeat.interval.ms. Both use Kafka's own requests to the controller (KIP-631).
+// Registration keeps this broker in the cluster: it registers the broker and sends a heartbeat
+// every broker.heartbeat.interval.ms. Both use Kafka's own requests to the controller (KIP-631).
 type Registration struct {
 	to      forward.Controller
 	id      int32
@@ -71,8 +71,9 @@ const (
 	registerRetry = 100 * time.Millisecond // pause after a transient registration error
 	fencedRetry   = 10 * time.Millisecond  // pause between heartbeats while the broker waits to be unfenced
 	shutdownRetry = 20 * time.Millisecond  // pause between heartbeats during a controlled shutdown
-	// lostAfter is how long a controlled shutdown waits for a controller that does not answer. Without a controller
-	// nobody can move the leaderships, and stopping a whole cluster should not take long.
+	// lostAfter is how long a controlled shutdown waits for a controller that does not answer.
+	// Without a controller nobody can move the leaderships, and stopping a whole cluster should not
+	// take long.
 	lostAfter = time.Second
 )
 
@@ -110,16 +111,18 @@ func (g *Registration) Register(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return fmt.Errorf("timed out while registering with the controller: %w", ctx.Err())
 		case errors.Is(err, kerr.InconsistentClusterID):
-			return fmt.Errorf("%w: the controllers do not belong to cluster %s, to which this node's directories belong; correct controller.quorum.voters or "+
-				"controller.quorum.bootstrap.servers, or use other directories in log.dirs", ErrIdentity, req.ClusterID)
+			return fmt.Errorf(
+				"%w: the controllers do not belong to cluster %s, to which this node's directories belong; correct controller.quorum.voters or "+
+					"controller.quorum.bootstrap.servers, or use other directories in log.dirs", ErrIdentity, req.ClusterID)
 		case errors.Is(err, kerr.DuplicateBrokerRegistration):
-			// The controller heard from a broker with this id within broker.session.timeout.ms: another process, or
-			// the previous process of this broker with another disk.
+			// The controller heard from a broker with this id within broker.session.timeout.ms:
+			// another process, or the previous process of this broker with another disk.
 			if err := g.inUse(ctx); err != nil {
 				return err
 			}
 			if waited := time.Since(began); waited > timeout {
-				return fmt.Errorf("%w: the controller has received heartbeats of another process with node.id=%d for %v; stop that process, or give this one its own node.id",
+				return fmt.Errorf(
+					"%w: the controller has received heartbeats of another process with node.id=%d for %v; stop that process, or give this one its own node.id",
 					ErrNodeInUse, g.id, waited.Round(time.Second))
 			}
 		case errors.Is(err, kerr.ClusterAuthorizationFailed):
@@ -169,14 +172,17 @@ func (g *Registration) Update(ctx context.Context) error {
 	return nil
 }
 
-// CaughtUp waits until this broker has read its own registration from the metadata log, and so all earlier changes.
+// CaughtUp waits until this broker has read its own registration from the metadata log, and so all
+// earlier changes.
 func (g *Registration) CaughtUp(ctx context.Context) error {
 	g.waits.begin(forMetadata, "this broker has not read its own registration from the metadata log yet")
 	defer g.waits.end()
 	// A broker epoch is the offset of the registration in the metadata log.
 	for g.image().Offset() < g.epoch.Load() {
 		if !clock.Sleep(ctx, time.Millisecond) {
-			return fmt.Errorf("timed out while broker %d caught up with the metadata log: it is registered at offset %d and has read up to %d: %w", g.id, g.epoch.Load(), g.image().Offset(), ctx.Err())
+			return fmt.Errorf(
+				"timed out while broker %d caught up with the metadata log: it is registered at offset %d and has read up to %d: %w",
+				g.id, g.epoch.Load(), g.image().Offset(), ctx.Err())
 		}
 	}
 	return nil
@@ -268,15 +274,17 @@ func (g *Registration) warnOfOlderController(refusal error) {
 		return
 	}
 	g.warnedOfOlder = time.Now()
-	g.log.Warn("the controller does not know this broker, but the committed metadata does; the controller may have older metadata, so the broker does not register with it",
-		"epoch", g.epoch.Load(), "error", refusal.Error(), "action", "put the newest data of the controllers back; if it is lost for good, run "+recoverCommand+" on one voter")
+	g.log.Warn(
+		"the controller does not know this broker, but the committed metadata does; the controller may have older metadata, so the broker does not register with it",
+		"epoch", g.epoch.Load(), "error", refusal.Error(),
+		"action", "put the newest data of the controllers back; if it is lost for good, run "+recoverCommand+" on one voter")
 }
 
 // errNoZooKeeper is the reason for which a broker that has lost ZooKeeper asks to be fenced.
 var errNoZooKeeper = errors.New("this broker has no connection to ZooKeeper")
 
-// isUnknown reports whether the controller does not know this broker's epoch: the broker was unregistered, or another
-// process has registered with its id.
+// isUnknown reports whether the controller does not know this broker's epoch: the broker was
+// unregistered, or another process has registered with its id.
 func isUnknown(err error) bool {
 	return errors.Is(err, kerr.StaleBrokerEpoch) || errors.Is(err, kerr.BrokerIDNotRegistered)
 }
@@ -312,8 +320,8 @@ func (g *Registration) Start(ctx context.Context, report func(context.Context) e
 	return nil
 }
 
-// heartbeats sends heartbeats in the background until Close. If the controller does not know this broker, it
-// registers again.
+// heartbeats sends heartbeats in the background until Close. If the controller does not know this
+// broker, it registers again.
 func (g *Registration) heartbeats() {
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
@@ -346,7 +354,8 @@ func (g *Registration) heartbeats() {
 				}
 			case errors.Is(err, context.DeadlineExceeded): // The request to be fenced has timed out, and is repeated.
 			default:
-				g.log.Warn("heartbeat to the controller failed; this broker is fenced if this lasts longer than broker.session.timeout.ms", "error", err.Error())
+				g.log.Warn("heartbeat to the controller failed; this broker is fenced if this lasts longer than broker.session.timeout.ms",
+					"error", err.Error())
 			}
 			// The broker is fenced without having asked for it, because its process was paused or
 			// it has registered again. Ask to be unfenced at once.
@@ -377,8 +386,9 @@ func (g *Registration) waitForNext(ctx context.Context) bool {
 	return ctx.Err() == nil
 }
 
-// Publish implements metadata.Publisher. A broker that shuts down waits until each other broker has reported, by a
-// heartbeat, that it knows the new leaders. So this broker sends that heartbeat at once.
+// Publish implements metadata.Publisher. A broker that shuts down waits until each other broker has
+// reported, by a heartbeat, that it knows the new leaders. So this broker sends that heartbeat at
+// once.
 func (g *Registration) Publish(delta *metadata.Delta, image *metadata.Image) {
 	for id, change := range delta.Brokers() {
 		if id == g.id || change.New == nil || !change.New.ShuttingDown || change.Old != nil && change.Old.ShuttingDown {
@@ -390,8 +400,8 @@ func (g *Registration) Publish(delta *metadata.Delta, image *metadata.Image) {
 	}
 }
 
-// Close stops the heartbeats and asks the controller to move this broker's leaderships to other brokers. It stops
-// waiting when ctx ends or no controller answers.
+// Close stops the heartbeats and asks the controller to move this broker's leaderships to other
+// brokers. It stops waiting when ctx ends or no controller answers.
 func (g *Registration) Close(ctx context.Context) (handedOver bool) {
 	if g.cancel == nil {
 		return false
@@ -407,12 +417,15 @@ func (g *Registration) Close(ctx context.Context) (handedOver bool) {
 		cancel()
 		if err != nil || resp.ShouldShutdown {
 			if err != nil {
-				g.log.Warn("stopping without a controlled shutdown: the controller does not answer; partitions led by this broker are unavailable until it has been fenced", "error", err.Error())
+				g.log.Warn(
+					"stopping without a controlled shutdown: the controller does not answer; partitions led by this broker are unavailable until it has been fenced",
+					"error", err.Error())
 			}
 			return err == nil
 		}
 		if !clock.Sleep(ctx, shutdownRetry) {
-			g.log.Warn("stopping before all leaderships were moved; those partitions are unavailable until the controller has elected other leaders")
+			g.log.Warn(
+				"stopping before all leaderships were moved; those partitions are unavailable until the controller has elected other leaders")
 			return false
 		}
 	}

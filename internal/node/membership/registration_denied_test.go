@@ -26,7 +26,8 @@ func (c denyingController) Do(_ context.Context, _ controller.Caller, _ kmsg.Req
 	done(resp)
 }
 
-// A denied broker tries again until initial.broker.registration.timeout.ms, and then says which setting to change.
+// A denied broker tries again until initial.broker.registration.timeout.ms, and then says which
+// setting to change.
 func TestDeniedRegistrationIsRepeated(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		register := func(denied time.Duration) error {

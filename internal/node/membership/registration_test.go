@@ -40,15 +40,18 @@ func (c *forgetfulController) Do(_ context.Context, _ controller.Caller, req kms
 func registrationWith(t *testing.T, to *forgetfulController, image func() *metadata.Image, out *kit.Buffer) *Registration {
 	none := func() [][16]byte { return nil }
 	g := &Registration{
-		to: to, id: 1, live: config.NewLive(values(t, nil)), log: slog.New(slog.NewTextHandler(out, nil)), image: image, dirs: none, cordoned: none,
+		to: to, id: 1, live: config.NewLive(values(t, nil)),
+		log: slog.New(slog.NewTextHandler(out, nil)), image: image, dirs: none, cordoned: none,
 		request: kmsg.NewPtrBrokerRegistrationRequest, onAttempt: func(ID) {}, onEpoch: func(KnownRegistration) {},
-		inUse: func(context.Context) error { return nil }, fail: func(err error) { t.Error(err) }, lostZooKeeper: func() bool { return false },
+		inUse: func(context.Context) error { return nil },
+		fail:  func(err error) { t.Error(err) }, lostZooKeeper: func() bool { return false },
 	}
 	g.obstacle = func() string { return "" }
 	return g
 }
 
-// The controller accepts the heartbeats of a broker that has the epoch of another process, so the broker must notice by itself.
+// The controller accepts the heartbeats of a broker that has the epoch of another process, so the
+// broker must notice by itself.
 func TestBrokerWithTheEpochOfAnotherProcessRegistersAgain(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		other := &metadata.RegisterBrokerRecord{BrokerID: 1, BrokerEpoch: forgetfulEpoch, IncarnationID: metadata.UUID{7}}
@@ -73,8 +76,8 @@ func TestBrokerWithTheEpochOfAnotherProcessRegistersAgain(t *testing.T) {
 	})
 }
 
-// A broker registers again only when the metadata that it follows has dropped its registration. A controller that merely does not know
-// it may be an old copy.
+// A broker registers again only when the metadata that it follows has dropped its registration. A
+// controller that merely does not know it may be an old copy.
 func TestBrokerDoesNotRegisterWithAnOlderController(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		var image atomic.Pointer[metadata.Image]

@@ -18,9 +18,10 @@ import (
 
 // CheckAdvertised connects to the advertised addresses of this broker, as a client would.
 //
-// If nobody answers, or a server that does not know the request, it only warns: with NAT or containers the address
-// may work only from outside. If another broker answers, the configuration is certainly wrong, because clients would
-// send it the requests for this broker. Then the node stops.
+// If nobody answers, or a server that does not know the request, it only warns: with NAT or
+// containers the address may work only from outside. If another broker answers, the configuration
+// is certainly wrong, because clients would send it the requests for this broker. Then the node
+// stops.
 func (m *Member) CheckAdvertised() {
 	ctx := m.ctx
 	for _, l := range m.o.Listeners.Advertised() {
@@ -71,7 +72,9 @@ func (m *Member) noteAnswer(l config.Listener, err error) bool {
 	case failsRevocation(err):
 		revoked = fmt.Errorf("the certificate of this broker does not pass its own check: %w", neterr.Root(err))
 	case errors.As(err, &op) && op.Op == "dial":
-		unreachable = fmt.Errorf("this broker cannot connect to itself there, which is expected only if the address works from other machines alone: %w", neterr.Root(err))
+		unreachable = fmt.Errorf(
+			"this broker cannot connect to itself there, which is expected only if the address works from other machines alone: %w",
+			neterr.Root(err))
 	}
 	subject := "advertised address " + l.String()
 	m.o.Problems.Track(health.RevocationCheckFailing, subject, revoked)
@@ -92,18 +95,25 @@ func (m *Member) judgeAnswer(l config.Listener, who peer.Identity, err error) {
 	self := m.Hello()
 	switch {
 	case failsRevocation(err):
-		m.o.Logger.Warn("the certificate of this broker does not pass its own check for revocation; nodes and tools with these settings refuse it",
+		m.o.Logger.Warn(
+			"the certificate of this broker does not pass its own check for revocation; nodes and tools with these settings refuse it",
 			"address", l.String(), "error", neterr.Root(err).Error())
 	case err != nil:
-		m.o.Logger.Warn("cannot connect to this broker at its advertised address; correct the setting, unless only other machines can use the address",
+		m.o.Logger.Warn(
+			"cannot connect to this broker at its advertised address; correct the setting, unless only other machines can use the address",
 			"setting", setting, "address", l.String(), "error", neterr.Root(err).Error())
 	case who.Process == self.Process:
 	case who.ClusterID != self.ClusterID:
-		m.o.Fail(fmt.Errorf("%w: %s sends the clients of this node to %s, where node %d of another cluster (%s) answers; correct the host or the port", ErrIdentity, setting, l, who.NodeID, who.ClusterID))
+		m.o.Fail(fmt.Errorf(
+			"%w: %s sends the clients of this node to %s, where node %d of another cluster (%s) answers; correct the host or the port",
+			ErrIdentity, setting, l, who.NodeID, who.ClusterID))
 	case who.NodeID == self.NodeID:
-		m.o.Fail(fmt.Errorf("%w: node.id=%d belongs to another process, which answers at %s, the address that %s gives to clients; stop that process, or give this one a node.id and listeners of its own",
+		m.o.Fail(fmt.Errorf(
+			"%w: node.id=%d belongs to another process, which answers at %s, the address that %s gives to clients; stop that process, or give this one a node.id and listeners of its own",
 			ErrNodeInUse, self.NodeID, l, setting))
 	default:
-		m.o.Fail(fmt.Errorf("%w: %s sends the clients of this node to %s, where node %d of this cluster answers; correct the host or the port", ErrIdentity, setting, l, who.NodeID))
+		m.o.Fail(fmt.Errorf(
+			"%w: %s sends the clients of this node to %s, where node %d of this cluster answers; correct the host or the port",
+			ErrIdentity, setting, l, who.NodeID))
 	}
 }

@@ -122,10 +122,12 @@ func (g *Registration) whyFence() error {
 
 func (g *Registration) warnOfFencing(cause error) {
 	if errors.Is(cause, errNoZooKeeper) {
-		g.log.Warn("this broker is fenced, because it lost its connection to ZooKeeper while the controller has one, or may not read the metadata there; it leads no partition until that is over")
+		g.log.Warn(
+			"this broker is fenced, because it lost its connection to ZooKeeper while the controller has one, or may not read the metadata there; it leads no partition until that is over")
 		return
 	}
-	g.log.Warn("this broker is fenced, because its metadata stands still; it leads no partition until the cause has passed", "cause", cause.Error())
+	g.log.Warn("this broker is fenced, because its metadata stands still; it leads no partition until the cause has passed",
+		"cause", cause.Error())
 }
 
 // watchFencing asks the other brokers in turn whether this broker is fenced, while its heartbeats
@@ -143,7 +145,8 @@ func (g *Registration) watchFencing(ctx context.Context) {
 		fenced, known := g.askOtherBroker(asking, turn)
 		cancel()
 		if known && g.setFenced(fenced, since) && fenced {
-			g.log.Warn("another broker reports that this broker is fenced; it sends its clients to the other brokers until a controller accepts its heartbeats again")
+			g.log.Warn(
+				"another broker reports that this broker is fenced; it sends its clients to the other brokers until a controller accepts its heartbeats again")
 		}
 	}
 }

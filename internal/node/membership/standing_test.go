@@ -22,7 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// standingScene is broker 1, which leads a partition alone, with its controller and with broker 2, which takes it for fenced.
+// standingScene is broker 1, which leads a partition alone, with its controller and with broker 2,
+// which takes it for fenced.
 type standingScene struct {
 	*Registration
 	stalled     atomic.Pointer[Stall]

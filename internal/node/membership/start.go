@@ -89,7 +89,8 @@ func (m *Member) warn(f Finding) {
 	m.o.Logger.Warn(f.Cause, "action", f.Action)
 }
 
-// JoinQuorum finds out which cluster this node belongs to, and may wait for other nodes. It writes nothing.
+// JoinQuorum finds out which cluster this node belongs to, and may wait for other nodes. It writes
+// nothing.
 func (m *Member) JoinQuorum(ctx context.Context) error {
 	began, surveyed := time.Now(), time.Now()
 	listened := time.AfterFunc(listenForCallers, func() { wake.Up(m.news) })
@@ -163,7 +164,8 @@ func (m *Member) formatMetadataDir(dir string) (*logfile.MetaProperties, error) 
 		at := m.o.Listeners.AdvertisedController()[0]
 		self := format.InitialVoter{ID: m.id.NodeID, Host: at.Host, Port: uint16(at.Port), DirectoryID: ident.NewUUID()}
 		err = format.Directory(m.o.Disk, m.o.Live.Load(), dir, m.id.ClusterID, m.id.NodeID, []format.InitialVoter{self}, nil)
-		m.o.Logger.Info("started a new cluster, because controller.quorum.bootstrap.servers names only this node", "cluster_id", m.id.ClusterID)
+		m.o.Logger.Info("started a new cluster, because controller.quorum.bootstrap.servers names only this node",
+			"cluster_id", m.id.ClusterID)
 	} else {
 		err = logfile.FormatAs(m.o.Disk, dir, m.id.ClusterID, m.id.NodeID, m.plan.DirectoryIDs[newSituation(m.facts).own.Path])
 	}
@@ -188,7 +190,8 @@ func (m *Member) formatUnusedDirs() {
 			continue
 		}
 		if err := logfile.Format(m.o.Disk, d.Path, m.id.ClusterID, m.id.NodeID); err != nil {
-			m.o.Logger.Warn("cannot format a directory of log.dirs; this controller does not need it, but Apache Kafka would", "dir", d.Path, "error", err.Error())
+			m.o.Logger.Warn("cannot format a directory of log.dirs; this controller does not need it, but Apache Kafka would",
+				"dir", d.Path, "error", err.Error())
 		}
 	}
 }

@@ -29,8 +29,8 @@ const (
 	startupAPIVersion  = 4                // the highest version of ApiVersions
 )
 
-// startupServer serves a node's listeners until the real server runs. On the controller listeners it
-// answers Hello and logins, and closes the connection at any other request, so that the client
+// startupServer serves a node's listeners until the real server runs. On the controller listeners
+// it answers Hello and logins, and closes the connection at any other request, so that the client
 // reconnects and later reaches the controller's own server. It also tells gregor doctor what the
 // node is waiting for.
 type startupServer struct {
@@ -58,7 +58,9 @@ type startupConn struct {
 	forLater bool
 }
 
-func newStartupServer(ports []*listeners.Bound, who func() peer.Identity, called func(string, Caller), logins *startupLogins, d diagnosis) *startupServer {
+func newStartupServer(
+	ports []*listeners.Bound, who func() peer.Identity, called func(string, Caller), logins *startupLogins, d diagnosis,
+) *startupServer {
 	s := &startupServer{who: who, called: called, logins: logins, diagnosis: d, shapes: sync.OnceValue(wire.NewShapes)}
 	for _, b := range ports {
 		s.listeners = append(s.listeners, wire.DeadlineListener{Listener: b.Socket})

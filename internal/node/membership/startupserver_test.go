@@ -22,19 +22,23 @@ func listenAtStartup(t *testing.T, who func() peer.Identity) (*startupServer, in
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := newStartupServer([]*listeners.Bound{{Socket: l}}, who, func(string, Caller) {}, newStartupLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
+	g := newStartupServer([]*listeners.Bound{{Socket: l}}, who, func(string, Caller) {},
+		newStartupLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
 	t.Cleanup(func() { g.stop(); l.Close() })
 	return g, l.Addr().(*net.TCPAddr).Port
 }
 
-// The startup server leaves the listener open: a client that it refused is served by the next server.
+// The startup server leaves the listener open: a client that it refused is served by the next
+// server.
 func TestStartupServerLeavesTheListenerOpen(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	g := newStartupServer([]*listeners.Bound{{Socket: l}}, func() peer.Identity { return peer.Identity{} }, nil, newStartupLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
+	g := newStartupServer([]*listeners.Bound{{Socket: l}}, func() peer.Identity {
+		return peer.Identity{}
+	}, nil, newStartupLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
 	idle, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
@@ -109,12 +113,15 @@ func TestStartupServerRecordsCallers(t *testing.T) {
 	}{
 		{"adminclient-1", &kmsg.ApiVersionsRequest{}, Caller{}},
 		{"node-2", &peer.HelloRequest{From: peer.Identity{NodeID: 2}}, Caller{NodeID: 2, New: true}},
-		{"node-2", &peer.HelloRequest{From: peer.Identity{NodeID: 2, ClusterID: "c", HasPast: true}}, Caller{NodeID: 2, ClusterID: "c", HasPast: true}},
+		{"node-2", &peer.HelloRequest{From: peer.Identity{NodeID: 2, ClusterID: "c", HasPast: true}},
+			Caller{NodeID: 2, ClusterID: "c", HasPast: true}},
 		{"raft-client-4", &kmsg.ApiVersionsRequest{}, Caller{NodeID: 4}},
 		{"raft-client-3", &raft.MessageRequest{ClusterID: "c"}, Caller{NodeID: 3, ClusterID: "c", Voter: true}},
 	} {
 		var got Caller
-		g := newStartupServer(nil, func() peer.Identity { return peer.Identity{} }, func(_ string, c Caller) { got = c }, newStartupLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
+		g := newStartupServer(nil, func() peer.Identity {
+			return peer.Identity{}
+		}, func(_ string, c Caller) { got = c }, newStartupLogins(nil, slog.New(slog.DiscardHandler)), diagnosis{})
 		frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID(c.clientID)).AppendRequest(nil, c.req, 1)
 		g.answer(frame[4:], new(unauthenticatedConn))
 		if got != c.want {

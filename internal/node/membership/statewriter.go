@@ -31,9 +31,9 @@ const (
 	maxUnanswered = 32
 )
 
-// stateWriter writes the [NodeState] of a running node to its directories. Changes of the metadata never
-// wait for it. If a write fails, the node continues: an older state is still a valid lower bound,
-// and a node must be able to start on a full disk.
+// stateWriter writes the [NodeState] of a running node to its directories. Changes of the metadata
+// never wait for it. If a write fails, the node continues: an older state is still a valid lower
+// bound, and a node must be able to start on a full disk.
 type stateWriter struct {
 	m *Member
 
@@ -269,7 +269,8 @@ func (w *stateWriter) report(dir string, err error) {
 		return
 	}
 	if !w.failing[dir] {
-		w.m.o.Logger.Warn("cannot store what this node has seen of its cluster, so a later start may not notice older metadata", "dir", dir, "error", err.Error())
+		w.m.o.Logger.Warn("cannot store what this node has seen of its cluster, so a later start may not notice older metadata",
+			"dir", dir, "error", err.Error())
 	}
 	w.failing[dir] = true
 }

@@ -24,7 +24,8 @@ func surveyOf(t *testing.T, disk vfs.FS) Disks {
 	return SurveyDisks(disk, values(t, map[string]string{"log.dirs": "/a"}))
 }
 
-// startStateWriter returns the state writer of a broker that has opened /a. Each has the same process id, as in a container.
+// startStateWriter returns the state writer of a broker that has opened /a. Each has the same
+// process id, as in a container.
 func startStateWriter(t *testing.T, disk vfs.FS) *stateWriter {
 	t.Helper()
 	m := &Member{
@@ -76,7 +77,8 @@ func TestRegistrationOnAFullDiskMakesNoOlderCopy(t *testing.T) {
 	}
 }
 
-// A slow controller may commit a registration after the broker has been restarted, and has stored its next incarnation.
+// A slow controller may commit a registration after the broker has been restarted, and has stored
+// its next incarnation.
 func TestLateRegistrationMakesNoOlderCopy(t *testing.T) {
 	disk := killedBroker(t)
 	for _, incarnation := range []ID{{95}, {96}, {97}} {

@@ -26,7 +26,8 @@ func TestSurveyFindsPartitionsAndCreatesNothing(t *testing.T) {
 	}
 	disks := SurveyDisks(disk, values(t, map[string]string{"log.dirs": "/used,/shared,/dead", "metadata.log.dir": "/new"}))
 	used, shared, dead, absent := disks[0], disks[1], disks[2], disks[3]
-	if !slices.Equal(used.Topics, []string{"orders"}) || !used.CleanStop || used.CleanStopEpoch != 7 || used.LockedBy != 42 || used.StateErr == nil || used.ForMetadata {
+	if !slices.Equal(used.Topics, []string{"orders"}) || !used.CleanStop || used.CleanStopEpoch != 7 ||
+		used.LockedBy != 42 || used.StateErr == nil || used.ForMetadata {
 		t.Errorf("got %+v, want topic orders, a clean stop at 7, process 42 and a damaged node state", used)
 	}
 	if !shared.isEmpty() || dead.Err == nil || !absent.isEmpty() || !absent.ForMetadata || absent.ForLogs {

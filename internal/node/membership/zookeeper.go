@@ -51,12 +51,17 @@ func (m *Member) JoinZooKeeper(ctx context.Context, o zk.Options) (*zk.Client, e
 	return zoo, nil
 }
 
-// RegisterInZooKeeper creates the znode of this broker in /brokers/ids. It fails if another process has the same id.
-// directory is the id of a log directory that this process has locked.
+// RegisterInZooKeeper creates the znode of this broker in /brokers/ids. It fails if another process
+// has the same id. directory is the id of a log directory that this process has locked.
 func (m *Member) RegisterInZooKeeper(ctx context.Context, zoo *zk.Client, directory string) error {
 	info := zk.BrokerInfo{ID: m.id.NodeID, Rack: m.o.Live.Load().String("broker.rack"), Directory: directory, Dial: m.o.Dial}
 	for _, a := range m.o.Listeners.Advertised() {
-		info.Endpoints = append(info.Endpoints, metadata.Endpoint{Name: a.Name, Host: a.Host, Port: uint16(a.Port), SecurityProtocol: listeners.SecurityProtocol(a)})
+		info.Endpoints = append(info.Endpoints, metadata.Endpoint{
+			Name:             a.Name,
+			Host:             a.Host,
+			Port:             uint16(a.Port),
+			SecurityProtocol: listeners.SecurityProtocol(a),
+		})
 	}
 	m.waits.begin(forZooKeeper, "waiting until ZooKeeper answers, and has ended the session of an earlier process with this broker.id")
 	defer m.waits.end()

@@ -23,8 +23,8 @@ func consoleAddressKey(v *config.Values) string {
 	return listenerKey
 }
 
-// newConsole makes the console a client of one of this broker's listeners. It refuses settings that would let strangers in, or send
-// passwords over the network in the clear.
+// newConsole makes the console a client of one of this broker's listeners. It refuses settings that
+// would let strangers in, or send passwords over the network in the clear.
 func (h *Listener) newConsole(v *config.Values) (web.Console, error) {
 	address, err := url.Parse(v.String(consoleAddressKey(v)))
 	if err != nil {
@@ -34,7 +34,13 @@ func (h *Listener) newConsole(v *config.Values) (web.Console, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := console.Options{Addr: h.o.Listeners.Addr(l.Name), HTTPS: address.Scheme == "https", Audit: h.o.Audit, Logger: h.o.Logger, Node: pages.Node{ID: h.parts.NodeID}}
+	o := console.Options{
+		Addr:   h.o.Listeners.Addr(l.Name),
+		HTTPS:  address.Scheme == "https",
+		Audit:  h.o.Audit,
+		Logger: h.o.Logger,
+		Node:   pages.Node{ID: h.parts.NodeID},
+	}
 	if o.Mechanisms, err = consoleMechanisms(v, address, l); err != nil {
 		return nil, err
 	}
@@ -61,7 +67,8 @@ func isInsecure(v *config.Values) bool { return v.String("web.console") == "inse
 // the console. The port itself may accept any host name, because metrics scrapers use arbitrary
 // names.
 func (h *Listener) openToEverybody(v *config.Values, address *url.URL) func(*http.Request) bool {
-	h.o.Problems.Set(health.DoubtfulSetting, "web.console", "it is insecure, so everybody who reaches "+address.String()+" can use the console without a login")
+	h.o.Problems.Set(health.DoubtfulSetting, "web.console",
+		"it is insecure, so everybody who reaches "+address.String()+" can use the console without a login")
 	h.o.Logger.Warn("the console has no login: everybody who reaches it can read, change and delete what User:ANONYMOUS can; "+
 		"publish its port only on loopback, or set web.console=login", "url", address.String())
 	hosts := append(slices.Clone(v.List("web.allowed.hosts")), address.Hostname())
@@ -82,18 +89,24 @@ func consoleMechanisms(v *config.Values, address *url.URL, l config.Listener) ([
 		return nil, fmt.Errorf("web.console=open lets in everybody who reaches %s=%s; listen on localhost, or set web.console=login; "+
 			"if only you can reach that port, as in a container on your machine, set web.console=insecure", key, address)
 	case mode != "login" && listeners.UsesSASL(l):
-		return nil, fmt.Errorf("web.console=%s has no password for listener %s; set web.console=login, or choose another web.console.listener.name", mode, l.Name)
+		return nil, fmt.Errorf(
+			"web.console=%s has no password for listener %s; set web.console=login, or choose another web.console.listener.name",
+			mode, l.Name)
 	case mode != "login":
 		return nil, nil
 	case !listeners.UsesSASL(l):
-		return nil, fmt.Errorf("web.console=login cannot check passwords at listener %s, which has no SASL; set web.console.listener.name to one that has; "+
-			"for a console without login, set web.console=open on localhost, or web.console=insecure", l.Name)
+		return nil, fmt.Errorf(
+			"web.console=login cannot check passwords at listener %s, which has no SASL; set web.console.listener.name to one that has; "+
+				"for a console without login, set web.console=open on localhost, or web.console=insecure", l.Name)
 	case !local && address.Scheme != "https":
-		return nil, fmt.Errorf("web.console=login would receive passwords unencrypted at %s=%s; use https, or listen on localhost", key, address)
+		return nil, fmt.Errorf("web.console=login would receive passwords unencrypted at %s=%s; use https, or listen on localhost",
+			key, address)
 	}
 	mechanisms := console.PasswordMechanisms(listeners.LoginAt(v, l).Mechanisms())
 	if len(mechanisms) == 0 {
-		return nil, fmt.Errorf("web.console=login needs passwords at listener %s; add SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN to sasl.enabled.mechanisms", l.Name)
+		return nil, fmt.Errorf(
+			"web.console=login needs passwords at listener %s; add SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN to sasl.enabled.mechanisms",
+			l.Name)
 	}
 	return mechanisms, nil
 }

@@ -35,9 +35,12 @@ func (h *Listener) consoleListener(v *config.Values) (config.Listener, error) {
 // returns the first client listener, or the inter-broker listener if there is no other.
 func (h *Listener) advertisedListener(name string) (config.Listener, error) {
 	var names []string
-	all := slices.DeleteFunc(slices.Clone(h.o.Listeners.Configured.Broker), func(l config.Listener) bool { return h.o.Listeners.Addr(l.Name) == "" })
+	all := slices.DeleteFunc(slices.Clone(h.o.Listeners.Configured.Broker), func(l config.Listener) bool {
+		return h.o.Listeners.Addr(l.Name) == ""
+	})
 	for _, l := range all {
-		if strings.EqualFold(l.Name, name) || name == "" && l.Name != h.o.Listeners.Configured.InterBroker && l.Name != h.o.Listeners.Configured.ControlPlane {
+		if strings.EqualFold(l.Name, name) ||
+			name == "" && l.Name != h.o.Listeners.Configured.InterBroker && l.Name != h.o.Listeners.Configured.ControlPlane {
 			return l, nil
 		}
 		names = append(names, l.Name)
@@ -45,7 +48,8 @@ func (h *Listener) advertisedListener(name string) (config.Listener, error) {
 	if name == "" && h.o.Listeners.Configured.InterBroker != "" {
 		return h.advertisedListener(h.o.Listeners.Configured.InterBroker)
 	}
-	return config.Listener{}, fmt.Errorf("web.console.listener.name=%s is not an advertised listener of this broker; use %s", name, strings.Join(names, " or "))
+	return config.Listener{}, fmt.Errorf("web.console.listener.name=%s is not an advertised listener of this broker; use %s",
+		name, strings.Join(names, " or "))
 }
 
 // consoleDialer returns the dialer with which the console connects to listener l of the brokers.
@@ -59,7 +63,8 @@ func (h *Listener) consoleDialer(v *config.Values, l config.Listener) (peer.Dial
 	}
 	settings := listeners.TLSSettings(h.o.Live.Load, l)
 	if auth, _ := settings("ssl.client.auth"); strings.EqualFold(auth, "required") {
-		return nil, errors.New("it requires a certificate (ssl.client.auth), and the console has none; choose another web.console.listener.name")
+		return nil, errors.New(
+			"it requires a certificate (ssl.client.auth), and the console has none; choose another web.console.listener.name")
 	}
 	client, err := h.consoleTLS(l)
 	if err != nil {

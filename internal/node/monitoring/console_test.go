@@ -42,7 +42,8 @@ func newListener(t *testing.T, props map[string]string) *Listener {
 
 func TestUnsafeConsoleIsRefused(t *testing.T) {
 	h := newListener(t, map[string]string{
-		"log.dirs": t.TempDir(), "listeners": "PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms": "SCRAM-SHA-256",
+		"log.dirs": t.TempDir(), "listeners": "PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0",
+		"sasl.enabled.mechanisms": "SCRAM-SHA-256",
 	})
 	for _, c := range []struct{ mode, address, listener, want string }{
 		{"open", "http://:1", "PLAINTEXT", "lets in everybody"},
@@ -54,7 +55,9 @@ func TestUnsafeConsoleIsRefused(t *testing.T) {
 		{"login", "http://0.0.0.0:1", "SASL_PLAINTEXT", "unencrypted"},
 		{"login", "https://:1", "plaintext", "has no SASL"},
 	} {
-		v, err := h.o.Live.Load().Set(map[string]string{"web.console": c.mode, "web.listener": c.address, "web.console.listener.name": c.listener})
+		v, err := h.o.Live.Load().Set(map[string]string{
+			"web.console": c.mode, "web.listener": c.address, "web.console.listener.name": c.listener,
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

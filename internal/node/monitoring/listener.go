@@ -71,8 +71,8 @@ func New(o Options) *Listener { return &Listener{o: o} }
 
 func (h *Listener) isBroker() bool { return h.parts.Broker != nil }
 
-// Open opens the ports before the other parts start, so that /health answers during a long recovery. The caller must call Close, also
-// after an error. A second call does nothing.
+// Open opens the ports before the other parts start, so that /health answers during a long
+// recovery. The caller must call Close, also after an error. A second call does nothing.
 func (h *Listener) Open(ctx context.Context) (err error) {
 	if len(h.servers()) > 0 {
 		return nil

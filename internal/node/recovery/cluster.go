@@ -44,7 +44,8 @@ func (r *recovery) chooseCluster() error {
 		return errNoSource
 	}
 	if chosen == "" {
-		return errors.New("no source tells the cluster id; add a directory that has meta.properties with --from, or set cluster.id to the id that the cluster had")
+		return errors.New(
+			"no source tells the cluster id; add a directory that has meta.properties with --from, or set cluster.id to the id that the cluster had")
 	}
 	r.clusterID = chosen
 	r.dropOtherClusters()
@@ -53,9 +54,13 @@ func (r *recovery) chooseCluster() error {
 
 func errOtherKind(d *rebuild.Directory) error {
 	if d.ZooKeeper {
-		return fmt.Errorf("%s belongs to a broker that uses ZooKeeper, but the properties file has no zookeeper.connect; correct the file, or leave the directory out", d.Path)
+		return fmt.Errorf(
+			"%s belongs to a broker that uses ZooKeeper, but the properties file has no zookeeper.connect; correct the file, or leave the directory out",
+			d.Path)
 	}
-	return fmt.Errorf("%s belongs to a node that uses controllers, but the properties file has zookeeper.connect; correct the file, or leave the directory out", d.Path)
+	return fmt.Errorf(
+		"%s belongs to a node that uses controllers, but the properties file has zookeeper.connect; correct the file, or leave the directory out",
+		d.Path)
 }
 
 // claim is the cluster id that a source records. The id is "" if the source records none.
@@ -65,8 +70,9 @@ func agree(claims []claim) (string, error) {
 	claims = slices.DeleteFunc(claims, func(c claim) bool { return c.clusterID == "" })
 	for _, c := range claims {
 		if first := claims[0]; c.clusterID != first.clusterID {
-			return "", fmt.Errorf("%s belongs to cluster %s, but %s to cluster %s, and two clusters cannot be merged. Leave out the one that is not wanted. "+
-				"If that is this node's own directory, move it to another place; if it is ZooKeeper, use another path in zookeeper.connect",
+			return "", fmt.Errorf(
+				"%s belongs to cluster %s, but %s to cluster %s, and two clusters cannot be merged. Leave out the one that is not wanted. "+
+					"If that is this node's own directory, move it to another place; if it is ZooKeeper, use another path in zookeeper.connect",
 				first.source, first.clusterID, c.source, c.clusterID)
 		}
 	}
@@ -84,9 +90,12 @@ func (r *recovery) dropOtherClusters() {
 			return false
 		case slices.Contains(r.own, d):
 			r.foreign = append(r.foreign, d)
-			add(&r.notes, "%s: belongs to cluster %s, which has no topics. The other sources belong to cluster %s.", d.Path, d.ClusterID, r.clusterID)
+			add(&r.notes, "%s: belongs to cluster %s, which has no topics. The other sources belong to cluster %s.",
+				d.Path, d.ClusterID, r.clusterID)
 		default:
-			add(&r.notes, "%s: not used, because it belongs to cluster %s, which has no topics. Node %d will refuse to start with it: move it to another place.", d.Path, d.ClusterID, d.NodeID)
+			add(&r.notes,
+				"%s: not used, because it belongs to cluster %s, which has no topics. Node %d will refuse to start with it: move it to another place.",
+				d.Path, d.ClusterID, d.NodeID)
 		}
 		return true
 	})

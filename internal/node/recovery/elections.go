@@ -133,7 +133,9 @@ func PrepareElections(ctx context.Context, o ElectionOptions) (*Plan, error) {
 	}
 	for _, b := range cluster.Brokers {
 		if err := o.askForLogs(ctx, b, partitions); err != nil {
-			return plan, fmt.Errorf("broker %d counts as running, but does not tell what its logs have: %w. Nothing is decided without it; try again when it answers, or when it is fenced", b.NodeID, err)
+			return plan, fmt.Errorf(
+				"broker %d counts as running, but does not tell what its logs have: %w. Nothing is decided without it; try again when it answers, or when it is fenced",
+				b.NodeID, err)
 		}
 	}
 	var electable []*leaderless
@@ -203,24 +205,25 @@ func (o ElectionOptions) leaderless(cluster *kmsg.MetadataResponse) (partitions 
 // askForLogs asks a running broker for the end offsets of its replicas of the partitions, both
 // locally and in the remote store.
 func (o ElectionOptions) askForLogs(ctx context.Context, b kmsg.MetadataResponseBroker, partitions []*leaderless) error {
-	err := o.listOffsets(ctx, b, partitions, request.Latest, func(_ *leaderless, r *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
-		switch answer.ErrorCode {
-		case 0:
-			r.state, r.epoch, r.end = logPresent, answer.LeaderEpoch, answer.Offset
-			if value, _ := tagged.Value(&answer.UnknownTags, log.HighWatermarkTag); len(value) == 8 {
-				r.uncommitted = r.end - int64(binary.BigEndian.Uint64(value))
+	err := o.listOffsets(ctx, b, partitions, request.Latest,
+		func(_ *leaderless, r *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
+			switch answer.ErrorCode {
+			case 0:
+				r.state, r.epoch, r.end = logPresent, answer.LeaderEpoch, answer.Offset
+				if value, _ := tagged.Value(&answer.UnknownTags, log.HighWatermarkTag); len(value) == 8 {
+					r.uncommitted = r.end - int64(binary.BigEndian.Uint64(value))
+				}
+				if value, _ := tagged.Value(&answer.UnknownTags, log.CleanSinceTag); len(value) == 4 {
+					r.cleanSince = int32(binary.BigEndian.Uint32(value))
+				}
+			case kerr.LogDirNotFound.Code:
+				r.state = logLost
+			case kerr.KafkaStorageError.Code:
+				r.state = logUnreadable
+			default:
+				r.state = logUnknown
 			}
-			if value, _ := tagged.Value(&answer.UnknownTags, log.CleanSinceTag); len(value) == 4 {
-				r.cleanSince = int32(binary.BigEndian.Uint32(value))
-			}
-		case kerr.LogDirNotFound.Code:
-			r.state = logLost
-		case kerr.KafkaStorageError.Code:
-			r.state = logUnreadable
-		default:
-			r.state = logUnknown
-		}
-	})
+		})
 	if err != nil {
 		return err
 	}
@@ -276,7 +279,9 @@ func describeElection(plan *Plan, p *leaderless) bool {
 	found := fmt.Sprintf("%s has no leader: %s.", p, strings.Join(states, "; "))
 	w := p.winner()
 	if w == nil {
-		add(&plan.Found, "%s No replica can lead. Start one of its brokers. If a machine or a disk is gone for good, start a broker with the same node.id and an empty directory in its place, and run this again.", found)
+		add(&plan.Found,
+			"%s No replica can lead. Start one of its brokers. If a machine or a disk is gone for good, start a broker with the same node.id and an empty directory in its place, and run this again.",
+			found)
 		return false
 	}
 	add(&plan.Found, "%s", found)
@@ -301,7 +306,8 @@ func describeElection(plan *Plan, p *leaderless) bool {
 		add(&plan.Losses, "%s: ALL RECORDS that were on %s. %s", p, words.Named("broker", absent), instead)
 	default:
 		add(&plan.Steps, "Let broker %d lead %s.", w.broker, p)
-		add(&plan.Losses, "%s: the records from offset %d on, if there were any on %s. %s", p, w.end, words.Named("broker", absent), instead)
+		add(&plan.Losses, "%s: the records from offset %d on, if there were any on %s. %s",
+			p, w.end, words.Named("broker", absent), instead)
 	}
 	return true
 }

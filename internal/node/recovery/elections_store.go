@@ -26,8 +26,9 @@ import (
 type storeState int
 
 const (
-	noStore      storeState = iota // the topic is not tiered, or the broker is too old to compare its log with the store
-	storeUnknown                   // __remote_log_metadata is not available
+	// The topic is not tiered, or the broker is too old to compare its log with the store.
+	noStore      storeState = iota
+	storeUnknown            // __remote_log_metadata is not available
 	storeKnown
 )
 
@@ -48,14 +49,15 @@ const (
 
 // askForCopies asks a running broker where the remote segments of its replicas end.
 func (o ElectionOptions) askForCopies(ctx context.Context, b kmsg.MetadataResponseBroker, partitions []*leaderless) error {
-	return o.listOffsets(ctx, b, partitions, request.LatestTiered, func(_ *leaderless, r *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
-		switch answer.ErrorCode {
-		case 0:
-			r.store = storeCopy{storeKnown, answer.LeaderEpoch, answer.Offset + 1}
-		case kerr.OffsetNotAvailable.Code:
-			r.store.state = storeUnknown
-		}
-	})
+	return o.listOffsets(ctx, b, partitions, request.LatestTiered,
+		func(_ *leaderless, r *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
+			switch answer.ErrorCode {
+			case 0:
+				r.store = storeCopy{storeKnown, answer.LeaderEpoch, answer.Offset + 1}
+			case kerr.OffsetNotAvailable.Code:
+				r.store.state = storeUnknown
+			}
+		})
 }
 
 // store returns the end of the remote segments, according to the broker that will win the election.
@@ -104,8 +106,9 @@ func describeContinuation(plan *Plan, p *leaderless, w *replica, instead string)
 // cannot list them, because only the elected broker reads the last segment.
 func warnOfCutTransactions(plan *Plan, elected []*leaderless) {
 	if slices.ContainsFunc(elected, func(p *leaderless) bool { return p.store().state == storeUnknown || p.winner().isBehindStore() }) {
-		add(&plan.Losses, "The end of each transaction that is open where the remote records end. A committed one stays committed, so consumers "+
-			"may get only a part of it. This command and the log of the leader name them after the election.")
+		add(&plan.Losses,
+			"The end of each transaction that is open where the remote records end. A committed one stays committed, so consumers "+
+				"may get only a part of it. This command and the log of the leader name them after the election.")
 	}
 }
 
@@ -113,7 +116,8 @@ func warnOfCutTransactions(plan *Plan, elected []*leaderless) {
 // lose records. That topic also proves which cluster owns the store.
 func (o ElectionOptions) adviseOnCatalog(plan *Plan, elected []*leaderless) {
 	if slices.ContainsFunc(elected, func(p *leaderless) bool { return p.Topic == ident.RemoteLogTopic }) {
-		add(&plan.Next, "%s may have lost records. If the brokers report remote_cluster_behind, they copy nothing until you claim the store again. Begin with %s",
+		add(&plan.Next,
+			"%s may have lost records. If the brokers report remote_cluster_behind, they copy nothing until you claim the store again. Begin with %s",
 			ident.RemoteLogTopic, words.Command("gregor", "tiered", "claim", "--bootstrap-server", o.Bootstrap[0], "--own-topics"))
 	}
 }
@@ -121,7 +125,9 @@ func (o ElectionOptions) adviseOnCatalog(plan *Plan, elected []*leaderless) {
 // awaitContinuations waits for the new leaders of tiered partitions, and prints the offset at which
 // each partition continues, or that it still waits for the remote store. It returns an error if a
 // partition has fewer records than the plan has promised.
-func (o ElectionOptions) awaitContinuations(ctx context.Context, brokers []kmsg.MetadataResponseBroker, elected []*leaderless, w io.Writer) error {
+func (o ElectionOptions) awaitContinuations(
+	ctx context.Context, brokers []kmsg.MetadataResponseBroker, elected []*leaderless, w io.Writer,
+) error {
 	var short []string
 	waiting := slices.DeleteFunc(slices.Clone(elected), func(p *leaderless) bool { return p.store().state == noStore })
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
@@ -131,12 +137,13 @@ func (o ElectionOptions) awaitContinuations(ctx context.Context, brokers []kmsg.
 			serves := map[*leaderless]bool{}
 			// A broker returns the start offset only once it serves the partition as leader. Errors
 			// are ignored, because the loop asks again.
-			_ = o.listOffsets(ctx, b, waiting, request.Earliest, func(p *leaderless, _ *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
-				serves[p] = answer.ErrorCode == 0
-				if serves[p] && !reportContinuation(w, p, answer) {
-					short = append(short, p.String())
-				}
-			})
+			_ = o.listOffsets(ctx, b, waiting, request.Earliest,
+				func(p *leaderless, _ *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
+					serves[p] = answer.ErrorCode == 0
+					if serves[p] && !reportContinuation(w, p, answer) {
+						short = append(short, p.String())
+					}
+				})
 			waiting = slices.DeleteFunc(waiting, func(p *leaderless) bool { return serves[p] })
 		}
 	}
@@ -146,7 +153,8 @@ func (o ElectionOptions) awaitContinuations(ctx context.Context, brokers []kmsg.
 	}
 	if len(short) > 0 {
 		return fmt.Errorf("the leaders serve, but may lack records that the remote store has of %s. Their logs have the cause. "+
-			"gregor tiered restore --read-only --at can read those records in another cluster", words.SomeNamed("partition", short, shownPartitions))
+			"gregor tiered restore --read-only --at can read those records in another cluster",
+			words.SomeNamed("partition", short, shownPartitions))
 	}
 	return nil
 }
@@ -162,11 +170,13 @@ func reportContinuation(w io.Writer, p *leaderless, answer kmsg.ListOffsetsRespo
 		fmt.Fprintf(w, "%s is served from offset %d on.\n", p, answer.Offset)
 		return true
 	case !c.Compared:
-		fmt.Fprintf(w, "%s was NOT compared with the remote store, because remote.log.recovery.timeout.ms has passed or tiered storage was switched off. "+
-			"It goes on at offset %d.\n", p, c.End)
+		fmt.Fprintf(w,
+			"%s was NOT compared with the remote store, because remote.log.recovery.timeout.ms has passed or tiered storage was switched off. "+
+				"It goes on at offset %d.\n", p, c.End)
 		return p.store().state == storeKnown && !p.winner().isBehindStore()
 	}
-	fmt.Fprintf(w, "%s was compared with the remote store, is served from offset %d on, and goes on at offset %d.\n", p, answer.Offset, c.End)
+	fmt.Fprintf(w, "%s was compared with the remote store, is served from offset %d on, and goes on at offset %d.\n",
+		p, answer.Offset, c.End)
 	for _, cut := range c.Cut {
 		fmt.Fprintf(w, "%s: %s.\n", p, cut)
 	}

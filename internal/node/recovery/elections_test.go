@@ -16,7 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fakeCluster has the partition orders-0 without a leader, on brokers 1, 2 and 3. Those in logs run.
+// fakeCluster has the partition orders-0 without a leader, on brokers 1, 2 and 3. Those in logs
+// run.
 type fakeCluster struct {
 	logs      map[int32]kmsg.ListOffsetsResponseTopicPartition
 	isSilent  bool
@@ -27,9 +28,11 @@ type fakeCluster struct {
 func (c *fakeCluster) ask(_ context.Context, addr string, req kmsg.Request) (kmsg.Response, error) {
 	switch req := req.(type) {
 	case *kmsg.MetadataRequest:
-		resp := &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{{Topic: new("orders"), Partitions: []kmsg.MetadataResponseTopicPartition{
-			{Partition: 0, Leader: -1, Replicas: []int32{1, 2, 3}}, {Partition: 1, Leader: 1, Replicas: []int32{1}},
-		}}}}
+		resp := &kmsg.MetadataResponse{
+			Topics: []kmsg.MetadataResponseTopic{{Topic: new("orders"), Partitions: []kmsg.MetadataResponseTopicPartition{
+				{Partition: 0, Leader: -1, Replicas: []int32{1, 2, 3}}, {Partition: 1, Leader: 1, Replicas: []int32{1}},
+			}}},
+		}
 		for id := range c.logs {
 			resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{NodeID: id, Host: "broker", Port: id})
 		}
@@ -42,12 +45,18 @@ func (c *fakeCluster) ask(_ context.Context, addr string, req kmsg.Request) (kms
 		if req.Topics[0].Partitions[0].Timestamp == request.LatestTiered {
 			own.ErrorCode = kerr.NotLeaderForPartition.Code // the topic has no tiered storage
 		}
-		return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "orders", Partitions: []kmsg.ListOffsetsResponseTopicPartition{own}}}}, nil
+		return &kmsg.ListOffsetsResponse{
+			Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "orders", Partitions: []kmsg.ListOffsetsResponseTopicPartition{own}}},
+		}, nil
 	case *kmsg.DescribeClusterRequest:
 		return req.ResponseKind(), nil
 	}
 	c.elections++
-	return &kmsg.ElectLeadersResponse{Topics: []kmsg.ElectLeadersResponseTopic{{Topic: "orders", Partitions: []kmsg.ElectLeadersResponseTopicPartition{{ErrorCode: c.election}}}}}, nil
+	return &kmsg.ElectLeadersResponse{
+		Topics: []kmsg.ElectLeadersResponseTopic{
+			{Topic: "orders", Partitions: []kmsg.ElectLeadersResponseTopicPartition{{ErrorCode: c.election}}},
+		},
+	}, nil
 }
 
 func TestThePlanOfAnElectionNamesTheLeaderAndTheLoss(t *testing.T) {
@@ -60,9 +69,12 @@ func TestThePlanOfAnElectionNamesTheLeaderAndTheLoss(t *testing.T) {
 		logs logs
 		want []string
 	}{
-		{logs{1: {Offset: 90, LeaderEpoch: 1}, 2: {Offset: 40, LeaderEpoch: 2}}, []string{"Let broker 2 lead", "from offset 40 on, if there were any on broker 3"}},
-		{logs{1: {Offset: 11, LeaderEpoch: 5, UnknownTags: committedBelow8}}, []string{"a later leader had at the offsets 8 to 10", "from offset 11 on"}},
-		{logs{1: {Offset: 11, LeaderEpoch: 4, UnknownTags: committedBelow8}}, []string{"after the last one of broker 1, even below offset 11", "8 to 10"}},
+		{logs{1: {Offset: 90, LeaderEpoch: 1}, 2: {Offset: 40, LeaderEpoch: 2}},
+			[]string{"Let broker 2 lead", "from offset 40 on, if there were any on broker 3"}},
+		{logs{1: {Offset: 11, LeaderEpoch: 5, UnknownTags: committedBelow8}},
+			[]string{"a later leader had at the offsets 8 to 10", "from offset 11 on"}},
+		{logs{1: {Offset: 11, LeaderEpoch: 4, UnknownTags: committedBelow8}},
+			[]string{"after the last one of broker 1, even below offset 11", "8 to 10"}},
 		{logs{1: {ErrorCode: lost}, 2: {Offset: 40}, 3: {ErrorCode: unreadable}}, []string{"Let broker 2 lead", "on brokers 1, 3"}},
 		{logs{1: {LeaderEpoch: -1}, 2: {ErrorCode: old}}, []string{"Let broker 2 lead", "is not known"}},
 		{logs{1: {ErrorCode: lost}, 2: {LeaderEpoch: -1}}, []string{"broker 2 lead orders-0 with its empty log", "ALL RECORDS"}},
@@ -79,9 +91,13 @@ func TestThePlanOfAnElectionNamesTheLeaderAndTheLoss(t *testing.T) {
 }
 
 func TestElectionsThatCannotBeDoneAreErrors(t *testing.T) {
-	cluster := &fakeCluster{logs: map[int32]kmsg.ListOffsetsResponseTopicPartition{1: {Offset: 5}}, election: kerr.ClusterAuthorizationFailed.Code}
+	cluster := &fakeCluster{
+		logs: map[int32]kmsg.ListOffsetsResponseTopicPartition{1: {Offset: 5}}, election: kerr.ClusterAuthorizationFailed.Code,
+	}
 	prepare := func(topic string, partition *int32) (*Plan, error) {
-		return PrepareElections(t.Context(), ElectionOptions{Bootstrap: []string{"any"}, Ask: cluster.ask, Topic: topic, Partition: partition})
+		return PrepareElections(t.Context(), ElectionOptions{
+			Bootstrap: []string{"any"}, Ask: cluster.ask, Topic: topic, Partition: partition,
+		})
 	}
 	_, err := prepare("typo", nil)
 	expectText(t, fmt.Sprint(err), "there is no topic typo")
@@ -94,14 +110,18 @@ func TestElectionsThatCannotBeDoneAreErrors(t *testing.T) {
 	kit.Must(t, err)
 	var said strings.Builder
 	err = p.Execute(t.Context(), &said)
-	expectText(t, fmt.Sprint(said.String(), err), "orders-0 was not elected: CLUSTER_AUTHORIZATION_FAILED", "no leader was elected for 1 partition")
+	expectText(t, fmt.Sprint(said.String(), err), "orders-0 was not elected: CLUSTER_AUTHORIZATION_FAILED",
+		"no leader was elected for 1 partition")
 	cluster.isSilent = true
 	_, err = prepare("", nil)
 	expectText(t, fmt.Sprint(err), "broker 1 counts as running")
 }
 
 func TestALeaderWithLessThanThePlanHasPromisedIsReported(t *testing.T) {
-	p := &leaderless{TopicPartition: ident.TopicPartition{Topic: "orders"}, replicas: []replica{{state: logLost, store: storeCopy{state: storeKnown, end: 90}}}}
+	p := &leaderless{
+		TopicPartition: ident.TopicPartition{Topic: "orders"},
+		replicas:       []replica{{state: logLost, store: storeCopy{state: storeKnown, end: 90}}},
+	}
 	for _, c := range []struct {
 		answer, want string
 		isAsPlanned  bool

@@ -22,12 +22,15 @@ func (ask Ask) to(addr string) request.Func {
 func warnOfUnknownResults(ctx context.Context, plan *Plan, broker kmsg.Requestor, partitions []*leaderless) {
 	topics, err := trash.ListWithRestored(ctx, broker)
 	if err != nil && !errors.Is(err, trash.ErrUnsupported) {
-		add(&plan.Losses, "If a partition comes back from the trash: its transactions whose result is unknown. The trash cannot be listed: %v", err)
+		add(&plan.Losses,
+			"If a partition comes back from the trash: its transactions whose result is unknown. The trash cannot be listed: %v", err)
 	}
 	for _, t := range topics {
 		for _, p := range partitions {
 			if t.Restored && t.Name == p.Topic && slices.Contains(t.Undecided, p.Partition) {
-				add(&plan.Losses, "%s: its open transactions whose result is unknown. They may be aborted, and then only read_uncommitted shows the records of one that was committed.", p)
+				add(&plan.Losses,
+					"%s: its open transactions whose result is unknown. They may be aborted, and then only read_uncommitted shows the records of one that was committed.",
+					p)
 			}
 		}
 	}

@@ -58,7 +58,13 @@ func Export(o Options) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := export{NodeID: s.nodeID, Directories: s.Directories, Internal: s.internal, Authorizer: s.authorizer, AllowEveryone: s.allowEveryone}
+	e := export{
+		NodeID:        s.nodeID,
+		Directories:   s.Directories,
+		Internal:      s.internal,
+		Authorizer:    s.authorizer,
+		AllowEveryone: s.allowEveryone,
+	}
 	for _, c := range s.Copies {
 		if extra := len(c.Marks) - maxExportedMarks; extra > 0 {
 			c.MarksFrom, c.Marks = max(c.MarksFrom, c.Marks[extra-1].Offset+1), c.Marks[extra:]
@@ -66,7 +72,9 @@ func Export(o Options) ([]byte, error) {
 		if c.Kind == rebuild.Replaced {
 			c.Kind = rebuild.OtherLog
 		}
-		e.Copies = append(e.Copies, exportedCopy{c, journal.Mark{Offset: c.Image.Offset(), Epoch: c.Image.Epoch()}, rebuild.Records(c.Image)})
+		e.Copies = append(e.Copies, exportedCopy{
+			c, journal.Mark{Offset: c.Image.Offset(), Epoch: c.Image.Epoch()}, rebuild.Records(c.Image),
+		})
 	}
 	text, err := json.Marshal(e)
 	return slices.Concat([]byte(exportHead), text, checksumOf(text)), err
@@ -121,13 +129,16 @@ func (s *sources) readFile(path string) error {
 	_, _ = f.ReadAt(head, 0) // A short read fails the comparison below.
 	if string(head) != exportName {
 		if snapshot, err := metalog.ReadSnapshotFile(s.fs, path); err != nil || snapshot.LastOffset < 0 || isInMetadataLog(path) {
-			return fmt.Errorf("--from %s: this is neither a file of --export nor a gregor-metadata.checkpoint; for a metadata log, name its directory", path)
+			return fmt.Errorf(
+				"--from %s: this is neither a file of --export nor a gregor-metadata.checkpoint; for a metadata log, name its directory",
+				path)
 		}
 		s.readSnapshot(path, s.around(path))
 		return nil
 	}
 	if size, err := f.Size(); err == nil && size > maxExportBytes {
-		return fmt.Errorf("--from %s: %s is too large for a file of --export; export and copy it again, or name that node's directories", path, rebuild.Bytes(size))
+		return fmt.Errorf("--from %s: %s is too large for a file of --export; export and copy it again, or name that node's directories",
+			path, rebuild.Bytes(size))
 	}
 	data, err := io.ReadAll(io.NewSectionReader(f, 0, maxExportBytes))
 	if err != nil {
@@ -169,7 +180,8 @@ func (s *sources) readExport(path string, data []byte) error {
 		s.Directories = append(s.Directories, d)
 	}
 	if len(e.Directories) == 0 {
-		add(&s.notes, "%s: the directories of that node are empty or missing. If their disks are just unmounted, mount them and export again.", path)
+		add(&s.notes,
+			"%s: the directories of that node are empty or missing. If their disks are just unmounted, mount them and export again.", path)
 		if e.NodeID >= 0 {
 			s.Empty = append(s.Empty, e.NodeID)
 		}

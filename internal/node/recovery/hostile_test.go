@@ -53,7 +53,8 @@ func TestDamagedFilesOfASourceCauseNoPanic(t *testing.T) {
 	d.node("/1", ownCluster, 1)
 	d.node("/2", ownCluster, 2)
 	own := d.ownLog()
-	kit.Must(t, metalog.WriteSnapshotFile(d, "/2/gregor-metadata.checkpoint", rebuild.SnapshotOf(own.LastData(), rebuild.Records(own.Image))))
+	kit.Must(t, metalog.WriteSnapshotFile(d, "/2/gregor-metadata.checkpoint",
+		rebuild.SnapshotOf(own.LastData(), rebuild.Records(own.Image))))
 	refused := 0
 	for name, content := range d.files("/2") {
 		if content == "directory" {
@@ -66,7 +67,8 @@ func TestDamagedFilesOfASourceCauseNoPanic(t *testing.T) {
 				p.Print(io.Discard)
 				if err != nil {
 					refused++
-				} else if text := textOf(p); !strings.Contains(text, "1 topic, 1 partition") && !strings.Contains(text, "Add topic orders") {
+				} else if text := textOf(p); !strings.Contains(text, "1 topic, 1 partition") &&
+					!strings.Contains(text, "Add topic orders") {
 					t.Fatalf("damage at byte %d of %s has hidden the topic:\n%s", i, name, text)
 				}
 			}

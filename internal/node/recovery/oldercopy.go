@@ -41,9 +41,11 @@ func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 	if len(only) == 0 {
 		return false
 	}
-	add(&r.plan.Steps, "Let the next start of broker %d serve this copy. Replicas that other brokers have too are filled from there.", r.nodeID)
-	add(&r.plan.Losses, "The records that the later copy has of the following partitions, which have no other replica. New records get their offsets, "+
-		"so consumers that have read further skip records or are reset. If the later copy still exists, put it back instead.")
+	add(&r.plan.Steps, "Let the next start of broker %d serve this copy. Replicas that other brokers have too are filled from there.",
+		r.nodeID)
+	add(&r.plan.Losses,
+		"The records that the later copy has of the following partitions, which have no other replica. New records get their offsets, "+
+			"so consumers that have read further skip records or are reset. If the later copy still exists, put it back instead.")
 	r.plan.Losses = append(r.plan.Losses, only...)
 	add(&r.plan.Next, "Start this node: %s", r.startCommand())
 	r.plan.execute = func(context.Context, io.Writer) error {

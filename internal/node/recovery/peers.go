@@ -70,8 +70,9 @@ func (r *recovery) checkPeers(ctx context.Context, controllers []*question, best
 	}
 	for _, q := range controllers {
 		if q.err == nil && q.who.ClusterID == r.clusterID && q.leader != noNodeID {
-			return fmt.Errorf("%w: %s answers, and node %d leads the quorum. If that quorum has the cluster's topics, nothing has to be recovered: start this node, with an empty metadata directory if its own is damaged. "+
-				"If the quorum was formatted again or restored from a backup, stop all controllers first", ErrRunning, q, q.leader)
+			return fmt.Errorf(
+				"%w: %s answers, and node %d leads the quorum. If that quorum has the cluster's topics, nothing has to be recovered: start this node, with an empty metadata directory if its own is damaged. "+
+					"If the quorum was formatted again or restored from a backup, stop all controllers first", ErrRunning, q, q.leader)
 		}
 	}
 	for _, q := range controllers {
@@ -84,7 +85,8 @@ func (r *recovery) checkPeers(ctx context.Context, controllers []*question, best
 			continue
 		}
 		if q.who.SeenOffset > best.Offset() || q.who.SeenEpoch > best.Epoch() {
-			return fmt.Errorf("%w: %s has seen the metadata up to offset %d, but the best copy ends at offset %d. Stop that broker, and add its directories with --from. %s",
+			return fmt.Errorf(
+				"%w: %s has seen the metadata up to offset %d, but the best copy ends at offset %d. Stop that broker, and add its directories with --from. %s",
 				ErrRunning, q, q.who.SeenOffset, best.Offset(), exportAdvice)
 		}
 		add(&r.notes, "Broker %d runs at %s. Restart it after the recovery.", q.id, q.addr)
@@ -106,8 +108,9 @@ func (r *recovery) checkBrokers(ctx context.Context, best *metadata.Image) error
 	}
 	for _, q := range brokers {
 		if q.err == nil && q.who.ClusterID == r.clusterID {
-			return fmt.Errorf("%w: %s runs in this cluster, but is not registered in this ZooKeeper. If it has another zookeeper.connect, the metadata is there, and nothing has to be recovered. "+
-				"Otherwise stop all brokers, and add their directories with --from", ErrRunning, q)
+			return fmt.Errorf(
+				"%w: %s runs in this cluster, but is not registered in this ZooKeeper. If it has another zookeeper.connect, the metadata is there, and nothing has to be recovered. "+
+					"Otherwise stop all brokers, and add their directories with --from", ErrRunning, q)
 		}
 	}
 	return nil
@@ -115,7 +118,12 @@ func (r *recovery) checkBrokers(ctx context.Context, best *metadata.Image) error
 
 // listeners returns the node's listener configuration, for its dialers. It opens no port.
 func (r *recovery) listeners() (*listeners.Set, error) {
-	return listeners.New(listeners.Options{Live: config.NewLive(r.Config), Disk: r.FS, Dial: r.dialMarked, Logger: slog.New(slog.DiscardHandler)})
+	return listeners.New(listeners.Options{
+		Live:   config.NewLive(r.Config),
+		Disk:   r.FS,
+		Dial:   r.dialMarked,
+		Logger: slog.New(slog.DiscardHandler),
+	})
 }
 
 func askAll(ctx context.Context, questions []*question) error {
@@ -134,12 +142,17 @@ func (r *recovery) judgeController(q *question) error {
 			add(&r.notes, "No answer from %s: %v.", q, neterr.Root(q.err))
 		}
 	case q.err != nil:
-		return fmt.Errorf("%w: something listens where %s should be, but cannot be asked whether it leads: %v. Stop it, or correct the TLS and SASL settings of the controller listener", ErrRunning, q, q.err)
+		return fmt.Errorf(
+			"%w: something listens where %s should be, but cannot be asked whether it leads: %v. Stop it, or correct the TLS and SASL settings of the controller listener",
+			ErrRunning, q, q.err)
 	case q.who.ClusterID != "" && q.who.ClusterID != r.clusterID:
-		add(&r.notes, "An answer from %s, which belongs to the other cluster %s. It cannot take part until its directories are moved to another place.", q, q.who.ClusterID)
+		add(&r.notes,
+			"An answer from %s, which belongs to the other cluster %s. It cannot take part until its directories are moved to another place.",
+			q, q.who.ClusterID)
 	case q.who.HasLog:
-		return fmt.Errorf("%w: %s answers, and has a metadata log that may be longer. If most voters have their logs, start them, and nothing has to be recovered. "+
-			"Otherwise stop that node, and add its directories with --from", ErrRunning, q)
+		return fmt.Errorf(
+			"%w: %s answers, and has a metadata log that may be longer. If most voters have their logs, start them, and nothing has to be recovered. "+
+				"Otherwise stop that node, and add its directories with --from", ErrRunning, q)
 	default:
 		add(&r.notes, "An answer from %s, which has no metadata log.", q)
 	}

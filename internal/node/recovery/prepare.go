@@ -118,9 +118,11 @@ func (r *recovery) prepare(ctx context.Context) (err error) {
 		return nil
 	}
 	if !r.Config.Roles().Controller {
-		return fmt.Errorf("%w on this node: it is only a broker, and its directories are not known to be an older copy. To rebuild the metadata, "+
-			"run `gregor recover --config %s --export OUT` here, and `gregor recover --config FILE --from OUT` on one controller. "+
-			"For partitions without a leader, run `gregor recover --bootstrap-server HOST:PORT`", ErrNotNeeded, words.Command(r.ConfigFile))
+		return fmt.Errorf(
+			"%w on this node: it is only a broker, and its directories are not known to be an older copy. To rebuild the metadata, "+
+				"run `gregor recover --config %s --export OUT` here, and `gregor recover --config FILE --from OUT` on one controller. "+
+				"For partitions without a leader, run `gregor recover --bootstrap-server HOST:PORT`",
+			ErrNotNeeded, words.Command(r.ConfigFile))
 	}
 	return r.prepareQuorum(ctx)
 }
@@ -145,7 +147,8 @@ func (r *recovery) rebuild(first []metadata.Versioned) (*rebuild.Result, error) 
 	return result, nil
 }
 
-var errNoSource = errors.New("no metadata and no partition was found. Mount this node's disks, or name the directories of other nodes with --from. " + exportAdvice)
+var errNoSource = errors.New(
+	"no metadata and no partition was found. Mount this node's disks, or name the directories of other nodes with --from. " + exportAdvice)
 
 const exportAdvice = "On another machine, `gregor recover --config FILE --export OUT` writes a file for --from"
 
@@ -157,12 +160,14 @@ func notNeeded(where string, result *rebuild.Result) error {
 	if len(result.Unseen) > 0 {
 		unseen = " This command has not seen " + words.Named("broker", result.Unseen) + "."
 	}
-	return fmt.Errorf("%w: %s has all that these sources know.%s If a broker refuses this metadata, stop it and add its directories with --from. %s",
+	return fmt.Errorf(
+		"%w: %s has all that these sources know.%s If a broker refuses this metadata, stop it and add its directories with --from. %s",
 		ErrNotNeeded, where, unseen, exportAdvice)
 }
 
 func (r *recovery) snapshotOf(image *metadata.Image) journal.Snapshot {
-	return rebuild.SnapshotOf(journal.Mark{Offset: image.Offset(), Epoch: image.Epoch(), TimestampMs: r.Now().UnixMilli()}, rebuild.Records(image))
+	return rebuild.SnapshotOf(journal.Mark{Offset: image.Offset(), Epoch: image.Epoch(), TimestampMs: r.Now().UnixMilli()},
+		rebuild.Records(image))
 }
 
 // asidePath returns a new path in a log directory for a metadata log that is set aside.
@@ -175,7 +180,8 @@ const asideReason = "gregor recover has replaced this metadata"
 
 // addLastSteps adds the operator's tasks for the time when the nodes run again.
 func (r *recovery) addLastSteps() {
-	add(&r.plan.Next, "A partition waits until all its brokers have started. If one never will, or a disk is gone for good, run: gregor recover --bootstrap-server HOST:PORT")
+	add(&r.plan.Next,
+		"A partition waits until all its brokers have started. If one never will, or a disk is gone for good, run: gregor recover --bootstrap-server HOST:PORT")
 	add(&r.plan.Next, "Check topics, settings, ACLs, users and quotas, and restore what is listed as lost.")
 	add(&r.plan.Next, "When all is well, remove on each node what was set aside: %s", logfile.RemoveSetAsideCommand)
 }

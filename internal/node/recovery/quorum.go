@@ -84,7 +84,9 @@ func (r *recovery) ownVoter(dir string) (self journal.Voter, isFormatted bool) {
 	if ls, err := r.Config.Listeners(); err == nil { // the settings were checked when they were parsed
 		for _, l := range ls.AdvertisedController {
 			if !slices.ContainsFunc(self.Endpoints, func(e journal.Endpoint) bool { return e.Name == l.Name }) {
-				self.Endpoints = append(self.Endpoints, journal.Endpoint{Name: l.Name, Host: cmp.Or(l.Host, "localhost"), Port: uint16(l.Port)})
+				self.Endpoints = append(self.Endpoints, journal.Endpoint{
+					Name: l.Name, Host: cmp.Or(l.Host, "localhost"), Port: uint16(l.Port),
+				})
 			}
 		}
 	}
@@ -94,7 +96,10 @@ func (r *recovery) ownVoter(dir string) (self journal.Voter, isFormatted bool) {
 func (r *recovery) configuredVoters() (voters []journal.Voter) {
 	q, _ := r.Config.Quorum() // the settings were checked when they were parsed
 	for _, v := range q.Voters {
-		voters = append(voters, journal.Voter{ID: v.ID, Endpoints: []journal.Endpoint{{Name: r.Config.ControllerListener().Name, Host: v.Host, Port: uint16(v.Port)}}})
+		voters = append(voters, journal.Voter{
+			ID:        v.ID,
+			Endpoints: []journal.Endpoint{{Name: r.Config.ControllerListener().Name, Host: v.Host, Port: uint16(v.Port)}},
+		})
 	}
 	return voters
 }
@@ -126,7 +131,9 @@ func (r *recovery) formerVoters(chosen *rebuild.Copy) []journal.Voter {
 
 // namesVoters reports whether the voters are in the log itself (kraft.version 1).
 func namesVoters(c *rebuild.Copy) bool {
-	return slices.ContainsFunc(c.Voters, func(v journal.Voter) bool { return len(v.Endpoints) > 0 || v.DirectoryID != journal.DirectoryID{} })
+	return slices.ContainsFunc(c.Voters, func(v journal.Voter) bool {
+		return len(v.Endpoints) > 0 || v.DirectoryID != journal.DirectoryID{}
+	})
 }
 
 // isOnlyVoter reports whether this node can lead with its own log and no other vote.
@@ -186,8 +193,11 @@ func (r *recovery) describeQuorum(dir string, rebuilt metalog.Rebuilt, isFormatt
 		}
 	}
 	for _, c := range r.Copies {
-		if c.Kind == rebuild.OtherLog && !c.IsCommitted && len(c.Voters) == 1 && c.Voters[0].ID != r.nodeID && r.isLogOf(c, c.Voters[0].ID) {
-			add(&p.Losses, "WARNING: node %d is the only voter of %s, so it would lead beside this node. Move that directory out of its log directories before it starts again.", c.Voters[0].ID, c.Path)
+		if c.Kind == rebuild.OtherLog && !c.IsCommitted && len(c.Voters) == 1 &&
+			c.Voters[0].ID != r.nodeID && r.isLogOf(c, c.Voters[0].ID) {
+			add(&p.Losses,
+				"WARNING: node %d is the only voter of %s, so it would lead beside this node. Move that directory out of its log directories before it starts again.",
+				c.Voters[0].ID, c.Path)
 		}
 	}
 	add(&p.Next, "Start this node first: %s", r.startCommand())
@@ -195,7 +205,8 @@ func (r *recovery) describeQuorum(dir string, rebuilt metalog.Rebuilt, isFormatt
 	var ids, unseen []int32
 	for _, v := range rebuilt.Former {
 		ids = append(ids, v.ID)
-		if !slices.Contains(r.Empty, v.ID) && !slices.ContainsFunc(r.Directories, func(d *rebuild.Directory) bool { return d.NodeID == v.ID }) {
+		if !slices.Contains(r.Empty, v.ID) &&
+			!slices.ContainsFunc(r.Directories, func(d *rebuild.Directory) bool { return d.NodeID == v.ID }) {
 			unseen = append(unseen, v.ID)
 		}
 	}
@@ -204,11 +215,14 @@ func (r *recovery) describeQuorum(dir string, rebuilt metalog.Rebuilt, isFormatt
 		add(&p.Next, "Check that the voters are back: gregor metadata-quorum --bootstrap-server HOST:PORT describe --status")
 	}
 	if len(unseen) > 0 {
-		add(&p.Losses, "Not seen: %s. Changes of the metadata that only they have are lost. If their disks exist, start them instead of recovering, or add their directories with --from. "+
-			"If one of them runs where this machine cannot reach it, stop it, or the cluster may have two leaders.", words.Named("voter", unseen))
+		add(&p.Losses,
+			"Not seen: %s. Changes of the metadata that only they have are lost. If their disks exist, start them instead of recovering, or add their directories with --from. "+
+				"If one of them runs where this machine cannot reach it, stop it, or the cluster may have two leaders.",
+			words.Named("voter", unseen))
 	}
 	if result.Chosen != nil && !namesVoters(result.Chosen) && len(ids) > 0 {
-		add(&p.Steps, "From now on the voters are stored in the metadata log (kraft.version 1). controller.quorum.voters may stay in the files.")
+		add(&p.Steps,
+			"From now on the voters are stored in the metadata log (kraft.version 1). controller.quorum.voters may stay in the files.")
 	}
 	r.addLastSteps()
 }

@@ -77,7 +77,8 @@ func (d disk) files(dir string) map[string]string {
 	return all
 }
 
-// metadataLog writes a log with the first records of a cluster, and a batch for each further record.
+// metadataLog writes a log with the first records of a cluster, and a batch for each further
+// record.
 func (d disk) metadataLog(dir string, records ...metadata.Record) {
 	var segment []byte
 	all := controller.BootstrapRecords()
@@ -96,7 +97,9 @@ func (d disk) metadataLog(dir string, records ...metadata.Record) {
 func orders(leader int32, replicas ...int32) []metadata.Record {
 	return []metadata.Record{
 		&metadata.TopicRecord{Name: "orders", TopicID: ordersID},
-		&metadata.PartitionRecord{TopicID: ordersID, Replicas: replicas, ISR: replicas, Leader: leader, Directories: make([]metadata.UUID, len(replicas))},
+		&metadata.PartitionRecord{
+			TopicID: ordersID, Replicas: replicas, ISR: replicas, Leader: leader, Directories: make([]metadata.UUID, len(replicas)),
+		},
 	}
 }
 
@@ -120,10 +123,13 @@ func (d disk) node(dir, clusterID string, id int32) {
 func (d disk) options(from ...string) Options {
 	v, _, err := config.ParseBroker(map[string]string{
 		"process.roles": "broker,controller", "node.id": "1", "log.dirs": "/1", "controller.listener.names": "CONTROLLER",
-		"listeners": "PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:11", "controller.quorum.voters": "1@127.0.0.1:11,2@127.0.0.1:12,3@127.0.0.1:13",
+		"listeners":                "PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:11",
+		"controller.quorum.voters": "1@127.0.0.1:11,2@127.0.0.1:12,3@127.0.0.1:13",
 	})
 	kit.Must(d.t, err)
-	return Options{Config: v, From: from, FS: d.Mem, Dial: func(context.Context, string) (net.Conn, error) { return nil, errors.New("connection refused") }}
+	return Options{Config: v, From: from, FS: d.Mem, Dial: func(context.Context, string) (net.Conn, error) {
+		return nil, errors.New("connection refused")
+	}}
 }
 
 func recoverWith(ctx context.Context, o Options) error {
@@ -209,27 +215,33 @@ func TestACrashLeavesTheOldMetadataOrTheNewAndTheNextRunEnds(t *testing.T) {
 	}
 }
 
-// expectUsable checks the directory of node 1 after a crash, and after another recovery. old is the segment that it had before.
+// expectUsable checks the directory of node 1 after a crash, and after another recovery. old is the
+// segment that it had before.
 func (d disk) expectUsable(old string, wasDone bool) {
 	t := d.t
 	if meta, _ := logfile.ReadMetaProperties(d, "/1"); meta != nil && meta.ClusterID == ownCluster {
 		c := d.ownLog()
 		isNew := c.Image.Offset() > 1e8
 		if c.Image.Topic("orders") == nil || len(c.Damage) > 0 || isNew != (len(c.Voters) == 1) || isNew && len(c.FormerVoters) != 2 {
-			t.Errorf("the node would start with offset %d, voters %v and %v, damage %q", c.Image.Offset(), c.Voters, c.FormerVoters, c.Damage)
+			t.Errorf("the node would start with offset %d, voters %v and %v, damage %q",
+				c.Image.Offset(), c.Voters, c.FormerVoters, c.Damage)
 		}
 	}
-	if err := recoverWith(t.Context(), d.options("/2")); wasDone && !errors.Is(err, ErrNotNeeded) || err != nil && !errors.Is(err, ErrNotNeeded) {
+	if err := recoverWith(t.Context(), d.options("/2")); wasDone && !errors.Is(err, ErrNotNeeded) ||
+		err != nil && !errors.Is(err, ErrNotNeeded) {
 		t.Errorf("the second run returned %v; the first was done: %v", err, wasDone)
 		return
 	}
 	meta, err := logfile.ReadMetaProperties(d, "/1")
 	kit.Must(t, err)
-	m, err := raft.OpenMember(raft.ObserverOptions{Options: raft.Options{FS: d.Mem, Dir: "/1", NodeID: 1, DirectoryID: meta.DirectoryID, Dial: d.options().Dial}})
+	m, err := raft.OpenMember(raft.ObserverOptions{
+		Options: raft.Options{FS: d.Mem, Dir: "/1", NodeID: 1, DirectoryID: meta.DirectoryID, Dial: d.options().Dial},
+	})
 	kit.Must(t, err)
 	status, voters := m.Status(), m.Voters()
 	kit.Must(t, m.Close())
-	if meta.ClusterID != ownCluster || status.StartOffset < 1e8 || len(voters) != 1 || voters[0].DirectoryID != meta.DirectoryID || d.ownLog().Image.Topic("orders") == nil {
+	if meta.ClusterID != ownCluster || status.StartOffset < 1e8 || len(voters) != 1 ||
+		voters[0].DirectoryID != meta.DirectoryID || d.ownLog().Image.Topic("orders") == nil {
 		t.Errorf("got %+v, %+v and voters %+v; want the recovered log of the only voter", meta, status, voters)
 	}
 	isAside := false
@@ -260,17 +272,23 @@ func TestRefusalsSayWhyAndChangeNothing(t *testing.T) {
 		from  string
 		want  string
 	}{
-		"this node runs":          {lock("/1"), "/2", "/1 is held by"},
-		"a source runs":           {lock("/2"), "/2", "/2 is held by"},
-		"the node of a log runs":  {lock("/2"), "/2/" + metalog.TopicDir, "/2 is held by"},
-		"no such source":          {func(disk) {}, "/typo", "no such file or directory"},
-		"another cluster":         {func(d disk) { d.node("/3", otherCluster, 3) }, "/3", "two clusters cannot be merged"},
-		"another node's disk":     {func(d disk) { d.node("/1", ownCluster, 3) }, "/2", "belongs to node 3, but this is node 1"},
-		"partitions of nobody":    {func(d disk) { kit.Must(t, d.Remove("/2/meta.properties")) }, "/2", "which broker its partitions belong to"},
-		"a broker on ZooKeeper":   {func(d disk) { d.write("/2/meta.properties", []byte("version=0\nbroker.id=2\ncluster.id=x")) }, "/2", "uses ZooKeeper"},
-		"any file":                {func(disk) {}, "/2/meta.properties", "neither a file of --export"},
-		"half an export":          {exported(func(b []byte) []byte { return b[:len(b)/2] }), "/file", "incomplete or damaged"},
-		"a later version exports": {exported(func(b []byte) []byte { return bytes.Replace(b, []byte("1"), []byte("2"), 1) }), "/file", "another version"},
+		"this node runs":         {lock("/1"), "/2", "/1 is held by"},
+		"a source runs":          {lock("/2"), "/2", "/2 is held by"},
+		"the node of a log runs": {lock("/2"), "/2/" + metalog.TopicDir, "/2 is held by"},
+		"no such source":         {func(disk) {}, "/typo", "no such file or directory"},
+		"another cluster":        {func(d disk) { d.node("/3", otherCluster, 3) }, "/3", "two clusters cannot be merged"},
+		"another node's disk":    {func(d disk) { d.node("/1", ownCluster, 3) }, "/2", "belongs to node 3, but this is node 1"},
+		"partitions of nobody": {func(d disk) {
+			kit.Must(t, d.Remove("/2/meta.properties"))
+		}, "/2", "which broker its partitions belong to"},
+		"a broker on ZooKeeper": {func(d disk) {
+			d.write("/2/meta.properties", []byte("version=0\nbroker.id=2\ncluster.id=x"))
+		}, "/2", "uses ZooKeeper"},
+		"any file":       {func(disk) {}, "/2/meta.properties", "neither a file of --export"},
+		"half an export": {exported(func(b []byte) []byte { return b[:len(b)/2] }), "/file", "incomplete or damaged"},
+		"a later version exports": {
+			exported(func(b []byte) []byte { return bytes.Replace(b, []byte("1"), []byte("2"), 1) }), "/file", "another version",
+		},
 		"a log that contradicts itself": {func(d disk) {
 			d.metadataLog("/2/"+metalog.TopicDir, &metadata.RemoveTopicRecord{TopicID: ordersID})
 		}, "/2", "records that this version cannot apply"},
@@ -298,7 +316,9 @@ func TestAClusterWithoutTopicsIsRecoveredOnlyIfABrokerWasSeen(t *testing.T) {
 	kit.Must(t, logfile.Format(d, "/1", ownCluster, 1))
 	onlyController := d.options()
 	var err error
-	onlyController.Config, err = onlyController.Config.Set(map[string]string{"process.roles": "controller", "listeners": "CONTROLLER://127.0.0.1:11"})
+	onlyController.Config, err = onlyController.Config.Set(map[string]string{
+		"process.roles": "controller", "listeners": "CONTROLLER://127.0.0.1:11",
+	})
 	kit.Must(t, err)
 	if _, err := Prepare(t.Context(), onlyController); !errors.Is(err, errNoSource) {
 		t.Errorf("got %v on a controller, want %v", err, errNoSource)
@@ -311,7 +331,8 @@ func TestAClusterWithoutTopicsIsRecoveredOnlyIfABrokerWasSeen(t *testing.T) {
 func TestUsersOfAFormatStepSurviveARecoveryWithoutMetadata(t *testing.T) {
 	d := newDisk(t)
 	kit.Must(t, logfile.Format(d, "/1", ownCluster, 1))
-	first, err := format.FirstRecords(metadata.MaxMetadataVersion, nil, []*metadata.UserScramCredentialRecord{{Name: "admin", Mechanism: 1}})
+	first, err := format.FirstRecords(metadata.MaxMetadataVersion, nil,
+		[]*metadata.UserScramCredentialRecord{{Name: "admin", Mechanism: 1}})
 	kit.Must(t, err)
 	kit.Must(t, metalog.Format(d, "/1", nil, first, 0))
 	kit.Must(t, logfile.Format(d, "/2", ownCluster, 2))
@@ -329,7 +350,8 @@ func TestABrokerOfAnOlderVersionHasSeenItsOwnLog(t *testing.T) {
 	d.metadataLog("/2/"+metalog.TopicDir, append(orders(1, 1, 2), &metadata.NoOpRecord{})...)
 	d.write("/2/"+metalog.TopicDir+"/quorum-state", []byte(`{"gregorObserver":true}`))
 	const segment = "/1/" + metalog.TopicDir + firstSegment
-	own, err := journal.Encode(7, d.ownLog().Image.Offset()+1, 9000, slices.Repeat([][]byte{metadata.Versioned{Record: &metadata.NoOpRecord{}}.Append(nil)}, 9))
+	own, err := journal.Encode(7, d.ownLog().Image.Offset()+1, 9000,
+		slices.Repeat([][]byte{metadata.Versioned{Record: &metadata.NoOpRecord{}}.Append(nil)}, 9))
 	kit.Must(t, err)
 	d.write(segment, append(d.read(segment), own...))
 	p, err := Prepare(t.Context(), d.options("/2"))
@@ -375,8 +397,12 @@ func TestAControllerThatCannotBeAskedIsNotTakenForStopped(t *testing.T) {
 		dial peer.Dialer
 		want string
 	}{
-		"it requires TLS": {serving(func(c net.Conn) { _, _ = c.Write(bytes.Repeat([]byte{0x15, 3, 3, 0, 2, 2, 50}, 4)) }), "cannot be asked whether it leads"},
-		"it is paused":    {serving(func(net.Conn) {}), "cannot be asked whether it leads"},
+		"it requires TLS": {
+			serving(func(c net.Conn) {
+				_, _ = c.Write(bytes.Repeat([]byte{0x15, 3, 3, 0, 2, 2, 50}, 4))
+			}), "cannot be asked whether it leads",
+		},
+		"it is paused": {serving(func(net.Conn) {}), "cannot be asked whether it leads"},
 		"its machine is off": {func(ctx context.Context, _ string) (net.Conn, error) {
 			<-ctx.Done()
 			return nil, ctx.Err()
@@ -473,7 +499,8 @@ func TestRemovalKeepsWhatTheClusterMayNeed(t *testing.T) {
 			if err == nil {
 				kit.Must(t, p.Execute(t.Context(), io.Discard))
 			}
-			if left := slices.DeleteFunc([]string{stray, oldLog}, func(dir string) bool { return !vfs.Exists(d, dir) }); !slices.Equal(left, c.kept) {
+			if left := slices.DeleteFunc([]string{stray, oldLog},
+				func(dir string) bool { return !vfs.Exists(d, dir) }); !slices.Equal(left, c.kept) {
 				t.Errorf("left are %q, want %q", left, c.kept)
 			}
 		})
@@ -545,7 +572,9 @@ func TestACopyThatLacksTopicsOfTheDirectoriesMayLackACLs(t *testing.T) {
 	d.partition("/2/orders-0")
 	o := d.options("/2")
 	var err error
-	o.Config, err = o.Config.Set(map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"})
+	o.Config, err = o.Config.Set(map[string]string{
+		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true",
+	})
 	kit.Must(t, err)
 	p, err := Prepare(t.Context(), o)
 	kit.Must(t, err)

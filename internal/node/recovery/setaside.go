@@ -192,7 +192,8 @@ func (r *removal) isFromBeforeRecovery(a aside, p *metadata.Partition) bool {
 // isForgotten reports whether the set-aside metadata log old contains the topic id, while the
 // current metadata has neither the topic nor a record of its deletion.
 func (r *removal) isForgotten(old aside, id metadata.UUID) bool {
-	return old.copy != nil && old.copy.Image.TopicByID(id) != nil && r.current.Image.TopicByID(id) == nil && !slices.Contains(r.current.Deleted, id)
+	return old.copy != nil && old.copy.Image.TopicByID(id) != nil &&
+		r.current.Image.TopicByID(id) == nil && !slices.Contains(r.current.Deleted, id)
 }
 
 func (r *removal) lossOf(a aside) string {

@@ -18,7 +18,9 @@ func Identify(fsys vfs.FS, path string) (*rebuild.Directory, error) {
 
 // RunningBrokers contacts the brokers that are registered in image, and returns the ids of the
 // brokers that respond as members of the cluster. It connects with the security settings in v.
-func RunningBrokers(ctx context.Context, v *config.Values, dial peer.Dialer, clusterID string, image *metadata.Image) (ids []int32, err error) {
+func RunningBrokers(
+	ctx context.Context, v *config.Values, dial peer.Dialer, clusterID string, image *metadata.Image,
+) (ids []int32, err error) {
 	r := &recovery{Options: Options{Config: v, FS: vfs.OS{}, Dial: dial}, sources: &sources{nodeID: noNodeID}}
 	set, err := r.listeners()
 	if err != nil {

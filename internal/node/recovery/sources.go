@@ -54,7 +54,9 @@ func readOwn(fsys vfs.FS, v *config.Values) (*sources, error) {
 	s.allowEveryone = s.authorizer && v.Bool("allow.everyone.if.no.acl.found")
 	for name, t := range v.InternalTopics() {
 		isSet := v.Source(t.PartitionsKey) != config.SourceDefault
-		s.internal[name] = rebuild.InternalTopic{Partitions: v.Int32(t.PartitionsKey), Setting: t.PartitionsKey, IsSet: isSet, Config: t.Config}
+		s.internal[name] = rebuild.InternalTopic{
+			Partitions: v.Int32(t.PartitionsKey), Setting: t.PartitionsKey, IsSet: isSet, Config: t.Config,
+		}
 	}
 	if err := s.addRemoteLogTopic(v); err != nil {
 		return nil, err
@@ -79,7 +81,9 @@ func readOwn(fsys vfs.FS, v *config.Values) (*sources, error) {
 		case s.nodeID == noNodeID:
 			s.nodeID = d.NodeID
 		case d.NodeID != noNodeID && d.NodeID != s.nodeID:
-			return nil, fmt.Errorf("%s belongs to node %d, but this is node %d; correct the properties file, or mount the right disk. Directories of other nodes are given with --from", dir, d.NodeID, s.nodeID)
+			return nil, fmt.Errorf(
+				"%s belongs to node %d, but this is node %d; correct the properties file, or mount the right disk. Directories of other nodes are given with --from",
+				dir, d.NodeID, s.nodeID)
 		}
 		s.own = append(s.own, d)
 	}
@@ -129,9 +133,13 @@ func (s *sources) readPath(path string) error {
 	case err != nil:
 		return err
 	case d == nil:
-		add(&s.notes, "%s: has no files of a node. --from takes a directory of log.dirs, which has meta.properties, and not one above or below it.", path)
+		add(&s.notes,
+			"%s: has no files of a node. --from takes a directory of log.dirs, which has meta.properties, and not one above or below it.",
+			path)
 	case d.NodeID == noNodeID && len(d.Replicas) > 0:
-		return fmt.Errorf("--from %s: no meta.properties tells which broker its partitions belong to; run `gregor recover --config FILE --export OUT` with that broker's properties, and give OUT", path)
+		return fmt.Errorf(
+			"--from %s: no meta.properties tells which broker its partitions belong to; run `gregor recover --config FILE --export OUT` with that broker's properties, and give OUT",
+			path)
 	case d.NodeID == noNodeID:
 		s.Directories = s.Directories[:len(s.Directories)-1]
 	}
@@ -139,7 +147,9 @@ func (s *sources) readPath(path string) error {
 }
 
 func isMetadataLog(path string, entries []fs.DirEntry) bool {
-	return strings.HasPrefix(filepath.Base(path), metalog.TopicDir) || slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "quorum-state" })
+	return strings.HasPrefix(filepath.Base(path), metalog.TopicDir) || slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return e.Name() == "quorum-state"
+	})
 }
 
 // around identifies the log directory that contains path. The result has no ids if the parent of
@@ -216,7 +226,8 @@ func (s *sources) identify(path string) (*rebuild.Directory, error) {
 		return d, nil
 	}
 	if m != nil && (meta.ClusterID != "" && meta.ClusterID != m.ClusterID || meta.NodeID != noNodeID && meta.NodeID != m.NodeID) {
-		return nil, fmt.Errorf("%s says node %d of cluster %s, but the directory was last used by node %d of cluster %s; delete that file, and the old ids count again",
+		return nil, fmt.Errorf(
+			"%s says node %d of cluster %s, but the directory was last used by node %d of cluster %s; delete that file, and the old ids count again",
 			logfile.MetaPropertiesPath(path), meta.NodeID, meta.ClusterID, m.NodeID, m.ClusterID)
 	}
 	d.ClusterID, d.NodeID, d.ZooKeeper = cmp.Or(meta.ClusterID, d.ClusterID), max(meta.NodeID, d.NodeID), meta.Version == 0
@@ -247,8 +258,8 @@ func remember(d *rebuild.Directory, m *membership.NodeState) {
 	}
 }
 
-// addRemoteLogTopic adds __remote_log_metadata to the internal topics. The number of its partitions decides where brokers look for the
-// remote segments of a topic.
+// addRemoteLogTopic adds __remote_log_metadata to the internal topics. The number of its partitions
+// decides where brokers look for the remote segments of a topic.
 func (s *sources) addRemoteLogTopic(v *config.Values) error {
 	const key = "rlmm.config.remote.log.metadata.topic.num.partitions"
 	plugins, err := v.Plugins()
@@ -285,7 +296,8 @@ func (s *sources) readReplica(d *rebuild.Directory, path string, r rebuild.Repli
 	return nil
 }
 
-// readSetAside reads the stray logs of a directory, and the metadata logs that were set aside there.
+// readSetAside reads the stray logs of a directory, and the metadata logs that were set aside
+// there.
 func (s *sources) readSetAside(d *rebuild.Directory) error {
 	list, err := logfile.ListSetAside(s.fs, d.Path)
 	for _, a := range list {
@@ -348,7 +360,9 @@ func loadMetadataLog(fsys vfs.FS, path string, kind rebuild.Kind, clusterID stri
 // errNotUnderstood returns the error for a copy with intact records that this version cannot apply.
 // Continuing would drop these records and all later records.
 func errNotUnderstood(path string, cause error) error {
-	return fmt.Errorf("%s has records that this version cannot apply: %w. Use the version that wrote them; or, to go on without this copy, move it to another place", path, cause)
+	return fmt.Errorf(
+		"%s has records that this version cannot apply: %w. Use the version that wrote them; or, to go on without this copy, move it to another place",
+		path, cause)
 }
 
 // readSnapshot reads the local copy of the metadata that a broker on ZooKeeper keeps.

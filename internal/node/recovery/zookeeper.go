@@ -40,12 +40,15 @@ func (r *recovery) prepareZooKeeper(ctx context.Context) error {
 		return nil
 	}
 	if len(stored.Running) > 0 {
-		return fmt.Errorf("%w: %s has the registration of %s. Stop all brokers first. After a kill, or a restore of ZooKeeper, registrations stay for zookeeper.session.timeout.ms",
+		return fmt.Errorf(
+			"%w: %s has the registration of %s. Stop all brokers first. After a kill, or a restore of ZooKeeper, registrations stay for zookeeper.session.timeout.ms",
 			ErrRunning, where, words.Named("broker", stored.Running))
 	}
 	isOurs := func(d *rebuild.Directory) bool { return d.ClusterID == stored.ClusterID && !d.Seen.IsZero() }
 	if stored.Apache && !slices.ContainsFunc(r.Directories, isOurs) {
-		return fmt.Errorf("%s has a cluster of Apache Kafka, or one that is being migrated; correct zookeeper.connect, or see gregor migrate zookeeper", where)
+		return fmt.Errorf(
+			"%s has a cluster of Apache Kafka, or one that is being migrated; correct zookeeper.connect, or see gregor migrate zookeeper",
+			where)
 	}
 	r.Copies = append(r.Copies, old)
 	if err := r.chooseCluster(); err != nil {
@@ -126,7 +129,9 @@ func (r *recovery) describeZooKeeper(where, dir string, old *rebuild.Copy) {
 	}
 	add(&p.Steps, "Write the new metadata and the cluster id %s to %s.", r.clusterID, where)
 	if old.ClusterID == "" {
-		add(&p.Losses, "%s has no cluster. If zookeeper.connect is simply wrong, correct it instead of recovering, or there will be two clusters with one id.", where)
+		add(&p.Losses,
+			"%s has no cluster. If zookeeper.connect is simply wrong, correct it instead of recovering, or there will be two clusters with one id.",
+			where)
 	}
 	add(&p.Next, "Start all brokers, with their files and directories as they are. Do not run this recovery on any of them.")
 	r.addLastSteps()

@@ -22,7 +22,9 @@ func TestCoordinatorsFollowTheBatchSizeOfTheirTopics(t *testing.T) {
 			value *string
 			want  int
 		}{{new("5000000"), 5_000_000}, {new(" 2000 "), 2000}, {nil, ofBroker}} {
-			f.publish(&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: topic, Name: "max.message.bytes", Value: c.value})
+			f.publish(&metadata.ConfigRecord{
+				ResourceType: int8(metadata.TopicConfig), ResourceName: topic, Name: "max.message.bytes", Value: c.value,
+			})
 			if got := limit(); got != c.want {
 				t.Errorf("%s: the limit is %d bytes, want %d", topic, got, c.want)
 			}

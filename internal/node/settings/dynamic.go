@@ -56,7 +56,8 @@ func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
 		// delete records that the operator wants to keep, so suspend the cleanup.
 		p.cleanupStale.Store(!maps.Equal(wanted, p.applied))
 		if p.cleanupStale.Load() {
-			p.log.Error("retention and compaction are suspended, because their changed defaults are not in force; correct the invalid setting with kafka-configs")
+			p.log.Error(
+				"retention and compaction are suspended, because their changed defaults are not in force; correct the invalid setting with kafka-configs")
 		}
 		p.invalid.Set(health.SettingNotApplied, "broker", err.Error())
 		return
@@ -73,7 +74,11 @@ func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
 func (p *Dynamic) ReportProblems(report health.Report) {
 	p.invalid.ReportTo(report)
 	if class := p.live.Load().String("replica.selector.class"); !isKnownSelector(class) {
-		report(health.Problem{Kind: health.DoubtfulSetting, Subject: "replica.selector.class", Detail: class + " is unknown, so consumers read from leaders only"})
+		report(health.Problem{
+			Kind:    health.DoubtfulSetting,
+			Subject: "replica.selector.class",
+			Detail:  class + " is unknown, so consumers read from leaders only",
+		})
 	}
 	for _, u := range p.live.Load().Unresolved() {
 		report(health.Problem{Kind: health.SettingNotApplied, Subject: u.Key, Detail: "cannot be resolved: " + u.Cause.Error()})
@@ -102,7 +107,8 @@ func (p *Dynamic) TopicConfig(topic string, overrides map[string]string) (replic
 	return c, err
 }
 
-// cleanupSettings returns the settings that decide which records are deleted or compacted. Later layers override earlier ones.
+// cleanupSettings returns the settings that decide which records are deleted or compacted. Later
+// layers override earlier ones.
 func cleanupSettings(layers ...map[string]string) map[string]string {
 	found := map[string]string{}
 	for _, layer := range layers {
@@ -124,16 +130,19 @@ func decidesCleanup(name string) bool {
 	return false
 }
 
-// changesBrokerConfig reports whether a delta changes the settings of all brokers, or those of one node.
+// changesBrokerConfig reports whether a delta changes the settings of all brokers, or those of one
+// node.
 func changesBrokerConfig(delta *metadata.Delta, node int32) bool {
 	return delta.ConfigChanged(metadata.BrokerConfig, "") || delta.ConfigChanged(metadata.BrokerConfig, strconv.Itoa(int(node)))
 }
 
-// ReplicaPublisher passes an image to the replicas, and after it the broker's defaults that the image has changed.
+// ReplicaPublisher passes an image to the replicas, and after it the broker's defaults that the
+// image has changed.
 //
-// The order matters. One image may set retention.ms=-1 for a topic and lower log.retention.ms for the cluster. If the logs got the
-// new default as soon as Dynamic has applied it, that topic would have the short retention for a moment. In this order
-// the overrides and the defaults of a log always come from the same image.
+// The order matters. One image may set retention.ms=-1 for a topic and lower log.retention.ms for
+// the cluster. If the logs got the new default as soon as Dynamic has applied it, that topic would
+// have the short retention for a moment. In this order the overrides and the defaults of a log
+// always come from the same image.
 type ReplicaPublisher struct {
 	NodeID int32
 	// Replicas is a [replica.Manager], except in tests.

@@ -10,12 +10,14 @@ import (
 	"gregor/test/kit"
 )
 
-// withClusterDefaults returns the next image, in which the cluster has these settings: name, value, name, value, ...
+// withClusterDefaults returns the next image, in which the cluster has these settings: name, value,
+// name, value, ...
 func withClusterDefaults(t *testing.T, image *metadata.Image, settings ...string) (*metadata.Delta, *metadata.Image) {
 	t.Helper()
 	delta := metadata.NewDelta(image)
 	for pair := range slices.Chunk(settings, 2) {
-		if err := delta.Apply(&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), Name: pair[0], Value: &pair[1]}); err != nil {
+		if err := delta.Apply(&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig),
+			Name: pair[0], Value: &pair[1]}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -194,12 +194,14 @@ func (c *Groups) readGroup(view *groupView, id string) {
 	read := newOfGroup(view.broker, own, view.image)
 	for _, w := range warnings {
 		read.notApplied = w.String()
-		c.log.Warn("a setting of a group does not apply as it is stored; correct it with kafka-configs", "group", id, "setting", w.Key, "reason", w.Message)
+		c.log.Warn("a setting of a group does not apply as it is stored; correct it with kafka-configs",
+			"group", id, "setting", w.Key, "reason", w.Message)
 	}
 	view.own, _, _ = view.own.Insert([]byte(id), read)
 }
 
-// ReportProblems reports the groups whose settings do not apply as they are stored. It is for [health.Board.Watch].
+// ReportProblems reports the groups whose settings do not apply as they are stored. It is for
+// [health.Board.Watch].
 func (c *Groups) ReportProblems(report health.Report) {
 	c.now.Load().own.Root().Walk(func(id []byte, own any) (stop bool) {
 		if detail := own.(ofGroup).notApplied; detail != "" {

@@ -100,7 +100,9 @@ func TestStoredSettingsOfAGroupAreBounded(t *testing.T) {
 
 func TestHeartbeatIntervalOfAGroupStaysBelowItsSession(t *testing.T) {
 	broker := brokerWith(t, map[string]string{"group.share.max.heartbeat.interval.ms": "90000"})
-	v, warnings := config.EffectiveGroup(broker, map[string]string{"share.session.timeout.ms": "120000", "share.heartbeat.interval.ms": "90000"})
+	v, warnings := config.EffectiveGroup(broker, map[string]string{
+		"share.session.timeout.ms": "120000", "share.heartbeat.interval.ms": "90000",
+	})
 	if got := v.Int64("share.heartbeat.interval.ms"); got != 20_000 || len(warnings) != 2 {
 		t.Errorf("the interval is %d, want 20000; warnings: %v", got, warnings)
 	}
@@ -130,7 +132,8 @@ func TestGroupsLearnWhichTopicsHaveChanged(t *testing.T) {
 	}
 }
 
-// The first delta of a publisher begins with an empty image, so it does not name what has been deleted since the last one.
+// The first delta of a publisher begins with an empty image, so it does not name what has been
+// deleted since the last one.
 func TestGroupsForgetWhatAFirstDeltaDoesNotHave(t *testing.T) {
 	f := newGroupsFixture(t)
 	f.publish(&metadata.TopicRecord{Name: "a", TopicID: metadata.UUID{1}}, groupSetting("g", "share.auto.offset.reset", new("earliest")))

@@ -26,7 +26,8 @@ func (p *Dynamic) watchReferences() {
 		case u.InForce:
 			p.log.Warn("cannot resolve a setting again; it keeps its value until a restart", "key", u.Key, "error", u.Cause.Error())
 		default:
-			p.log.Error("cannot resolve a setting; listeners that use it accept no connections until its provider has the value, or it is changed or deleted with kafka-configs",
+			p.log.Error(
+				"cannot resolve a setting; listeners that use it accept no connections until its provider has the value, or it is changed or deleted with kafka-configs",
 				"key", u.Key, "source", u.Source.String(), "error", u.Cause.Error())
 		}
 	}

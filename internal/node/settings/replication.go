@@ -23,13 +23,14 @@ func isKnownSelector(class string) bool {
 func Nearest(v *config.Values, logger *slog.Logger) func() bool {
 	class := v.String("replica.selector.class")
 	if !isKnownSelector(class) {
-		logger.Warn("unknown replica.selector.class: consumers read from leaders only; use "+rackAwareSelector+" or "+leaderSelector, "class", class)
+		logger.Warn("unknown replica.selector.class: consumers read from leaders only; use "+rackAwareSelector+" or "+leaderSelector,
+			"class", class)
 	}
 	return func() bool { return class == rackAwareSelector }
 }
 
-// ReplicationRates returns the limits for replication (KIP-73) and for moving replicas between log directories
-// (KIP-113).
+// ReplicationRates returns the limits for replication (KIP-73) and for moving replicas between log
+// directories (KIP-113).
 func ReplicationRates(v *config.Values) replica.Rates {
 	return replica.Rates{
 		Leader:         v.Int64("leader.replication.throttled.rate"),
@@ -42,8 +43,8 @@ func ReplicationRates(v *config.Values) replica.Rates {
 	}
 }
 
-// Fetching returns the settings of follower fetches. They are read again when the configuration changes, not for each
-// request.
+// Fetching returns the settings of follower fetches. They are read again when the configuration
+// changes, not for each request.
 func Fetching(live *config.Live) func() fetcher.Config {
 	return cached(live, func(v *config.Values) fetcher.Config {
 		return fetcher.Config{

@@ -4,8 +4,9 @@ import (
 	"gregor/internal/config"
 )
 
-// SingleNode adapts the defaults for a node without process.roles and zookeeper.connect: the internal topics of a
-// single node cannot have the three replicas that are the default in a cluster.
+// SingleNode adapts the defaults for a node without process.roles and zookeeper.connect: the
+// internal topics of a single node cannot have the three replicas that are the default in a
+// cluster.
 func SingleNode(v *config.Values) (*config.Values, error) {
 	if v.Has("process.roles") || v.OnZooKeeper() {
 		return v, nil

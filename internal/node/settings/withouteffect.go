@@ -10,8 +10,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// WithoutEffect warns about settings of topics, groups and brokers that are stored but have no effect in this version:
-// when they are set, and once at each start.
+// WithoutEffect warns about settings of topics, groups and brokers that are stored but have no
+// effect in this version: when they are set, and once at each start.
 type WithoutEffect struct{ Logger *slog.Logger }
 
 var configScopes = map[metadata.ConfigKind]config.Scope{

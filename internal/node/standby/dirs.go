@@ -16,8 +16,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// usedByApache reports whether Apache Kafka may have been the last to use a directory. On ZooKeeper it usually writes no
-// directory id, and it never writes into the lock file.
+// usedByApache reports whether Apache Kafka may have been the last to use a directory. On ZooKeeper
+// it usually writes no directory id, and it never writes into the lock file.
 func usedByApache(disk vfs.FS, dirs []string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool {
 		m, err := logfile.ReadMetaProperties(disk, dir)
@@ -35,7 +35,8 @@ func releasedByApache(disk vfs.FS, dirs []string) (clean bool, err error) {
 	clean = true
 	for _, dir := range dirs {
 		path := logfile.LockPath(dir)
-		if _, err := disk.Stat(path); !errors.Is(err, fs.ErrNotExist) { // Apache Kafka deletes the file when it unlocks.
+		// Apache Kafka deletes the file when it unlocks.
+		if _, err := disk.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 			lock, err := disk.Lock(path)
 			if err != nil {
 				return false, err
@@ -66,12 +67,16 @@ func CheckDirs(disk vfs.FS, v *config.Values, clusterID string) (problems []erro
 	if id, err := membership.Identify(disk, v); err != nil {
 		return []error{err}
 	} else if id.ClusterID != "" && id.ClusterID != clusterID {
-		return []error{fmt.Errorf("%w: log.dirs belongs to cluster %s, but ZooKeeper holds cluster %s; correct log.dirs or zookeeper.connect", membership.ErrIdentity, id.ClusterID, clusterID)}
+		return []error{
+			fmt.Errorf("%w: log.dirs belongs to cluster %s, but ZooKeeper holds cluster %s; correct log.dirs or zookeeper.connect",
+				membership.ErrIdentity, id.ClusterID, clusterID),
+		}
 	}
 	for _, dir := range v.LogDirs() {
 		meta, err := disk.Reopen(logfile.MetaPropertiesPath(dir))
 		if err != nil {
-			problems = append(problems, fmt.Errorf("%w; run gregor on the machine of Apache Kafka's broker, as its user and with its log.dirs", err))
+			problems = append(problems,
+				fmt.Errorf("%w; run gregor on the machine of Apache Kafka's broker, as its user and with its log.dirs", err))
 			continue
 		}
 		_ = meta.Close()
@@ -81,7 +86,8 @@ func CheckDirs(disk vfs.FS, v *config.Values, clusterID string) (problems []erro
 		}
 		for _, e := range entries {
 			name := e.Name()
-			if e.Type().IsRegular() || !strings.Contains(name, "-") || strings.HasSuffix(name, "-delete") || strings.HasSuffix(name, "-stray") {
+			if e.Type().IsRegular() || !strings.Contains(name, "-") ||
+				strings.HasSuffix(name, "-delete") || strings.HasSuffix(name, "-stray") {
 				continue
 			}
 			if err := checkRecordFormat(disk, filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -113,7 +119,9 @@ func checkRecordFormat(disk vfs.FS, dir string) error {
 			return err
 		}
 		if magic := start[len(start)-1]; err == nil && magic < record.Magic && start != [len(start)]byte{} {
-			return fmt.Errorf("%s has records of format %d, which gregor cannot serve; wait for retention, delete them with kafka-delete-records, or copy the topic to a new one", f.Name(), magic)
+			return fmt.Errorf(
+				"%s has records of format %d, which gregor cannot serve; wait for retention, delete them with kafka-delete-records, or copy the topic to a new one",
+				f.Name(), magic)
 		}
 	}
 	return err

@@ -51,7 +51,8 @@ func Needed(disk vfs.FS, v *config.Values) bool {
 	return v.OnZooKeeper() && usedByApache(disk, v.LogDirs())
 }
 
-// Wait waits for the migration, and opens the listeners. The caller must call Close when its start has succeeded or failed.
+// Wait waits for the migration, and opens the listeners. The caller must call Close when its start
+// has succeeded or failed.
 func Wait(ctx context.Context, o Options) (*Standby, error) {
 	m, err := zk.OpenMigration(ctx, o.ZooKeeper)
 	if err != nil {
@@ -73,7 +74,8 @@ func Wait(ctx context.Context, o Options) (*Standby, error) {
 // Close ends the ZooKeeper session of the standby.
 func (s *Standby) Close() { s.migration.Close() }
 
-// standBy waits until the metadata is imported. Until then it changes nothing that Apache Kafka reads.
+// standBy waits until the metadata is imported. Until then it changes nothing that Apache Kafka
+// reads.
 func (s *Standby) standBy(ctx context.Context, v *config.Values, m *zk.Migration) error {
 	st, err := m.State(ctx)
 	switch {
@@ -87,7 +89,8 @@ func (s *Standby) standBy(ctx context.Context, v *config.Values, m *zk.Migration
 	if err := errors.Join(CheckDirs(s.o.Disk, v, st.ClusterID)...); err != nil {
 		return err
 	}
-	s.o.Logger.Info("standing by: this broker starts when all brokers of Apache Kafka have stopped; follow gregor migrate zookeeper", "broker_id", s.o.ID.NodeID)
+	s.o.Logger.Info("standing by: this broker starts when all brokers of Apache Kafka have stopped; follow gregor migrate zookeeper",
+		"broker_id", s.o.ID.NodeID)
 	self := zk.Standby{ID: s.o.ID.NodeID, Incarnation: ident.NewUUID()}
 	for said := ""; ; {
 		st, err := m.Announce(ctx, self)
@@ -99,7 +102,8 @@ func (s *Standby) standBy(ctx context.Context, v *config.Values, m *zk.Migration
 		case st.Phase == zk.PhaseDone:
 			s.Incarnation = self.Incarnation
 			return nil
-		case self.Released != 0 && self.Released != st.Step: // The takeover was canceled, so Kafka may need the ports again.
+		case self.Released != 0 && self.Released != st.Step:
+			// The takeover was canceled, so Kafka may need the ports again.
 			s.o.Listeners.CloseBroker()
 			s.listening, self.Released, self.Endpoints = false, 0, nil
 			continue
@@ -149,7 +153,12 @@ func (s *Standby) takePlace(ctx context.Context, v *config.Values, m *zk.Migrati
 	}
 	s.listening = true
 	for _, a := range s.o.Listeners.Advertised() {
-		self.Endpoints = append(self.Endpoints, metadata.RecordEndpoint{Name: a.Name, Host: a.Host, Port: uint16(a.Port), SecurityProtocol: int16(listeners.SecurityProtocol(a))})
+		self.Endpoints = append(self.Endpoints, metadata.RecordEndpoint{
+			Name:             a.Name,
+			Host:             a.Host,
+			Port:             uint16(a.Port),
+			SecurityProtocol: int16(listeners.SecurityProtocol(a)),
+		})
 	}
 	return nil
 }

@@ -58,7 +58,8 @@ func (s *survey) planForward(ctx context.Context) error {
 			return err
 		}
 		move = &zk.Move{Voters: quorum.String()}
-		s.plan.step(s.write(zk.MoveStep{Move: move}), "Close the metadata in ZooKeeper, so that no broker starts on it. Nothing there is deleted.")
+		s.plan.step(s.write(zk.MoveStep{Move: move}),
+			"Close the metadata in ZooKeeper, so that no broker starts on it. Nothing there is deleted.")
 	}
 	for _, n := range s.plan.changed {
 		_, votes := quorum.find(n.id)
@@ -69,7 +70,9 @@ func (s *survey) planForward(ctx context.Context) error {
 			s.plan.step(func(ctx context.Context) error { return s.seed(ctx, n, quorum) },
 				"Copy the metadata to %s.", filepath.Join(n.settings.MetadataDir(), metalog.TopicDir))
 		}
-		s.plan.step(func(context.Context) error { return s.leaveZooKeeper(n, votes) }, "Mark the directories of broker %d as those of a node with controllers.", n.id)
+		s.plan.step(func(context.Context) error {
+			return s.leaveZooKeeper(n, votes)
+		}, "Mark the directories of broker %d as those of a node with controllers.", n.id)
 	}
 	s.describeStart()
 	return nil
@@ -95,7 +98,9 @@ func (s *survey) checkNode(n *node, quorum voters) error {
 	move := s.stored.Move
 	_, votes := quorum.find(n.id)
 	if !n.isWholly(onZooKeeper) && (move == nil || votes && !slices.Contains(move.Seeded, n.id)) {
-		return fmt.Errorf("broker %d already uses controllers, but %s does not know of that. If the cluster has returned to ZooKeeper before, run the command with --rollback first", n.id, s.where)
+		return fmt.Errorf(
+			"broker %d already uses controllers, but %s does not know of that. If the cluster has returned to ZooKeeper before, run the command with --rollback first",
+			n.id, s.where)
 	}
 	if n.isWholly(onControllers) {
 		s.plan.found("Broker %d has moved already.", n.id)
@@ -123,15 +128,18 @@ func (s *survey) checkNode(n *node, quorum voters) error {
 		return nil
 	}
 	if dir := n.missingDirectory(); dir != "" {
-		return fmt.Errorf("broker %d had %s at its last start, but log.dirs in %s lacks it; add it, or start the broker once without it", n.id, dir, n.file)
+		return fmt.Errorf("broker %d had %s at its last start, but log.dirs in %s lacks it; add it, or start the broker once without it",
+			n.id, dir, n.file)
 	}
 	if older := membership.SurveyDisks(s.o.FS, n.settings).OlderCopies(n.id, s.metadata.Image); len(older) > 0 {
-		return fmt.Errorf("%s is an older copy: broker %d has run with a later one; put that back, or start the broker once with this one", older[0].Path, n.id)
+		return fmt.Errorf("%s is an older copy: broker %d has run with a later one; put that back, or start the broker once with this one",
+			older[0].Path, n.id)
 	}
 	return nil
 }
 
-// checkMetadataDir refuses a metadata.log.dir of another node. On ZooKeeper that setting has no effect, so nothing has checked it yet.
+// checkMetadataDir refuses a metadata.log.dir of another node. On ZooKeeper that setting has no
+// effect, so nothing has checked it yet.
 func (s *survey) checkMetadataDir(n *node) error {
 	dir := n.settings.MetadataDir()
 	meta, err := logfile.ReadMetaProperties(s.o.FS, dir)
@@ -143,7 +151,9 @@ func (s *survey) checkMetadataDir(n *node) error {
 		return fmt.Errorf("%s: metadata.log.dir=%s is a directory of another node; name an empty one, or remove the setting", n.file, dir)
 	}
 	if err := checkWritable(dir); err != nil {
-		return fmt.Errorf("%s: the metadata log cannot be written to %s: %w; create that directory for the broker's user, or change metadata.log.dir", n.file, dir, err)
+		return fmt.Errorf(
+			"%s: the metadata log cannot be written to %s: %w; create that directory for the broker's user, or change metadata.log.dir",
+			n.file, dir, err)
 	}
 	return nil
 }
@@ -176,7 +186,9 @@ func (s *survey) planNewFile(n *node, quorum voters) error {
 	if _, votes := quorum.find(n.id); votes {
 		role = "a broker and a controller"
 	}
-	s.plan.step(func(context.Context) error { return n.writeNewFile(s.o.FS, text) }, "Write %s, in which node %d is %s.", n.newFile, n.id, role)
+	s.plan.step(func(context.Context) error {
+		return n.writeNewFile(s.o.FS, text)
+	}, "Write %s, in which node %d is %s.", n.newFile, n.id, role)
 	return nil
 }
 
@@ -222,7 +234,8 @@ func (s *survey) leaveZooKeeper(n *node, votes bool) error {
 
 func (s *survey) describeQuorum(quorum voters) {
 	model := s.nodes[0].settings.ControllerListener()
-	s.plan.found("The voters are %s. These ports get the security settings of listener %s (%s); give them its firewall rules too.", quorum, model.Name, model.Protocol)
+	s.plan.found("The voters are %s. These ports get the security settings of listener %s (%s); give them its firewall rules too.",
+		quorum, model.Name, model.Protocol)
 	if len(quorum) < usualVoters && len(slices.Collect(s.metadata.Image.Brokers())) > 1 {
 		s.plan.found("With fewer than three voters, no partition gets a new leader while a voter is down.")
 	}
@@ -233,7 +246,8 @@ func (s *survey) describeQuorum(quorum voters) {
 func (s *survey) describeSilentVoters(quorum voters) {
 	silent := slices.DeleteFunc(quorum.ids(), func(id int32) bool { return slices.Contains(s.plan.Running, fmt.Sprint(id)) })
 	if len(silent) > 0 && len(s.plan.Running) > 0 {
-		s.plan.found("The cluster needs most voters, and has no answer from %s. If a broker is gone for good, choose others with --voters.", words.Named("broker", silent))
+		s.plan.found("The cluster needs most voters, and has no answer from %s. If a broker is gone for good, choose others with --voters.",
+			words.Named("broker", silent))
 	}
 }
 
@@ -244,5 +258,6 @@ func (s *survey) describeStart() {
 	for _, n := range s.nodes {
 		s.plan.next("Start node %d: gregor server-start %s", n.id, n.newFile)
 	}
-	s.plan.next("When all brokers have moved, stop ZooKeeper. Keep its data and the old properties files for as long as you may want --rollback.")
+	s.plan.next(
+		"When all brokers have moved, stop ZooKeeper. Keep its data and the old properties files for as long as you may want --rollback.")
 }

@@ -51,7 +51,8 @@ func readNode(file string, o Options) (n *node, err error) {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	if !n.settings.OnZooKeeper() {
-		return nil, fmt.Errorf("%s has no zookeeper.connect; give the file with which the broker runs on ZooKeeper, also for --rollback", file)
+		return nil, fmt.Errorf("%s has no zookeeper.connect; give the file with which the broker runs on ZooKeeper, also for --rollback",
+			file)
 	}
 	return n, nil
 }
@@ -75,13 +76,16 @@ func (n *node) readDirectories(fsys vfs.FS) error {
 			return err
 		}
 		if d.ClusterID == "" {
-			return fmt.Errorf("no broker has used %s; mount its disk, or run the command on the broker's machine and in its working directory. If the directory is new, leave it out of log.dirs for now", path)
+			return fmt.Errorf(
+				"no broker has used %s; mount its disk, or run the command on the broker's machine and in its working directory. If the directory is new, leave it out of log.dirs for now",
+				path)
 		}
 		if !hasID {
 			id, hasID = d.NodeID, true
 		}
 		if d.NodeID != id {
-			return fmt.Errorf("%s belongs to broker %d, and not to broker %d; correct the file, or mount the right disk", path, d.NodeID, id)
+			return fmt.Errorf("%s belongs to broker %d, and not to broker %d; correct the file, or mount the right disk",
+				path, d.NodeID, id)
 		}
 		if err := checkOwner(fsys, path); err != nil {
 			return err
@@ -98,13 +102,15 @@ func checkOwner(fsys vfs.FS, dir string) error {
 	path := logfile.LockPath(dir)
 	if info, err := fsys.Stat(path); err == nil {
 		if uid, isOther := otherOwner(info); isOther {
-			return fmt.Errorf("%s belongs to user %d; run the command as the user that runs the broker, for example with sudo -u '#%[2]d'", path, uid)
+			return fmt.Errorf("%s belongs to user %d; run the command as the user that runs the broker, for example with sudo -u '#%[2]d'",
+				path, uid)
 		}
 	}
 	return nil
 }
 
-// missingDirectory returns a log directory that the broker had at its last start, and that log.dirs lacks; "" if there is none.
+// missingDirectory returns a log directory that the broker had at its last start, and that log.dirs
+// lacks; "" if there is none.
 func (n *node) missingDirectory() string {
 	for _, d := range n.dirs {
 		for _, sibling := range d.Siblings {

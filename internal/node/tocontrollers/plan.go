@@ -65,7 +65,8 @@ type Migration struct {
 	locks     map[string]vfs.Lock // the locks that this run holds, by directory
 }
 
-// Open reads the properties files, and connects to ZooKeeper. It changes nothing. The caller must call Close.
+// Open reads the properties files, and connects to ZooKeeper. It changes nothing. The caller must
+// call Close.
 func Open(ctx context.Context, o Options) (*Migration, error) {
 	m := &Migration{o: o, locks: map[string]vfs.Lock{}}
 	for _, file := range o.Files {
@@ -161,7 +162,8 @@ func (p *Plan) CheckStopped() error {
 	if len(p.Running) == 0 {
 		return nil
 	}
-	return fmt.Errorf("stop %s first, and leave ZooKeeper running. A killed broker counts as running for zookeeper.session.timeout.ms", words.Named("broker", p.Running))
+	return fmt.Errorf("stop %s first, and leave ZooKeeper running. A killed broker counts as running for zookeeper.session.timeout.ms",
+		words.Named("broker", p.Running))
 }
 
 func (m *Migration) lock(n *node) error {

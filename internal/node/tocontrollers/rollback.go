@@ -63,8 +63,11 @@ func (s *survey) planRollback(ctx context.Context) error {
 		return err
 	}
 	if awaited := awaitedVoters(move); len(awaited) > 0 {
-		s.plan.found("These logs are not enough to open ZooKeeper. The rollback will wait for those of %s, and cannot be cancelled.", words.Named("voter", awaited))
-		s.plan.next("ZooKeeper stays closed, because other voters may have newer metadata. Run this command for %s, and then for all other brokers.", words.Named("broker", awaited))
+		s.plan.found("These logs are not enough to open ZooKeeper. The rollback will wait for those of %s, and cannot be cancelled.",
+			words.Named("voter", awaited))
+		s.plan.next(
+			"ZooKeeper stays closed, because other voters may have newer metadata. Run this command for %s, and then for all other brokers.",
+			words.Named("broker", awaited))
 		s.plan.next("If those voters are lost for good, run: gregor recover --config %s", words.Command(s.nodes[0].file))
 	} else {
 		s.plan.step(s.write(zk.MoveStep{}), "Open the metadata in ZooKeeper for brokers.")
@@ -108,11 +111,15 @@ func (s *survey) checkCanEnd(move zk.Move, newest *rebuild.Copy) error {
 	quorum := quorumOf(move)
 	noBrokers := slices.DeleteFunc(slices.Clone(quorum), func(id int32) bool { return newest.Image.Broker(id) != nil })
 	if !s.stored.Move.Returning && 2*len(noBrokers) >= len(quorum) {
-		return fmt.Errorf("a rollback needs a quorum in which most voters are brokers; replace %s by brokers first, with kafka-metadata-quorum", words.Named("voter", noBrokers))
+		return fmt.Errorf(
+			"a rollback needs a quorum in which most voters are brokers; replace %s by brokers first, with kafka-metadata-quorum",
+			words.Named("voter", noBrokers))
 	}
 	for _, n := range s.nodes {
 		if len(awaitedVoters(move)) == 0 && !newest.Covers(n.dirs) {
-			return fmt.Errorf("broker %d has seen later metadata than the voters have; put their newest directories back, or see gregor recover --config FILE", n.id)
+			return fmt.Errorf(
+				"broker %d has seen later metadata than the voters have; put their newest directories back, or see gregor recover --config FILE",
+				n.id)
 		}
 	}
 	return nil
@@ -134,7 +141,9 @@ func (s *survey) planLateReturn(logs []nodeLog) error {
 }
 
 func (s *survey) planSwitch(n *node) {
-	s.plan.step(func(context.Context) error { return n.switchTo(s.o.FS, onZooKeeper) }, "Mark the directories of broker %d as those of a broker on ZooKeeper.", n.id)
+	s.plan.step(func(context.Context) error {
+		return n.switchTo(s.o.FS, onZooKeeper)
+	}, "Mark the directories of broker %d as those of a broker on ZooKeeper.", n.id)
 }
 
 func (s *survey) planSetAside(l nodeLog) {

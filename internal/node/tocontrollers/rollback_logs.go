@@ -39,7 +39,8 @@ func (s *survey) readLogs() (logs []nodeLog, err error) {
 		case l.copy != nil:
 			known = l.copy
 		case l.dir == "":
-			s.plan.found("Node %d has no metadata log in %s. If that disk is not mounted, mount it, and run this command again.", n.id, n.settings.MetadataDir())
+			s.plan.found("Node %d has no metadata log in %s. If that disk is not mounted, mount it, and run this command again.",
+				n.id, n.settings.MetadataDir())
 		default:
 			s.plan.found("The metadata log of node %d is damaged, or older than what the node has seen. It does not count.", n.id)
 		}
@@ -66,7 +67,8 @@ func (s *survey) readLog(n *node) (nodeLog, error) {
 		case err != nil:
 			return nodeLog{}, err
 		case loader.Err != nil:
-			return nodeLog{}, fmt.Errorf("%s has records that this version cannot apply (%w); use the version that the nodes run", path, loader.Err)
+			return nodeLog{}, fmt.Errorf("%s has records that this version cannot apply (%w); use the version that the nodes run",
+				path, loader.Err)
 		}
 		l := nodeLog{node: n, dir: dir, stored: stored}
 		if c := loader.Copy(stored.End, stored.Epoch, stored.Damage); !c.IsEmpty() && len(c.Damage) == 0 && c.Covers(n.dirs) {
@@ -80,7 +82,8 @@ func (s *survey) readLog(n *node) (nodeLog, error) {
 // metadataDirs returns the directories that may contain the node's metadata log: the directory that
 // the node state file names, and the directory to which the migration has copied the log.
 func (s *survey) metadataDirs(n *node) (dirs []string) {
-	if state, _ := membership.ReadNodeState(s.o.FS, n.dirs[0].Path); state != nil { // readDirectories has reported errors
+	// readDirectories has reported errors
+	if state, _ := membership.ReadNodeState(s.o.FS, n.dirs[0].Path); state != nil {
 		for _, known := range state.Directories {
 			if known.MetadataLog {
 				dirs = append(dirs, known.Path)

@@ -37,7 +37,8 @@ func (n *node) newText(quorum voters) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	text := "# gregor migrate to-controllers has made this file from the one for ZooKeeper. Its changes are at the end.\n\n" + kept + "# The controllers\n"
+	text := "# gregor migrate to-controllers has made this file from the one for ZooKeeper. Its changes are at the end.\n\n" +
+		kept + "# The controllers\n"
 	for _, key := range slices.Sorted(maps.Keys(changes)) {
 		text += properties.Line(key, changes[key])
 	}
@@ -97,7 +98,9 @@ func (n *node) list(key string) string {
 // freeListenerName returns an unused name for the controller listener. CONTROLLER may be taken,
 // because it is a common value of control.plane.listener.name.
 func (n *node) freeListenerName() string {
-	mapped := strings.FieldsFunc(strings.ToUpper(n.settings.String(protocolMapKey)), func(r rune) bool { return strings.ContainsRune(":, \t", r) })
+	mapped := strings.FieldsFunc(strings.ToUpper(n.settings.String(protocolMapKey)), func(r rune) bool {
+		return strings.ContainsRune(":, \t", r)
+	})
 	keys := slices.Collect(maps.Keys(n.written))
 	name := "CONTROLLER"
 	for i := 2; ; i++ {

@@ -37,14 +37,18 @@ func (s *survey) checkNewSettings(n *node, text string) error {
 	if err := checkLoginSections(n.settings, v); err != nil {
 		return err
 	}
-	set, err := listeners.New(listeners.Options{Live: config.NewLive(v), Disk: s.o.FS, Dial: s.o.Dial, Logger: slog.New(slog.DiscardHandler)})
+	set, err := listeners.New(listeners.Options{
+		Live: config.NewLive(v), Disk: s.o.FS, Dial: s.o.Dial, Logger: slog.New(slog.DiscardHandler),
+	})
 	if err != nil {
 		return err
 	}
 	for _, l := range set.Configured.Controller {
 		port, err := net.Listen("tcp", l.Addr())
 		if err != nil {
-			return fmt.Errorf("its controller cannot listen: %w; free that port, or choose another with --voters ID@HOST:PORT,... before the move begins", err)
+			return fmt.Errorf(
+				"its controller cannot listen: %w; free that port, or choose another with --voters ID@HOST:PORT,... before the move begins",
+				err)
 		}
 		_ = port.Close()
 	}
@@ -58,7 +62,9 @@ func checkDynamicListeners(image *metadata.Image) error {
 	for b := range image.Brokers() {
 		for _, key := range []string{"listeners", protocolMapKey} {
 			if _, isSet := dynamicSettings(image, b.ID)[key]; isSet {
-				return fmt.Errorf("kafka-configs has set %s for broker %d, which would hide the controllers' listener; write that into its file, restart it, and remove the setting with --delete-config", key, b.ID)
+				return fmt.Errorf(
+					"kafka-configs has set %s for broker %d, which would hide the controllers' listener; write that into its file, restart it, and remove the setting with --delete-config",
+					key, b.ID)
 			}
 		}
 	}
@@ -91,7 +97,9 @@ func (n *node) checkDynamicSettings(image *metadata.Image) error {
 		}
 	}
 	if len(differing) > 0 {
-		return fmt.Errorf("kafka-configs has set %s, but the controllers' listener gets the values of the file; write the current ones there", words.Some(differing, 8))
+		return fmt.Errorf(
+			"kafka-configs has set %s, but the controllers' listener gets the values of the file; write the current ones there",
+			words.Some(differing, 8))
 	}
 	return nil
 }
@@ -106,7 +114,8 @@ func checkLoginSections(before, after *config.Values) error {
 	sectionOf := func(v *config.Values) string {
 		return strings.ToLower(v.ControllerListener().Name) + "." + sasl.ServerSection
 	}
-	// A missing file or section is no error here: the listener may have its logins in the properties.
+	// A missing file or section is no error here: the listener may have its logins in the
+	// properties.
 	old, where, _ := loginconfig.Section(before.Static(), sectionOf(before), sasl.ServerSection)
 	now, _, _ := loginconfig.Section(after.Static(), sectionOf(after), sasl.ServerSection)
 	if len(old) == 0 || reflect.DeepEqual(old, now) {
@@ -121,20 +130,25 @@ func checkLoginSections(before, after *config.Values) error {
 func (n *node) checkOldSettings(image *metadata.Image) error {
 	edited, err := config.ReadProperties(n.newFile)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("there is no %s to compare with %s; copy the file with which node %d runs to that name, or name its directory with --output-dir", n.newFile, n.file, n.id)
+		return fmt.Errorf(
+			"there is no %s to compare with %s; copy the file with which node %d runs to that name, or name its directory with --output-dir",
+			n.newFile, n.file, n.id)
 	}
 	if err != nil {
 		return err
 	}
 	if keys := differences(n.written, edited); len(keys) > 0 {
-		return fmt.Errorf("%s and %s differ in %s; make them equal there, so that the rollback drops nothing by mistake", n.file, n.newFile, words.Some(keys, 20))
+		return fmt.Errorf("%s and %s differ in %s; make them equal there, so that the rollback drops nothing by mistake",
+			n.file, n.newFile, words.Some(keys, 20))
 	}
 	if dynamicSettings(image, n.id)["listeners"] == "" {
 		return nil
 	}
 	for _, key := range slices.Sorted(maps.Keys(edited)) {
 		if strings.HasPrefix(key, "listener.name.") && strings.TrimSpace(edited[key]) != strings.TrimSpace(n.written[key]) {
-			return fmt.Errorf("kafka-configs has set the listeners of broker %d, so the controllers' port would stay open, but without %s; copy the settings of that listener to %s", n.id, key, n.file)
+			return fmt.Errorf(
+				"kafka-configs has set the listeners of broker %d, so the controllers' port would stay open, but without %s; copy the settings of that listener to %s",
+				n.id, key, n.file)
 		}
 	}
 	return nil

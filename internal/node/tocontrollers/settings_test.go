@@ -44,10 +44,16 @@ func TestNewSettingsAddTheControllerListener(t *testing.T) {
 	for name, c := range map[string]struct{ old, want []string }{
 		"defaults and a generated id": {
 			[]string{"broker.id=-1", "reserved.broker.max.id=0"},
-			[]string{"listeners=PLAINTEXT://:9092,CONTROLLER://:19092", "node.id=1", "broker.id=", "zookeeper.connect=", "reserved.broker.max.id="},
+			[]string{
+				"listeners=PLAINTEXT://:9092,CONTROLLER://:19092",
+				"node.id=1", "broker.id=", "zookeeper.connect=", "reserved.broker.max.id=",
+			},
 		},
 		"the interface of the listener between brokers": {
-			[]string{`listeners=OUT://:9092,\`, "  IN://[::1]:9093 ", "listener.security.protocol.map=OUT:PLAINTEXT,IN:PLAINTEXT", "inter.broker.listener.name=IN"},
+			[]string{
+				`listeners=OUT://:9092,\`, "  IN://[::1]:9093 ", "listener.security.protocol.map=OUT:PLAINTEXT,IN:PLAINTEXT",
+				"inter.broker.listener.name=IN",
+			},
 			[]string{"listeners=OUT://:9092,IN://[::1]:9093,CONTROLLER://[::1]:19092"},
 		},
 		"a control plane named CONTROLLER, with a password from a provider": {
@@ -88,8 +94,11 @@ func TestControllersDoNotGetTheLoginsOfClients(t *testing.T) {
 		return name + ` { org.apache.kafka.common.security.plain.PlainLoginModule required user_` + user + `="secret"; };`
 	}
 	clients, nodes := section("KafkaServer", "ann"), section("sasl_plaintext.KafkaServer", "node")
-	for jaas, isRefused := range map[string]bool{clients: false, clients + nodes: true, clients + nodes + section("controller.KafkaServer", "node"): false} {
-		n, written := moved(t, "listeners=SASL_PLAINTEXT://:9092", "security.inter.broker.protocol=SASL_PLAINTEXT", "sasl.enabled.mechanisms=PLAIN",
+	for jaas, isRefused := range map[string]bool{
+		clients: false, clients + nodes: true, clients + nodes + section("controller.KafkaServer", "node"): false,
+	} {
+		n, written := moved(t, "listeners=SASL_PLAINTEXT://:9092",
+			"security.inter.broker.protocol=SASL_PLAINTEXT", "sasl.enabled.mechanisms=PLAIN",
 			"sasl.mechanism.inter.broker.protocol=PLAIN", "java.security.auth.login.config="+writeFile(t, jaas))
 		after, err := parseSettings(written, Options{}.Java)
 		if err != nil {

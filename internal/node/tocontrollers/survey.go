@@ -41,7 +41,8 @@ func (m *Migration) survey(ctx context.Context) (*survey, error) {
 				return nil, fmt.Errorf("%s and %s are both broker %d; name each broker once", other.file, n.file, n.id)
 			}
 			if other.newFile == n.newFile {
-				return nil, fmt.Errorf("%s and %s would both become %s; run the command for each with its own --output-dir", other.file, n.file, n.newFile)
+				return nil, fmt.Errorf("%s and %s would both become %s; run the command for each with its own --output-dir",
+					other.file, n.file, n.newFile)
 			}
 		}
 	}
@@ -52,7 +53,8 @@ func (m *Migration) survey(ctx context.Context) (*survey, error) {
 	for _, n := range m.nodes {
 		for _, d := range n.dirs {
 			if d.ClusterID != s.stored.ClusterID {
-				return nil, fmt.Errorf("%s belongs to cluster %s, but %s has cluster %s; correct zookeeper.connect or log.dirs in %s", d.Path, d.ClusterID, s.where, s.stored.ClusterID, n.file)
+				return nil, fmt.Errorf("%s belongs to cluster %s, but %s has cluster %s; correct zookeeper.connect or log.dirs in %s",
+					d.Path, d.ClusterID, s.where, s.stored.ClusterID, n.file)
 			}
 		}
 	}
@@ -72,7 +74,8 @@ func (s *survey) readZooKeeper(ctx context.Context) (err error) {
 	case loader.Err != nil:
 		return fmt.Errorf("%s has records that this version cannot apply (%w); use the version that the brokers run", s.where, loader.Err)
 	case len(s.metadata.Damage) > 0:
-		return fmt.Errorf("the metadata in %s is damaged (%s); repair it first with gregor recover --config FILE", s.where, strings.Join(s.metadata.Damage, "; "))
+		return fmt.Errorf("the metadata in %s is damaged (%s); repair it first with gregor recover --config FILE",
+			s.where, strings.Join(s.metadata.Damage, "; "))
 	case s.metadata.IsEmpty():
 		return fmt.Errorf("%s has no cluster; correct zookeeper.connect, with its path, or restore the data of ZooKeeper", s.where)
 	}
@@ -87,11 +90,14 @@ func (s *survey) checkNotOlder(n *node) error {
 	// This node's directories are marked for controllers, so gregor recover would refuse its
 	// ZooKeeper-mode properties file. Advise running the command on another broker.
 	if dirs := s.metadataDirs(n); len(dirs) > 0 && !n.isWholly(onZooKeeper) {
-		return fmt.Errorf("broker %d has seen later metadata than %s has; put the newest data of ZooKeeper back. If a rollback has opened ZooKeeper without that metadata, "+
-			"stop all brokers, run gregor recover --config FILE on a broker that has returned, with a copy of %s as --from, and then this command again",
+		return fmt.Errorf(
+			"broker %d has seen later metadata than %s has; put the newest data of ZooKeeper back. If a rollback has opened ZooKeeper without that metadata, "+
+				"stop all brokers, run gregor recover --config FILE on a broker that has returned, with a copy of %s as --from, and then this command again",
 			n.id, s.where, filepath.Join(dirs[0], metalog.TopicDir))
 	}
-	return fmt.Errorf("broker %d has seen later metadata than %s has; put the newest data of ZooKeeper back, or see gregor recover --config FILE", n.id, s.where)
+	return fmt.Errorf(
+		"broker %d has seen later metadata than %s has; put the newest data of ZooKeeper back, or see gregor recover --config FILE",
+		n.id, s.where)
 }
 
 // describeMissingDirectory warns if log.dirs lacks a directory that the broker used at its last
@@ -99,7 +105,9 @@ func (s *survey) checkNotOlder(n *node) error {
 // broker may be unable to start and record the removal.
 func (s *survey) describeMissingDirectory(n *node) {
 	if dir := n.missingDirectory(); dir != "" {
-		s.plan.found("Broker %d had %s at its last start, but log.dirs in %s lacks it. Unless that disk is lost, add it, and run this command again.", n.id, dir, n.file)
+		s.plan.found(
+			"Broker %d had %s at its last start, but log.dirs in %s lacks it. Unless that disk is lost, add it, and run this command again.",
+			n.id, dir, n.file)
 	}
 }
 
@@ -169,11 +177,13 @@ func (s *survey) write(step zk.MoveStep) func(context.Context) error {
 // snapshotOf returns the content of a log as one snapshot. It omits the registrations of
 // controllers, which are valid only in their own quorum.
 func snapshotOf(c *rebuild.Copy) journal.Snapshot {
-	return journal.Snapshot{LastOffset: c.Image.Offset(), Epoch: c.Image.Epoch(), TimestampMs: c.ChangedMs, Values: func(yield func([]byte, error) bool) {
-		for r := range c.Image.Records() {
-			if _, isController := r.Record.(*metadata.RegisterControllerRecord); !isController && !yield(r.Append(nil), nil) {
-				return
+	return journal.Snapshot{
+		LastOffset: c.Image.Offset(), Epoch: c.Image.Epoch(), TimestampMs: c.ChangedMs, Values: func(yield func([]byte, error) bool) {
+			for r := range c.Image.Records() {
+				if _, isController := r.Record.(*metadata.RegisterControllerRecord); !isController && !yield(r.Append(nil), nil) {
+					return
+				}
 			}
-		}
-	}}
+		},
+	}
 }

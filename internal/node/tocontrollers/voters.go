@@ -59,14 +59,18 @@ func chooseVoters(option string, image *metadata.Image, listener string) (voters
 		return nil, errors.New("there is no voter; name registered brokers with --voters")
 	}
 	isTaken := func(v config.Voter) bool {
-		return listenerAt(v, image) != nil || slices.ContainsFunc(items, func(item string) bool { return strings.HasSuffix(item, "@"+v.Addr()) })
+		return listenerAt(v, image) != nil || slices.ContainsFunc(items, func(item string) bool {
+			return strings.HasSuffix(item, "@"+v.Addr())
+		})
 	}
 	for i, item := range items {
 		idText, _, hasAddress := strings.Cut(item, "@")
 		id, err := strconv.ParseInt(idText, 10, 32)
 		b := image.Broker(int32(id))
 		if err != nil || b == nil {
-			return nil, fmt.Errorf("--voters: %q is not the id of a broker of this cluster; the first voters are brokers, and other controllers can be added afterwards", idText)
+			return nil, fmt.Errorf(
+				"--voters: %q is not the id of a broker of this cluster; the first voters are brokers, and other controllers can be added afterwards",
+				idText)
 		}
 		if hasAddress {
 			continue
@@ -77,14 +81,17 @@ func chooseVoters(option string, image *metadata.Image, listener string) (voters
 			v.Port++
 		}
 		if !ok || v.Port > math.MaxUint16 {
-			return nil, fmt.Errorf("no address for a controller follows from listener %s of broker %d; give each voter in --voters as ID@HOST:PORT", listener, id)
+			return nil, fmt.Errorf(
+				"no address for a controller follows from listener %s of broker %d; give each voter in --voters as ID@HOST:PORT",
+				listener, id)
 		}
 		items[i] = v.String()
 	}
 	chosen, err := config.ParseVoters(items)
 	for _, v := range chosen {
 		if b := listenerAt(v, image); b != nil {
-			return nil, fmt.Errorf("--voters: %s is the address of a listener of broker %d; give the controller a port of its own", v.Addr(), b.ID)
+			return nil, fmt.Errorf("--voters: %s is the address of a listener of broker %d; give the controller a port of its own",
+				v.Addr(), b.ID)
 		}
 	}
 	slices.SortFunc(chosen, func(a, b config.Voter) int { return cmp.Compare(a.ID, b.ID) })
@@ -104,8 +111,9 @@ func listenerAt(v config.Voter, image *metadata.Image) *metadata.Broker {
 	return nil
 }
 
-// defaultVoters returns the brokers with the lowest ids, from different racks if possible. Brokers without replicas come last, because
-// a broker that was taken away for good stays registered. The choice is the same while the cluster runs and after its stop.
+// defaultVoters returns the brokers with the lowest ids, from different racks if possible. Brokers
+// without replicas come last, because a broker that was taken away for good stays registered. The
+// choice is the same while the cluster runs and after its stop.
 func defaultVoters(image *metadata.Image) (ids []int32) {
 	hasReplicas := map[int32]bool{}
 	for t := range image.Topics() {

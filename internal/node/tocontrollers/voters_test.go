@@ -22,7 +22,8 @@ func imageOf(t *testing.T, records ...metadata.Record) *metadata.Image {
 	return delta.Image(100, 1)
 }
 
-// TestDefaultVotersSpanRacksAndHaveReplicas: by default the voters are in different racks, and none is a broker that has been emptied.
+// TestDefaultVotersSpanRacksAndHaveReplicas: by default the voters are in different racks, and none
+// is a broker that has been emptied.
 func TestDefaultVotersSpanRacksAndHaveReplicas(t *testing.T) {
 	topic := ident.NewUUID()
 	var records []metadata.Record
@@ -65,7 +66,8 @@ func TestRollbackWaitsForEnoughVoters(t *testing.T) {
 	}
 }
 
-// TestVotersAvoidThePortsOfBrokers: 19092 and 29092 are usual ports for a second listener, and for further brokers on one machine.
+// TestVotersAvoidThePortsOfBrokers: 19092 and 29092 are usual ports for a second listener, and for
+// further brokers on one machine.
 func TestVotersAvoidThePortsOfBrokers(t *testing.T) {
 	var records []metadata.Record
 	for id, port := range []uint16{9092, 9093, 29092} {

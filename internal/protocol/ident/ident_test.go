@@ -23,7 +23,9 @@ func TestNewUUIDsAreDistinctAndCanBeParsed(t *testing.T) {
 }
 
 func TestParseUUIDAcceptsOnlySixteenBytesOfBase64URL(t *testing.T) {
-	for _, bad := range []string{"", "AAAAAAAAAAAAAAAAAAAAA", "AAAAAAAAAAAAAAAAAAAAAQA", "AAAAAAAAAAAAAAAAAAAA+Q", "AAAAAAAAAAAAAAAAAAAAAQ===="} {
+	for _, bad := range []string{
+		"", "AAAAAAAAAAAAAAAAAAAAA", "AAAAAAAAAAAAAAAAAAAAAQA", "AAAAAAAAAAAAAAAAAAAA+Q", "AAAAAAAAAAAAAAAAAAAAAQ====",
+	} {
 		if u, err := ParseUUID(bad); !errors.Is(err, ErrBadUUID) {
 			t.Errorf("ParseUUID(%q) = %s, %v; want %v", bad, u, err, ErrBadUUID)
 		}

@@ -16,8 +16,8 @@ type UUID [16]byte
 
 var encoding = base64.RawURLEncoding
 
-// NewUUID returns a random version 4 id whose text does not start with '-', so that tools do not mistake it for an
-// option.
+// NewUUID returns a random version 4 id whose text does not start with '-', so that tools do not
+// mistake it for an option.
 func NewUUID() UUID {
 	for {
 		var u UUID
@@ -30,7 +30,8 @@ func NewUUID() UUID {
 	}
 }
 
-// ParseUUID parses the result of String: 22 characters of base64url. Like Kafka it also accepts padding.
+// ParseUUID parses the result of String: 22 characters of base64url. Like Kafka it also accepts
+// padding.
 func ParseUUID(s string) (UUID, error) {
 	if len(s) > 24 {
 		return UUID{}, fmt.Errorf("%w: %q is longer than 24 characters", ErrBadUUID, s[:24])

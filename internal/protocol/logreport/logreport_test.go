@@ -10,13 +10,15 @@ import (
 
 func example() *Request {
 	return &Request{BrokerID: 3, BrokerEpoch: 1 << 40, NextProducerID: 1 << 50, Logs: []Log{
-		{TopicID: [16]byte{1, 15: 2}, Partition: 7, LeaderEpoch: 9, State: Filling, LastEpoch: 4, HighestEpoch: 5, EndOffset: 1 << 33, HoleEnd: 1 << 32},
+		{TopicID: [16]byte{1, 15: 2}, Partition: 7, LeaderEpoch: 9, State: Filling,
+			LastEpoch: 4, HighestEpoch: 5, EndOffset: 1 << 33, HoleEnd: 1 << 32},
 		{State: Lost, LastEpoch: -1, HighestEpoch: -1},
 		{LastEpoch: 8, Epochs: [MaxEpochs]EpochStart{{8, 1 << 34}, {7, 30}, {5, 20}, {2, 10}}},
 	}}
 }
 
-// Messages are decoded as they were encoded, also with more bytes at their end. Messages that are cut short are refused.
+// Messages are decoded as they were encoded, also with more bytes at their end. Messages that are
+// cut short are refused.
 func TestMessagesSurviveEncoding(t *testing.T) {
 	type message interface {
 		AppendTo([]byte) []byte
@@ -88,7 +90,8 @@ func TestAnAnnouncementSurvivesEncoding(t *testing.T) {
 	}
 }
 
-// The progress of a leader survives the encoding of AlterPartition. A tag that is missing or too short is no progress.
+// The progress of a leader survives the encoding of AlterPartition. A tag that is missing or too
+// short is no progress.
 func TestProgressSurvivesEncoding(t *testing.T) {
 	want := Progress{EndOffset: 1 << 40, LastEpoch: -1, Commits: true}
 	changes := make([]kmsg.AlterPartitionRequestTopicPartition, 3)

@@ -12,7 +12,8 @@ import (
 type Progress struct {
 	// EndOffset is above all records that have been committed so far.
 	EndOffset int64
-	// LastEpoch is the leader epoch of the record before EndOffset; -1 if there is none, or it is unknown.
+	// LastEpoch is the leader epoch of the record before EndOffset; -1 if there is none, or it is
+	// unknown.
 	LastEpoch int32
 	// Commits is set if the new ISR satisfies min.insync.replicas, so that the leader will continue
 	// to commit records.

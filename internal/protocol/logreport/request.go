@@ -30,7 +30,8 @@ const (
 type Log struct {
 	TopicID   [16]byte
 	Partition int32
-	// LeaderEpoch is the partition's leader epoch in the broker's metadata. The log does not change in that epoch.
+	// LeaderEpoch is the partition's leader epoch in the broker's metadata. The log does not change
+	// in that epoch.
 	LeaderEpoch int32
 	State       State
 	// LastEpoch is the leader epoch of the last record; -1 if there is none, or it is unknown.
@@ -42,8 +43,8 @@ type Log struct {
 	// HoleEnd is the end offset of the last gap that the operator has caused by removing segments,
 	// or 0 if there is no gap.
 	HoleEnd int64
-	// Epochs are the latest leader epochs that have records, the newest first. Unused entries have the epoch -1. All entries are zero
-	// in the report of an older broker.
+	// Epochs are the latest leader epochs that have records, the newest first. Unused entries have
+	// the epoch -1. All entries are zero in the report of an older broker.
 	Epochs [MaxEpochs]EpochStart
 }
 

@@ -7,8 +7,9 @@ import (
 	"io"
 )
 
-// Offsets of the fields in a batch header. The checksum covers everything from the attributes on. So base offset and
-// leader epoch, which only a broker knows, can be changed without a new checksum.
+// Offsets of the fields in a batch header. The checksum covers everything from the attributes on.
+// So base offset and leader epoch, which only a broker knows, can be changed without a new
+// checksum.
 const (
 	baseOffsetAt      = 0
 	lengthAt          = 8
@@ -34,7 +35,8 @@ const (
 	// Magic is the format version this package writes.
 	Magic = 2
 
-	// NoTimestamp, NoProducerID, NoProducerEpoch, NoSequence and NoLeaderEpoch mean that a field is not set.
+	// NoTimestamp, NoProducerID, NoProducerEpoch, NoSequence and NoLeaderEpoch mean that a field is
+	// not set.
 	NoTimestamp     int64 = -1
 	NoProducerID    int64 = -1
 	NoProducerEpoch int16 = -1
@@ -53,15 +55,16 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Batch is exactly one magic-2 batch, header and payload, as in the protocol and on disk. Its methods expect a value
-// from Next or Builder.Build: at least HeaderSize bytes, with a matching length field.
+// Batch is exactly one magic-2 batch, header and payload, as in the protocol and on disk. Its
+// methods expect a value from Next or Builder.Build: at least HeaderSize bytes, with a matching
+// length field.
 type Batch []byte
 
-// Next returns the first batch in buf and the rest. b refers to the memory of buf. Next checks length and magic, but
-// not the checksum.
+// Next returns the first batch in buf and the rest. b refers to the memory of buf. Next checks
+// length and magic, but not the checksum.
 //
-// Errors: io.EOF if buf is empty, ErrTruncated if it ends before the batch, ErrOldMagic for formats 0 and 1,
-// ErrCorrupt for bytes that cannot be a batch. If there is an error, rest is buf.
+// Errors: io.EOF if buf is empty, ErrTruncated if it ends before the batch, ErrOldMagic for formats
+// 0 and 1, ErrCorrupt for bytes that cannot be a batch. If there is an error, rest is buf.
 func Next(buf []byte) (b Batch, rest []byte, err error) {
 	if len(buf) == 0 {
 		return nil, buf, io.EOF
@@ -92,8 +95,8 @@ func Next(buf []byte) (b Batch, rest []byte, err error) {
 	return Batch(buf[:size:size]), buf[size:], nil
 }
 
-// minLegacyLength is the minimum length of a message of format 0: checksum, magic, attributes, key length, value
-// length.
+// minLegacyLength is the minimum length of a message of format 0: checksum, magic, attributes, key
+// length, value length.
 const minLegacyLength = 4 + 1 + 1 + 4 + 4
 
 // SizeOf returns the size in bytes of the batch or message that starts at head, according to its
@@ -121,8 +124,8 @@ func (b Batch) put16(at int, v int16) { binary.BigEndian.PutUint16(b[at:], uint1
 // BaseOffset returns the offset of the first record when the batch was written.
 func (b Batch) BaseOffset() int64 { return b.i64(baseOffsetAt) }
 
-// LastOffset returns the offset of the last record when the batch was written. Compaction may have removed that
-// record.
+// LastOffset returns the offset of the last record when the batch was written. Compaction may have
+// removed that record.
 func (b Batch) LastOffset() int64 { return b.BaseOffset() + int64(b.LastOffsetDelta()) }
 
 // NextOffset returns the offset after the batch.
@@ -140,8 +143,9 @@ func (b Batch) Attributes() int16 { return b.i16(attributesAt) }
 // LastOffsetDelta returns LastOffset minus BaseOffset.
 func (b Batch) LastOffsetDelta() int32 { return b.i32(lastOffsetDeltaAt) }
 
-// BaseTimestamp returns the base of the records' timestamp deltas in milliseconds. This is the first record's
-// timestamp or, if HasDeleteHorizon, the time from which the cleaner may remove the batch's tombstones.
+// BaseTimestamp returns the base of the records' timestamp deltas in milliseconds. This is the
+// first record's timestamp or, if HasDeleteHorizon, the time from which the cleaner may remove the
+// batch's tombstones.
 func (b Batch) BaseTimestamp() int64 { return b.i64(baseTimestampAt) }
 
 // MaxTimestamp returns the largest timestamp in the batch in milliseconds, or -1.
@@ -156,7 +160,8 @@ func (b Batch) ProducerEpoch() int16 { return b.i16(producerEpochAt) }
 // BaseSequence returns the sequence number of the first record, or -1.
 func (b Batch) BaseSequence() int32 { return b.i32(baseSequenceAt) }
 
-// LastSequence returns the sequence number of the last record, or -1. After 2^31-1 the numbers continue with 0.
+// LastSequence returns the sequence number of the last record, or -1. After 2^31-1 the numbers
+// continue with 0.
 func (b Batch) LastSequence() int32 {
 	base := b.BaseSequence()
 	if base == NoSequence {
@@ -171,13 +176,15 @@ func (b Batch) NumRecords() int32 { return b.i32(numRecordsAt) }
 // Codec returns the compression of the records. It may be an undefined value, see Codec.Valid.
 func (b Batch) Codec() Codec { return Codec(b.Attributes() & AttrCodecMask) }
 
-// IsControl reports whether the batch has control records (transaction markers, quorum records) and no user data.
+// IsControl reports whether the batch has control records (transaction markers, quorum records) and
+// no user data.
 func (b Batch) IsControl() bool { return b.Attributes()&AttrControl != 0 }
 
 // IsTransactional reports whether the batch belongs to a transaction.
 func (b Batch) IsTransactional() bool { return b.Attributes()&AttrTransactional != 0 }
 
-// HasLogAppendTime reports whether all records have the broker's append time, which is MaxTimestamp.
+// HasLogAppendTime reports whether all records have the broker's append time, which is
+// MaxTimestamp.
 func (b Batch) HasLogAppendTime() bool { return b.Attributes()&AttrLogAppendTime != 0 }
 
 // HasDeleteHorizon reports whether BaseTimestamp is the delete horizon (KIP-534).

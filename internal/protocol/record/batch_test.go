@@ -117,7 +117,8 @@ func TestNextAcceptsOnlyWholeBatches(t *testing.T) {
 
 func TestBuiltRecordsAreReadBack(t *testing.T) {
 	want := collect(t, sample(None).Records())
-	if len(want) != 3 || want[1].Key != nil || want[1].Value != nil || want[2].Key == nil || want[1].Timestamp != 900 || want[2].Offset != 42 {
+	if len(want) != 3 || want[1].Key != nil || want[1].Value != nil ||
+		want[2].Key == nil || want[1].Timestamp != 900 || want[2].Offset != 42 {
 		t.Fatalf("%+v", want)
 	}
 	if h := want[1].Headers; len(h) != 2 || h[0].Key != "h" || h[0].Value != nil || string(h[1].Value) != "x" {
@@ -150,7 +151,8 @@ func sameRecords(t *testing.T, what string, got, want []Record) {
 	same := func(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }
 	for i, g := range got {
 		w := want[i]
-		ok := g.Offset == w.Offset && g.Timestamp == w.Timestamp && same(g.Key, w.Key) && same(g.Value, w.Value) && len(g.Headers) == len(w.Headers)
+		ok := g.Offset == w.Offset && g.Timestamp == w.Timestamp && same(g.Key, w.Key) &&
+			same(g.Value, w.Value) && len(g.Headers) == len(w.Headers)
 		for j := range g.Headers {
 			ok = ok && g.Headers[j].Key == w.Headers[j].Key && same(g.Headers[j].Value, w.Headers[j].Value)
 		}
@@ -161,11 +163,14 @@ func sameRecords(t *testing.T, what string, got, want []Record) {
 }
 
 func TestRecompressKeepsTheHeader(t *testing.T) {
-	w := NewBuilder(BuilderOptions{BaseOffset: 9, Codec: LZ4, Producer: &Producer{1, 2, 3}, Transactional: true, LogAppendTime: true, LogAppendTimeMs: 70})
+	w := NewBuilder(BuilderOptions{
+		BaseOffset: 9, Codec: LZ4, Producer: &Producer{1, 2, 3}, Transactional: true, LogAppendTime: true, LogAppendTimeMs: 70,
+	})
 	w.Append(50, nil, []byte("v"))
 	b := w.Build()
 	n, err := new(Recompressor).Recompress(b, Gzip, 0)
-	if err != nil || n.Attributes() != b.Attributes()&^AttrCodecMask|int16(Gzip) || n.MaxTimestamp() != 70 || n.BaseSequence() != 3 || !n.IsTransactional() {
+	if err != nil || n.Attributes() != b.Attributes()&^AttrCodecMask|int16(Gzip) ||
+		n.MaxTimestamp() != 70 || n.BaseSequence() != 3 || !n.IsTransactional() {
 		t.Errorf("%v, attributes %x of %x", err, n.Attributes(), b.Attributes())
 	}
 	if same, err := new(Recompressor).Recompress(n, Gzip, 9); err != nil || &same[0] != &n[0] {
@@ -185,7 +190,8 @@ func TestTheBuilderFillsInTheHeader(t *testing.T) {
 		t.Error(w.Count(), w.Len())
 	}
 	b := w.Build()
-	if b.MaxTimestamp() != 9 || b.LastOffset() != 108 || b.NumRecords() != 3 || b.ProducerID() != NoProducerID || b.BaseSequence() != NoSequence {
+	if b.MaxTimestamp() != 9 || b.LastOffset() != 108 || b.NumRecords() != 3 ||
+		b.ProducerID() != NoProducerID || b.BaseSequence() != NoSequence {
 		t.Errorf("max timestamp %d, last offset %d, %d records", b.MaxTimestamp(), b.LastOffset(), b.NumRecords())
 	}
 	first := bytes.Clone(b)

@@ -12,8 +12,8 @@ type Producer struct {
 	BaseSequence int32 // BaseSequence is the sequence number of the first record.
 }
 
-// BuilderOptions are the header fields of a new batch. The zero value means an uncompressed batch at offset 0 without
-// a producer.
+// BuilderOptions are the header fields of a new batch. The zero value means an uncompressed batch
+// at offset 0 without a producer.
 type BuilderOptions struct {
 	BaseOffset    int64
 	LeaderEpoch   int32
@@ -26,8 +26,8 @@ type BuilderOptions struct {
 	LogAppendTime   bool
 	LogAppendTimeMs int64
 
-	// DeleteHorizon stores DeleteHorizonMs, the time from which the cleaner may remove the batch's tombstones,
-	// instead of the base timestamp (KIP-534).
+	// DeleteHorizon stores DeleteHorizonMs, the time from which the cleaner may remove the batch's
+	// tombstones, instead of the base timestamp (KIP-534).
 	DeleteHorizon   bool
 	DeleteHorizonMs int64
 }
@@ -66,8 +66,9 @@ func (b *Builder) Append(ts int64, key, value []byte, headers ...Header) {
 	b.AppendRecord(Record{Offset: b.lastOff + 1, Timestamp: ts, Key: key, Value: value, Headers: headers})
 }
 
-// AppendRecord adds a record with its own offset. The offset must be higher than the last one and within 2^31 of the
-// base offset; otherwise AppendRecord panics. Compaction leaves gaps between offsets.
+// AppendRecord adds a record with its own offset. The offset must be higher than the last one and
+// within 2^31 of the base offset; otherwise AppendRecord panics. Compaction leaves gaps between
+// offsets.
 func (b *Builder) AppendRecord(r Record) {
 	delta := r.Offset - b.o.BaseOffset
 	if r.Offset <= b.lastOff || delta < 0 || delta > math.MaxInt32 || b.n == math.MaxInt32 {
@@ -99,8 +100,8 @@ func (b *Builder) Len() int { return len(b.buf) }
 // Count returns the number of records.
 func (b *Builder) Count() int { return int(b.n) }
 
-// Build finishes the batch and returns it. The builder needs a Reset before the next use. Build panics if the codec
-// or level does not exist: these must be checked earlier.
+// Build finishes the batch and returns it. The builder needs a Reset before the next use. Build
+// panics if the codec or level does not exist: these must be checked earlier.
 func (b *Builder) Build() Batch {
 	batch := b.BuildShared()
 	if b.o.Codec == None {

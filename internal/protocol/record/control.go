@@ -8,8 +8,8 @@ import (
 // ControlType is the type of a control record, the second field of its key.
 type ControlType int16
 
-// The control records that Kafka defines. The first two end a transaction (KIP-98), the others belong to the log of
-// the quorum (KIP-595, KIP-630, KIP-853).
+// The control records that Kafka defines. The first two end a transaction (KIP-98), the others
+// belong to the log of the quorum (KIP-595, KIP-630, KIP-853).
 const (
 	ControlAbort          ControlType = 0
 	ControlCommit         ControlType = 1
@@ -78,7 +78,12 @@ func EndTxnBatch(producerID int64, producerEpoch int16, commit bool, coordinator
 	if commit {
 		t = ControlCommit
 	}
-	b := NewBuilder(BuilderOptions{Producer: &Producer{producerID, producerEpoch, NoSequence}, Transactional: true, Control: true, LeaderEpoch: NoLeaderEpoch})
+	b := NewBuilder(BuilderOptions{
+		Producer:      &Producer{producerID, producerEpoch, NoSequence},
+		Transactional: true,
+		Control:       true,
+		LeaderEpoch:   NoLeaderEpoch,
+	})
 	b.Append(nowMs, AppendControlKey(nil, t), EndTxnMarker{CoordinatorEpoch: coordinatorEpoch}.AppendTo(nil))
 	return b.Build()
 }

@@ -2,9 +2,10 @@ package record
 
 import "encoding/binary"
 
-// The control records in the log of a quorum (KIP-595, KIP-630, KIP-853). Their values start with the version and are
-// flexible messages with compact lengths and tagged fields. Tagged fields are ignored when reading and never written.
-// (The first record of a snapshot has a private tagged field; journal/raft handles it.)
+// The control records in the log of a quorum (KIP-595, KIP-630, KIP-853). Their values start with
+// the version and are flexible messages with compact lengths and tagged fields. Tagged fields are
+// ignored when reading and never written. (The first record of a snapshot has a private tagged
+// field; journal/raft handles it.)
 
 // Voter is a voter in a LeaderChangeMessage.
 type Voter struct {
@@ -176,8 +177,8 @@ func (r *flexible) uvarint() uint64 {
 	return v
 }
 
-// count decodes the length of a compact array. Each element has at least one byte, so a larger count than the
-// remaining bytes is invalid.
+// count decodes the length of a compact array. Each element has at least one byte, so a larger
+// count than the remaining bytes is invalid.
 func (r *flexible) count() int {
 	n := r.uvarint()
 	if n == 0 || r.bad {

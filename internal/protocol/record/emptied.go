@@ -14,8 +14,9 @@ func (b Batch) Emptied() Batch {
 	return e
 }
 
-// Placeholder returns an empty batch without a producer, with the same offsets, leader epoch and time. The cleaner
-// writes it at the end of a segment whose last batch was removed, so that the segment still has its end offset.
+// Placeholder returns an empty batch without a producer, with the same offsets, leader epoch and
+// time. The cleaner writes it at the end of a segment whose last batch was removed, so that the
+// segment still has its end offset.
 func (b Batch) Placeholder() Batch {
 	e := b[:HeaderSize].Emptied()
 	e.put16(attributesAt, b.Attributes()&AttrLogAppendTime)

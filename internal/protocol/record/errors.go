@@ -6,7 +6,8 @@ import (
 )
 
 var (
-	// ErrTruncated means that the bytes end inside a batch: after a torn write, or because not enough was read.
+	// ErrTruncated means that the bytes end inside a batch: after a torn write, or because not
+	// enough was read.
 	ErrTruncated = errors.New("record batch is incomplete")
 	// ErrCorrupt means that the bytes cannot be a batch, or that the checksum is wrong.
 	ErrCorrupt = errors.New("record batch is corrupt")
@@ -16,9 +17,11 @@ var (
 	ErrUnsupportedCodec = errors.New("unsupported compression codec")
 	// ErrTooLarge means that a batch, a record or a decompressed payload exceeds its limit.
 	ErrTooLarge = errors.New("record batch is too large")
-	// ErrInvalidTimestamp means that a record's timestamp is outside the range that the topic allows.
+	// ErrInvalidTimestamp means that a record's timestamp is outside the range that the topic
+	// allows.
 	ErrInvalidTimestamp = errors.New("timestamp out of range")
-	// ErrInvalidRecord means that the batch is intact but its content is invalid (counts, offsets, keys, sequences).
+	// ErrInvalidRecord means that the batch is intact but its content is invalid (counts, offsets,
+	// keys, sequences).
 	ErrInvalidRecord = errors.New("invalid record")
 	// ErrMisnumbered means that the offsets in a produced batch do not count from 0, see Renumber.
 	ErrMisnumbered = errors.New("the offsets of the records in the batch do not count from 0")

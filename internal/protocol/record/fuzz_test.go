@@ -108,7 +108,10 @@ func FuzzValidate(f *testing.F) {
 
 // Any bytes may be given as a message set. Each message that can be read holds at least one record.
 func FuzzMessageSet(f *testing.F) {
-	for _, name := range []string{"magic0-none.bin", "magic0-gzip.bin", "magic0-snappy.bin", "magic0-lz4.bin", "magic1-none.bin", "magic1-gzip.bin", "magic1-snappy.bin", "magic1-lz4.bin"} {
+	for _, name := range []string{
+		"magic0-none.bin", "magic0-gzip.bin", "magic0-snappy.bin", "magic0-lz4.bin",
+		"magic1-none.bin", "magic1-gzip.bin", "magic1-snappy.bin", "magic1-lz4.bin",
+	} {
 		f.Add(golden(f, name))
 	}
 	f.Add([]byte(sample(None)))

@@ -28,11 +28,14 @@ func goldenRecords() []Record {
 	want := []Record{
 		{Timestamp: goldenTime},
 		{Timestamp: goldenTime + 5, Key: []byte{}, Value: []byte{}},
-		{Timestamp: goldenTime - 7, Key: []byte("key"), Value: []byte("value"), Headers: []Header{{"h1", []byte("v1")}, {"h2", nil}, {"", []byte{}}}},
+		{Timestamp: goldenTime - 7, Key: []byte("key"), Value: []byte("value"),
+			Headers: []Header{{"h1", []byte("v1")}, {"h2", nil}, {"", []byte{}}}},
 		{Timestamp: goldenTime + 1000, Key: []byte("long"), Value: []byte(long.String())},
 	}
 	for i := range 20 {
-		want = append(want, Record{Timestamp: goldenTime + 2000 + int64(i), Key: fmt.Appendf(nil, "k%d", i), Value: fmt.Appendf(nil, "value number %d", i)})
+		want = append(want, Record{
+			Timestamp: goldenTime + 2000 + int64(i), Key: fmt.Appendf(nil, "k%d", i), Value: fmt.Appendf(nil, "value number %d", i),
+		})
 	}
 	for i := range want {
 		want[i].Offset = int64(i)
@@ -74,7 +77,8 @@ func TestBuilderWritesKafkasBytes(t *testing.T) {
 	}
 }
 
-// Compressed bytes depend on the library, but the frame around them is Kafka's: magic, flags, block size, checksum.
+// Compressed bytes depend on the library, but the frame around them is Kafka's: magic, flags, block
+// size, checksum.
 func TestFramesAreKafkas(t *testing.T) {
 	for c, size := range map[Codec]int{Snappy: xerialHeaderSize, LZ4: 7, Zstd: 4, Gzip: 4} {
 		theirs, ours := Batch(golden(t, c.String()+".log")).Payload(), sample(c).Payload()
@@ -95,7 +99,10 @@ func TestKafkasMessageSetsCanBeRead(t *testing.T) {
 				{Timestamp: goldenTime + 100, Key: []byte{}, Value: []byte{}},
 			}
 			for i := range 5 {
-				want = append(want, Record{Timestamp: goldenTime + 200 + int64(i), Key: fmt.Appendf(nil, "key%d", i), Value: fmt.Appendf(nil, "value number %d", i)})
+				want = append(want, Record{
+					Timestamp: goldenTime + 200 + int64(i), Key: fmt.Appendf(nil, "key%d", i),
+					Value: fmt.Appendf(nil, "value number %d", i),
+				})
 			}
 			for i := range want {
 				want[i].Offset = 100 + int64(i)

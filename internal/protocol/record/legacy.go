@@ -8,8 +8,8 @@ import (
 	"iter"
 )
 
-// Offsets of the fields in a message of format 0 or 1. Format 1 (KIP-32) has a timestamp between attributes and key.
-// The checksum is a CRC32 (IEEE) and covers everything from the magic on.
+// Offsets of the fields in a message of format 0 or 1. Format 1 (KIP-32) has a timestamp between
+// attributes and key. The checksum is a CRC32 (IEEE) and covers everything from the magic on.
 const (
 	messageCRCAt        = 12
 	messageAttributesAt = 17
@@ -20,8 +20,8 @@ const (
 // must be decompressed completely, because the absolute offsets depend on its last inner message.
 const maxMessageSetBytes = 64 << 20
 
-// Message is an entry of a message set of format 0 or 1, as returned by NextMessage: a record, or a wrapper around a
-// compressed message set.
+// Message is an entry of a message set of format 0 or 1, as returned by NextMessage: a record, or a
+// wrapper around a compressed message set.
 type Message []byte
 
 // NextMessage returns the first message of format 0 or 1 in buf, and the rest of buf. m refers to
@@ -48,8 +48,8 @@ func NextMessage(buf []byte) (m Message, rest []byte, err error) {
 	return m, buf[size:], nil
 }
 
-// Offset returns the offset of the message. For a wrapper it is the offset of the last record. Inside a wrapper of
-// format 1 it is relative.
+// Offset returns the offset of the message. For a wrapper it is the offset of the last record.
+// Inside a wrapper of format 1 it is relative.
 func (m Message) Offset() int64 { return int64(binary.BigEndian.Uint64(m)) }
 
 // Magic returns the format, 0 or 1.
@@ -69,7 +69,8 @@ func (m Message) CheckCRC() error {
 	return nil
 }
 
-// Attributes returns the codec in the low three bits and, in format 1, the timestamp type in the fourth.
+// Attributes returns the codec in the low three bits and, in format 1, the timestamp type in the
+// fourth.
 func (m Message) Attributes() int8 { return int8(m[messageAttributesAt]) }
 
 // Codec returns the compression of a wrapper, or None for a record. These formats do not have Zstd.
@@ -132,10 +133,11 @@ type OpenMessage struct {
 	Message Message
 }
 
-// Messages returns the message itself or, for a wrapper, the records of the compressed set with absolute offsets, each
-// with the message around it. A wrapper of format 0 contains absolute offsets. In format 1 they are relative, and the
-// last record has the offset of the wrapper. If the broker set the timestamp of the wrapper, all records have that
-// timestamp. Messages checks the checksum of each inner message.
+// Messages returns the message itself or, for a wrapper, the records of the compressed set with
+// absolute offsets, each with the message around it. A wrapper of format 0 contains absolute
+// offsets. In format 1 they are relative, and the last record has the offset of the wrapper. If the
+// broker set the timestamp of the wrapper, all records have that timestamp. Messages checks the
+// checksum of each inner message.
 //
 // The errors are those of Batch.Records.
 func (m Message) Messages() iter.Seq2[OpenMessage, error] {

@@ -5,8 +5,8 @@ import (
 	"math/bits"
 )
 
-// repairLZ4Header corrects the header checksum of an LZ4 frame. In format 0, Kafka's clients included the magic of
-// the frame in the checksum (KAFKA-3160), which the reader refuses.
+// repairLZ4Header corrects the header checksum of an LZ4 frame. In format 0, Kafka's clients
+// included the magic of the frame in the checksum (KAFKA-3160), which the reader refuses.
 func repairLZ4Header(frame []byte) []byte {
 	const flagsAt, contentSize = 4, 0x08
 	descriptor := 2

@@ -7,8 +7,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestQuickOutlineAgreesWithTheSlowPath: what the quick way accepts, the careful way accepts and reads alike; and a record that lies whole in
-// memory and is sound does not need the careful way.
+// TestQuickOutlineAgreesWithTheSlowPath: what the quick way accepts, the careful way accepts and
+// reads alike; and a record that lies whole in memory and is sound does not need the careful way.
 func TestQuickOutlineAgreesWithTheSlowPath(t *testing.T) {
 	t.Logf("seed %d", kit.Seed())
 	random := rand.New(rand.NewPCG(kit.Seed(), 2))
@@ -26,7 +26,8 @@ func TestQuickOutlineAgreesWithTheSlowPath(t *testing.T) {
 				}
 				one = one[s.pos:]
 				whole = append(whole[:0], one...)
-				if o, size, ok := quickOutline(append(whole, 1, 2, 3)); !ok || size != len(one) || o.hasKey != (key != nil) || o.offsetDelta != 1 || o.timestampDelta != 1<<40 {
+				if o, size, ok := quickOutline(append(whole, 1, 2, 3)); !ok || size != len(one) ||
+					o.hasKey != (key != nil) || o.offsetDelta != 1 || o.timestampDelta != 1<<40 {
 					t.Fatalf("key of %d, value of %d bytes: %+v, %d, %v", len(key), len(value), o, size, ok)
 				}
 				for range kit.Size(100, 2000) {

@@ -79,8 +79,8 @@ func closePayload(c Codec, d decompressor) {
 	shared.readers[c].Put(d)
 }
 
-// compress appends the compressed form of src to dst. Level 0 is the default of the codec. Other levels are those of
-// Kafka's compression.<codec>.level.
+// compress appends the compressed form of src to dst. Level 0 is the default of the codec. Other
+// levels are those of Kafka's compression.<codec>.level.
 func compress(dst []byte, c Codec, level int, src []byte) ([]byte, error) {
 	switch c {
 	case None:

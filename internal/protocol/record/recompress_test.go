@@ -31,7 +31,8 @@ func TestValidateAndRecompressKeepsEveryByteAndEveryCheck(t *testing.T) {
 func TestZstdUsesTheFastLevelOnlyWhileItsResultIsSmaller(t *testing.T) {
 	uniform := benchBatch(None).Payload()
 	random := rand.New(rand.NewPCG(1, 1))
-	words := bytes.Fields([]byte("a follower that has caught up with its leader joins the set of replicas which are in sync until it falls behind again"))
+	words := bytes.Fields(
+		[]byte("a follower that has caught up with its leader joins the set of replicas which are in sync until it falls behind again"))
 	var prose []byte
 	for range 2000 {
 		prose = append(prose, words[random.IntN(len(words))]...)

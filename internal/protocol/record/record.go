@@ -2,8 +2,8 @@ package record
 
 import "encoding/binary"
 
-// Record is a record of a batch. A nil Key or Value means null, an empty one does not. The slices refer to the batch
-// or to a buffer, and are valid only until the next step of the iteration.
+// Record is a record of a batch. A nil Key or Value means null, an empty one does not. The slices
+// refer to the batch or to a buffer, and are valid only until the next step of the iteration.
 type Record struct {
 	Attributes int8 // not used by Kafka yet
 	Offset     int64
@@ -87,7 +87,8 @@ func parseRecord(body []byte, headers []Header) (Record, error) {
 
 // appendRecord encodes a record with its length.
 func appendRecord(dst []byte, attributes int8, timestampDelta int64, offsetDelta int32, key, value []byte, headers []Header) []byte {
-	size := 1 + sizeVarlong(timestampDelta) + sizeVarlong(int64(offsetDelta)) + sizeBytes(key) + sizeBytes(value) + sizeVarlong(int64(len(headers)))
+	size := 1 + sizeVarlong(timestampDelta) + sizeVarlong(int64(offsetDelta)) +
+		sizeBytes(key) + sizeBytes(value) + sizeVarlong(int64(len(headers)))
 	for _, h := range headers {
 		size += sizeVarlong(int64(len(h.Key))) + len(h.Key) + sizeBytes(h.Value)
 	}

@@ -5,10 +5,10 @@ import (
 	"iter"
 )
 
-// Records returns the records of the batch in order. An error ends the iteration: ErrCorrupt or ErrUnsupportedCodec
-// if the payload cannot be decompressed, ErrInvalidRecord if a record or the record count is invalid, ErrTooLarge if
-// the payload has more than MaxDecompressedBytes. Records does not check the checksum. If the caller stops early, all
-// resources are released.
+// Records returns the records of the batch in order. An error ends the iteration: ErrCorrupt or
+// ErrUnsupportedCodec if the payload cannot be decompressed, ErrInvalidRecord if a record or the
+// record count is invalid, ErrTooLarge if the payload has more than MaxDecompressedBytes. Records
+// does not check the checksum. If the caller stops early, all resources are released.
 func (b Batch) Records() iter.Seq2[Record, error] { return b.RecordsWithin(MaxDecompressedBytes) }
 
 // RecordsWithin is like Records, with a given limit for the decompressed size in bytes.
@@ -65,7 +65,8 @@ func nextRecord(s *source, headers []Header) (Record, error) {
 	return parseRecord(body, headers)
 }
 
-// checkEnd is called after the last record. It returns an error for a negative count or for extra bytes.
+// checkEnd is called after the last record. It returns an error for a negative count or for extra
+// bytes.
 func (b Batch) checkEnd(s *source) error {
 	if b.NumRecords() < 0 {
 		return invalidf("%d records", b.NumRecords())
@@ -89,8 +90,8 @@ type outline struct {
 	hasKey         bool
 }
 
-// nextOutline reads the next record without storing its key, value and headers. So a compressed payload needs only a
-// fixed buffer, however large its records are.
+// nextOutline reads the next record without storing its key, value and headers. So a compressed
+// payload needs only a fixed buffer, however large its records are.
 func nextOutline(s *source) (outline, error) {
 	if o, size, ok := quickOutline(s.buf[s.pos:]); ok {
 		s.pos += size

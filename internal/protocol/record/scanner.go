@@ -9,12 +9,12 @@ import (
 	"sync"
 )
 
-// Scanner reads the batches of a file, completely or only their headers, through a buffer that is filled in chunks.
-// Only Batch needs more memory than one chunk.
+// Scanner reads the batches of a file, completely or only their headers, through a buffer that is
+// filled in chunks. Only Batch needs more memory than one chunk.
 //
-// limit is the position where the batches in the file end. Results are valid until the next call. Errors in a batch
-// are ErrTruncated (it extends beyond limit), ErrCorrupt and ErrOldMagic. All other errors come from reading the
-// file.
+// limit is the position where the batches in the file end. Results are valid until the next call.
+// Errors in a batch are ErrTruncated (it extends beyond limit), ErrCorrupt and ErrOldMagic. All
+// other errors come from reading the file.
 type Scanner struct {
 	f io.ReaderAt
 	// chunk is the usual number of bytes to read at once.
@@ -79,10 +79,11 @@ func (s *Scanner) bytes(pos int64, n int, ahead int64, limit int64) ([]byte, err
 	return nil, err
 }
 
-// Header returns the header of the batch at a position and the size of the batch. It does not check the checksum.
+// Header returns the header of the batch at a position and the size of the batch. It does not check
+// the checksum.
 func (s *Scanner) Header(pos, limit int64) (b Batch, sizeBytes int64, err error) {
-	// A message of an old format may be shorter than a header. It must not be mistaken for a torn write, which would
-	// be removed.
+	// A message of an old format may be shorter than a header. It must not be mistaken for a torn
+	// write, which would be removed.
 	const throughMagic = magicAt + 1
 	have := min(limit-pos, HeaderSize)
 	if have < throughMagic {
@@ -107,8 +108,8 @@ func (s *Scanner) Header(pos, limit int64) (b Batch, sizeBytes int64, err error)
 	return Batch(head), size, nil
 }
 
-// oldMessage distinguishes a message of an old format (ErrOldMagic) from a torn write (ErrCorrupt), which often has
-// zeros instead of the magic.
+// oldMessage distinguishes a message of an old format (ErrOldMagic) from a torn write (ErrCorrupt),
+// which often has zeros instead of the magic.
 func (s *Scanner) oldMessage(pos, size, limit int64) error {
 	if size <= limit-pos {
 		head := Message(s.head[:copy(s.head[:], s.buf[pos-s.at:])])

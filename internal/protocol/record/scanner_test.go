@@ -77,7 +77,8 @@ func compareAt(t *testing.T, s *Scanner, n naiveScanner, pos int64) {
 	}
 }
 
-// randomFile makes a file of batches, old messages and what crashes and disks leave of them, and lists where each part begins.
+// randomFile makes a file of batches, old messages and what crashes and disks leave of them, and
+// lists where each part begins.
 func randomFile(rnd *rand.Rand) (file []byte, starts []int64) {
 	for range 1 + rnd.IntN(8) {
 		starts = append(starts, int64(len(file)))
@@ -111,8 +112,8 @@ func randomFile(rnd *rand.Rand) (file []byte, starts []int64) {
 	return file, starts
 }
 
-// TestScannerIsTheNaiveOne compares the scanner with one that has the whole file in memory, whatever the file holds, in
-// whatever order it is read, and however little is read at once.
+// TestScannerIsTheNaiveOne compares the scanner with one that has the whole file in memory,
+// whatever the file holds, in whatever order it is read, and however little is read at once.
 func TestScannerIsTheNaiveOne(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(15, 200)) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
@@ -132,7 +133,8 @@ func TestScannerIsTheNaiveOne(t *testing.T) {
 			want, wantFound := naiveScanner(file).find(from, fits)
 			pos, found, err := s.Find(from, int64(len(file)), fits)
 			if pos != want || found != wantFound || err != nil {
-				t.Fatalf("seed %d: a batch from offset %d on, behind position %d: %d, %v, %v; want %d, %v", seed, least, from, pos, found, err, want, wantFound)
+				t.Fatalf("seed %d: a batch from offset %d on, behind position %d: %d, %v, %v; want %d, %v",
+					seed, least, from, pos, found, err, want, wantFound)
 			}
 		}
 		s.Close()
@@ -173,7 +175,8 @@ func (r repeated) ReadAt(p []byte, off int64) (n int, err error) {
 	return n, err
 }
 
-// TestTheScannerUsesBoundedMemory reads 240 MB of large batches, and looks for a batch in one that has none.
+// TestTheScannerUsesBoundedMemory reads 240 MB of large batches, and looks for a batch in one that
+// has none.
 func TestTheScannerUsesBoundedMemory(t *testing.T) {
 	skipUnderRace(t)
 	b := NewBuilder(BuilderOptions{})
@@ -201,7 +204,8 @@ func TestTheScannerUsesBoundedMemory(t *testing.T) {
 	}
 }
 
-// TestAReadErrorIsNotABadBatch: an error of the disk is neither the end of the file nor a bad batch.
+// TestAReadErrorIsNotABadBatch: an error of the disk is neither the end of the file nor a bad
+// batch.
 func TestAReadErrorIsNotABadBatch(t *testing.T) {
 	s := NewScanner(brokenDisk{}, 4096)
 	defer s.Close()

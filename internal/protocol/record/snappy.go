@@ -9,9 +9,9 @@ import (
 	"github.com/klauspost/compress/s2"
 )
 
-// Java clients write snappy with the framing of the xerial library: a header of 16 bytes, then blocks with their
-// compressed length. librdkafka and others write a single block without framing. This package reads both and writes
-// the framing.
+// Java clients write snappy with the framing of the xerial library: a header of 16 bytes, then
+// blocks with their compressed length. librdkafka and others write a single block without framing.
+// This package reads both and writes the framing.
 var xerialMagic = []byte{0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0}
 
 const (

@@ -9,8 +9,9 @@ import (
 	"io"
 )
 
-// MaxDecompressedBytes is the maximum decompressed size of a batch. Payloads are read as streams, so this limits the
-// work, not the memory. Memory is limited by maxRecordBytes and by the bytes that were actually read.
+// MaxDecompressedBytes is the maximum decompressed size of a batch. Payloads are read as streams,
+// so this limits the work, not the memory. Memory is limited by maxRecordBytes and by the bytes
+// that were actually read.
 const MaxDecompressedBytes = 1 << 30
 
 // maxRecordBytes is the maximum size of a single record in a compressed payload.
@@ -60,8 +61,8 @@ func (s *source) close() {
 	}
 }
 
-// fill reads until n bytes are available or the stream ends, and returns how many are available. It returns an error
-// only for an invalid stream.
+// fill reads until n bytes are available or the stream ends, and returns how many are available. It
+// returns an error only for an invalid stream.
 func (s *source) fill(n int) (int, error) {
 	for len(s.buf)-s.pos < n && !s.eof {
 		if err := s.read(); err != nil {

@@ -37,8 +37,8 @@ type RecordError struct {
 	Err    error // ErrInvalidRecord or ErrInvalidTimestamp
 }
 
-// RecordErrors is the error for a batch with invalid records. It wraps ErrInvalidTimestamp if any record has that
-// error, otherwise ErrInvalidRecord.
+// RecordErrors is the error for a batch with invalid records. It wraps ErrInvalidTimestamp if any
+// record has that error, otherwise ErrInvalidRecord.
 type RecordErrors struct {
 	Records []RecordError // Records contains the first maxRecordErrors errors.
 	Total   int
@@ -54,7 +54,8 @@ func (e *RecordErrors) Error() string {
 	for _, r := range e.Records[:min(3, len(e.Records))] {
 		first = append(first, fmt.Sprintf("RecordError(batchIndex=%d, message='%s')", r.Index, r.Reason))
 	}
-	return fmt.Sprintf("One or more records have been rejected due to %d record errors in total, and only showing the first three errors at most: [%s]",
+	return fmt.Sprintf(
+		"One or more records have been rejected due to %d record errors in total, and only showing the first three errors at most: [%s]",
 		e.Total, strings.Join(first, ", "))
 }
 
@@ -68,17 +69,18 @@ func (e *RecordErrors) Unwrap() error {
 	return ErrInvalidRecord
 }
 
-// ValidateProduced performs all checks of a batch that a broker must do before it assigns offsets. It also corrects
-// the timestamp type and the maximum timestamp in the header, to those of the records (or to NowMs with
-// Rules.LogAppendTime). It changes nothing else, and nothing in a batch that it refuses.
+// ValidateProduced performs all checks of a batch that a broker must do before it assigns offsets.
+// It also corrects the timestamp type and the maximum timestamp in the header, to those of the
+// records (or to NowMs with Rules.LogAppendTime). It changes nothing else, and nothing in a batch
+// that it refuses.
 //
-// Errors: ErrTooLarge, ErrCorrupt (checksum), ErrUnsupportedCodec, ErrInvalidRecord (counts, offsets, sequence,
-// payload, control records of a client), ErrMisnumbered, which Renumber can correct, and *RecordErrors, which names
-// the invalid records.
+// Errors: ErrTooLarge, ErrCorrupt (checksum), ErrUnsupportedCodec, ErrInvalidRecord (counts,
+// offsets, sequence, payload, control records of a client), ErrMisnumbered, which Renumber can
+// correct, and *RecordErrors, which names the invalid records.
 //
-// A Produce request of version 3 or later has one batch of magic 2 for each partition. Apache Kafka 4 does not
-// support older versions (KIP-896), so requests never contain messages of format 0 or 1. The Produce handler answers
-// them with INVALID_RECORD.
+// A Produce request of version 3 or later has one batch of magic 2 for each partition. Apache Kafka
+// 4 does not support older versions (KIP-896), so requests never contain messages of format 0 or 1.
+// The Produce handler answers them with INVALID_RECORD.
 func ValidateProduced(b Batch, rules Rules) error {
 	var s source
 	defer s.close()
@@ -166,7 +168,8 @@ func (b Batch) validateRecords(rules *Rules, s *source) (int64, error) {
 	for i := int32(0); i < n; i++ {
 		if limited {
 			if length, err := s.nextLength(); err != nil || length > int64(rules.MaxRecordBytes) {
-				return 0, cmp.Or(err, invalidf("Invalid record size: %d exceeds the configured maximum record size of %d.", length, rules.MaxRecordBytes))
+				return 0, cmp.Or(err,
+					invalidf("Invalid record size: %d exceeds the configured maximum record size of %d.", length, rules.MaxRecordBytes))
 			}
 		}
 		o, err := nextOutline(s)
@@ -182,10 +185,12 @@ func (b Batch) validateRecords(rules *Rules, s *source) (int64, error) {
 		timestamp := base + o.timestampDelta
 		maxTimestamp = max(maxTimestamp, timestamp)
 		if rules.Compacted && !o.hasKey {
-			bad = bad.with(i, ErrInvalidRecord, fmt.Sprintf("Compacted topic cannot accept message without key in topic partition %s-%d", rules.Topic, rules.Partition))
+			bad = bad.with(i, ErrInvalidRecord,
+				fmt.Sprintf("Compacted topic cannot accept message without key in topic partition %s-%d", rules.Topic, rules.Partition))
 		} else if !b.IsControl() && !rules.timestampFits(timestamp) {
-			bad = bad.with(i, ErrInvalidTimestamp, fmt.Sprintf("Timestamp %d of message with offset %d is out of range. The timestamp should be within [%d, %d]",
-				timestamp, b.BaseOffset()+int64(i), rules.NowMs-rules.BeforeMaxMs, rules.NowMs+rules.AfterMaxMs))
+			bad = bad.with(i, ErrInvalidTimestamp,
+				fmt.Sprintf("Timestamp %d of message with offset %d is out of range. The timestamp should be within [%d, %d]",
+					timestamp, b.BaseOffset()+int64(i), rules.NowMs-rules.BeforeMaxMs, rules.NowMs+rules.AfterMaxMs))
 		}
 	}
 	if err := b.checkEnd(s); err != nil {

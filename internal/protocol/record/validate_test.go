@@ -14,7 +14,8 @@ import (
 
 var lenient = Rules{NowMs: 1000, BeforeMaxMs: math.MaxInt64, AfterMaxMs: math.MaxInt64}
 
-// forge makes a batch of any payload and header; change sees the header before the checksum is made.
+// forge makes a batch of any payload and header; change sees the header before the checksum is
+// made.
 func forge(payload []byte, c Codec, change func(b Batch)) Batch {
 	b := Batch(append(make([]byte, HeaderSize), payload...))
 	b.put32(lengthAt, int32(len(b)-LogOverhead))
@@ -79,8 +80,12 @@ func TestInvalidBatchesAreRefused(t *testing.T) {
 		"not lz4":             {forge([]byte("hello, this is not compressed"), LZ4, nil), ErrInvalidRecord},
 		"not snappy":          {forge(bytes.Repeat([]byte{0xff}, 40), Snappy, nil), ErrInvalidRecord},
 		"snappy claims 2 GB":  {forge([]byte{0xff, 0xff, 0xff, 0xff, 0x07, 0}, Snappy, nil), ErrInvalidRecord},
-		"xerial, short block": {forge(append(append(bytes.Clone(xerialMagic), 0, 0, 0, 1, 0, 0, 0, 1), 0, 0, 9, 9, 1), Snappy, nil), ErrInvalidRecord},
-		"xerial, negative":    {forge(append(append(bytes.Clone(xerialMagic), 0, 0, 0, 1, 0, 0, 0, 1), 0xff, 0, 9, 9, 1), Snappy, nil), ErrInvalidRecord},
+		"xerial, short block": {
+			forge(append(append(bytes.Clone(xerialMagic), 0, 0, 0, 1, 0, 0, 0, 1), 0, 0, 9, 9, 1), Snappy, nil), ErrInvalidRecord,
+		},
+		"xerial, negative": {
+			forge(append(append(bytes.Clone(xerialMagic), 0, 0, 0, 1, 0, 0, 0, 1), 0xff, 0, 9, 9, 1), Snappy, nil), ErrInvalidRecord,
+		},
 		"xerial, version 0":   {forge(append(bytes.Clone(xerialMagic), 0, 0, 0, 0, 0, 0, 0, 1), Snappy, nil), ErrInvalidRecord},
 		"empty payload, gzip": {forge(nil, Gzip, nil), ErrInvalidRecord},
 		"torn zstd":           {torn(sample(Zstd)), ErrInvalidRecord},
@@ -131,7 +136,8 @@ func TestErrorsNameTheInvalidRecords(t *testing.T) {
 		batch := b.Build()
 		var bad *RecordErrors
 		err := ValidateProduced(batch, Rules{Compacted: true, NowMs: 1000, BeforeMaxMs: 0, AfterMaxMs: 1001})
-		if !errors.As(err, &bad) || !errors.Is(err, ErrInvalidRecord) || bad.Total != 1 || bad.Records[0].Index != 1 || !strings.Contains(err.Error(), "without key") {
+		if !errors.As(err, &bad) || !errors.Is(err, ErrInvalidRecord) || bad.Total != 1 ||
+			bad.Records[0].Index != 1 || !strings.Contains(err.Error(), "without key") {
 			t.Errorf("%s: keyless: %v", c, err)
 		}
 		err = ValidateProduced(batch, Rules{NowMs: 1000, AfterMaxMs: 1000})
@@ -142,7 +148,8 @@ func TestErrorsNameTheInvalidRecords(t *testing.T) {
 		if !errors.As(err, &bad) || !errors.Is(err, ErrInvalidTimestamp) || bad.Total != 2 {
 			t.Errorf("%s: too old: %v", c, err)
 		}
-		if err = ValidateProduced(batch, Rules{NowMs: 1 << 50, LogAppendTime: true}); err != nil || batch.MaxTimestamp() != 1<<50 || !batch.HasLogAppendTime() || batch.CheckCRC() != nil {
+		if err = ValidateProduced(batch, Rules{NowMs: 1 << 50, LogAppendTime: true}); err != nil ||
+			batch.MaxTimestamp() != 1<<50 || !batch.HasLogAppendTime() || batch.CheckCRC() != nil {
 			t.Errorf("%s: append time: %v", c, err)
 		}
 	}
@@ -151,7 +158,8 @@ func TestErrorsNameTheInvalidRecords(t *testing.T) {
 		b.Append(0, nil, nil)
 	}
 	var bad *RecordErrors
-	if err := ValidateProduced(b.Build(), Rules{Compacted: true, BeforeMaxMs: 1, AfterMaxMs: 1}); !errors.As(err, &bad) || bad.Total != 1000 || len(bad.Records) != maxRecordErrors {
+	if err := ValidateProduced(b.Build(), Rules{Compacted: true, BeforeMaxMs: 1, AfterMaxMs: 1}); !errors.As(err, &bad) ||
+		bad.Total != 1000 || len(bad.Records) != maxRecordErrors {
 		t.Errorf("a thousand: %v", err)
 	}
 }
@@ -188,7 +196,9 @@ func TestTimestampLimitsDoNotOverflow(t *testing.T) {
 		}
 	}
 	r = Rules{NowMs: 1000, BeforeMaxMs: 10, AfterMaxMs: 20}
-	for ts, want := range map[int64]bool{989: false, 990: true, 1020: true, 1021: false, -1: true, math.MinInt64: false, math.MaxInt64: false} {
+	for ts, want := range map[int64]bool{
+		989: false, 990: true, 1020: true, 1021: false, -1: true, math.MinInt64: false, math.MaxInt64: false,
+	} {
 		if r.timestampFits(ts) != want {
 			t.Errorf("%d: want %v", ts, want)
 		}
@@ -283,8 +293,9 @@ func TestZstdFramesWithLargeWindowsAreHandled(t *testing.T) {
 	}
 }
 
-// skipUnderRace leaves a test to the gate's second pass, which runs this package without the race detector. Under the detector
-// pools drop buffers at random, and decompressing many megabytes takes many seconds.
+// skipUnderRace leaves a test to the gate's second pass, which runs this package without the race
+// detector. Under the detector pools drop buffers at random, and decompressing many megabytes takes
+// many seconds.
 func skipUnderRace(t *testing.T) {
 	t.Helper()
 	if kit.Race {

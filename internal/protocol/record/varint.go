@@ -7,8 +7,8 @@ const (
 	maxVarlong = 10 // maximum size of a 64-bit number
 )
 
-// readVarlong decodes a zigzag-coded number of at most limit bytes. size is 0 if p is too short, and -1 if the number
-// is too long.
+// readVarlong decodes a zigzag-coded number of at most limit bytes. size is 0 if p is too short,
+// and -1 if the number is too long.
 func readVarlong(p []byte, limit int) (v int64, size int) {
 	var u uint64
 	for i, c := range p {

@@ -12,8 +12,8 @@ import (
 const (
 	// zstdStreamWindow is the largest window that is decoded as a stream. Levels up to 19 use it.
 	zstdStreamWindow = 8 << 20
-	// zstdBigOutput is the maximum output of a frame with a larger window. Such a frame is decoded at once, because a
-	// stream would allocate the whole window that the frame claims to need.
+	// zstdBigOutput is the maximum output of a frame with a larger window. Such a frame is decoded
+	// at once, because a stream would allocate the whole window that the frame claims to need.
 	zstdBigOutput = 128 << 20
 
 	zstdMinLevel     = -131072

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// APIVersions returns the requests and features that a node supports. software and version identify the
-// client to the node (KIP-511).
+// APIVersions returns the requests and features that a node supports. software and version identify
+// the client to the node (KIP-511).
 func APIVersions(ctx context.Context, node kmsg.Requestor, software, version string,
 	errorOf ErrorFunc,
 ) (*kmsg.ApiVersionsResponse, error) {
@@ -37,17 +37,18 @@ func Supports(resp *kmsg.ApiVersionsResponse, key kmsg.Key, version int16) bool 
 // ClusterOptions selects the contents of a DescribeCluster response. The zero value requests the
 // unfenced brokers.
 type ClusterOptions struct {
-	// Controllers requests the controllers instead of the brokers. Only a controller's listener accepts
-	// such a request (KIP-919).
+	// Controllers requests the controllers instead of the brokers. Only a controller's listener
+	// accepts such a request (KIP-919).
 	Controllers bool
-	// Fenced includes the fenced brokers. It has no effect before version 2 of the request (KIP-1073).
+	// Fenced includes the fenced brokers. It has no effect before version 2 of the request
+	// (KIP-1073).
 	Fenced bool
 	// Operations includes the operations on the cluster that the user is authorized for.
 	Operations bool
 }
 
-// DescribeCluster returns the id and the nodes of the cluster. If the response has an error code, it
-// returns both the response and the error.
+// DescribeCluster returns the id and the nodes of the cluster. If the response has an error code,
+// it returns both the response and the error.
 func DescribeCluster(ctx context.Context, to kmsg.Requestor, o ClusterOptions, errorOf ErrorFunc) (*kmsg.DescribeClusterResponse, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers = o.Fenced
@@ -62,9 +63,9 @@ func DescribeCluster(ctx context.Context, to kmsg.Requestor, o ClusterOptions, e
 	return resp, errorOf(resp.ErrorCode, resp.ErrorMessage)
 }
 
-// Problems returns the problems that a gregor node reports in a tagged field of DescribeCluster. ask is
-// [health.Ask] or [health.AskForNodes]. Problems returns nil and no error if the node ignores the field,
-// as Apache Kafka does.
+// Problems returns the problems that a gregor node reports in a tagged field of DescribeCluster.
+// ask is [health.Ask] or [health.AskForNodes]. Problems returns nil and no error if the node
+// ignores the field, as Apache Kafka does.
 func Problems(ctx context.Context, node kmsg.Requestor, ask func(*kmsg.Tags)) (*health.Answer, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	ask(&req.UnknownTags)
@@ -104,8 +105,8 @@ func DescribeQuorum(ctx context.Context, to kmsg.Requestor, errorOf ErrorFunc) (
 	return q, errorOf(q.ErrorCode, q.ErrorMessage)
 }
 
-// NewAllocateProducerIDs builds the request with which a broker gets a block of producer ids from the
-// active controller (KIP-730). brokerEpoch is the epoch of the broker's registration.
+// NewAllocateProducerIDs builds the request with which a broker gets a block of producer ids from
+// the active controller (KIP-730). brokerEpoch is the epoch of the broker's registration.
 func NewAllocateProducerIDs(broker int32, brokerEpoch int64) *kmsg.AllocateProducerIDsRequest {
 	return &kmsg.AllocateProducerIDsRequest{BrokerID: broker, BrokerEpoch: brokerEpoch}
 }

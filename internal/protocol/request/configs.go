@@ -12,8 +12,8 @@ import (
 // Config is one setting in a DescribeConfigs response.
 type Config = kmsg.DescribeConfigsResponseResourceConfig
 
-// NewDescribeConfigs builds a DescribeConfigs request for the named resources of one kind. Without keys
-// it requests all their settings.
+// NewDescribeConfigs builds a DescribeConfigs request for the named resources of one kind. Without
+// keys it requests all their settings.
 func NewDescribeConfigs(kind kmsg.ConfigResourceType, names []string, keys ...string) *kmsg.DescribeConfigsRequest {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	for _, name := range names {
@@ -23,13 +23,14 @@ func NewDescribeConfigs(kind kmsg.ConfigResourceType, names []string, keys ...st
 	return req
 }
 
-// NewDescribeBrokerConfigs is like [NewDescribeConfigs], but requests the settings of one broker. The
-// request must be sent to that broker.
+// NewDescribeBrokerConfigs is like [NewDescribeConfigs], but requests the settings of one broker.
+// The request must be sent to that broker.
 func NewDescribeBrokerConfigs(broker int32, keys ...string) *kmsg.DescribeConfigsRequest {
 	return NewDescribeConfigs(kmsg.ConfigResourceTypeBroker, []string{strconv.Itoa(int(broker))}, keys...)
 }
 
-// DescribeConfigs sends a request for exactly one resource, and returns the settings of that resource.
+// DescribeConfigs sends a request for exactly one resource, and returns the settings of that
+// resource.
 func DescribeConfigs(ctx context.Context, to kmsg.Requestor, req *kmsg.DescribeConfigsRequest, errorOf ErrorFunc) ([]Config, error) {
 	resp, err := req.RequestWith(ctx, to)
 	if err != nil {
@@ -58,7 +59,8 @@ func DeleteConfig(key string) ConfigEdit {
 	return ConfigEdit{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete}
 }
 
-// NewAlterConfigs builds an IncrementalAlterConfigs request for resources of one kind, sorted by name.
+// NewAlterConfigs builds an IncrementalAlterConfigs request for resources of one kind, sorted by
+// name.
 func NewAlterConfigs(kind kmsg.ConfigResourceType, edits ConfigEdits) *kmsg.IncrementalAlterConfigsRequest {
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	for _, name := range slices.Sorted(maps.Keys(edits)) {
@@ -68,8 +70,8 @@ func NewAlterConfigs(kind kmsg.ConfigResourceType, edits ConfigEdits) *kmsg.Incr
 	return req
 }
 
-// AlterConfigs sends req, and returns the error of the first resource that failed. The other resources
-// may have been changed.
+// AlterConfigs sends req, and returns the error of the first resource that failed. The other
+// resources may have been changed.
 func AlterConfigs(ctx context.Context, to kmsg.Requestor, req *kmsg.IncrementalAlterConfigsRequest, errorOf ErrorFunc) error {
 	resp, err := req.RequestWith(ctx, to)
 	if err != nil {

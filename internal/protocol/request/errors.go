@@ -20,8 +20,8 @@ func Transient(err error) error { return transientError{err} }
 // IsTransient reports whether err or an error that it wraps was marked by [Transient].
 func IsTransient(err error) bool { return errors.As(err, new(transientError)) }
 
-// An ErrorFunc converts the error code and the optional message of a response into an error. It must
-// return nil for code 0.
+// An ErrorFunc converts the error code and the optional message of a response into an error. It
+// must return nil for code 0.
 type ErrorFunc func(code int16, message *string) error
 
 // messageError prints a broker's message in place of the generic description of the error code.
@@ -33,8 +33,8 @@ type messageError struct {
 func (e *messageError) Error() string { return e.message }
 func (e *messageError) Unwrap() error { return e.code }
 
-// ErrorOf returns an error that matches the [kerr.Error] of code, or nil for code 0. The error's text
-// is message, unless message is nil or empty.
+// ErrorOf returns an error that matches the [kerr.Error] of code, or nil for code 0. The error's
+// text is message, unless message is nil or empty.
 func ErrorOf(code int16, message *string) error {
 	err := kerr.ErrorForCode(code)
 	if err == nil || message == nil || *message == "" {

@@ -18,8 +18,8 @@ const (
 	offsetTimeout = time.Second
 )
 
-// NewMetadata builds a Metadata request for the unfenced brokers and the named topics. Without topics it
-// requests only the brokers.
+// NewMetadata builds a Metadata request for the unfenced brokers and the named topics. Without
+// topics it requests only the brokers.
 func NewMetadata(topics ...string) *kmsg.MetadataRequest {
 	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
 	for _, name := range topics {
@@ -28,7 +28,8 @@ func NewMetadata(topics ...string) *kmsg.MetadataRequest {
 	return req
 }
 
-// Metadata sends the request that [NewMetadata] builds. The caller must check each topic's error code.
+// Metadata sends the request that [NewMetadata] builds. The caller must check each topic's error
+// code.
 func Metadata(ctx context.Context, to kmsg.Requestor, topics ...string) (*kmsg.MetadataResponse, error) {
 	return NewMetadata(topics...).RequestWith(ctx, to)
 }
@@ -38,9 +39,9 @@ func AllMetadata(ctx context.Context, to kmsg.Requestor) (*kmsg.MetadataResponse
 	return kmsg.NewPtrMetadataRequest().RequestWith(ctx, to)
 }
 
-// AwaitMetadata waits up to five seconds until the brokers have applied the metadata log through offset.
-// It skips brokers that do not report their offset, such as Apache Kafka's. It returns no error, because
-// the change at offset is committed whether or not the brokers catch up in time.
+// AwaitMetadata waits up to five seconds until the brokers have applied the metadata log through
+// offset. It skips brokers that do not report their offset, such as Apache Kafka's. It returns no
+// error, because the change at offset is committed whether or not the brokers catch up in time.
 func AwaitMetadata(ctx context.Context, offset int64, brokers []kmsg.Requestor) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
@@ -59,8 +60,9 @@ func AwaitMetadata(ctx context.Context, offset int64, brokers []kmsg.Requestor) 
 	all.Wait()
 }
 
-// MetadataOffset returns the offset through which a broker has applied the metadata log, and the unfenced
-// brokers in that metadata. The offset is -1 if the broker does not respond or does not report an offset.
+// MetadataOffset returns the offset through which a broker has applied the metadata log, and the
+// unfenced brokers in that metadata. The offset is -1 if the broker does not respond or does not
+// report an offset.
 func MetadataOffset(ctx context.Context, broker kmsg.Requestor) (int64, []kmsg.DescribeClusterResponseBroker) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	// A broker reports its offset only if the request contains the tagged field too.

@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// These special timestamps make ListOffsets return a position in the log instead of searching by time.
+// These special timestamps make ListOffsets return a position in the log instead of searching by
+// time.
 const (
 	// Latest selects the high watermark, or the last stable offset for read_committed.
 	Latest = -1
@@ -21,13 +22,13 @@ const (
 	EarliestLocal = -4
 	// LatestTiered selects the last offset in remote storage (KIP-1005).
 	LatestTiered = -5
-	// EarliestPendingUpload selects the first offset that is not yet in remote storage (KIP-1023). The
-	// result is -1 for a topic without tiered storage.
+	// EarliestPendingUpload selects the first offset that is not yet in remote storage (KIP-1023).
+	// The result is -1 for a topic without tiered storage.
 	EarliestPendingUpload = -6
 )
 
-// NewListOffsets builds the ListOffsets request of a consumer, with read_uncommitted and without leader
-// epochs. The partitions of each topic keep their order.
+// NewListOffsets builds the ListOffsets request of a consumer, with read_uncommitted and without
+// leader epochs. The partitions of each topic keep their order.
 func NewListOffsets(timestamp int64, partitions ...ident.TopicPartition) *kmsg.ListOffsetsRequest {
 	req := kmsg.NewPtrListOffsetsRequest()
 	ident.ByTopic(partitions, func(topic string, numbers []int32) {
@@ -46,8 +47,8 @@ func NewListOffsets(timestamp int64, partitions ...ident.TopicPartition) *kmsg.L
 // Offsets contains the result of [ListOffsets] for each partition in the response.
 type Offsets map[ident.TopicPartition]kmsg.ListOffsetsResponseTopicPartition
 
-// Of returns the offset of a partition, or -1 and an error. The error is [ErrIncomplete] if the broker
-// returned neither an offset nor an error code.
+// Of returns the offset of a partition, or -1 and an error. The error is [ErrIncomplete] if the
+// broker returned neither an offset nor an error code.
 func (o Offsets) Of(p ident.TopicPartition) (int64, error) {
 	result, found := o[p]
 	if !found || result.ErrorCode != 0 || result.Offset < 0 {
@@ -71,8 +72,8 @@ func ListOffsets(ctx context.Context, to kmsg.Requestor, req *kmsg.ListOffsetsRe
 	return offsets, nil
 }
 
-// ListOffset returns the offset of one partition, with the errors of [Offsets.Of]. Unless leaderEpoch is
-// [NoEpoch], the broker refuses the request in any other leader epoch.
+// ListOffset returns the offset of one partition, with the errors of [Offsets.Of]. Unless
+// leaderEpoch is [NoEpoch], the broker refuses the request in any other leader epoch.
 func ListOffset(ctx context.Context, leader kmsg.Requestor, p ident.TopicPartition, leaderEpoch int32,
 	timestamp int64,
 ) (int64, error) {

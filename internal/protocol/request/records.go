@@ -20,15 +20,15 @@ const NoEpoch = -1
 // offset. Only a fetch that sets LastFetchedEpoch can get this error.
 var ErrDiverged = errors.New("the leader lacks records that this broker has read")
 
-// Topic identifies a topic in Produce and Fetch. Both fields are required, because old versions of these
-// requests carry only the name, and new versions only the id.
+// Topic identifies a topic in Produce and Fetch. Both fields are required, because old versions of
+// these requests carry only the name, and new versions only the id.
 type Topic struct {
 	Name string
 	ID   ident.UUID
 }
 
-// Produce appends a batch with acks=all, and returns the offset of its first record. The leader waits at
-// most timeout for the in-sync replicas. After an error the batch may still be committed.
+// Produce appends a batch with acks=all, and returns the offset of its first record. The leader
+// waits at most timeout for the in-sync replicas. After an error the batch may still be committed.
 func Produce(ctx context.Context, leader kmsg.Requestor, topic Topic, partition int32, batch []byte,
 	timeout time.Duration,
 ) (int64, error) {
@@ -56,8 +56,8 @@ func FetchFrom(partition, leaderEpoch int32, offset int64, maxBytes int32) kmsg.
 	return p
 }
 
-// NewFetch builds the Fetch request of a consumer, which reads up to the high watermark. The request
-// opens no fetch session, and does not wait for new records.
+// NewFetch builds the Fetch request of a consumer, which reads up to the high watermark. The
+// request opens no fetch session, and does not wait for new records.
 func NewFetch(topic Topic, maxBytes int32, partitions ...kmsg.FetchRequestTopicPartition) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
 	req.MaxBytes = maxBytes
@@ -67,14 +67,15 @@ func NewFetch(topic Topic, maxBytes int32, partitions ...kmsg.FetchRequestTopicP
 
 // Fetched is the result of [Fetch] for one partition.
 type Fetched struct {
-	// Batches contains the record batches. Apache Kafka may cut off the last batch at the size limit.
+	// Batches contains the record batches. Apache Kafka may cut off the last batch at the size
+	// limit.
 	Batches []byte
 	Err     error
 }
 
-// Fetch sends a request built by [NewFetch], and returns one result for each partition, in the order of
-// the request. If the whole request fails, every result contains that error. While a quota throttles the
-// request, Fetch waits and sends it again, until ctx ends.
+// Fetch sends a request built by [NewFetch], and returns one result for each partition, in the
+// order of the request. If the whole request fails, every result contains that error. While a quota
+// throttles the request, Fetch waits and sends it again, until ctx ends.
 func Fetch(ctx context.Context, leader kmsg.Requestor, req *kmsg.FetchRequest) []Fetched {
 	topics, err := fetchWhenAllowed(ctx, leader, req)
 	byPartition := map[int32]Fetched{}
@@ -94,9 +95,9 @@ func Fetch(ctx context.Context, leader kmsg.Requestor, req *kmsg.FetchRequest) [
 	return results
 }
 
-// fetchWhenAllowed repeats req until the broker does not throttle it. A throttled response has a throttle
-// time and no topics (KIP-219). Brokers get such responses too, because a default quota for clients also
-// applies to a broker that fetches as a consumer.
+// fetchWhenAllowed repeats req until the broker does not throttle it. A throttled response has a
+// throttle time and no topics (KIP-219). Brokers get such responses too, because a default quota
+// for clients also applies to a broker that fetches as a consumer.
 func fetchWhenAllowed(ctx context.Context, to kmsg.Requestor, req *kmsg.FetchRequest) ([]kmsg.FetchResponseTopic, error) {
 	for {
 		resp, err := req.RequestWith(ctx, to)
@@ -114,8 +115,9 @@ func fetchWhenAllowed(ctx context.Context, to kmsg.Requestor, req *kmsg.FetchReq
 	}
 }
 
-// fetchError returns the error of a partition. It includes the two cases in which a leader withholds
-// records without an error code, so that a caller does not mistake them for the end of the log.
+// fetchError returns the error of a partition. It includes the two cases in which a leader
+// withholds records without an error code, so that a caller does not mistake them for the end of
+// the log.
 func fetchError(p *kmsg.FetchResponseTopicPartition) error {
 	switch {
 	case p.ErrorCode != 0:

@@ -33,8 +33,8 @@ const (
 	UncleanElection   int8 = 1
 )
 
-// NewElectLeaders builds a request for elections in the given partitions. Set Topics to nil to request
-// elections in all partitions.
+// NewElectLeaders builds a request for elections in the given partitions. Set Topics to nil to
+// request elections in all partitions.
 func NewElectLeaders(electionType int8, partitions []ident.TopicPartition, timeoutMs int32) *kmsg.ElectLeadersRequest {
 	req := &kmsg.ElectLeadersRequest{ElectionType: electionType, TimeoutMillis: timeoutMs}
 	req.Topics = []kmsg.ElectLeadersRequestTopic{}
@@ -61,8 +61,8 @@ func NewReassign(replicas map[ident.TopicPartition][]int32, timeoutMs int32) *km
 }
 
 // Reassign sends req, and returns a result for each partition in the response, which is nil if the
-// controller accepted the change. err reports a failure of the whole request. results is nil only if
-// no response arrived.
+// controller accepted the change. err reports a failure of the whole request. results is nil only
+// if no response arrived.
 func Reassign(ctx context.Context, to kmsg.Requestor, req *kmsg.AlterPartitionAssignmentsRequest,
 	errorOf ErrorFunc,
 ) (results map[ident.TopicPartition]error, err error) {
@@ -82,9 +82,9 @@ func Reassign(ctx context.Context, to kmsg.Requestor, req *kmsg.AlterPartitionAs
 // Reassignments maps partitions to their running reassignments.
 type Reassignments map[ident.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition
 
-// ListReassignments returns the running reassignments of the given partitions. A nil list selects all
-// partitions, and an empty list selects none. Brokers forward the request to the active controller, so
-// the result does not depend on how current the broker's metadata is.
+// ListReassignments returns the running reassignments of the given partitions. A nil list selects
+// all partitions, and an empty list selects none. Brokers forward the request to the active
+// controller, so the result does not depend on how current the broker's metadata is.
 func ListReassignments(ctx context.Context, to kmsg.Requestor, timeoutMs int32, errorOf ErrorFunc,
 	partitions ...ident.TopicPartition,
 ) (Reassignments, error) {

@@ -18,8 +18,8 @@ func (f Func) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, err
 	return f(ctx, req)
 }
 
-// A Controller passes a request of this broker to the active controller, and calls done at most once
-// with the response. It negotiates no version, so the request's own version applies.
+// A Controller passes a request of this broker to the active controller, and calls done at most
+// once with the response. It negotiates no version, so the request's own version applies.
 type Controller func(ctx context.Context, req kmsg.Request, done func(kmsg.Response))
 
 // Request implements [kmsg.Requestor]. It fails only if ctx ends before the response arrives.
@@ -34,7 +34,8 @@ func (c Controller) Request(ctx context.Context, req kmsg.Request) (kmsg.Respons
 }
 
 // Await calls start, and blocks until done is called or ctx ends. done must be called at most once.
-// It never blocks, even after Await has returned. Await does not cancel the operation that start began.
+// It never blocks, even after Await has returned. Await does not cancel the operation that start
+// began.
 func Await[T any](ctx context.Context, start func(done func(T, error))) (none T, err error) {
 	type result struct {
 		value T
@@ -74,8 +75,9 @@ func Send[R kmsg.Response](ctx context.Context, to kmsg.Requestor, timeout time.
 	return typed, err
 }
 
-// Retry calls attempt again, with growing pauses, while it returns a transient error and limit has not
-// elapsed. Retry returns the result of the last attempt, or the error of ctx if ctx ends during a pause.
+// Retry calls attempt again, with growing pauses, while it returns a transient error and limit has
+// not elapsed. Retry returns the result of the last attempt, or the error of ctx if ctx ends during
+// a pause.
 func Retry(ctx context.Context, limit time.Duration, attempt func() error) error {
 	deadline := time.Now().Add(limit)
 	again := func(err error) bool { return IsTransient(err) && time.Now().Before(deadline) }

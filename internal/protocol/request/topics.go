@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// NewTopic returns the entry of a CreateTopics request for one topic. A value of -1 for partitions or
-// replicas selects the cluster's default.
+// NewTopic returns the entry of a CreateTopics request for one topic. A value of -1 for partitions
+// or replicas selects the cluster's default.
 func NewTopic(name string, partitions int32, replicas int16, configs map[string]string) kmsg.CreateTopicsRequestTopic {
 	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: replicas}
 	for _, key := range slices.Sorted(maps.Keys(configs)) {
@@ -21,7 +21,8 @@ func NewTopic(name string, partitions int32, replicas int16, configs map[string]
 	return topic
 }
 
-// NewCreateTopic builds a CreateTopics request for one topic. The controller may take up to timeout.
+// NewCreateTopic builds a CreateTopics request for one topic. The controller may take up to
+// timeout.
 func NewCreateTopic(topic kmsg.CreateTopicsRequestTopic, timeout time.Duration) *kmsg.CreateTopicsRequest {
 	// The version must be set for a [Controller] requestor, which does not negotiate versions as a
 	// connection does.
@@ -45,8 +46,8 @@ func CreateTopic(ctx context.Context, to kmsg.Requestor, req *kmsg.CreateTopicsR
 	return result, errorOf(result.ErrorCode, result.ErrorMessage)
 }
 
-// EnsureTopic creates a topic unless a topic of that name exists. It does not check the settings of an
-// existing topic, and does not wait until the topic is in the metadata of the brokers.
+// EnsureTopic creates a topic unless a topic of that name exists. It does not check the settings of
+// an existing topic, and does not wait until the topic is in the metadata of the brokers.
 func EnsureTopic(ctx context.Context, to kmsg.Requestor, topic kmsg.CreateTopicsRequestTopic, timeout time.Duration) error {
 	_, err := CreateTopic(ctx, to, NewCreateTopic(topic, timeout), Answer)
 	if errors.Is(err, kerr.TopicAlreadyExists) {

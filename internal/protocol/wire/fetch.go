@@ -13,8 +13,8 @@ type Range interface {
 	// the remote store.
 	InMemory() bool
 	io.ReaderAt
-	// WriteTo writes the bytes. If w is a socket (syscall.Conn), it does so without copying them to user memory
-	// (sendfile).
+	// WriteTo writes the bytes. If w is a socket (syscall.Conn), it does so without copying them to
+	// user memory (sendfile).
 	WriteTo(w io.Writer) (int64, error)
 	Close()
 }
@@ -25,8 +25,8 @@ type Part struct {
 	After []byte
 }
 
-// FetchResponse is a response to Fetch versions 4 to 18 whose records are ranges of files. The type in kmsg has the
-// records in memory.
+// FetchResponse is a response to Fetch versions 4 to 18 whose records are ranges of files. The type
+// in kmsg has the records in memory.
 type FetchResponse struct {
 	Version      int16
 	ThrottleMs   int32
@@ -36,8 +36,8 @@ type FetchResponse struct {
 	NodeEndpoint []FetchNode // version 16 and up: addresses of the leaders in the partitions (KIP-951)
 }
 
-// FetchTopic has the partitions of one topic. It is identified by name up to version 12, and by id from version 13
-// on.
+// FetchTopic has the partitions of one topic. It is identified by name up to version 12, and by id
+// from version 13 on.
 type FetchTopic struct {
 	Topic      string
 	TopicID    [16]byte

@@ -47,7 +47,8 @@ func TestFetchResponseAgreesWithTheCodec(t *testing.T) {
 			Topics: []FetchTopic{
 				{Topic: "t", TopicID: [16]byte{1, 2}, Partitions: []FetchPartition{
 					{Partition: 0, HighWatermark: 10, LastStableOffset: 9, LogStartOffset: 1, PreferredReadReplica: -1, Records: first},
-					{Partition: 1, ErrorCode: 6, HighWatermark: -1, LastStableOffset: -1, LogStartOffset: -1, PreferredReadReplica: -1, CurrentLeader: &LeaderAndEpoch{7, 8}},
+					{Partition: 1, ErrorCode: 6, HighWatermark: -1, LastStableOffset: -1,
+						LogStartOffset: -1, PreferredReadReplica: -1, CurrentLeader: &LeaderAndEpoch{7, 8}},
 					{Partition: 2, HighWatermark: 10, LastStableOffset: 9, LogStartOffset: 1, PreferredReadReplica: 3, Records: none,
 						Aborted: []AbortedTransaction{{1, 2}, {3, 4}}, Diverging: &EpochEnd{11, 12}, CurrentLeader: &LeaderAndEpoch{7, 8}},
 				}},
@@ -117,7 +118,8 @@ func asKmsg(f *FetchResponse) kmsg.FetchResponse {
 		}
 		for _, p := range t.Partitions {
 			op := kmsg.NewFetchResponseTopicPartition()
-			op.Partition, op.ErrorCode, op.HighWatermark, op.LastStableOffset = p.Partition, p.ErrorCode, p.HighWatermark, p.LastStableOffset
+			op.Partition, op.ErrorCode, op.HighWatermark, op.LastStableOffset =
+				p.Partition, p.ErrorCode, p.HighWatermark, p.LastStableOffset
 			if v >= 5 {
 				op.LogStartOffset = p.LogStartOffset
 			}

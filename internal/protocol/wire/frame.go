@@ -26,13 +26,13 @@ func (e *FrameSizeError) Error() string {
 
 func (e *FrameSizeError) Unwrap() error { return ErrFrameSize }
 
-// firstChunk is how many bytes are allocated for a frame when only its length has arrived. More memory is allocated
-// only as bytes arrive. So a thousand connections that each announce 100 MB and send nothing cost 64 KiB each, not
-// 100 GB.
+// firstChunk is how many bytes are allocated for a frame when only its length has arrived. More
+// memory is allocated only as bytes arrive. So a thousand connections that each announce 100 MB and
+// send nothing cost 64 KiB each, not 100 GB.
 const firstChunk = 64 << 10
 
-// Budget limits the memory of requests. The frame reader only counts memory that it allocates, not what a peer
-// announces.
+// Budget limits the memory of requests. The frame reader only counts memory that it allocates, not
+// what a peer announces.
 type Budget interface {
 	// Acquire waits until n bytes are available, and reserves them. held is the amount that the
 	// caller must pass to Release: n, or 0 if the budget does not count the memory. After an error
@@ -47,8 +47,8 @@ type Budget interface {
 	Release(n int)
 }
 
-// Frame is a request as received, without its length prefix. Bytes is valid until Release. If the frame is Borrowed,
-// it is valid only until the next use of the reader.
+// Frame is a request as received, without its length prefix. Bytes is valid until Release. If the
+// frame is Borrowed, it is valid only until the next use of the reader.
 type Frame struct {
 	Bytes    []byte
 	pool     *Pool // pool is nil until a frame has been read into this value.
@@ -96,17 +96,19 @@ func (f *Frame) Charge(n int) {
 	}
 }
 
-// PooledReader is a connection that waits for bytes before it allocates a buffer. So an idle connection needs no
-// memory.
+// PooledReader is a connection that waits for bytes before it allocates a buffer. So an idle
+// connection needs no memory.
 type PooledReader interface {
-	// ReadPooled reads once into a new buffer, and returns how many bytes were read. If n is 0, it keeps no buffer.
+	// ReadPooled reads once into a new buffer, and returns how many bytes were read. If n is 0, it
+	// keeps no buffer.
 	ReadPooled(Buffers) (buf []byte, n int, err error)
 }
 
 // FrameReader reads the frames of one connection. Only one goroutine may use it.
 type FrameReader struct {
-	// FewSizes rounds the buffers of large frames up to powers of two. A reader that gets frames of many sizes, like
-	// a follower, would otherwise leave buffers of four times as many sizes in the pool.
+	// FewSizes rounds the buffers of large frames up to powers of two. A reader that gets frames of
+	// many sizes, like a follower, would otherwise leave buffers of four times as many sizes in the
+	// pool.
 	FewSizes bool
 	// Far enables read-ahead buffers of up to 1 MB for large frames, if the connection is a
 	// [PooledReader]. These buffers are not charged to the budget. A caller that sets Far must call
@@ -157,8 +159,8 @@ func (fr *FrameReader) size() (n int, ok bool) {
 	return int(int32(binary.BigEndian.Uint32(fr.buf[fr.pos:]))), true
 }
 
-// Read returns the next frame of at most limit bytes, in its own memory. io.EOF means that the peer closed the
-// connection between two frames.
+// Read returns the next frame of at most limit bytes, in its own memory. io.EOF means that the peer
+// closed the connection between two frames.
 func (fr *FrameReader) Read(limit int) (*Frame, error) {
 	f := new(Frame)
 	if err := fr.Next(f, limit); err != nil {
@@ -168,8 +170,8 @@ func (fr *FrameReader) Read(limit int) (*Frame, error) {
 	return f, nil
 }
 
-// Next reads the next frame into f, which must be empty. The Bytes of a frame that is small, or was read ahead, are borrowed
-// from the reader.
+// Next reads the next frame into f, which must be empty. The Bytes of a frame that is small, or was
+// read ahead, are borrowed from the reader.
 func (fr *FrameReader) Next(f *Frame, limit int) error {
 	for fr.end-fr.pos < 4 {
 		if err := fr.more(); err != nil {
@@ -202,7 +204,8 @@ func (fr *FrameReader) Next(f *Frame, limit int) error {
 	return nil
 }
 
-// more reads into the free part of the buffer, or into a new one. It moves existing bytes to the front.
+// more reads into the free part of the buffer, or into a new one. It moves existing bytes to the
+// front.
 func (fr *FrameReader) more() error {
 	if fr.pos == fr.end && fr.buf != nil {
 		fr.Return(fr.buf)

@@ -28,7 +28,10 @@ func frame(n int) []byte {
 
 func TestFramesAreReadWhole(t *testing.T) {
 	var in []byte
-	sizes := []int{0, 1, 10, shortAhead, readAhead - 4, readAhead, 700, shortAhead + 1, readAhead + 1, 900, 3000, firstChunk - 1, firstChunk, firstChunk + 1, 3 * firstChunk, 9 * firstChunk, 5}
+	sizes := []int{
+		0, 1, 10, shortAhead, readAhead - 4, readAhead, 700, shortAhead + 1, readAhead + 1, 900,
+		3000, firstChunk - 1, firstChunk, firstChunk + 1, 3 * firstChunk, 9 * firstChunk, 5,
+	}
 	for _, n := range sizes {
 		in = append(in, frame(n)...)
 	}
@@ -116,7 +119,8 @@ func TestPooledBuffersFitTheRequestedSize(t *testing.T) {
 	}
 }
 
-// Small frames that come together are read at once, lie in the reader's memory until the next, and may be kept.
+// Small frames that come together are read at once, lie in the reader's memory until the next, and
+// may be kept.
 func TestSmallFramesAreBorrowedFromTheReader(t *testing.T) {
 	var pool Pool
 	reads := 0
@@ -258,7 +262,8 @@ func sizeName(n int) string {
 	return "1MiB"
 }
 
-// Frames of a hundred sizes between two powers of two are read into buffers of the larger one, so that few are kept.
+// Frames of a hundred sizes between two powers of two are read into buffers of the larger one, so
+// that few are kept.
 func TestFewSizesOfBuffers(t *testing.T) {
 	for _, few := range []bool{false, true} {
 		var in bytes.Buffer

@@ -11,12 +11,12 @@ import (
 // ErrHeader means that a request header is invalid.
 var ErrHeader = errors.New("invalid request header")
 
-// ApiVersionsKey is the only API whose response header never has tags. So a client can read the answer to a version
-// that the broker does not support (KIP-511).
+// ApiVersionsKey is the only API whose response header never has tags. So a client can read the
+// answer to a version that the broker does not support (KIP-511).
 const ApiVersionsKey = 18
 
-// RequestHeader is a request header of version 1 or 2 (KIP-482). Version 0, which only ControlledShutdown v0 used, is
-// not supported.
+// RequestHeader is a request header of version 1 or 2 (KIP-482). Version 0, which only
+// ControlledShutdown v0 used, is not supported.
 type RequestHeader struct {
 	Key, Version  int16
 	CorrelationID int32
@@ -24,14 +24,14 @@ type RequestHeader struct {
 	HasClientID   bool
 }
 
-// ReadRequestHeader decodes the fields that all requests have. body is everything after the client id. In a flexible
-// request it starts with the tags of the header, see SkipTags.
+// ReadRequestHeader decodes the fields that all requests have. body is everything after the client
+// id. In a flexible request it starts with the tags of the header, see SkipTags.
 func ReadRequestHeader(frame []byte) (h RequestHeader, body []byte, err error) {
 	return ReadNextHeader(frame, "")
 }
 
-// ReadNextHeader is like ReadRequestHeader, but avoids allocating a string if the client id is the same as in the
-// previous request of the connection, as it usually is.
+// ReadNextHeader is like ReadRequestHeader, but avoids allocating a string if the client id is the
+// same as in the previous request of the connection, as it usually is.
 func ReadNextHeader(frame []byte, clientID string) (h RequestHeader, body []byte, err error) {
 	if len(frame) < 10 {
 		return h, nil, fmt.Errorf("%w: only %d bytes, at least 10 are needed", ErrHeader, len(frame))
@@ -64,8 +64,8 @@ func SkipTags(b []byte) ([]byte, error) {
 	return c.b, nil
 }
 
-// AppendResponseHeader appends the correlation id and, for a flexible response except that of ApiVersions, the empty
-// tags of response header version 1.
+// AppendResponseHeader appends the correlation id and, for a flexible response except that of
+// ApiVersions, the empty tags of response header version 1.
 func AppendResponseHeader(dst []byte, correlationID int32, resp kmsg.Response) []byte {
 	dst = binary.BigEndian.AppendUint32(dst, uint32(correlationID))
 	if resp.IsFlexible() && resp.Key() != ApiVersionsKey {

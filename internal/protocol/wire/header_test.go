@@ -44,7 +44,10 @@ func TestRequestHeadersAreDecoded(t *testing.T) {
 }
 
 func TestInvalidRequestHeadersAreRefused(t *testing.T) {
-	for _, b := range [][]byte{nil, make([]byte, 9), {0, 3, 0, 1, 0, 0, 0, 1, 0, 5, 'a'}, {0, 3, 0, 1, 0, 0, 0, 1, 0xff, 0xfe}, {0, 3, 0, 1, 0, 0, 0, 1, 0x7f, 0xff}} {
+	for _, b := range [][]byte{
+		nil, make([]byte, 9), {0, 3, 0, 1, 0, 0, 0, 1, 0, 5, 'a'},
+		{0, 3, 0, 1, 0, 0, 0, 1, 0xff, 0xfe}, {0, 3, 0, 1, 0, 0, 0, 1, 0x7f, 0xff},
+	} {
 		if _, _, err := ReadRequestHeader(b); !errors.Is(err, ErrHeader) {
 			t.Errorf("%x: %v, want ErrHeader", b, err)
 		}

@@ -10,17 +10,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// MaxStringBytes is the length of the longest string in a message. Old versions store the length as int16, and Apache
-// Kafka refuses longer strings in flexible versions too.
+// MaxStringBytes is the length of the longest string in a message. Old versions store the length as
+// int16, and Apache Kafka refuses longer strings in flexible versions too.
 //
-// The AppendTo and AppendRequest of kmsg return nil for a message with a longer string. A caller must check for
-// that, or use the functions of this package.
+// The AppendTo and AppendRequest of kmsg return nil for a message with a longer string. A caller
+// must check for that, or use the functions of this package.
 const MaxStringBytes = 1<<15 - 1
 
 // ErrTooLong means that a message cannot be encoded because of the length of a field.
 var ErrTooLong = errors.New("too long for Kafka's protocol")
 
-// AppendRequest appends a complete request frame: length, header and body. The only error is an [ErrTooLong].
+// AppendRequest appends a complete request frame: length, header and body. The only error is an
+// [ErrTooLong].
 func AppendRequest(dst []byte, format *kmsg.RequestFormatter, req kmsg.Request, correlationID int32) ([]byte, error) {
 	frame := format.AppendRequest(dst, req, correlationID)
 	if frame == nil {
@@ -29,11 +30,11 @@ func AppendRequest(dst []byte, format *kmsg.RequestFormatter, req kmsg.Request, 
 	return frame, nil
 }
 
-// AppendResponseMessage appends the header and the body of a response, without a length. It returns nil if a field is
-// too long; [TooLong] says which.
+// AppendResponseMessage appends the header and the body of a response, without a length. It returns
+// nil if a field is too long; [TooLong] says which.
 //
-// An error message that is too long is cut in resp, so that the client still gets its error code. Other strings are
-// never cut, because the client would take the result for a name or a value.
+// An error message that is too long is cut in resp, so that the client still gets its error code.
+// Other strings are never cut, because the client would take the result for a name or a value.
 func AppendResponseMessage(dst []byte, correlationID int32, resp kmsg.Response) []byte {
 	dst = AppendResponseHeader(dst, correlationID, resp)
 	if encoded := resp.AppendTo(dst); encoded != nil {
@@ -51,8 +52,8 @@ func AppendResponseMessage(dst []byte, correlationID int32, resp kmsg.Response) 
 	return resp.AppendTo(dst)
 }
 
-// TooLong returns the [ErrTooLong] for a request or response that cannot be encoded. It names a string that is too
-// long, but does not quote it, because it may be a secret.
+// TooLong returns the [ErrTooLong] for a request or response that cannot be encoded. It names a
+// string that is too long, but does not quote it, because it may be a secret.
 func TooLong(message interface{ Key() int16 }) error {
 	what := "a field"
 	eachLongString(reflect.ValueOf(message), "", func(field string, v reflect.Value) {
@@ -61,7 +62,8 @@ func TooLong(message interface{ Key() int16 }) error {
 	return fmt.Errorf("cannot encode %s: %s is %w", kmsg.NameForKey(message.Key()), what, ErrTooLong)
 }
 
-// eachLongString calls found with each string or *string in v that is too long, and with the name of its field.
+// eachLongString calls found with each string or *string in v that is too long, and with the name
+// of its field.
 func eachLongString(v reflect.Value, field string, found func(field string, v reflect.Value)) {
 	switch target := reflect.Indirect(v); target.Kind() {
 	case reflect.String:
@@ -84,7 +86,8 @@ func eachLongString(v reflect.Value, field string, found func(field string, v re
 	}
 }
 
-// cutMessage shortens an error message that is too long, without splitting a character. message may be nil.
+// cutMessage shortens an error message that is too long, without splitting a character. message may
+// be nil.
 func cutMessage(message *string) *string {
 	if message == nil || len(*message) <= MaxStringBytes {
 		return message

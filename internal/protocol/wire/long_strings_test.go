@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An error message that is too long is cut between characters, and the client gets the error code, in the old and in
-// the flexible encoding.
+// An error message that is too long is cut between characters, and the client gets the error code,
+// in the old and in the flexible encoding.
 func TestLongErrorMessageIsCut(t *testing.T) {
 	long := "x" + strings.Repeat("é", MaxStringBytes)
 	longest := strings.Repeat("y", MaxStringBytes)
@@ -33,7 +33,8 @@ func TestLongErrorMessageIsCut(t *testing.T) {
 		message := *got.Topics[0].ErrorMessage
 		start, marked := strings.CutSuffix(message, "...")
 		if !marked || !strings.HasPrefix(long, start) || !utf8.ValidString(start) || len(message) != MaxStringBytes-1 {
-			t.Errorf("version %d: got %d bytes that end with %q, want %d that end with \"é...\"", version, len(message), message[len(message)-5:], MaxStringBytes-1)
+			t.Errorf("version %d: got %d bytes that end with %q, want %d that end with \"é...\"",
+				version, len(message), message[len(message)-5:], MaxStringBytes-1)
 		}
 		if got.Topics[0].ErrorCode != 17 {
 			t.Errorf("version %d: got error code %d, want 17", version, got.Topics[0].ErrorCode)
@@ -80,8 +81,8 @@ func TestLongNameIsAnError(t *testing.T) {
 	}
 }
 
-// A request in a flexible version is refused if a string is longer than MaxStringBytes, although its encoding could
-// hold more. The coordinators rely on this when they copy strings into records.
+// A request in a flexible version is refused if a string is longer than MaxStringBytes, although
+// its encoding could hold more. The coordinators rely on this when they copy strings into records.
 func TestLongStringInFlexibleRequestIsRefused(t *testing.T) {
 	for _, n := range []int{MaxStringBytes, MaxStringBytes + 1} {
 		w := encoder{flexible: true} // DeleteGroups version 2

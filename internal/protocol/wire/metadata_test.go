@@ -14,10 +14,11 @@ func TestMetadataResponsesHaveTheBytesOfKmsg(t *testing.T) {
 		Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1, Host: "a", Port: 9092}, {NodeID: 2, Host: "b", Port: 9093, Rack: new("east")}},
 		Topics: []kmsg.MetadataResponseTopic{
 			{ErrorCode: 100, TopicID: [16]byte{9}},
-			{Topic: new("orders"), TopicID: [16]byte{1}, IsInternal: true, AuthorizedOperations: 24, Partitions: []kmsg.MetadataResponseTopicPartition{
-				{Leader: 2, LeaderEpoch: 4, Replicas: []int32{1, 2, 3}, ISR: []int32{2, 1}, OfflineReplicas: []int32{3}},
-				{Partition: 1, ErrorCode: 5, Leader: -1, Replicas: []int32{3}},
-			}},
+			{Topic: new("orders"), TopicID: [16]byte{1}, IsInternal: true,
+				AuthorizedOperations: 24, Partitions: []kmsg.MetadataResponseTopicPartition{
+					{Leader: 2, LeaderEpoch: 4, Replicas: []int32{1, 2, 3}, ISR: []int32{2, 1}, OfflineReplicas: []int32{3}},
+					{Partition: 1, ErrorCode: 5, Leader: -1, Replicas: []int32{3}},
+				}},
 			{Topic: new("wide"), Partitions: make([]kmsg.MetadataResponseTopicPartition, 200)},
 		},
 	}
@@ -25,7 +26,10 @@ func TestMetadataResponsesHaveTheBytesOfKmsg(t *testing.T) {
 		want.Version = version
 		got := &MetadataResponse{MetadataResponse: want}
 		for _, from := range want.Topics {
-			topic := MetadataTopic{Name: from.Topic, ID: from.TopicID, ErrorCode: from.ErrorCode, IsInternal: from.IsInternal, AuthorizedOperations: from.AuthorizedOperations}
+			topic := MetadataTopic{
+				Name: from.Topic, ID: from.TopicID, ErrorCode: from.ErrorCode,
+				IsInternal: from.IsInternal, AuthorizedOperations: from.AuthorizedOperations,
+			}
 			if from.Partitions != nil {
 				partition := func(id int) kmsg.MetadataResponseTopicPartition { return from.Partitions[id] }
 				topic.Partitions = EncodeMetadataPartitions(MetadataPartitionsVersion(version), len(from.Partitions), partition)

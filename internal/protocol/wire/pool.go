@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 )
 
-// Buffers are pooled in classes, four for each doubling of the size, so that at most a fifth of a buffer is unused.
-// Buffers above the largest class are left to the garbage collector: the memory of a single 100 MB request must not
-// stay allocated.
+// Buffers are pooled in classes, four for each doubling of the size, so that at most a fifth of a
+// buffer is unused. Buffers above the largest class are left to the garbage collector: the memory
+// of a single 100 MB request must not stay allocated.
 const (
 	minClass    = 512
 	maxClass    = 4 << 20
@@ -17,7 +17,8 @@ const (
 	perDoubling = 4
 )
 
-// Pool provides byte slices for reuse. The zero value is ready to use. It is safe for concurrent use.
+// Pool provides byte slices for reuse. The zero value is ready to use. It is safe for concurrent
+// use.
 type Pool struct {
 	classes [classes]sync.Pool
 	boxes   sync.Pool    // boxes recycles the *[]byte wrappers, so that Put does not allocate.

@@ -135,8 +135,9 @@ func resize[T any](s []T, n int) []T {
 	return s[:n]
 }
 
-// AppendProduceResponse appends the complete frame of a response to a Produce request of resp.Version, 3 to 13. The
-// result is the same as that of [AppendResponse], but this function allocates less.
+// AppendProduceResponse appends the complete frame of a response to a Produce request of
+// resp.Version, 3 to 13. The result is the same as that of [AppendResponse], but this function
+// allocates less.
 func AppendProduceResponse(dst []byte, correlationID int32, resp *kmsg.ProduceResponse) []byte {
 	w := produceWriter{encoder: encoder{b: dst, flexible: resp.Version >= 9}, version: resp.Version}
 	start := len(dst)

@@ -38,7 +38,8 @@ func someProduce(version int16, topics, partitions int) *kmsg.ProduceRequest {
 
 // sameProduce compares what a handler looks at; tags are nobody's.
 func sameProduce(a, b *kmsg.ProduceRequest) bool {
-	if a.Acks != b.Acks || a.TimeoutMillis != b.TimeoutMillis || !reflect.DeepEqual(a.TransactionID, b.TransactionID) || len(a.Topics) != len(b.Topics) {
+	if a.Acks != b.Acks || a.TimeoutMillis != b.TimeoutMillis ||
+		!reflect.DeepEqual(a.TransactionID, b.TransactionID) || len(a.Topics) != len(b.Topics) {
 		return false
 	}
 	for i := range a.Topics {
@@ -126,10 +127,13 @@ func TestProduceResponsesAreEncodedAsByKmsg(t *testing.T) {
 			out.Topic, out.TopicID = fmt.Sprint("t", i), [16]byte{byte(i), 9}
 			for j := range rng.IntN(4) {
 				p := kmsg.NewProduceResponseTopicPartition()
-				p.Partition, p.ErrorCode, p.BaseOffset, p.LogAppendTime, p.LogStartOffset = int32(j), int16(rng.IntN(90)), rng.Int64(), rng.Int64(), rng.Int64()
+				p.Partition, p.ErrorCode, p.BaseOffset, p.LogAppendTime, p.LogStartOffset =
+					int32(j), int16(rng.IntN(90)), rng.Int64(), rng.Int64(), rng.Int64()
 				p.ErrorMessage = maybe()
 				for range rng.IntN(3) {
-					p.ErrorRecords = append(p.ErrorRecords, kmsg.ProduceResponseTopicPartitionErrorRecord{RelativeOffset: rng.Int32(), ErrorMessage: maybe()})
+					p.ErrorRecords = append(p.ErrorRecords, kmsg.ProduceResponseTopicPartitionErrorRecord{
+						RelativeOffset: rng.Int32(), ErrorMessage: maybe(),
+					})
 				}
 				if rng.IntN(2) == 0 {
 					p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = int32(rng.IntN(3))-1, int32(rng.IntN(3))-1
@@ -184,7 +188,9 @@ func BenchmarkAppendProduceResponse(b *testing.B) {
 	for _, version := range []int16{8, 12} {
 		resp := kmsg.NewPtrProduceResponse()
 		resp.Version = version
-		resp.Topics = []kmsg.ProduceResponseTopic{{Topic: "topic", Partitions: []kmsg.ProduceResponseTopicPartition{kmsg.NewProduceResponseTopicPartition()}}}
+		resp.Topics = []kmsg.ProduceResponseTopic{
+			{Topic: "topic", Partitions: []kmsg.ProduceResponseTopicPartition{kmsg.NewProduceResponseTopicPartition()}},
+		}
 		buf := make([]byte, 0, 1<<10)
 		b.Run(fmt.Sprint("v", version), func(b *testing.B) {
 			b.ReportAllocs()

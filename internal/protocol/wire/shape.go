@@ -15,9 +15,10 @@ var ErrShape = errors.New("malformed message")
 //go:embed requests.txt
 var requestShapes string
 
-// Shapes knows the structure of all of Kafka's requests, or of all responses. The decoders of kmsg are made for
-// clients that trust their broker: they allocate an array according to its length field, and loop as often as a tag
-// count says. Check walks through a message without allocations, so that only valid messages are decoded.
+// Shapes knows the structure of all of Kafka's requests, or of all responses. The decoders of kmsg
+// are made for clients that trust their broker: they allocate an array according to its length
+// field, and loop as often as a tag count says. Check walks through a message without allocations,
+// so that only valid messages are decoded.
 //
 // The structure of a version is parsed from the embedded table when it is first needed.
 type Shapes struct {
@@ -77,8 +78,8 @@ func number(s string) int16 {
 	return int16(n)
 }
 
-// Check checks whether body is a message of this key and version. It returns how much memory the decoded form needs
-// besides the body. Like Kafka, it ignores bytes after the message.
+// Check checks whether body is a message of this key and version. It returns how much memory the
+// decoded form needs besides the body. Like Kafka, it ignores bytes after the message.
 func (s *Shapes) Check(key, version int16, body []byte) (decodedBytes int, err error) {
 	sh, err := s.shape(key, version)
 	if err != nil {
@@ -141,7 +142,8 @@ type shape struct {
 	tags     map[uint32]*shape
 }
 
-// shapeParser parses the notation of requests.txt by recursive descent. Its input is part of the program.
+// shapeParser parses the notation of requests.txt by recursive descent. Its input is part of the
+// program.
 type shapeParser struct{ s string }
 
 func (p *shapeParser) take(prefix string) bool {

@@ -22,7 +22,8 @@ func served(s *Shapes) map[int16][2]int16 {
 	return m
 }
 
-// fill gives every field of a kmsg value something random; empty says that arrays stay empty and pointers nil.
+// fill gives every field of a kmsg value something random; empty says that arrays stay empty and
+// pointers nil.
 func fill(r *rand.Rand, v reflect.Value, empty bool) {
 	switch v.Kind() {
 	case reflect.Struct:
@@ -190,7 +191,8 @@ func FuzzRequest(f *testing.F) {
 		req := kmsg.RequestForKey(key)
 		req.SetVersion(version)
 		if err := req.ReadFrom(body); err != nil {
-			// kmsg reads a tag of a later version in an earlier one, where it is unknown and not looked into.
+			// kmsg reads a tag of a later version in an earlier one, where it is unknown and not
+			// looked into.
 			if !strings.Contains(err.Error(), "enough data") || !laterTags[key] {
 				t.Fatalf("%s version %d passes the check and does not decode: %v", kmsg.NameForKey(key), version, err)
 			}
@@ -212,7 +214,9 @@ func BenchmarkCheckAndDecode(b *testing.B) {
 	shapes := NewShapes()
 	produce := kmsg.NewPtrProduceRequest()
 	produce.Version = 12
-	produce.Topics = []kmsg.ProduceRequestTopic{{Topic: "some-topic", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: make([]byte, 16<<10)}}}}
+	produce.Topics = []kmsg.ProduceRequestTopic{
+		{Topic: "some-topic", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: make([]byte, 16<<10)}}},
+	}
 	fetch := kmsg.NewPtrFetchRequest()
 	fetch.Version = 17
 	fetch.Topics = []kmsg.FetchRequestTopic{{Partitions: make([]kmsg.FetchRequestTopicPartition, 100)}}

@@ -24,8 +24,10 @@ func (g *Guard) reportPolicy(old, next *policy) {
 		g.o.Logger.Error("the schema registry refuses all requests, because it cannot check logins", "error", next.err.Error())
 	}
 	if next.anonymous && next.secured && !old.secured {
-		g.o.Problems.Set(health.DoubtfulSetting, authenticationKey, "the cluster is secured, but its schema registry lets everybody in as "+anonymous)
-		g.o.Logger.Warn("the cluster is secured, but its schema registry lets everybody in as User:ANONYMOUS; remove schema.registry.authentication=optional to ask for logins")
+		g.o.Problems.Set(health.DoubtfulSetting, authenticationKey,
+			"the cluster is secured, but its schema registry lets everybody in as "+anonymous)
+		g.o.Logger.Warn(
+			"the cluster is secured, but its schema registry lets everybody in as User:ANONYMOUS; remove schema.registry.authentication=optional to ask for logins")
 	}
 	switch {
 	case !next.exposesSecrets():
@@ -38,7 +40,13 @@ func (g *Guard) reportPolicy(old, next *policy) {
 }
 
 func (c *caller) auditClient() audit.Client {
-	client := audit.Client{Principal: c.Principal, Token: c.token, Address: c.Addr.String(), Port: int(c.port), Listener: config.RegistryListener}
+	client := audit.Client{
+		Principal: c.Principal,
+		Token:     c.token,
+		Address:   c.Addr.String(),
+		Port:      int(c.port),
+		Listener:  config.RegistryListener,
+	}
 	if token := c.guard.o.Image().DelegationToken(c.token); token != nil {
 		client.TokenRequester = token.Requester
 	}
@@ -65,7 +73,13 @@ func (c *caller) loginFailed(mechanism, claimed string, err error) {
 			"occurrences", times, "user", audit.Clip(claimed), "mechanism", mechanism, "error", audit.Clip(err.Error()))
 	}
 	if g.o.Audit != nil {
-		g.o.Audit.Login(audit.Event{Result: audit.Failed, Client: c.auditClient(), Mechanism: mechanism, Claimed: claimed, Reason: err.Error()})
+		g.o.Audit.Login(audit.Event{
+			Result:    audit.Failed,
+			Client:    c.auditClient(),
+			Mechanism: mechanism,
+			Claimed:   claimed,
+			Reason:    err.Error(),
+		})
 	}
 }
 

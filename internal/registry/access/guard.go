@@ -49,7 +49,12 @@ type Guard struct {
 
 // New returns a Guard whose policy is updated whenever the broker's settings change.
 func New(o Options) *Guard {
-	g := &Guard{o: o, proofs: newProofs(), hashing: newHashLimiter(max(1, runtime.GOMAXPROCS(0)/4)), logLimit: logging.NewLogLimiter(o.Logger)}
+	g := &Guard{
+		o:        o,
+		proofs:   newProofs(),
+		hashing:  newHashLimiter(max(1, runtime.GOMAXPROCS(0)/4)),
+		logLimit: logging.NewLogLimiter(o.Logger),
+	}
 	g.policy.Store(&policy{})
 	g.unsubscribe = o.Live.Subscribe(func(_, _ *config.Values) { g.current() })
 	g.current()
@@ -94,7 +99,8 @@ func (g *Guard) Admit(w http.ResponseWriter, r *http.Request) (_ registry.Caller
 	// Fail closed. Without a valid policy, or while a listener that the policy relies on is
 	// blocked, credentials cannot be verified as the operator has configured.
 	if p.err != nil || g.isBlocked(&p.own) || g.isBlocked(p.sasl) || g.isBlocked(p.certificates) {
-		Refuse(w, http.StatusServiceUnavailable, "The schema registry is closed, because it cannot check logins. The log of the broker has the cause.")
+		Refuse(w, http.StatusServiceUnavailable,
+			"The schema registry is closed, because it cannot check logins. The log of the broker has the cause.")
 		return nil, false
 	}
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)

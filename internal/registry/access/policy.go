@@ -61,7 +61,8 @@ func (p *policy) read() error {
 	}
 	err = p.useDefault(all)
 	if err != nil && !p.anonymous {
-		return fmt.Errorf("the schema registry must ask for a login, but %w. To let everybody in as User:ANONYMOUS, set %s=optional", err, authenticationKey)
+		return fmt.Errorf("the schema registry must ask for a login, but %w. To let everybody in as User:ANONYMOUS, set %s=optional",
+			err, authenticationKey)
 	}
 	return nil
 }
@@ -102,7 +103,8 @@ func (p *policy) useDefault(all *config.Listeners) error {
 			return p.use(group[i])
 		}
 	}
-	return fmt.Errorf("no listener has users that can log in over HTTP; add one with SCRAM, PLAIN or OAUTHBEARER, or %s", askForCertificates)
+	return fmt.Errorf("no listener has users that can log in over HTTP; add one with SCRAM, PLAIN or OAUTHBEARER, or %s",
+		askForCertificates)
 }
 
 const askForCertificates = "use https in schema.registry.listener and set " + ownPrefix + "ssl.client.auth=required"

@@ -11,7 +11,10 @@ import (
 
 func valuesOf(t *testing.T, settings string) *config.Values {
 	t.Helper()
-	props := map[string]string{"listeners": "PLAINTEXT://:9092", "sasl.enabled.mechanisms": "SCRAM-SHA-256", "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-256"}
+	props := map[string]string{
+		"listeners": "PLAINTEXT://:9092", "sasl.enabled.mechanisms": "SCRAM-SHA-256",
+		"sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-256",
+	}
 	for pair := range strings.FieldsSeq(settings) {
 		key, value, _ := strings.Cut(pair, "=")
 		props[key] = value

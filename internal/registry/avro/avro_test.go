@@ -31,12 +31,16 @@ func TestNormalizingOrdersPropertiesAndTypesDefaults(t *testing.T) {
 		{`{"type":"int","z":[{"b":1,"a":2}],"b":2}`, `{"type":"int","b":2,"z":[{"a":2,"b":1}]}`},
 		{`{"type":"int","a":1,"logicalType":"date"}`, `{"type":"int","logicalType":"date","a":1}`},
 		{`{"type":"long","logicalType":"date","a":1}`, `{"type":"long","a":1,"logicalType":"date"}`},
-		{`{"type":"bytes","a":1,"scale":2,"precision":4,"logicalType":"decimal"}`, `{"type":"bytes","logicalType":"decimal","precision":4,"scale":2,"a":1}`},
-		{`{"type":"bytes","scale":0,"a":1,"precision":4,"logicalType":"decimal"}`, `{"type":"bytes","logicalType":"decimal","precision":4,"a":1,"scale":0}`},
-		{`{"type":"error","name":"R","doc":"","fields":[],"aliases":["B","A"]}`, `{"type":"record","name":"R","fields":[],"aliases":["A","B"]}`},
+		{`{"type":"bytes","a":1,"scale":2,"precision":4,"logicalType":"decimal"}`,
+			`{"type":"bytes","logicalType":"decimal","precision":4,"scale":2,"a":1}`},
+		{`{"type":"bytes","scale":0,"a":1,"precision":4,"logicalType":"decimal"}`,
+			`{"type":"bytes","logicalType":"decimal","precision":4,"a":1,"scale":0}`},
+		{`{"type":"error","name":"R","doc":"","fields":[],"aliases":["B","A"]}`,
+			`{"type":"record","name":"R","fields":[],"aliases":["A","B"]}`},
 		{record("R", `"double","default":1,"aliases":["y","x"]`), record("R", `"double","default":1.0,"aliases":["x","y"]`)},
 		{record("R", `["float","null"],"default":0.123456789`), record("R", `["float","null"],"default":0.12345679`)},
-		{record("R", `["int","null"],"default":null`, `["null","int"],"default":1`), record("R", `["int","null"],"default":null`, `["null","int"]`)},
+		{record("R", `["int","null"],"default":null`, `["null","int"],"default":1`),
+			record("R", `["int","null"],"default":null`, `["null","int"]`)},
 	} {
 		if got, err := mustParse(t, c[0]).Normalized(); got != c[1] {
 			t.Errorf("%s is normalized to %s, %v, want %s", c[0], got, err, c[1])
@@ -51,7 +55,8 @@ func TestTheComparableFormOverlooksOrderAndKeepsDefaults(t *testing.T) {
 	}{
 		{`"int","p":{"a":1,"b":2},"q":1`, `"int","q":1,"p":{"b":2,"a":1}`, true},
 		{`"int","aliases":["x","y"]`, `"int","aliases":["y","x"]`, true},
-		{`{"type":"error","name":"S","fields":[],"aliases":["B","A"]}`, `{"type":"record","name":"S","fields":[],"aliases":["A","B"]}`, true},
+		{`{"type":"error","name":"S","fields":[],"aliases":["B","A"]}`,
+			`{"type":"record","name":"S","fields":[],"aliases":["A","B"]}`, true},
 		{`["null","string"],"default":"a"`, `["null","string"],"default":"b"`, false},
 		{`"float","default":1`, `"float","default":1.0`, false},
 	} {
@@ -83,7 +88,8 @@ func TestMistakesThatOlderRegistriesAcceptedPassOnlyInStoredSchemas(t *testing.T
 
 func TestAnIncompatibilityHasItsErrorTypeAndItsField(t *testing.T) {
 	for _, c := range []struct{ reader, writer, want string }{
-		{`["null",` + record("S", `"int"`, `"int"`) + `]`, record("S", `"int"`), "READER_FIELD_MISSING_DEFAULT_VALUE: the field 'a.b' needs a default in the new schema"},
+		{`["null",` + record("S", `"int"`, `"int"`) + `]`, record("S", `"int"`),
+			"READER_FIELD_MISSING_DEFAULT_VALUE: the field 'a.b' needs a default in the new schema"},
 		{`"int"`, `"long"`, "TYPE_MISMATCH: the field 'a' is int in the new schema, which cannot read long of the old schema"},
 		{`["null","int"]`, `"string"`, "MISSING_UNION_BRANCH: the field 'a'"},
 		{record("S"), record("T"), "NAME_MISMATCH: the field 'a'"},

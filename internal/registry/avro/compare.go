@@ -129,7 +129,8 @@ func (c *comparison) compareNamed(reader, writer *node, depth int) {
 			reader, c.Reader, writer, c.Writer)
 	}
 	if reader.size != writer.size {
-		c.report("FIXED_SIZE_MISMATCH", "has the size %d in the %s schema and %d in the %s schema", reader.size, c.Reader, writer.size, c.Writer)
+		c.report("FIXED_SIZE_MISMATCH", "has the size %d in the %s schema and %d in the %s schema",
+			reader.size, c.Reader, writer.size, c.Writer)
 	}
 	c.compareSymbols(reader, writer)
 	for _, f := range reader.fields {
@@ -179,7 +180,8 @@ func (c *comparison) compareField(f *field, writer *node, depth int) {
 	if written != nil {
 		c.compare(f.typ, written.typ, depth)
 	} else if f.defaultValue == nil {
-		c.report("READER_FIELD_MISSING_DEFAULT_VALUE", "needs a default in the %s schema, because the %s schema lacks it", c.Reader, c.Writer)
+		c.report("READER_FIELD_MISSING_DEFAULT_VALUE",
+			"needs a default in the %s schema, because the %s schema lacks it", c.Reader, c.Writer)
 	}
 }
 

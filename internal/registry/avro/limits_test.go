@@ -19,7 +19,8 @@ func doubling(attributes string) string {
 	return text
 }
 
-// linked returns a union of records, all called R, each with a field of the record that next chooses.
+// linked returns a union of records, all called R, each with a field of the record that next
+// chooses.
 func linked(count int, next func(i int) int) string {
 	return list(count, func(i int) string { return record(fmt.Sprintf("n%d.R", i), fmt.Sprintf(`"n%d.R"`, next(i))) })
 }

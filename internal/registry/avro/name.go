@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// maxNameBytes limits names, namespaces, aliases and symbols. A namespace is written once but is part of many names, so without a
-// limit the lookups would take quadratic time.
+// maxNameBytes limits names, namespaces, aliases and symbols. A namespace is written once but is
+// part of many names, so without a limit the lookups would take quadratic time.
 const maxNameBytes = 1000
 
 type name struct {

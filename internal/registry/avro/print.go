@@ -16,7 +16,8 @@ const (
 	comparableForm
 )
 
-// printer writes a schema as Java's Schema.toString does: a named type is defined where it is first used.
+// printer writes a schema as Java's Schema.toString does: a named type is defined where it is first
+// used.
 type printer struct {
 	form form
 	// newProperties overrides the properties of some types and fields. WithTags uses it because the

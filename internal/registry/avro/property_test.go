@@ -98,7 +98,8 @@ func (g *generator) record(depth int) versions {
 	name, attributes := g.name()
 	g.enclosing = append(g.enclosing, name)
 	fields := g.anyType(depth - 1).inside(`{"name":"a","type":%s}`)
-	fields = fields.then(g.oneOf("", `,{"name":"b","type":"int"}`, `,{"name":"b","type":"long","default":1}`, `,{"name":"c","type":"long","aliases":["b"]}`))
+	fields = fields.then(g.oneOf("", `,{"name":"b","type":"int"}`, `,{"name":"b","type":"long","default":1}`,
+		`,{"name":"c","type":"long","aliases":["b"]}`))
 	for i := range g.below(2) {
 		fields = fields.then(g.anyType(depth - 1).inside(fmt.Sprintf(`,{"name":"f%d","type":%%s}`, i)))
 	}

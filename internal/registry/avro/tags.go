@@ -91,7 +91,8 @@ func (index recordIndex) group(entities []schema.Tagged) (map[*annotations][]str
 	for _, entity := range entities {
 		a := index.find(entity)
 		if a == nil {
-			return nil, fmt.Errorf("the schema defines nothing at the path %.200q; write RECORD for sr_record, and RECORD.FIELD for sr_field", entity.Path)
+			return nil, fmt.Errorf(
+				"the schema defines nothing at the path %.200q; write RECORD for sr_record, and RECORD.FIELD for sr_field", entity.Path)
 		}
 		tags[a] = append(tags[a], entity.Tags...)
 	}

@@ -79,7 +79,8 @@ func parseNode(text string) (node, error) {
 	u, err := url.Parse(text)
 	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
 	if !isHTTP || strings.ContainsAny(text, "?#") || strings.Contains(u.Path, "@") {
-		return node{}, errors.New("the URL of a schema registry must look like http://host:8081 or https://user:password@host:8081, with %XX for special characters in a password")
+		return node{}, errors.New(
+			"the URL of a schema registry must look like http://host:8081 or https://user:password@host:8081, with %XX for special characters in a password")
 	}
 	user := u.User
 	u.User = nil

@@ -24,7 +24,9 @@ func (n *network) RoundTrip(r *http.Request) (*http.Response, error) {
 	n.hosts = append(n.hosts, r.URL.Host)
 	n.last = r
 	answer := func(status int, body string) (*http.Response, error) {
-		return &http.Response{StatusCode: status, Header: http.Header{"Location": {"http://good"}}, Body: io.NopCloser(strings.NewReader(body))}, nil
+		return &http.Response{
+			StatusCode: status, Header: http.Header{"Location": {"http://good"}}, Body: io.NopCloser(strings.NewReader(body)),
+		}, nil
 	}
 	switch r.URL.Host {
 	case "down":
@@ -76,7 +78,8 @@ func TestFailuresAreExplainedWithoutThePassword(t *testing.T) {
 		kit.Bubble(t, func(t *testing.T) {
 			c, n := clientOf(t, test.hosts)
 			_, err := c.Versions(t.Context(), "s", false)
-			if err == nil || !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "secret") || strings.Join(n.hosts, " ") != test.asked {
+			if err == nil || !strings.Contains(err.Error(), test.want) ||
+				strings.Contains(err.Error(), "secret") || strings.Join(n.hosts, " ") != test.asked {
 				t.Errorf("got %v after %v, want %+v", err, n.hosts, test)
 			}
 		})
@@ -120,7 +123,9 @@ func TestRegisterCompletesTheAnswerOfAnOldRegistry(t *testing.T) {
 }
 
 func TestBadURLIsRefusedAndNotShown(t *testing.T) {
-	for _, url := range []string{"", "host:8081", "file:///secret", "http://ann:secret%@host", "http://ann:1/secret@host", "http://ann:1#secret@host"} {
+	for _, url := range []string{
+		"", "host:8081", "file:///secret", "http://ann:secret%@host", "http://ann:1/secret@host", "http://ann:1#secret@host",
+	} {
 		if _, err := New(Options{URLs: []string{url}}); err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q gives %v", url, err)
 		}

@@ -56,7 +56,8 @@ var errNotReached = fmt.Errorf("%w", ErrUnavailable)
 // the tools would report a wrapped network error as a failure to reach a broker.
 func (n node) unavailable(cause error) error {
 	if network, ok := errors.AsType[*net.OpError](cause); ok && network.Op == "dial" {
-		return fmt.Errorf("%w at %s: %v; check the URL, and that the registry runs (schema.registry.listener)", errNotReached, n.url, network.Err)
+		return fmt.Errorf("%w at %s: %v; check the URL, and that the registry runs (schema.registry.listener)",
+			errNotReached, n.url, network.Err)
 	}
 	return fmt.Errorf("%w at %s: %v", ErrUnavailable, n.url, cause)
 }
@@ -76,7 +77,8 @@ func (n node) refusal(status int, body []byte) error {
 	case status/100 == 5, status == http.StatusRequestTimeout, status == http.StatusTooManyRequests:
 		return n.unavailable(e)
 	case !isRegistry && (status == http.StatusNotFound || status == http.StatusBadRequest):
-		return n.unavailable(fmt.Errorf("the answer %d is not that of a schema registry; check the URL, and whether it needs https", status))
+		return n.unavailable(fmt.Errorf("the answer %d is not that of a schema registry; check the URL, and whether it needs https",
+			status))
 	}
 	return e
 }

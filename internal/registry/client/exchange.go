@@ -62,7 +62,8 @@ func (c *Client) exchange(ctx context.Context, n node, r request, answer any) er
 	case err != nil && ctx.Err() != nil:
 		return n.unavailable(fmt.Errorf("no answer came within %v", c.options.Timeout))
 	case errors.Is(err, io.EOF):
-		return n.unavailable(errors.New("it has closed the connection; check that this is the port of a registry, and whether it needs https"))
+		return n.unavailable(
+			errors.New("it has closed the connection; check that this is the port of a registry, and whether it needs https"))
 	case err != nil:
 		return n.unavailable(err)
 	case len(body) > maxAnswerBytes:

@@ -49,6 +49,7 @@ func (c *Client) CheckDeletable(ctx context.Context, subject string) error {
 	case own.Alias == "" || target == subject:
 		return nil
 	}
-	return fmt.Errorf("%s %w of %s, so nothing was deleted; name %[3]s to delete its versions, or remove the alias with gregor schemas config --reset --subject %s",
+	return fmt.Errorf(
+		"%s %w of %s, so nothing was deleted; name %[3]s to delete its versions, or remove the alias with gregor schemas config --reset --subject %s",
 		subject, ErrAlias, target, words.Command(subject))
 }

@@ -48,7 +48,8 @@ func (d Decider) incompatibilities(o opened, earlier iter.Seq[*subjects.Version]
 			return nil, schemaError(fmt.Errorf("cannot compare it with version %d: %w", v.Number, err))
 		}
 		if len(found) > 0 {
-			return append(append(messages, found...), fmt.Sprintf("The old schema is version %d, and the compatibility level is %s.", v.Number, c.Level)), nil
+			return append(append(messages, found...),
+				fmt.Sprintf("The old schema is version %d, and the compatibility level is %s.", v.Number, c.Level)), nil
 		}
 		if !c.Level.Transitive() {
 			break

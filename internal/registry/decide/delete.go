@@ -25,7 +25,8 @@ func (d Decider) DeleteVersion(subject string, number int32, permanent bool) (_ 
 		return 0, none, cmp.Or(d.CheckExists(subject, subjects.All), versionNotFound(number))
 	}
 	if v.Deleted && !permanent {
-		return 0, none, Errorf(VersionSoftDeleted, "Version %d of subject '%s' is soft-deleted already. Add permanent=true to remove it.", v.Number, subject)
+		return 0, none, Errorf(VersionSoftDeleted,
+			"Version %d of subject '%s' is soft-deleted already. Add permanent=true to remove it.", v.Number, subject)
 	}
 	if err := cmp.Or(d.checkWritable(subject), d.checkUnreferenced(v, affectedVersions(permanent), "")); err != nil {
 		return 0, none, err
@@ -36,7 +37,8 @@ func (d Decider) DeleteVersion(subject string, number int32, permanent bool) (_ 
 		return v.Number, batch.Decision(), nil
 	}
 	if !v.Deleted {
-		return 0, none, Errorf(VersionNotSoftDeleted, "Version %d of subject '%s' is not soft-deleted. Delete it without permanent=true first.", v.Number, subject)
+		return 0, none, Errorf(VersionNotSoftDeleted,
+			"Version %d of subject '%s' is not soft-deleted. Delete it without permanent=true first.", v.Number, subject)
 	}
 	batch.Remove(v)
 	if first(d.State.Versions(subject, subjects.All)) == d.State.Highest(subject, subjects.All) {
@@ -63,7 +65,8 @@ func (d Decider) DeleteSubject(subject string, permanent bool) (numbers []int32,
 			return nil, none, err
 		}
 		if permanent && !v.Deleted {
-			return nil, none, Errorf(SubjectNotSoftDeleted, "Subject '%s' is not soft-deleted. Delete it without permanent=true first.", subject)
+			return nil, none, Errorf(SubjectNotSoftDeleted,
+				"Subject '%s' is not soft-deleted. Delete it without permanent=true first.", subject)
 		}
 		numbers = append(numbers, v.Number)
 	}

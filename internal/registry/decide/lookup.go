@@ -35,7 +35,8 @@ func (d Decider) Lookup(subject string, s subjects.Schema, normalize bool, f sub
 			return m, err
 		}
 	}
-	return m, cmp.Or(d.checkFlaws(subject, s), d.CheckExists(subject, f), Errorf(SchemaNotFound, "Schema not found in subject '%s'.", subject))
+	return m, cmp.Or(d.checkFlaws(subject, s), d.CheckExists(subject, f),
+		Errorf(SchemaNotFound, "Schema not found in subject '%s'.", subject))
 }
 
 // checkFlaws parses s strictly, and returns the error. Searches parse leniently, so this lets a

@@ -78,7 +78,8 @@ func (r *resolver) find(from string, reference subjects.Reference) (*subjects.Ve
 	}
 	target := r.d.State.Version(subject, reference.Version, r.filter)
 	if target == nil {
-		return nil, fmt.Errorf("the reference %q names version %d of subject '%s', which does not exist or is deleted", reference.Name, reference.Version, subject)
+		return nil, fmt.Errorf("the reference %q names version %d of subject '%s', which does not exist or is deleted",
+			reference.Name, reference.Version, subject)
 	}
 	return target, r.d.Job().Spend(stepsPerReference)
 }

@@ -126,7 +126,8 @@ func (d Decider) chooseNumber(r Registration) (int32, error) {
 	case highest == nil:
 		return 1, nil
 	case highest.Number == math.MaxInt32:
-		return 0, Errorf(NotPermitted, "Subject '%s' has the highest possible version. Delete that permanently, or use another subject.", r.Subject)
+		return 0, Errorf(NotPermitted,
+			"Subject '%s' has the highest possible version. Delete that permanently, or use another subject.", r.Subject)
 	}
 	return highest.Number + 1, nil
 }
@@ -169,7 +170,8 @@ func (d Decider) checkSuccessor(r Registration, o opened, number int32) error {
 	case err != nil:
 		return err
 	case len(messages) > 0:
-		return Errorf(Incompatible, "The schema is incompatible with an earlier schema of subject '%s': %s", r.Subject, strings.Join(messages, "; "))
+		return Errorf(Incompatible, "The schema is incompatible with an earlier schema of subject '%s': %s",
+			r.Subject, strings.Join(messages, "; "))
 	case r.Version > 0 && r.Version != number:
 		return Errorf(InvalidSchema, "The next version of subject '%s' is %d, not %d.", r.Subject, number, r.Version)
 	}
@@ -194,7 +196,8 @@ func (d Decider) chooseID(v *subjects.Version) (int32, error) {
 	//     only at the offset where that state ended. The second broker has to decide again.
 	highest := max(d.State.HighestID(context), d.State.HighestID(subjects.GlobalContext))
 	if highest == math.MaxInt32 {
-		return 0, Errorf(NotPermitted, "%s has had the highest possible id. Choose a free one in mode IMPORT, or use another context.", describe(context))
+		return 0, Errorf(NotPermitted, "%s has had the highest possible id. Choose a free one in mode IMPORT, or use another context.",
+			describe(context))
 	}
 	return highest + 1, nil
 }
@@ -221,7 +224,8 @@ func (d Decider) checkImport(v *subjects.Version, force bool) error {
 	}
 	guid, isRetired := d.State.Retired(context, v.ID)
 	if owner == nil && isRetired && guid != v.GUID && !guid.IsLost() && !force {
-		return Errorf(NotPermitted, "Id %d once belonged to another schema, which records may still name. Choose another id, or add force=true.", v.ID)
+		return Errorf(NotPermitted,
+			"Id %d once belonged to another schema, which records may still name. Choose another id, or add force=true.", v.ID)
 	}
 	replaced := d.State.Version(v.Subject, v.Number, subjects.All)
 	if replaced == nil || replaced.ID == v.ID {

@@ -27,7 +27,8 @@ func nestedConstants() string {
 	for i := range depth {
 		refs += `{"$ref":"#/x` + strings.Repeat("/const", i) + `"},`
 	}
-	return `{"anyOf":[` + refs + `{}],"x":` + strings.Repeat(`{"const":`, depth) + `"` + numbered(50_000, "a") + `"` + strings.Repeat("}", depth+1)
+	return `{"anyOf":[` + refs + `{}],"x":` + strings.Repeat(`{"const":`, depth) +
+		`"` + numbered(50_000, "a") + `"` + strings.Repeat("}", depth+1)
 }
 
 func TestTextsThatGrowInMemoryAreRefusedEvenIfStored(t *testing.T) {
@@ -44,7 +45,8 @@ func TestTextsThatGrowInMemoryAreRefusedEvenIfStored(t *testing.T) {
 		{"imported values", schema.Protobuf, `option a = [` + numbered(10_000, "0,") + `0];`, 40},
 		{"slow numbers", schema.Avro, `{"type":"int","x":[` + numbered(500, "5e-324,") + `0]}`, 40},
 		{"slow numbers", schema.Protobuf, `option a = [` + numbered(20_000, "5e-324,") + `0];`, 0},
-		{"long aliases", schema.Avro, `{"type":"fixed","size":1,"name":"` + numbered(990, "n") + `.F","aliases":[` + numbered(30_000, `"a@",`) + `"a"]}`, 0},
+		{"long aliases", schema.Avro,
+			`{"type":"fixed","size":1,"name":"` + numbered(990, "n") + `.F","aliases":[` + numbered(30_000, `"a@",`) + `"a"]}`, 0},
 		{"a descriptor", schema.Protobuf, base64.StdEncoding.EncodeToString([]byte(strings.Repeat("\x22\x00", 310_000))), 0},
 	} {
 		source := schema.Source{Text: c.text, Stored: true}
@@ -59,7 +61,8 @@ func TestTextsThatGrowInMemoryAreRefusedEvenIfStored(t *testing.T) {
 
 func TestOrdinarySchemasOfTheLargestSizeFit(t *testing.T) {
 	for typ, text := range map[schema.Type]string{
-		schema.Avro:     `{"type":"record","name":"R","fields":[` + numbered(18_000, `{"name":"f@","type":["null","int"],"default":null},`) + `{"name":"f","type":"int"}]}`,
+		schema.Avro: `{"type":"record","name":"R","fields":[` +
+			numbered(18_000, `{"name":"f@","type":["null","int"],"default":null},`) + `{"name":"f","type":"int"}]}`,
 		schema.JSON:     `{"properties": {` + numbered(27_000, `"f@":{"type":["null","string"]},`) + `"f":{}}}`,
 		schema.Protobuf: `syntax = "proto3"; message M {` + numbered(42_000, "int32 f@ = @;") + "}",
 	} {

@@ -54,7 +54,8 @@ func checkSizes(source schema.Source) error {
 		return tooLarge(len(source.Imports), "direct and indirect references", schema.MaxImports)
 	case totalBytes > schema.MaxTotalBytes:
 		return tooLarge(totalBytes, "bytes together with its references", schema.MaxTotalBytes)
-	case !source.Stored && strings.TrimSpace(source.Text) == "": // a Protobuf file with only comments is stored as an empty text
+	case !source.Stored && strings.TrimSpace(source.Text) == "":
+		// A Protobuf file with only comments is stored as an empty text.
 		return errors.New("the schema is empty")
 	}
 	return nil

@@ -25,8 +25,9 @@ const (
 	// It applies wherever matching a subschema can make a document
 	// invalid, such as under "not".
 	exact policy = iota
-	// strict is Confluent's default. A property with a default may become required, the branches of a oneOf are assumed not to overlap,
-	// and a value whose connect.type is bytes may change its type.
+	// strict is Confluent's default. A property with a default may become required, the branches of
+	// a oneOf are assumed not to overlap, and a value whose connect.type is bytes may change its
+	// type.
 	strict
 	// lenient is like strict, but also assumes that writers send only the properties that they
 	// list, and that readers ignore other properties.

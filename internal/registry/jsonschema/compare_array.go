@@ -14,7 +14,8 @@ func (k *check) arrays(reader, writer *node) {
 	k.tuples(r, w)
 	k.rests("Items", r.rest, w.rest, false)
 	if r.tuple != nil && w.tuple == nil && r.additional.restricts() && w.additional.restricts() {
-		k.refuse("ADDITIONAL_ITEMS_NARROWED", at("additionalItems"), "limits the items behind a tuple, and the %s one has no tuple", k.Writer)
+		k.refuse("ADDITIONAL_ITEMS_NARROWED", at("additionalItems"),
+			"limits the items behind a tuple, and the %s one has no tuple", k.Writer)
 	}
 	k.contains(r, w)
 }

@@ -68,9 +68,11 @@ func (k *check) pairParts(r, w *node) {
 	readers, writers := k.distinctParts(r), k.distinctParts(w)
 	switch {
 	case r.kind == kindAllOf && len(readers) > len(writers):
-		k.refuse("PRODUCT_TYPE_EXTENDED", nil, "has more conditions than the %s one: %d (%s) instead of %d", k.Writer, len(readers), r, len(writers))
+		k.refuse("PRODUCT_TYPE_EXTENDED", nil, "has more conditions than the %s one: %d (%s) instead of %d",
+			k.Writer, len(readers), r, len(writers))
 	case w.kind != kindAllOf && len(readers) < len(writers):
-		k.refuse("SUM_TYPE_NARROWED", nil, "has fewer alternatives than the %s one: %d (%s) instead of %d", k.Writer, len(readers), r, len(writers))
+		k.refuse("SUM_TYPE_NARROWED", nil, "has fewer alternatives than the %s one: %d (%s) instead of %d",
+			k.Writer, len(readers), r, len(writers))
 	case w.kind == kindAllOf && r.kind != kindAllOf && min(len(readers), len(writers)) == 0:
 		k.refuseType(r, w)
 	}

@@ -44,7 +44,8 @@ func (k *check) required(r, w *objectRules) {
 		case added && property.kind != kindAnything:
 			k.refuse("REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", at("properties", name), unlisted, k.Writer)
 		case !w.required.has(name):
-			k.refuse("REQUIRED_ATTRIBUTE_ADDED", at("required", name), "requires a property without a default that is optional in the %s one", k.Writer)
+			k.refuse("REQUIRED_ATTRIBUTE_ADDED", at("required", name),
+				"requires a property without a default that is optional in the %s one", k.Writer)
 		}
 	}
 }
@@ -70,7 +71,8 @@ func (k *check) writtenProperty(name string, written *node, r, w *objectRules) {
 	case limit != nil && limit.kind != kindNothing:
 		k.removedProperty(name, limit, written)
 	case written.kind != kindNothing && k.policy != lenient:
-		k.refuse("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", at("properties", name), "lacks this property of the %s one, and is not open to others", k.Writer)
+		k.refuse("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL",
+			at("properties", name), "lacks this property of the %s one, and is not open to others", k.Writer)
 	}
 }
 
@@ -81,7 +83,8 @@ func (k *check) removedProperty(name string, r, w *node) {
 	}
 }
 
-// addedProperty checks a property that only the reader lists against what the writer allows under its name.
+// addedProperty checks a property that only the reader lists against what the writer allows under
+// its name.
 func (k *check) addedProperty(name string, property *node, r, w *objectRules) {
 	var written *node
 	if matched := k.patternsFor(name, w); len(matched) > 0 {
@@ -89,7 +92,8 @@ func (k *check) addedProperty(name string, property *node, r, w *objectRules) {
 		written = matched[max(0, fitting)].schema
 	} else {
 		written = k.limitOfUnlisted(w.rest, func(n *node) bool {
-			return n.kind == kindObject && (n.object.properties.has(name) || n.object.evaluatesAll() || len(k.patternsFor(name, n.object)) > 0)
+			return n.kind == kindObject &&
+				(n.object.properties.has(name) || n.object.evaluatesAll() || len(k.patternsFor(name, n.object)) > 0)
 		})
 	}
 	const open = "adds a property that may have any value in the %s one, which is open; close it with additionalProperties, or use the compatibility policy LENIENT"
@@ -176,7 +180,8 @@ func (k *check) dependencies(r, w *objectRules) {
 		if before := w.dependentSchemas.byName[name]; before != nil {
 			k.require(dependent, before, "dependencies", name)
 		} else {
-			k.refuse("DEPENDENCY_SCHEMA_ADDED", at("dependencies", name), "has a schema for objects with this property, and the %s one has none", k.Writer)
+			k.refuse("DEPENDENCY_SCHEMA_ADDED", at("dependencies", name),
+				"has a schema for objects with this property, and the %s one has none", k.Writer)
 		}
 	}
 }

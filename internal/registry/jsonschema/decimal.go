@@ -11,7 +11,8 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// decimal is sign * digits * 10^exponent. The power is never computed, so 1e999999999 costs as little as 1.
+// decimal is sign * digits * 10^exponent. The power is never computed, so 1e999999999 costs as
+// little as 1.
 type decimal struct {
 	text     string
 	sign     int

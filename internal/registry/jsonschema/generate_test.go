@@ -26,7 +26,8 @@ var keywordsByType = map[string][]string{
 	"array": {"items", "items", "prefixItems", "additionalItems", "unevaluatedItems", "minItems", "maxItems", "uniqueItems", "contains",
 		"minContains", "maxContains"},
 	"object": {"properties", "properties", "properties", "required", "additionalProperties", "additionalProperties", "patternProperties",
-		"unevaluatedProperties", "minProperties", "maxProperties", "propertyNames", "dependencies", "dependentRequired", "dependentSchemas"},
+		"unevaluatedProperties", "minProperties", "maxProperties", "propertyNames",
+		"dependencies", "dependentRequired", "dependentSchemas"},
 	"": {"type", "enum", "const", "allOf", "anyOf", "oneOf", "not", "if", "properties"},
 }
 

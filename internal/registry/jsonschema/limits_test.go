@@ -9,7 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// repeated joins n copies of a text, in which THIS and NEXT are the number of the copy and of the next one.
+// repeated joins n copies of a text, in which THIS and NEXT are the number of the copy and of the
+// next one.
 func repeated(n int, text string) string {
 	copies := make([]string, n)
 	for i := range copies {
@@ -42,7 +43,8 @@ func TestLargeComparisonsEndWithAVerdictOrAtTheBudget(t *testing.T) {
 		{"many changes", `{"properties":{` + repeated(1000, `"THIS":{"maximum":X}`) + `}}`, schema.MaxMessages, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := compare(mustParse(t, strings.ReplaceAll(c.text, "X", "1")), mustParse(t, strings.ReplaceAll(c.text, "X", "2")), false)
+			got, err := compare(mustParse(t, strings.ReplaceAll(c.text, "X", "1")),
+				mustParse(t, strings.ReplaceAll(c.text, "X", "2")), false)
 			wantError(t, c.name, err, c.err)
 			if len(got) != c.sentences {
 				t.Errorf("got %d sentences, want %d", len(got), c.sentences)
@@ -58,7 +60,8 @@ func TestCostlySchemasAreRefused(t *testing.T) {
 		{"large classes", `{"pattern":"` + strings.Repeat(`\\p{L}`, 3000) + `"}`, "cost too much"},
 		{"folded classes", `{"pattern":"(?iu)` + strings.Repeat(`[ -\\x{10FFFF}]`, 100) + `"}`, "cost too much"},
 		{"many patterns", `{"anyOf":[` + repeated(1000, `{"pattern":"(aTHIS){1000}"}`) + `]}`, "cost too much"},
-		{"a long address", `{"$id":"` + strings.Repeat("a", 100_000) + `/","anyOf":[` + repeated(10_000, `{"$id":"THIS"}`) + `]}`, "cost too much"},
+		{"a long address", `{"$id":"` + strings.Repeat("a", 100_000) + `/","anyOf":[` + repeated(10_000, `{"$id":"THIS"}`) + `]}`,
+			"cost too much"},
 	} {
 		_, err := Parse(schema.Source{Text: c[1]})
 		wantError(t, c[0], err, c[2])

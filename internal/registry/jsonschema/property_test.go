@@ -54,8 +54,9 @@ func judgeOf(t fataler, s object) *judge.Schema {
 	return compiler.MustCompile("test:///schema")
 }
 
-// withExceptions rewrites a reader by Confluent's two deliberate rules: a property with a default need not be present, and a document
-// may fit several branches of a oneOf. Neither holds where a match can make a document invalid.
+// withExceptions rewrites a reader by Confluent's two deliberate rules: a property with a default
+// need not be present, and a document may fit several branches of a oneOf. Neither holds where a
+// match can make a document invalid.
 func withExceptions(reader object) object {
 	relaxed := clone(reader)
 	isPositive := func(s object, keyword string) bool {
@@ -102,7 +103,8 @@ func TestACompatibleSchemaAcceptsTheDocumentsOfTheOldOne(t *testing.T) {
 			case judgeOf(t, withExceptions(reader)).Validate(document) == nil:
 				excepted++
 			default:
-				t.Fatalf("compatible, but only the old schema accepts %s\nold: %s\nnew: %s", toJSON(document), toJSON(writer), toJSON(reader))
+				t.Fatalf("compatible, but only the old schema accepts %s\nold: %s\nnew: %s",
+					toJSON(document), toJSON(writer), toJSON(reader))
 			}
 		}
 	}
@@ -114,7 +116,8 @@ func TestACompatibleSchemaAcceptsTheDocumentsOfTheOldOne(t *testing.T) {
 			check(t, g, b, a)
 		}
 	})
-	t.Logf("%d compatible and %d incompatible pairs; %d documents accepted, and %d only by an exception", compatible, incompatible, accepted, excepted)
+	t.Logf("%d compatible and %d incompatible pairs; %d documents accepted, and %d only by an exception",
+		compatible, incompatible, accepted, excepted)
 	if compatible < incompatible/3 || incompatible < compatible/3 || accepted < 10*compatible || excepted > accepted/50 {
 		t.Error("want both verdicts often, ten accepted documents for each compatible pair, and few exceptions")
 	}

@@ -36,7 +36,9 @@ func TestTheTextIsCompactAndNormalizingSortsOnlyKeys(t *testing.T) {
 	p := mustParse(t, ` { "title": "\u00e4\/", "enum": [ 1.50, 1e3, NaN, {"b":1, "a":2} ] } ignored`)
 	normalized, err := p.Normalized()
 	got := [3]string{p.Name(), p.Text(), normalized}
-	want := [3]string{"ä/", `{"title":"ä/","enum":[1.50,1E+3,"NaN",{"b":1,"a":2}]}`, `{"enum":[1.50,1E+3,"NaN",{"a":2,"b":1}],"title":"ä/"}`}
+	want := [3]string{
+		"ä/", `{"title":"ä/","enum":[1.50,1E+3,"NaN",{"b":1,"a":2}]}`, `{"enum":[1.50,1E+3,"NaN",{"a":2,"b":1}],"title":"ä/"}`,
+	}
 	if got != want || err != nil {
 		t.Errorf("got %q and %v, want %q", got, err, want)
 	}
@@ -125,7 +127,8 @@ func TestNoFileAndNoURLIsRead(t *testing.T) {
 
 func TestEncodeNamesThePlaceThatDoesNotFit(t *testing.T) {
 	for _, c := range [][3]string{
-		{`{"items":{"type":["null","object"],"properties":{"a":{"type":"string"}}}}`, `[null,{"a":1}]`, "#/1/a is a number, but its type must be string"},
+		{`{"items":{"type":["null","object"],"properties":{"a":{"type":"string"}}}}`,
+			`[null,{"a":1}]`, "#/1/a is a number, but its type must be string"},
 		{`{"required":["a"]}`, `{}`, `#/ lacks the required property "a"`},
 		{`{"additionalProperties":false}`, `{"b":1}`, "#/b is not allowed"},
 		{`{"items":{"pattern":"^(?!x)"}}`, `["","ax","xa"]`, `#/2 is "xa"`},

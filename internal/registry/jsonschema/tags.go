@@ -51,7 +51,8 @@ func (p *parsed) WithTags(add, remove []schema.Tagged) (string, error) {
 	for i, change := range slices.Concat(add, remove) {
 		source := entities[strings.TrimPrefix(change.Path, ".")]
 		if !source.Is(jsontree.Object) {
-			return "", fmt.Errorf("the schema has no entity %.200q that can have tags; a path looks like object.address.object.city", change.Path)
+			return "", fmt.Errorf("the schema has no entity %.200q that can have tags; a path looks like object.address.object.city",
+				change.Path)
 		}
 		if changes[source] == nil {
 			changes[source] = &table[bool]{}

@@ -64,7 +64,8 @@ func (v *Value) appendObject(out []byte, style Style) []byte {
 	return append(out, '}')
 }
 
-// AppendString appends s in quotes. It escapes only what JSON requires. Bytes that are not UTF-8 become U+FFFD.
+// AppendString appends s in quotes. It escapes only what JSON requires. Bytes that are not UTF-8
+// become U+FFFD.
 func AppendString(out []byte, s string) []byte {
 	const hex = "0123456789ABCDEF"
 	out = append(out, '"')

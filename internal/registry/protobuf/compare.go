@@ -50,7 +50,8 @@ func (p *parsed) Incompatibilities(writer schema.Parsed, comparison schema.Compa
 		before := len(c.reasons)
 		c.messages(used.reader, used.writer)
 		if len(c.reasons) > before {
-			c.refuse("FIELD_NAMED_TYPE_CHANGED", "the field %s has the type %s, whose definition in the %s schema cannot read that in the %s schema",
+			c.refuse("FIELD_NAMED_TYPE_CHANGED",
+				"the field %s has the type %s, whose definition in the %s schema cannot read that in the %s schema",
 				used.by, used.reader, c.Reader, c.Writer)
 		}
 	}

@@ -42,7 +42,8 @@ func TestHostileSchemasAreRefused(t *testing.T) {
 		{header + "message M {" + strings.Repeat("group G = 1 {", 1000), tooDeep},
 		{base64.StdEncoding.EncodeToString(nestedData(4, 1, nestedData(3, 1000, nil))), tooDeep},
 		{"package " + strings.Repeat("a.", 1000) + "a;", "more than 1024 bytes"},
-		{"package " + strings.Repeat("a.", 500) + "a; message M {" + strings.Repeat("map<bool, X> a = 1;", 1000) + "}", "too costly to resolve"},
+		{"package " + strings.Repeat("a.", 500) + "a; message M {" + strings.Repeat("map<bool, X> a = 1;", 1000) + "}",
+			"too costly to resolve"},
 		{nestedText(190, "option a = ["+strings.Repeat("1,", 30_000)+"];"), "as the registry prints it"},
 	} {
 		_, err := Parse(schema.Source{Text: c.text})
@@ -51,7 +52,8 @@ func TestHostileSchemasAreRefused(t *testing.T) {
 }
 
 func TestOtherFormsOfASchemaCannotGrowWithoutLimit(t *testing.T) {
-	p := mustParse(t, "message M { extensions "+numbered("%[1]d,", 10_000)+"0 [declaration = {type: '"+strings.Repeat("a", 100_000)+"'}]; }")
+	p := mustParse(t,
+		"message M { extensions "+numbered("%[1]d,", 10_000)+"0 [declaration = {type: '"+strings.Repeat("a", 100_000)+"'}]; }")
 	_, normalizeErr := p.Normalized()
 	_, _, serializeErr := p.Formatted("serialized")
 	if !errors.Is(normalizeErr, schema.ErrTooLarge) || !errors.Is(serializeErr, schema.ErrTooLarge) {
@@ -60,7 +62,8 @@ func TestOtherFormsOfASchemaCannotGrowWithoutLimit(t *testing.T) {
 }
 
 func TestAComparisonVisitsEachPairOnceAndKeepsToItsBudget(t *testing.T) {
-	text := in3("R1 r = 1;") + "\n== r\n" + header + numbered("message R%[1]d { R%[2]d a = 1; R%[2]d b = 2; }", 1000) + "message R1001 { R1 a = 1; }"
+	text := in3("R1 r = 1;") + "\n== r\n" + header + numbered("message R%[1]d { R%[2]d a = 1; R%[2]d b = 2; }",
+		1000) + "message R1001 { R1 a = 1; }"
 	for steps, want := range map[int]error{100_000: nil, 1000: schema.ErrTooCostly} {
 		c := backward()
 		c.Budget.Spend(schema.MaxSteps - steps)

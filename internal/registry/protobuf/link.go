@@ -82,7 +82,8 @@ func link(files []*file, builtin func() *symbols) *linker {
 
 func (l *linker) spend(steps int) bool {
 	if l.tooLarge == nil && !l.budget.Spend(steps) {
-		l.tooLarge = fmt.Errorf("%w: its names are too costly to resolve; use fewer types, or shorter names and less nesting", schema.ErrTooLarge)
+		l.tooLarge = fmt.Errorf("%w: its names are too costly to resolve; use fewer types, or shorter names and less nesting",
+			schema.ErrTooLarge)
 	}
 	return l.tooLarge == nil
 }

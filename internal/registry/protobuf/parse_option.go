@@ -12,7 +12,8 @@ func (p *parser) acceptOption(all *options) bool {
 	return true
 }
 
-// trailingOptions reads the end of a statement: its options in brackets, if it has any, and the semicolon.
+// trailingOptions reads the end of a statement: its options in brackets, if it has any, and the
+// semicolon.
 func (p *parser) trailingOptions() options {
 	var all options
 	if p.accept('[') {

@@ -18,7 +18,8 @@ type sketch struct {
 	typ, form string
 }
 
-// design is a schema with the messages M and N, and R in a reference. The place of a field is its number; one without a type is absent.
+// design is a schema with the messages M and N, and R in a reference. The place of a field is its
+// number; one without a type is absent.
 type design struct {
 	syntax   string
 	messages [3][4]sketch
@@ -30,7 +31,8 @@ func (s sketch) isNumeric() bool {
 }
 
 func (d *design) draw(t *rapid.T, message int) sketch {
-	types := strings.Split("int32,,int64,string,sint32,bytes,uint32,uint64,bool,E,sint64,fixed32,sfixed32,fixed64,sfixed64,float,double", ",")
+	types := strings.Split("int32,,int64,string,sint32,bytes,uint32,uint64,bool,E,sint64,fixed32,sfixed32,fixed64,sfixed64,float,double",
+		",")
 	forms := []string{optional, "x", repeated, "", "map", "y"}
 	if d.syntax == proto2 {
 		forms[3] = required
@@ -64,7 +66,8 @@ func (d design) mutated(t *rapid.T) design {
 }
 
 func (d design) String() string {
-	return fmt.Sprintf("syntax = %[1]q; import 'r'; message M {%[2]s} message N {%[3]s}\n== r\nsyntax = %[1]q; message R {%[4]s} enum E { A = 0; B = 1; }",
+	return fmt.Sprintf(
+		"syntax = %[1]q; import 'r'; message M {%[2]s} message N {%[3]s}\n== r\nsyntax = %[1]q; message R {%[4]s} enum E { A = 0; B = 1; }",
 		d.syntax, bodyOf(d.messages[0]), bodyOf(d.messages[1]), bodyOf(d.messages[2]))
 }
 
@@ -90,7 +93,8 @@ func bodyOf(fields [4]sketch) string {
 	return parts[""]
 }
 
-// isKnownLoss reports the changes of TestConfluentAcceptsSomeLossyChanges that lose data whatever the values are.
+// isKnownLoss reports the changes of TestConfluentAcceptsSomeLossyChanges that lose data whatever
+// the values are.
 func isKnownLoss(reader, writer design) bool {
 	for m := range reader.messages {
 		for f, r := range reader.messages[m] {
@@ -145,8 +149,10 @@ func TestConfluentAcceptsSomeLossyChanges(t *testing.T) {
 		"a string becomes required":           {in2("optional string a = 1;"), in2("required string a = 1;"), `{}`},
 		"a type changes on entering a oneof":  {in3("int32 a = 1;"), in3("oneof o { string a = 1; }"), `{"a":1}`},
 		"a type changes on leaving its oneof": {in3("oneof o { int32 a = 1; }"), in3("string a = 1;"), `{"a":1}`},
-		"two oneofs become one":               {in3("oneof x { N a = 1; } oneof y { N b = 2; }"), in3("oneof x { N a = 1; N b = 2; }"), `{"a":{},"b":{}}`},
-		"a group changes":                     {withGroup, strings.Replace(withGroup, "int32", "string", 1), `{"g":[{"a":1}]}`},
+		"two oneofs become one": {
+			in3("oneof x { N a = 1; } oneof y { N b = 2; }"), in3("oneof x { N a = 1; N b = 2; }"), `{"a":{},"b":{}}`,
+		},
+		"a group changes": {withGroup, strings.Replace(withGroup, "int32", "string", 1), `{"g":[{"a":1}]}`},
 	} {
 		wantEqual(t, name, verdict(t, c.new, c.old), "")
 		record := dynamicpb.NewMessage(firstMessage(t, c.old))
@@ -161,7 +167,8 @@ func firstMessage(t failer, text string) protoreflect.MessageDescriptor {
 	return compile(t, sourceOf(text)).Messages().Get(0)
 }
 
-// readAs has the library read a record with another schema. Every field that both schemas have must keep its value.
+// readAs has the library read a record with another schema. Every field that both schemas have must
+// keep its value.
 func readAs(t failer, reader protoreflect.MessageDescriptor, record *dynamicpb.Message) error {
 	got := dynamicpb.NewMessage(reader)
 	if err := proto.Unmarshal(marshal(t, record), got); err != nil {

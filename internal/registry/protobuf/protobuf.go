@@ -18,7 +18,8 @@ type parsed struct {
 	symbols *symbols
 }
 
-// Parse reads the text of a .proto file, or its FileDescriptorProto in base64. A stored schema may use unknown types.
+// Parse reads the text of a .proto file, or its FileDescriptorProto in base64. A stored schema may
+// use unknown types.
 func Parse(source schema.Source) (schema.Parsed, error) {
 	p := &parsed{}
 	meter := cmp.Or(source.Meter, new(schema.Meter))
@@ -77,7 +78,8 @@ func parseFile(text string, meter *schema.Meter) (*file, error) {
 	}
 	f, err = parseDescriptor(data, meter)
 	if err != nil {
-		return nil, fmt.Errorf("the schema is neither the text of a .proto file (%v) nor a FileDescriptorProto in base64 (%w)", textErr, err)
+		return nil, fmt.Errorf("the schema is neither the text of a .proto file (%v) nor a FileDescriptorProto in base64 (%w)",
+			textErr, err)
 	}
 	return f, nil
 }

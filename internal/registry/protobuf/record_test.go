@@ -10,7 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Two records in a row are one record, so this also tests merging: of messages, of maps and of oneofs.
+// Two records in a row are one record, so this also tests merging: of messages, of maps and of
+// oneofs.
 func TestRandomRecordsMeanWhatTheyMeanToTheLibrary(t *testing.T) {
 	p, d := mustParse(t, allKinds), firstMessage(t, allKinds)
 	rapid.Check(t, func(t *rapid.T) {
@@ -55,7 +56,8 @@ func TestWellKnownTypesHaveTheirOwnJSON(t *testing.T) {
 
 func TestRecordsDecodeToTheExpectedJSON(t *testing.T) {
 	for _, c := range []struct{ schema, in, out string }{
-		{in3("int64 b = 2; E a = 1; N n = 3; optional bool o = 4; repeated N r = 5; map<bool, N> m = 6;"), `{}`, `{"a":"Z","b":"0","r":[],"m":{}}`},
+		{in3("int64 b = 2; E a = 1; N n = 3; optional bool o = 4; repeated N r = 5; map<bool, N> m = 6;"),
+			`{}`, `{"a":"Z","b":"0","r":[],"m":{}}`},
 		{in3("repeated double a_b = 1;"), `{"a_b":[1,1e10,"NaN","-Infinity"]}`, `{"aB":[1.0,1.0E10,"NaN","-Infinity"]}`},
 		{in3("repeated int32 a = 1; bytes b = 2; N n = 3;"), `{"a":["1",2.0,3e2],"b":"_w","n":null}`, `{"a":[1,2,300],"b":"/w=="}`},
 		{in3("F f = 1; bool again = 1; enum F { A = 1; }"), `{}`, `{"f":0}`},

@@ -59,7 +59,8 @@ func mustParse(t failer, text string) schema.Parsed {
 	return p
 }
 
-// The commands after "parse" work on its schema. Every text that they print must be stored as it is. "|" marks the end of a blank line.
+// The commands after "parse" work on its schema. Every text that they print must be stored as it
+// is. "|" marks the end of a blank line.
 func TestPrintedTextsMatchTheGoldenFile(t *testing.T) {
 	var source schema.Source
 	datadriven.RunTest(t, "testdata/texts.txt", func(t *testing.T, d *datadriven.TestData) string {

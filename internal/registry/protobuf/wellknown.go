@@ -26,7 +26,8 @@ func (f *field) hasNullAsValue() bool {
 	return !f.isRepeated() && (f.typ.fullName == nullValueName || f.typ.fullName == googlePrefix+"Value")
 }
 
-// packedType returns the message that the URL of an Any names, or nil. The URL is only a name, and is never opened.
+// packedType returns the message that the URL of an Any names, or nil. The URL is only a name, and
+// is never opened.
 func (s *symbols) packedType(url string) *message {
 	return s.definition("." + url[strings.LastIndexByte(url, '/')+1:]).message
 }
@@ -89,7 +90,14 @@ func (e *encoder) wellKnown(m *message, v *jsontree.Value) []byte {
 	case "FieldMask":
 		return e.appendField(nil, slots[1], e.fieldMask(v))
 	case "Value":
-		numbers := [...]int{jsontree.Null: 1, jsontree.Number: 2, jsontree.String: 3, jsontree.Bool: 4, jsontree.Object: 5, jsontree.Array: 6}
+		numbers := [...]int{
+			jsontree.Null:   1,
+			jsontree.Number: 2,
+			jsontree.String: 3,
+			jsontree.Bool:   4,
+			jsontree.Object: 5,
+			jsontree.Array:  6,
+		}
 		return e.appendField(nil, slots[numbers[v.Kind]], v)
 	default:
 		return e.appendField(nil, slots[1], v)

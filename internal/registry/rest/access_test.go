@@ -42,13 +42,17 @@ func TestEachRouteNeedsItsPermissionBeforeItLooks(t *testing.T) {
 	for needed, requests := range map[registry.Operation][]string{
 		registry.Read: {
 			"POST " + s, "GET " + s + "/metadata", "GET " + v, "GET " + v + "/1", "GET " + v + "/1/schema", "GET " + v + "/1/referencedby",
-			"POST " + v + "/1/tags", "POST /compatibility" + v, "POST /compatibility" + v + "/1", "GET /schemas/ids/1", "GET /schemas/ids/1/schema",
+			"POST " + v + "/1/tags", "POST /compatibility" + v,
+			"POST /compatibility" + v + "/1", "GET /schemas/ids/1", "GET /schemas/ids/1/schema",
 			"GET /schemas/ids/1/subjects", "GET /schemas/ids/1/versions", "GET /schemas/guids/095d71cf-1255-6b9d-5e33-0ad575b3df5d",
 		},
 		registry.Write:           {"POST " + v, "POST " + v + "/1/tags"},
 		registry.Delete:          {"DELETE " + s, "DELETE " + v + "/1", "DELETE /contexts/c"},
 		registry.DescribeConfigs: {"GET /config", "GET /config/s", "GET /mode", "GET /mode/s"},
-		registry.AlterConfigs:    {"PUT /config", "PUT /config/s", "PUT /mode", "PUT /mode/s", "DELETE /config", "DELETE /config/s", "DELETE /mode", "DELETE /mode/s"},
+		registry.AlterConfigs: {
+			"PUT /config", "PUT /config/s", "PUT /mode", "PUT /mode/s",
+			"DELETE /config", "DELETE /config/s", "DELETE /mode", "DELETE /mode/s",
+		},
 	} {
 		u := &user{may: func(op registry.Operation, _ string) bool { return op != needed }}
 		for _, request := range requests {
@@ -136,7 +140,8 @@ func TestChangesAndAttemptsAreAuditedWithoutTexts(t *testing.T) {
 }
 
 func TestWithACLsNoContextAnswersForTheDefaultOne(t *testing.T) {
-	store := storeWith(t, foreign("real", 1, 1, `"int"`, ""), foreign(":.x:orders", 1, 1, `"long"`, ""), foreign(":.x:orders", 2, 2, `"float"`, ""))
+	store := storeWith(t, foreign("real", 1, 1, `"int"`, ""),
+		foreign(":.x:orders", 1, 1, `"long"`, ""), foreign(":.x:orders", 2, 2, `"float"`, ""))
 	play(t, rest.Options{Store: store}, `GET /schemas/ids/1?subject=orders -> 200 {"subject":":.x:orders"}`)
 	u := &user{may: func(_ registry.Operation, subject string) bool { return subject != "real" }}
 	play(t, rest.Options{Store: store, HasACLs: true, Guard: u}, `GET /schemas/ids/1?subject=orders -> 403`)

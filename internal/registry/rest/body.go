@@ -116,9 +116,11 @@ func (c *call) decodeJSON(body []byte, into any) error {
 	case wrong.JSONPointer == "":
 		return decide.Errorf(http.StatusBadRequest, "The body must be a JSON object.")
 	case wrong.JSONPointer == "/schema":
-		return decide.Errorf(http.StatusBadRequest, `The field "schema" must be a string. Put the schema in quotes, and escape the quotes in it.`)
+		return decide.Errorf(http.StatusBadRequest,
+			`The field "schema" must be a string. Put the schema in quotes, and escape the quotes in it.`)
 	}
-	return decide.Errorf(http.StatusBadRequest, "The value at %.200q in the body has the wrong type, or is out of range.", wrong.JSONPointer)
+	return decide.Errorf(http.StatusBadRequest, "The value at %.200q in the body has the wrong type, or is out of range.",
+		wrong.JSONPointer)
 }
 
 // lenientDecoding returns JSON options that accept quoted numbers and booleans, and accept numbers

@@ -105,7 +105,13 @@ func (c *call) filter() subjects.Filter {
 }
 
 func (c *call) decider(state *subjects.State) decide.Decider {
-	return decide.Decider{State: state, Caller: c.caller, Job: c.getJob, DefaultLevel: subjects.Level(c.api.o.DefaultLevel), HasACLs: c.api.o.HasACLs}
+	return decide.Decider{
+		State:        state,
+		Caller:       c.caller,
+		Job:          c.getJob,
+		DefaultLevel: subjects.Level(c.api.o.DefaultLevel),
+		HasACLs:      c.api.o.HasACLs,
+	}
 }
 
 func (c *call) getJob() *parsing.Job {

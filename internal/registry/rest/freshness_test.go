@@ -113,7 +113,10 @@ func TestOnlyRequestsThatNeedALeaderWaitForAnElection(t *testing.T) {
 }
 
 func TestErrorsOfTheStoreHaveTheirCodes(t *testing.T) {
-	for code, err := range map[int]error{50001: errors.New("disk"), 50002: registry.ErrTimeout, 42205: registry.ErrOtherRegistry, 42209: registry.ErrRecordTooLarge} {
-		play(t, rest.Options{Store: newLagging(t, fmt.Errorf("wrapped: %w", err))}, fmt.Sprintf(`DELETE /subjects/a -> %d {"error_code":%d}`, code/100, code))
+	for code, err := range map[int]error{
+		50001: errors.New("disk"), 50002: registry.ErrTimeout, 42205: registry.ErrOtherRegistry, 42209: registry.ErrRecordTooLarge,
+	} {
+		play(t, rest.Options{Store: newLagging(t, fmt.Errorf("wrapped: %w", err))},
+			fmt.Sprintf(`DELETE /subjects/a -> %d {"error_code":%d}`, code/100, code))
 	}
 }

@@ -15,15 +15,17 @@ import (
 	"gregor/test/kit"
 )
 
-// history is a registry that gets random requests, and in between records of other registries. It checks each decision.
+// history is a registry that gets random requests, and in between records of other registries. It
+// checks each decision.
 type history struct {
 	*registrytest.Store
 	t        *testing.T
 	random   *rand.Rand
 	meanings map[string]string // the schema of each id seen so far, keyed by context and id
 
-	// isDisputed says that a foreign record has given an id to a second schema since the last decision. Compaction that ends before
-	// the next one is the exception that package subjects states.
+	// isDisputed says that a foreign record has given an id to a second schema since the last
+	// decision. Compaction that ends before the next one is the exception that package subjects
+	// states.
 	isDisputed  bool
 	ends        []int // the end offsets of batches, at which compaction may stop
 	foreignEnds []int // since the last decision
@@ -62,7 +64,8 @@ func (h *history) request() string {
 		fmt.Sprintf(`DELETE /subjects/%s?permanent=%s`, subject, h.oneOf("true", "false", "false")),
 		fmt.Sprintf(`DELETE /subjects/%s/versions/%d?permanent=%s`, subject, h.upTo(4), h.oneOf("true", "false")),
 		fmt.Sprintf(`PUT /mode/%s?force=%s {"mode":%q}`, scope, h.oneOf("true", "false"), h.oneOf("IMPORT", "READWRITE")),
-		h.oneOf(`PUT /config/`+scope+` {"normalize":true}`, `DELETE /config/`+scope, `DELETE /mode/`+scope+`?recursive=true`, `DELETE /contexts/c`))
+		h.oneOf(`PUT /config/`+scope+` {"normalize":true}`, `DELETE /config/`+scope,
+			`DELETE /mode/`+scope+`?recursive=true`, `DELETE /contexts/c`))
 }
 
 func (h *history) appendForeign() {
@@ -125,7 +128,8 @@ func (h *history) Write(ctx context.Context, decide func(*subjects.State) (subje
 	h.ends = append(h.ends, len(log))
 	for _, end := range []int{h.ends[h.random.IntN(len(h.ends))], len(log)} {
 		horizon := min(end, h.random.IntN(2*end))
-		h.mustEqual(fmt.Sprintf("the log compacted below %d without tombstones below %d", end, horizon), dump(replayCompacted(log, end, horizon)), dump(after))
+		h.mustEqual(fmt.Sprintf("the log compacted below %d without tombstones below %d", end, horizon),
+			dump(replayCompacted(log, end, horizon)), dump(after))
 	}
 	return after, err
 }

@@ -126,8 +126,10 @@ func TestLongSubjectsAreDeletedInParts(t *testing.T) {
 // gets a response other than JSON.
 func FuzzHandler(f *testing.F) {
 	f.Add("POST", "/subjects/:.c:b/versions?normalize=true&format=resolved", `{"schema":"[\"F1\"]"`+referringTo(":.:a")+`}`)
-	f.Add("POST", "/subjects/a/versions", `{"version":-1,"id":null,"metadata":{"tags":{"a":["b"]}},"ruleSet":{"domainRules":[{"name":"r","type":"T"}]}}`)
-	f.Add("POST", "/subjects/a/versions/1/tags", `{"tagsToAdd":[{"schemaEntity":{"entityPath":"F1","entityType":"sr_record"},"tags":["t"]}]}`)
+	f.Add("POST", "/subjects/a/versions",
+		`{"version":-1,"id":null,"metadata":{"tags":{"a":["b"]}},"ruleSet":{"domainRules":[{"name":"r","type":"T"}]}}`)
+	f.Add("POST", "/subjects/a/versions/1/tags",
+		`{"tagsToAdd":[{"schemaEntity":{"entityPath":"F1","entityType":"sr_record"},"tags":["t"]}]}`)
 	f.Add("PUT", "/contexts/c/config/a%2F", `{"alias":"b","compatibility":"none","defaultMetadata":{}}`)
 	f.Add("PUT", "/mode?force=true", `{"mode":"IMPORT"}`)
 	f.Add("GET", "/schemas?subjectPrefix=:*:a&aliases=true&offset=1", "")

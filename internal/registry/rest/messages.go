@@ -45,7 +45,15 @@ type schemaAnswer struct {
 }
 
 func answerOf(v *subjects.Version) schemaAnswer {
-	return schemaAnswer{Subject: v.Subject, Version: v.Number, ID: &v.ID, GUID: v.GUID.String(), Schema: v.Schema, TimestampMs: &v.TimestampMs, Deleted: &v.Deleted}
+	return schemaAnswer{
+		Subject:     v.Subject,
+		Version:     v.Number,
+		ID:          &v.ID,
+		GUID:        v.GUID.String(),
+		Schema:      v.Schema,
+		TimestampMs: &v.TimestampMs,
+		Deleted:     &v.Deleted,
+	}
 }
 
 // present builds the response for a version, applying the query parameters "format",
@@ -118,7 +126,8 @@ func convertTags(toAdd, toRemove []tagged) (add, remove []schema.Tagged, err err
 	var all []schema.Tagged
 	for _, t := range slices.Concat(toAdd, toRemove) {
 		if t.Entity.Type != entityRecord && t.Entity.Type != entityField {
-			return nil, nil, decide.Errorf(http.StatusBadRequest, "The entityType of %.200q must be %s or %s.", t.Entity.Path, entityRecord, entityField)
+			return nil, nil, decide.Errorf(http.StatusBadRequest, "The entityType of %.200q must be %s or %s.",
+				t.Entity.Path, entityRecord, entityField)
 		}
 		all = append(all, schema.Tagged{Path: t.Entity.Path, IsField: t.Entity.Type == entityField, Tags: t.Tags})
 	}

@@ -45,7 +45,8 @@ func (u configUpdate) config() (subjects.Config, error) {
 	}
 	if u.Compatibility != nil && !u.Level.Valid() {
 		return u.Config, decide.Errorf(decide.InvalidLevel,
-			"The compatibility level %.40q is invalid. Use NONE, BACKWARD, FORWARD or FULL, or one of the last three with _TRANSITIVE.", u.Level)
+			"The compatibility level %.40q is invalid. Use NONE, BACKWARD, FORWARD or FULL, or one of the last three with _TRANSITIVE.",
+			u.Level)
 	}
 	return u.Config, nil
 }
@@ -107,7 +108,8 @@ func (c *call) changed(old subjects.Config, changes fields) (subjects.Config, er
 func (c *call) noteConfig(changes fields) {
 	for name, value := range changes {
 		switch name {
-		case "compatibility", "compatibilityPolicy", "compatibilityGroup", "alias", "aliasForDeks", "normalize", "validateFields", "validateNewSchemas", "validateRules":
+		case "compatibility", "compatibilityPolicy", "compatibilityGroup", "alias", "aliasForDeks",
+			"normalize", "validateFields", "validateNewSchemas", "validateRules":
 			c.note(name, strings.Trim(string(value), `"`))
 		case "defaultMetadata", "overrideMetadata", "defaultRuleSet", "overrideRuleSet":
 			c.note(name, "changed")

@@ -28,7 +28,8 @@ var (
 	// ErrTooLarge is wrapped by the errors for a schema that exceeds a size limit.
 	ErrTooLarge = errors.New("the schema is too large")
 	// ErrTooCostly means that a request has exhausted its Budget.
-	ErrTooCostly = errors.New("the schemas are too costly to compare; make their unions and alternatives smaller, or choose a compatibility level that checks less")
+	ErrTooCostly = errors.New(
+		"the schemas are too costly to compare; make their unions and alternatives smaller, or choose a compatibility level that checks less")
 )
 
 // Budget limits the work of a request. It counts steps instead of time, so that all brokers reach

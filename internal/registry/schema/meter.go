@@ -69,6 +69,7 @@ func (m *Meter) Err() error {
 	if m.Add(0) {
 		return nil
 	}
-	return fmt.Errorf("%w: together with its references it has more than %d parts (values, names and types); split it, or refer to fewer schemas",
+	return fmt.Errorf(
+		"%w: together with its references it has more than %d parts (values, names and types); split it, or refer to fewer schemas",
 		ErrTooLarge, MaxParts)
 }

@@ -38,7 +38,9 @@ func CheckWritable(s client.Schema) error {
 	rules, err := rulesOf(s)
 	for _, r := range slices.Concat(rules.Domain, rules.Encoding) {
 		if !r.Disabled && r.Mode != "READ" {
-			return fmt.Errorf("the schema has the rule %q of type %s, which gregor cannot execute; write its records with a client that can", r.Name, r.Type)
+			return fmt.Errorf(
+				"the schema has the rule %q of type %s, which gregor cannot execute; write its records with a client that can",
+				r.Name, r.Type)
 		}
 	}
 	return err

@@ -38,7 +38,9 @@ func (b browserFilter) whyRefused(r *http.Request) string {
 func (b browserFilter) isFromOtherPage(r *http.Request) bool {
 	if origin := r.Header.Get("Origin"); origin != "" {
 		u, err := url.Parse(origin)
-		return err != nil || u.Host == "" || !slices.ContainsFunc(b.origins, func(host string) bool { return strings.EqualFold(host, u.Hostname()) })
+		return err != nil || u.Host == "" || !slices.ContainsFunc(b.origins, func(host string) bool {
+			return strings.EqualFold(host, u.Hostname())
+		})
 	}
 	// Of the requests from other sites, allow only following a link, which reveals nothing to the
 	// linking page. A page that embeds a URL as a script would learn whether the resource exists.

@@ -50,7 +50,8 @@ func TestSlowClientsHoldUpOnlyLargeTransfers(t *testing.T) {
 		for range sharedBytes/len(large) + 5 {
 			client := stalled{httptest.NewRecorder(), until}
 			go handler.ServeHTTP(client, httptest.NewRequest(http.MethodGet, "/large", nil))
-			go handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", io.MultiReader(bytes.NewReader(large), client)))
+			go handler.ServeHTTP(httptest.NewRecorder(),
+				httptest.NewRequest(http.MethodPost, "/", io.MultiReader(bytes.NewReader(large), client)))
 			synctest.Wait()
 		}
 		if got, want := statuses(), [3]int{201, 503, 503}; got != want {

@@ -89,7 +89,8 @@ func New(o Options) (*Service, error) {
 	return &Service{o: o, address: address}, nil
 }
 
-// Open opens the port. Until Start it answers 503, so that clients try another broker during a long recovery.
+// Open opens the port. Until Start it answers 503, so that clients try another broker during a long
+// recovery.
 func (s *Service) Open(ctx context.Context) error {
 	if s == nil {
 		return nil

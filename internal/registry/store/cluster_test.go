@@ -236,7 +236,8 @@ func (c *cluster) broker(id int32) *broker {
 			defer c.mu.Unlock()
 			return []string{c.policy}, nil
 		},
-		Broker: func(int32) Broker { return c }, Create: c.create, Allocate: c.allocate, Problems: &b.board, Logger: slog.New(slog.DiscardHandler),
+		Broker: func(int32) Broker { return c }, Create: c.create, Allocate: c.allocate,
+		Problems: &b.board, Logger: slog.New(slog.DiscardHandler),
 	})
 	c.t.Cleanup(b.Close)
 	return b

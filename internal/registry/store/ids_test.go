@@ -110,7 +110,9 @@ func (c *cluster) electRecovering(leader int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.epoch++
-	c.publish(&metadata.PartitionChangeRecord{TopicID: c.image.Topic(testTopic).ID, Leader: leader, LeaderRecoveryState: int8(metadata.LeaderRecovering)})
+	c.publish(&metadata.PartitionChangeRecord{
+		TopicID: c.image.Topic(testTopic).ID, Leader: leader, LeaderRecoveryState: int8(metadata.LeaderRecovering),
+	})
 }
 
 func TestIDsThatNoControllerKnowsAreSkipped(t *testing.T) {

@@ -52,7 +52,8 @@ func (s *Store) checkOtherGroups(ctx context.Context, basis view) error {
 		}
 		if i := slices.IndexFunc(resp.Groups, s.isOtherRegistry); i >= 0 {
 			return fmt.Errorf("%w: group %.200q is that of a registry, so this one only reads. Send changes to the other one, or stop it. "+
-				"If it does not use topic %s, name its group in schema.registry.unrelated.groups", registry.ErrOtherRegistry, resp.Groups[i].Group, s.o.Topic)
+				"If it does not use topic %s, name its group in schema.registry.unrelated.groups",
+				registry.ErrOtherRegistry, resp.Groups[i].Group, s.o.Topic)
 		}
 	}
 	return nil

@@ -128,7 +128,8 @@ func (r *reader) load(ctx context.Context, leader Broker, l Leadership, end int6
 		return err
 	}
 	counts := r.state.Counts()
-	r.log.Info("loaded the schemas", "topic", r.topic, "subjects", counts.Subjects, "schemas", counts.Schemas, "took", time.Since(began).Round(time.Millisecond))
+	r.log.Info("loaded the schemas", "topic", r.topic, "subjects", counts.Subjects,
+		"schemas", counts.Schemas, "took", time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
@@ -203,7 +204,8 @@ func (r *reader) applyRecords(b record.Batch) {
 			continue
 		}
 		r.hasOtherWriter = (r.hasOtherWriter || isOfOtherWriter(b, rec)) && !hasAloneHeader(rec)
-		if err := r.machine.Apply(subjects.Record{Key: rec.Key, Value: rec.Value, Offset: rec.Offset, TimestampMs: rec.Timestamp}); err != nil {
+		if err := r.machine.Apply(subjects.Record{Key: rec.Key, Value: rec.Value,
+			Offset: rec.Offset, TimestampMs: rec.Timestamp}); err != nil {
 			r.skip(rec.Offset, err)
 		}
 	}
@@ -213,7 +215,8 @@ func (r *reader) skip(offset int64, err error) {
 	r.skipped++
 	if r.skipped == 1 {
 		r.cause = fmt.Errorf("offset %d: %w", offset, err)
-		r.log.Warn("skipped a record of the schema registry that is damaged or unknown; further ones are only counted", "topic", r.topic, "error", r.cause.Error())
+		r.log.Warn("skipped a record of the schema registry that is damaged or unknown; further ones are only counted",
+			"topic", r.topic, "error", r.cause.Error())
 	}
 }
 
@@ -246,6 +249,7 @@ func (r *reader) reportLoss(how string) {
 
 func (r *reader) report(how string) {
 	r.problems.Set(health.SchemasLost, r.topic, how)
-	r.log.Error("the schema registry has lost records, so consumers may not find their schemas; register them again under their old ids in mode IMPORT",
+	r.log.Error(
+		"the schema registry has lost records, so consumers may not find their schemas; register them again under their old ids in mode IMPORT",
 		"topic", r.topic, "cause", how)
 }

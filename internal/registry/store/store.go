@@ -33,7 +33,8 @@ const (
 
 var errClosed = fmt.Errorf("%w: this broker is stopping", registry.ErrNoLeader)
 
-// Options are the settings of a Store, and the parts of a broker that it needs. Only Problems may be nil.
+// Options are the settings of a Store, and the parts of a broker that it needs. Only Problems may
+// be nil.
 type Options struct {
 	NodeID            int32
 	Topic             string
@@ -116,7 +117,8 @@ func (s *Store) Close() {
 	s.running.Wait()
 }
 
-// Known returns the last state that was read, or nil before the first. It starts the store, and never waits.
+// Known returns the last state that was read, or nil before the first. It starts the store, and
+// never waits.
 func (s *Store) Known() *subjects.State {
 	s.Start()
 	return s.view.Load().state

@@ -74,7 +74,8 @@ func (s *Store) createTopic(ctx context.Context) error {
 		s.o.Topic, s.o.ReplicationFactor, explainCreateDenial(err))
 }
 
-// explainCreateDenial replaces an authorization error of CreateTopics with an error that names the missing ACL.
+// explainCreateDenial replaces an authorization error of CreateTopics with an error that names the
+// missing ACL.
 func explainCreateDenial(err error) error {
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return errors.New("the brokers' principal needs the ACL Create on that topic")
@@ -93,15 +94,17 @@ func (s *Store) checkTopic() error {
 		return nil
 	}
 	if len(topic.Partitions) > 1 {
-		return fmt.Errorf("topic %s has %d partitions, and a registry reads only the first; copy its records into a topic with one partition, "+
-			"and name that in schema.registry.topic", topic.Name, len(topic.Partitions))
+		return fmt.Errorf(
+			"topic %s has %d partitions, and a registry reads only the first; copy its records into a topic with one partition, "+
+				"and name that in schema.registry.topic", topic.Name, len(topic.Partitions))
 	}
 	policy, err := s.o.CleanupPolicy()
 	if err != nil {
 		return fmt.Errorf("the settings of topic %s: %w", topic.Name, err)
 	}
 	if slices.Contains(policy, "delete") {
-		return fmt.Errorf("topic %s has cleanup.policy=%s, so retention would delete schemas; set cleanup.policy=compact with kafka-configs",
+		return fmt.Errorf(
+			"topic %s has cleanup.policy=%s, so retention would delete schemas; set cleanup.policy=compact with kafka-configs",
 			topic.Name, strings.Join(policy, ","))
 	}
 	return nil

@@ -244,8 +244,9 @@ func (s *Store) sequence(ctx context.Context, l Leadership, step sequencer.Step,
 	head := sequencer.Head{Step: step, BrokerID: s.o.NodeID, TopicID: l.TopicID, LeaderEpoch: l.Epoch, Offset: offset}
 	resp, err := s.o.Broker(l.Leader).Sequence(ctx, &sequencer.Request{Head: head, Batch: batch})
 	if errors.Is(err, peer.ErrUnsupported) {
-		return false, fmt.Errorf("broker %d leads topic %s, and is Apache Kafka or an older gregor, through which the registry cannot write; "+
-			"finish the upgrade, or give the topic another leader", l.Leader, l.Topic)
+		return false, fmt.Errorf(
+			"broker %d leads topic %s, and is Apache Kafka or an older gregor, through which the registry cannot write; "+
+				"finish the upgrade, or give the topic another leader", l.Leader, l.Topic)
 	}
 	if err != nil {
 		return true, request.Transient(fmt.Errorf("broker %d: %w", l.Leader, err))
@@ -264,7 +265,8 @@ func batchOf(records []subjects.Record, now time.Time, headers ...record.Header)
 		size += len(r.Key) + len(r.Value) + recordOverhead
 	}
 	if size > maxBatchBytes {
-		return nil, fmt.Errorf("%w: it has %d bytes, and the limit is %d; change one version at a time", registry.ErrRecordTooLarge, size, maxBatchBytes)
+		return nil, fmt.Errorf("%w: it has %d bytes, and the limit is %d; change one version at a time",
+			registry.ErrRecordTooLarge, size, maxBatchBytes)
 	}
 	var o record.BuilderOptions
 	if size > compressAbove {

@@ -68,7 +68,8 @@ func (m *Machine) Apply(r Record) error {
 // schema. It ignores records that do not look like a schema: an application that writes to this
 // topic by mistake may have an "id" field too, which must not use up the ids.
 func (m *Machine) reserveID(r Record) {
-	isSchema := m.key.Kind == kindSchema || m.key.Kind == "" && bytes.Contains(r.Value, []byte(`"subject"`)) && bytes.Contains(r.Value, []byte(`"schema"`))
+	isSchema := m.key.Kind == kindSchema ||
+		m.key.Kind == "" && bytes.Contains(r.Value, []byte(`"subject"`)) && bytes.Contains(r.Value, []byte(`"schema"`))
 	if id, ok := salvageID(r.Value); ok && isSchema {
 		m.state.reserve(contextID{ContextOf(Canonical(m.key.Subject)), id}, GUID{})
 	}

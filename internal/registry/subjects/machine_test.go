@@ -70,7 +70,9 @@ func versionsOf(s *State) (lines []string) {
 }
 
 func schemaLine(subject string, version, id int, text string) string {
-	return fmt.Sprintf(`{"keytype":"SCHEMA","subject":%q,"version":%d,"magic":1} => {"subject":%[1]q,"version":%d,"id":%d,"schema":%q,"deleted":false}`, subject, version, id, text)
+	return fmt.Sprintf(
+		`{"keytype":"SCHEMA","subject":%q,"version":%d,"magic":1} => {"subject":%[1]q,"version":%d,"id":%d,"schema":%q,"deleted":false}`,
+		subject, version, id, text)
 }
 
 func TestRecordsAreThoseOfConfluent(t *testing.T) {
@@ -87,7 +89,8 @@ func TestRecordsAreThoseOfConfluent(t *testing.T) {
 }
 
 func TestRemovalRetiresTheIDAndDeletesEveryKey(t *testing.T) {
-	const old, karapace = `{"keytype":"SCHEMA","subject":"a","version":1,"magic":0}`, `{"subject": "a", "version": 1, "magic": 1, "keytype": "SCHEMA"}`
+	const old, karapace = `{"keytype":"SCHEMA","subject":"a","version":1,"magic":0}`,
+		`{"subject": "a", "version": 1, "magic": 1, "keytype": "SCHEMA"}`
 	const value = ` => {"id":9,"schema":"\"string\""}`
 	got := load(old+value, karapace+value).change(func(s *State, b *Batch) { b.Remove(s.Version("a", 1, All)) })
 	wantLines(t, got,
@@ -182,9 +185,11 @@ func TestLostIDsAreRecordedByTheNextChange(t *testing.T) {
 }
 
 func TestTheGUIDCoversAllAttachments(t *testing.T) {
-	v := load(`{"keytype":"SCHEMA","subject":"a","version":1,"magic":1} => {"id":1,"schema":"x","references":[{"name":"n","subject":"s","version":2}],`+
-		`"metadata":{"sensitive":["z"],"properties":{"\uFF01":"2","😀":"1"},"tags":{"p":["u","t"]}},`+
-		`"ruleSet":{"domainRules":[{"name":"r","type":"CEL","expr":"e","disabled":true}],"enableAt":"ALL"}}`).State().Version("a", 1, All)
+	v := load(
+		`{"keytype":"SCHEMA","subject":"a","version":1,"magic":1} => {"id":1,"schema":"x","references":[{"name":"n","subject":"s","version":2}],`+
+			`"metadata":{"sensitive":["z"],"properties":{"\uFF01":"2","😀":"1"},"tags":{"p":["u","t"]}},`+
+			`"ruleSet":{"domainRules":[{"name":"r","type":"CEL","expr":"e","disabled":true}],"enableAt":"ALL"}}`).State().Version("a", 1,
+		All)
 	want := GUID(md5.Sum([]byte("x" + "ns\x00\x00\x00\x02" + "\x01ptu😀1\uFF012z" + "\x01rTRANSFORMWRITEREADCELe\x01ALL")))
 	if v.GUID != want {
 		t.Errorf("got %s, want %s", v.GUID, want)
@@ -192,7 +197,8 @@ func TestTheGUIDCoversAllAttachments(t *testing.T) {
 }
 
 func TestRegisteredDoesNotAllocate(t *testing.T) {
-	s := load(schemaLine("a", 1, 1, "x"), schemaLine("b", 1, 2, "y"), `{"keytype":"CONFIG","subject":"c","magic":0} => {"alias":"a"}`).State()
+	s := load(schemaLine("a", 1, 1, "x"), schemaLine("b", 1, 2, "y"),
+		`{"keytype":"CONFIG","subject":"c","magic":0} => {"alias":"a"}`).State()
 	id, guid := framing.Name{ID: 1}, framing.Name{GUID: md5.Sum([]byte("x")), IsGUID: true}
 	for subject, want := range map[string]bool{"a": true, "b": false, "c": true, "": false, ":.x:a": false} {
 		allocations := testing.AllocsPerRun(10, func() {

@@ -64,7 +64,16 @@ type Version struct {
 
 // SoftDeleted returns a copy that is marked as deleted.
 func (v *Version) SoftDeleted() *Version {
-	return &Version{Subject: v.Subject, Number: v.Number, ID: v.ID, GUID: v.GUID, Schema: v.Schema, TimestampMs: v.TimestampMs, Deleted: true, others: v.others}
+	return &Version{
+		Subject:     v.Subject,
+		Number:      v.Number,
+		ID:          v.ID,
+		GUID:        v.GUID,
+		Schema:      v.Schema,
+		TimestampMs: v.TimestampMs,
+		Deleted:     true,
+		others:      v.others,
+	}
 }
 
 // GUID is a hash of a schema's content. Unlike an id, it is the same in all contexts and

@@ -60,8 +60,9 @@ func decode(b []byte, into any) error {
 	return json.Unmarshal(b, into, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 }
 
-// EncodeJSON encodes a record value or an API response deterministically. It tolerates the duplicate
-// names and invalid UTF-8 that other registries may have stored, and panics on any other error.
+// EncodeJSON encodes a record value or an API response deterministically. It tolerates the
+// duplicate names and invalid UTF-8 that other registries may have stored, and panics on any other
+// error.
 func EncodeJSON(value any) []byte {
 	b, err := json.Marshal(value, json.Deterministic(true), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	if err != nil {
@@ -78,7 +79,14 @@ func (d *schemaDecoder) decodeVersion(e entry, r Record) (*Version, error) {
 	if value.ID == nil || *value.ID < 0 || value.Text == "" {
 		return nil, errors.New("it lacks the id or the schema")
 	}
-	v := &Version{Subject: e.scope, Number: e.version, ID: *value.ID, TimestampMs: r.TimestampMs, Deleted: value.Deleted, others: string(value.Others)}
+	v := &Version{
+		Subject:     e.scope,
+		Number:      e.version,
+		ID:          *value.ID,
+		TimestampMs: r.TimestampMs,
+		Deleted:     value.Deleted,
+		others:      string(value.Others),
+	}
 	v.Type = cmp.Or(value.Type, schema.Avro)
 	v.Text = value.Text
 	if v.others != "" {
@@ -100,7 +108,14 @@ func (d *schemaDecoder) decodeVersion(e entry, r Record) (*Version, error) {
 }
 
 func encodeVersion(v *Version) []byte {
-	value := schemaValue{Subject: v.Subject, Version: v.Number, ID: &v.ID, Text: v.Text, Deleted: v.Deleted, Others: jsontext.Value(v.others)}
+	value := schemaValue{
+		Subject: v.Subject,
+		Version: v.Number,
+		ID:      &v.ID,
+		Text:    v.Text,
+		Deleted: v.Deleted,
+		Others:  jsontext.Value(v.others),
+	}
 	if v.Type != schema.Avro {
 		value.Type = v.Type
 	}

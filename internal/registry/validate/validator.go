@@ -28,7 +28,8 @@ func (OtherRegistry) Known() *subjects.State { return nil }
 
 // Current implements Store.
 func (OtherRegistry) Current(context.Context) (*subjects.State, error) {
-	return nil, errors.New("this broker has " + schemausage.OtherRegistryKey + ", but can validate only against the schemas of its own cluster; remove that setting")
+	return nil, errors.New("this broker has " + schemausage.OtherRegistryKey +
+		", but can validate only against the schemas of its own cluster; remove that setting")
 }
 
 // Validator checks the schema ids of produced batches. It is safe for concurrent use, and does not

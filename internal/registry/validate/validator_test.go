@@ -43,10 +43,12 @@ func exampleState(t testing.TB) *subjects.State {
 			}
 		}
 	}
-	add(avroID, "AVRO", `{"type":"record","name":"a.Order","fields":[{"name":"n","type":"int"},{"name":"s","type":"string"}]}`, "", "t-value", "a.Order")
+	add(avroID, "AVRO", `{"type":"record","name":"a.Order","fields":[{"name":"n","type":"int"},{"name":"s","type":"string"}]}`,
+		"", "t-value", "a.Order")
 	add(jsonID, "JSON", `{"title":"Note"}`, "", "t-value", "t-Note")
 	add(protobufID, "PROTOBUF", `syntax = "proto3"; package p; message A {} message B { message C {} }`, "", "p.B.C")
-	add(referrerID, "AVRO", `{"type":"record","name":"Cart","fields":[{"name":"o","type":"a.Order"}]}`, `{"name":"a.Order","subject":"a.Order","version":1}`, "Cart")
+	add(referrerID, "AVRO", `{"type":"record","name":"Cart","fields":[{"name":"o","type":"a.Order"}]}`,
+		`{"name":"a.Order","subject":"a.Order","version":1}`, "Cart")
 	add(keyID, "JSON", `{}`, "", "t-key")
 	return m.State()
 }
@@ -90,7 +92,8 @@ func TestRecordsPassOnlyWithASchemaOfTheirSubject(t *testing.T) {
 		record record.Record
 		reason string // why the record is refused; empty if it is accepted
 	}
-	// The first example of each strategy passes, and stands before and after the others in their batches.
+	// The first example of each strategy passes, and stands before and after the others in their
+	// batches.
 	for strategy, examples := range map[metadata.SubjectStrategy][]example{
 		metadata.ByTopicName: {
 			{"a header with a guid", value(text, guid(avroID)), ""},
@@ -103,7 +106,8 @@ func TestRecordsPassOnlyWithASchemaOfTheirSubject(t *testing.T) {
 			{"text", value(text), "The value does not begin with"},
 			{"another subject", value(withID(keyID)), "id 5, which is not registered under the subject t-value"},
 			{"a wrong key", record.Record{Key: withID(avroID)}, "The key names the schema id 1"},
-			{"a key with the header of the value", record.Record{Key: text, Headers: value(nil, guid(keyID)).Headers}, "The key does not begin"},
+			{"a key with the header of the value",
+				record.Record{Key: text, Headers: value(nil, guid(keyID)).Headers}, "The key does not begin"},
 			{"a wrong prefix with a header for Avro", value(withID(unknownID), guid(avroID)), "The value names the schema id 6"},
 			{"a wrong prefix with a header for JSON", value(withID(keyID), guid(jsonID)), "The value names the schema id 5"},
 			{"a wrong header with a good prefix", value(withID(avroID), guid(keyID)), "The header __value_schema_id names the schema guid"},
@@ -136,7 +140,8 @@ func TestRecordsPassOnlyWithASchemaOfTheirSubject(t *testing.T) {
 					continue
 				}
 				bad, ok := errors.AsType[*record.RecordErrors](err)
-				if !ok || e.reason == "" || bad.Total != 1 || bad.Records[0].Index != 1 || !strings.Contains(bad.Records[0].Reason, e.reason) {
+				if !ok || e.reason == "" || bad.Total != 1 || bad.Records[0].Index != 1 ||
+					!strings.Contains(bad.Records[0].Reason, e.reason) {
 					t.Errorf("%s, %s, %v: got %v, want %q for record 1", strategy, e.name, codec, err, e.reason)
 				} else if final == strings.Contains(err.Error(), "not registered") {
 					t.Errorf("%s: final is %v after %v", e.name, final, err)
@@ -173,7 +178,8 @@ func TestAllocationsDoNotGrowWithTheRecords(t *testing.T) {
 	}
 }
 
-// FuzzCheck: in a batch that passes, the schema that a consumer takes for each value is one of the subject.
+// FuzzCheck: in a batch that passes, the schema that a consumer takes for each value is one of the
+// subject.
 func FuzzCheck(f *testing.F) {
 	state := exampleState(f)
 	v := New(fixedStore{state})

@@ -110,8 +110,9 @@ func (l *Log) RefuseUnlessDuplicate(batch []byte, refusal error) (AppendInfo, er
 	return l.answerDuplicate(AppendInfo{LogAppendTimeMs: -1}, dup, cfg)
 }
 
-// AppendFollower appends batches of another replica's log. Offsets and epochs stay as they are. Errors: ErrUnexpectedOffset if
-// the batches start below the end of the log, ErrCorrupt, ErrNoSpace, ErrDirOffline, ErrClosed.
+// AppendFollower appends batches of another replica's log. Offsets and epochs stay as they are.
+// Errors: ErrUnexpectedOffset if the batches start below the end of the log, ErrCorrupt,
+// ErrNoSpace, ErrDirOffline, ErrClosed.
 func (l *Log) AppendFollower(records []byte) (AppendInfo, error) {
 	return l.AppendFetched(records, math.MaxInt32)
 }
@@ -139,7 +140,8 @@ func (l *Log) AppendFetched(records []byte, leaderEpoch int32) (AppendInfo, erro
 			return AppendInfo{}, err
 		}
 		if b.BaseOffset() <= last || b.LastOffsetDelta() < 0 {
-			return AppendInfo{}, fmt.Errorf("%w: a batch from offset %d to %d follows offset %d", ErrCorrupt, b.BaseOffset(), b.LastOffset(), last)
+			return AppendInfo{}, fmt.Errorf("%w: a batch from offset %d to %d follows offset %d",
+				ErrCorrupt, b.BaseOffset(), b.LastOffset(), last)
 		}
 		if first < 0 {
 			first = b.BaseOffset()
@@ -174,7 +176,8 @@ func (l *Log) AppendFetched(records []byte, leaderEpoch int32) (AppendInfo, erro
 	return l.finish(info, cfg)
 }
 
-// appendInParts appends one batch at a time. Compaction can leave batches whose offsets are too far apart for one segment.
+// appendInParts appends one batch at a time. Compaction can leave batches whose offsets are too far
+// apart for one segment.
 func (l *Log) appendInParts(records []byte, leaderEpoch int32) (AppendInfo, error) {
 	all := AppendInfo{FirstOffset: -1, LastOffset: -1, MaxTimestampMs: -1, LogAppendTimeMs: -1}
 	for len(records) > 0 {
@@ -384,7 +387,8 @@ func (l *Log) checkBatches(records []byte, info *AppendInfo, t producer.AppendOp
 	return nil
 }
 
-// assignEpochs stores the leader epochs of written records, before anybody can read them. mu is held.
+// assignEpochs stores the leader epochs of written records, before anybody can read them. mu is
+// held.
 func (l *Log) assignEpochs(records []byte) {
 	for rest := records; len(rest) > 0; {
 		var b record.Batch

@@ -19,14 +19,16 @@ type Marker struct {
 	TransactionVersion int8
 }
 
-// AppendMarker appends a marker as the partition's leader, even if the producer has no open transaction. Apache Kafka does the
-// same: the coordinator repeats the marker until it is acknowledged.
+// AppendMarker appends a marker as the partition's leader, even if the producer has no open
+// transaction. Apache Kafka does the same: the coordinator repeats the marker until it is
+// acknowledged.
 //
-// Errors: ErrInvalidProducerEpoch for a marker of an older epoch than the producer's, ErrCoordinatorFenced for one from a
-// coordinator that has been replaced; those of AppendGuarded.
+// Errors: ErrInvalidProducerEpoch for a marker of an older epoch than the producer's,
+// ErrCoordinatorFenced for one from a coordinator that has been replaced; those of AppendGuarded.
 func (l *Log) AppendMarker(m Marker, leaderEpoch int32) (AppendInfo, error) {
 	b := record.EndTxnBatch(m.ProducerID, m.ProducerEpoch, m.Commit, m.CoordinatorEpoch, l.now().UnixMilli())
-	return l.appendLeader(b, leaderEpoch, Coordinator, nil, producer.AppendOptions{Guard: producer.Unverified, TransactionVersion: m.TransactionVersion})
+	return l.appendLeader(b, leaderEpoch, Coordinator, nil,
+		producer.AppendOptions{Guard: producer.Unverified, TransactionVersion: m.TransactionVersion})
 }
 
 // StartVerification prepares the first append of a transaction. It returns the Guard to append with
@@ -44,7 +46,8 @@ func (l *Log) StartVerification(producerID int64, epoch int16, sequence int32, a
 	return l.producers.StartVerification(producerID, epoch, sequence, adds, l.now().UnixMilli())
 }
 
-// OpenTransactionsBelow returns the producers whose transactions began below an offset, and have no marker in the log.
+// OpenTransactionsBelow returns the producers whose transactions began below an offset, and have no
+// marker in the log.
 func (l *Log) OpenTransactionsBelow(offset int64) []producer.State {
 	l.mu.Lock()
 	defer l.mu.Unlock()

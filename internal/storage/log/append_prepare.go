@@ -8,8 +8,8 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// prepare checks a leader's batches, sets their timestamps, and compresses them again if the topic requires it. It needs no
-// lock.
+// prepare checks a leader's batches, sets their timestamps, and compresses them again if the topic
+// requires it. It needs no lock.
 func (l *Log) prepare(records []byte, cfg *Config, origin Origin, nowMs int64) ([]byte, error) {
 	rules := record.Rules{Compacted: cfg.CleanupCompact, LogAppendTime: cfg.LogAppendTime, NowMs: nowMs,
 		BeforeMaxMs: cfg.TimestampBeforeMaxMs, AfterMaxMs: cfg.TimestampAfterMaxMs, MaxBytes: cfg.MaxMessageBytes,
@@ -33,7 +33,8 @@ func (l *Log) prepare(records []byte, cfg *Config, origin Origin, nowMs int64) (
 		case err != nil:
 			return nil, err
 		case len(stored) > cfg.MaxMessageBytes && cfg.recompresses(b):
-			return nil, fmt.Errorf("%w: the batch has %d bytes as %s, max.message.bytes is %d", ErrTooLarge, len(stored), cfg.CompressionType, cfg.MaxMessageBytes)
+			return nil, fmt.Errorf("%w: the batch has %d bytes as %s, max.message.bytes is %d",
+				ErrTooLarge, len(stored), cfg.CompressionType, cfg.MaxMessageBytes)
 		case len(b) == len(records):
 			return stored, nil
 		case rewritten != nil:

@@ -47,7 +47,8 @@ func BenchmarkAppend(b *testing.B) {
 	}
 }
 
-// BenchmarkAppendFlushed acknowledges after the fsync, with one appender and with many that share it.
+// BenchmarkAppendFlushed acknowledges after the fsync, with one appender and with many that share
+// it.
 func BenchmarkAppendFlushed(b *testing.B) {
 	for _, appenders := range []int{1, 64} {
 		b.Run(fmt.Sprint("appenders=", appenders), func(b *testing.B) {
@@ -67,7 +68,8 @@ func BenchmarkAppendFlushed(b *testing.B) {
 	}
 }
 
-// BenchmarkRead finds a slice, at the end of the log as a consumer that keeps up does, and somewhere before.
+// BenchmarkRead finds a slice, at the end of the log as a consumer that keeps up does, and
+// somewhere before.
 func BenchmarkRead(b *testing.B) {
 	for _, size := range []int{100, 16 << 10} {
 		l := benchLog(b, nil)
@@ -132,7 +134,8 @@ func BenchmarkSend(b *testing.B) {
 	}
 }
 
-// BenchmarkOpen opens a log of 256 MB, after a crash with nothing flushed and after a clean shutdown.
+// BenchmarkOpen opens a log of 256 MB, after a crash with nothing flushed and after a clean
+// shutdown.
 func BenchmarkOpen(b *testing.B) {
 	for _, clean := range []bool{true, false} {
 		b.Run(fmt.Sprint("clean=", clean), func(b *testing.B) {

@@ -49,9 +49,9 @@ func (d Dirtiness) Due(cfg *Config) bool {
 	return d.cleanable > 0 && (d.overdue || d.Ratio() > cfg.MinCleanableRatio)
 }
 
-// Dirtiness returns the part of the log that Clean could compact now. The error is
-// ErrCleanStopped if the log changed during the call, or if it has a remote part: compaction would
-// remove the tombstones of remote records. If skip is not nil and returns true for the log's current
+// Dirtiness returns the part of the log that Clean could compact now. The error is ErrCleanStopped
+// if the log changed during the call, or if it has a remote part: compaction would remove the
+// tombstones of remote records. If skip is not nil and returns true for the log's current
 // conditions, Dirtiness returns ErrCleanStopped without reading the log.
 func (l Maintenance) Dirtiness(now time.Time, skip func(CleanConditions) bool) (Dirtiness, error) {
 	if l.HasRemotePart() {
@@ -129,7 +129,8 @@ func (l *Log) olderThan(list []*segment, ms int64) (bool, error) {
 	return false, nil
 }
 
-// firstTimestamp returns the largest timestamp of a sealed segment's first batch; -1 if there is none.
+// firstTimestamp returns the largest timestamp of a sealed segment's first batch; -1 if there is
+// none.
 func (s *segment) firstTimestamp() (int64, error) {
 	if s.size.Load() == 0 {
 		return -1, nil
@@ -320,7 +321,8 @@ func (c *cleaning) groups(end int64) [][]*segment {
 		next := list[i+1].base
 		bytes := s.size.Load()
 		n := s.indexEntries()
-		if len(group) > 0 && (size+bytes > int64(c.cfg.SegmentBytes) || (entries+n)*logfile.TimeEntrySize > int64(c.cfg.SegmentIndexBytes) || !group[0].fits(next-1)) {
+		if len(group) > 0 && (size+bytes > int64(c.cfg.SegmentBytes) ||
+			(entries+n)*logfile.TimeEntrySize > int64(c.cfg.SegmentIndexBytes) || !group[0].fits(next-1)) {
 			groups = append(groups, group)
 			group, size, entries = nil, 0, 0
 		}

@@ -12,7 +12,8 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// throttleChunk is how many bytes the cleaner reads before it checks the rate limit and whether to stop.
+// throttleChunk is how many bytes the cleaner reads before it checks the rate limit and whether to
+// stop.
 const throttleChunk = 64 << 10
 
 // walk calls do with each batch of a sealed segment that ends at or after the offset from. It
@@ -55,8 +56,8 @@ func (c *cleaning) walk(s *segment, from int64, do func(record.Batch) error) err
 // waitForThrottle waits until n more bytes are within the rate limit, or until the context ends.
 func (c *cleaning) waitForThrottle(n int) error { return c.o.Throttle.Wait(c.ctx, n) }
 
-// group copies a group of segments, and replaces the segments with the copy. If retention deleted one of them meanwhile, the
-// group stays as it is.
+// group copies a group of segments, and replaces the segments with the copy. If retention deleted
+// one of them meanwhile, the group stays as it is.
 func (c *cleaning) group(group []*segment, f *cleaner.Filter) error {
 	if c.stopped() {
 		return ErrCleanStopped
@@ -156,7 +157,8 @@ func (c *cleaning) create(base int64) (*cleanWriter, error) {
 func (w *cleanWriter) add(b record.Batch) error {
 	position := w.at + int64(len(w.buf))
 	if position+int64(len(b)) > math.MaxInt32 {
-		return fmt.Errorf("%w: after compaction, segment %d of %s would have more than %d bytes", ErrBroken, w.s.base, w.c.l.dir, math.MaxInt32)
+		return fmt.Errorf("%w: after compaction, segment %d of %s would have more than %d bytes",
+			ErrBroken, w.s.base, w.c.l.dir, math.MaxInt32)
 	}
 	if position == 0 {
 		w.s.firstTs = b.MaxTimestamp()

@@ -47,7 +47,8 @@ func TestNeverFlushedLogIsNotTakenForFlushed(t *testing.T) {
 		t.Fatal(err)
 	}
 	kill := func() {
-		f.opts.SameBoot, f.opts.RecoveryPoint, f.opts.LogStartOffset, f.opts.HighWatermark = true, l.RecoveryPoint(), l.StartOffset(), l.HighWatermark()
+		f.opts.SameBoot, f.opts.RecoveryPoint, f.opts.LogStartOffset, f.opts.HighWatermark =
+			true, l.RecoveryPoint(), l.StartOffset(), l.HighWatermark()
 		l = f.open()
 	}
 	kill()

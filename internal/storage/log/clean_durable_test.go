@@ -30,7 +30,8 @@ func sealAndCommit(t *testing.T, l *Log) {
 	l.SetHighWatermark(l.EndOffset())
 }
 
-// When a compaction has ended, each file of the new segment is on disk, also the index of aborted transactions.
+// When a compaction has ended, each file of the new segment is on disk, also the index of aborted
+// transactions.
 func TestCompactedSegmentSurvivesPowerFailure(t *testing.T) {
 	f, l := openCompacted(t)
 	f.append(l, logtest.KeyedBatch(1, 0, 0, true, record.None, logtest.Keyed{Key: "a", Value: "aborted"}))
@@ -58,7 +59,8 @@ func TestCompactedSegmentSurvivesPowerFailure(t *testing.T) {
 	}
 }
 
-// Compaction refuses a batch in which only a value is damaged. Otherwise it would write that value with a valid checksum.
+// Compaction refuses a batch in which only a value is damaged. Otherwise it would write that value
+// with a valid checksum.
 func TestCompactionRefusesDamagedValue(t *testing.T) {
 	f, l := openCompacted(t)
 	f.append(l, logtest.Batch("old", "new"))

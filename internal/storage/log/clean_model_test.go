@@ -50,7 +50,9 @@ func TestCompactedLogAgreesWithItsModel(t *testing.T) {
 			list := make([]logtest.Keyed, rapid.IntRange(1, 4).Draw(rt, "records"))
 			for i := range list {
 				n++
-				list[i] = logtest.Keyed{Key: fmt.Sprint("k", rapid.IntRange(0, 7).Draw(rt, "key")), Value: fmt.Sprint("v", n), Producer: producer}
+				list[i] = logtest.Keyed{
+					Key: fmt.Sprint("k", rapid.IntRange(0, 7).Draw(rt, "key")), Value: fmt.Sprint("v", n), Producer: producer,
+				}
 				if rapid.IntRange(0, 4).Draw(rt, "tombstone") == 0 {
 					list[i].Value = ""
 				}
@@ -64,7 +66,8 @@ func TestCompactedLogAgreesWithItsModel(t *testing.T) {
 			}
 			list := records(rt, owner)
 			// Not as a client: deletions make the log forget sequence numbers.
-			if _, err := l.AppendLeader(logtest.KeyedBatch(id, 0, sequence[id], transactional, codec, list...), 0, Coordinator); err != nil {
+			if _, err := l.AppendLeader(logtest.KeyedBatch(id, 0, sequence[id], transactional, codec, list...),
+				0, Coordinator); err != nil {
 				rt.Fatal(err)
 			}
 			sequence[id] += int32(len(list))
@@ -281,7 +284,8 @@ func TestCompactionRemovesAbortedRecordsAndExpiredMarkers(t *testing.T) {
 				if batch.HasDeleteHorizon() {
 					kind += " horizon"
 				}
-				text += fmt.Sprintf("%d-%d of %d: %d%s\n", batch.BaseOffset(), batch.LastOffset(), batch.ProducerID(), batch.NumRecords(), kind)
+				text += fmt.Sprintf("%d-%d of %d: %d%s\n", batch.BaseOffset(),
+					batch.LastOffset(), batch.ProducerID(), batch.NumRecords(), kind)
 				offset = batch.NextOffset()
 			}
 		}
@@ -300,12 +304,18 @@ func TestCompactionRemovesAbortedRecordsAndExpiredMarkers(t *testing.T) {
 			t.Fatalf("got\n%s\nwant\n%s", got, want)
 		}
 	}
-	f.append(l, logtest.KeyedBatch(1, 0, 0, true, record.None, logtest.Keyed{Key: "a", Value: "1"}, logtest.Keyed{Key: "b", Value: "1"})) // 0, 1
-	mark(1, false)                                                                                                                        // 2
-	f.append(l, logtest.KeyedBatch(1, 0, 2, true, record.None, logtest.Keyed{Key: "a", Value: "2"}))                                      // 3
-	mark(1, true)                                                                                                                         // 4
-	f.append(l, logtest.KeyedBatch(2, 0, 0, true, record.None, logtest.Keyed{Key: "a", Value: "3"}))                                      // 5
-	mark(2, false)                                                                                                                        // 6
+	// 0, 1
+	f.append(l, logtest.KeyedBatch(1, 0, 0, true, record.None, logtest.Keyed{Key: "a", Value: "1"}, logtest.Keyed{Key: "b", Value: "1"}))
+	// 2
+	mark(1, false)
+	// 3
+	f.append(l, logtest.KeyedBatch(1, 0, 2, true, record.None, logtest.Keyed{Key: "a", Value: "2"}))
+	// 4
+	mark(1, true)
+	// 5
+	f.append(l, logtest.KeyedBatch(2, 0, 0, true, record.None, logtest.Keyed{Key: "a", Value: "3"}))
+	// 6
+	mark(2, false)
 	clean("2-2 of 1: 1 marker\n3-3 of 1: 1\n4-4 of 1: 1 marker\n5-5 of 2: 0\n6-6 of 2: 1 marker\n")
 	if txns, err := l.LocalAborted(0, 10); err != nil || fmt.Sprint(txns) != "[{1 0 2 3} {2 5 6 7}]" {
 		t.Fatal(txns, err)

@@ -125,7 +125,8 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 	return true, nil
 }
 
-// swapFailed takes the log offline, because its state in memory and on disk may differ. The next start finishes the swap.
+// swapFailed takes the log offline, because its state in memory and on disk may differ. The next
+// start finishes the swap.
 func (l *Log) swapFailed(err error) error {
 	l.slog.Error("cannot replace segments with compacted ones; the partition is offline", "dir", l.dir, "error", err)
 	l.Fail(err)

@@ -6,8 +6,8 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// Close flushes and closes the log. If it returns nil, the next Open may set CleanShutdown. After a temporary error
-// (ErrNoSpace, ErrTooManyFiles, ErrBusy) the log may still be open.
+// Close flushes and closes the log. If it returns nil, the next Open may set CleanShutdown. After a
+// temporary error (ErrNoSpace, ErrTooManyFiles, ErrBusy) the log may still be open.
 func (l *Log) Close() error {
 	l.flush.awaitIdle()
 	l.structure.Lock()
@@ -51,7 +51,8 @@ func (l *Log) Close() error {
 	return nil
 }
 
-// sealForClose writes the indexes and the producer snapshot, so that the next start need not read the records. mu is held.
+// sealForClose writes the indexes and the producer snapshot, so that the next start need not read
+// the records. mu is held.
 func (l *Log) sealForClose() error {
 	if l.needsLastSnapshot() {
 		if err := l.takeSnapshot(l.next); err != nil {

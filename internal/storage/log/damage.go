@@ -43,7 +43,8 @@ func (d *Damage) Error() string {
 	if d.Tail() {
 		last = "on"
 	}
-	return fmt.Sprintf("%v: %v: topic %s partition %d: %s: position %d to %d, offset %d %s: %v", ErrDamaged, ErrCorrupt, d.Topic, d.Partition, d.File, d.Position, d.End, d.Offset, last, d.Cause)
+	return fmt.Sprintf("%v: %v: topic %s partition %d: %s: position %d to %d, offset %d %s: %v",
+		ErrDamaged, ErrCorrupt, d.Topic, d.Partition, d.File, d.Position, d.End, d.Offset, last, d.Cause)
 }
 
 // Unwrap makes the error match both ErrDamaged and ErrCorrupt.
@@ -231,7 +232,16 @@ func (l *Log) findDamage(s *segment, f vfs.File, seen revision, size, lo, first 
 // damagedAt records and reports a damaged range that begins with the invalid batch at pos. On
 // success it returns errReadAgain.
 func (l *Log) damagedAt(s *segment, f vfs.File, seen revision, size, top, pos, offset int64, cause error) error {
-	d := &Damage{Topic: l.o.Topic, Partition: l.o.Partition, File: s.path(logfile.LogSuffix), Position: pos, Offset: offset, Cause: cause, segment: s.base, top: top}
+	d := &Damage{
+		Topic:     l.o.Topic,
+		Partition: l.o.Partition,
+		File:      s.path(logfile.LogSuffix),
+		Position:  pos,
+		Offset:    offset,
+		Cause:     cause,
+		segment:   s.base,
+		top:       top,
+	}
 	var err error
 	if d.End, d.EndOffset, err = nextIntact(f, pos, size, offset, s.base, top); err != nil {
 		return err

@@ -32,7 +32,8 @@ type lastWritten struct {
 	epoch  int32
 }
 
-// recoverEpochs rebuilds the leader epochs from the records if they are lost or do not match the last batch.
+// recoverEpochs rebuilds the leader epochs from the records if they are lost or do not match the
+// last batch.
 func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error {
 	fits := last.epoch < 0 || l.epochs.forOffset(last.offset) == last.epoch
 	// If the last batch's leader epoch is unknown, rebuilding the lost epochs can be postponed.
@@ -43,7 +44,8 @@ func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error 
 		return nil
 	}
 	if !fits {
-		l.slog.Warn("leader epochs do not match the records; rebuilding them", "dir", l.dir, "offset", last.offset, "epoch", l.epochs.forOffset(last.offset), "record_epoch", last.epoch)
+		l.slog.Warn("leader epochs do not match the records; rebuilding them",
+			"dir", l.dir, "offset", last.offset, "epoch", l.epochs.forOffset(last.offset), "record_epoch", last.epoch)
 	}
 	found, err := l.epochsOf(list, l.next)
 	if err != nil {
@@ -81,14 +83,15 @@ func (l *Log) epochsOf(list []*segment, end int64) (found []logfile.EpochStart, 
 func (l *Log) startAfter(checkpointed, base int64) int64 {
 	if known := l.epochs.entries(); len(known) > 0 && checkpointed > known[0].Start && checkpointed > base {
 		start := max(known[0].Start, base)
-		l.slog.Warn("log start offset in the checkpoint is too high; keeping the records below it", "dir", l.dir, "checkpoint", checkpointed, "start", start)
+		l.slog.Warn("log start offset in the checkpoint is too high; keeping the records below it",
+			"dir", l.dir, "checkpoint", checkpointed, "start", start)
 		return start
 	}
 	return max(checkpointed, base)
 }
 
-// compareEpochs compares the start of each epoch with the batches around it, once, and rebuilds the epochs if they do not
-// match. It ignores damaged batches, which the scrub finds.
+// compareEpochs compares the start of each epoch with the batches around it, once, and rebuilds the
+// epochs if they do not match. It ignores damaged batches, which the scrub finds.
 func (l *Log) compareEpochs() error {
 	seen := l.revision()
 	list, known, end := *l.segments.Load(), l.epochs.entries(), l.end.Load()
@@ -126,7 +129,8 @@ func (l *Log) compareEpochs() error {
 	if latest := l.epochs.entries(); len(latest) > 0 && latest[len(latest)-1].Start >= l.next {
 		found = withEpoch(found, latest[len(latest)-1].Epoch, latest[len(latest)-1].Start)
 	}
-	l.slog.Warn("leader epochs do not match the records; rebuilding them", "dir", l.dir, "epochs", fmt.Sprint(known), "records", fmt.Sprint(found))
+	l.slog.Warn("leader epochs do not match the records; rebuilding them",
+		"dir", l.dir, "epochs", fmt.Sprint(known), "records", fmt.Sprint(found))
 	if err := l.epochs.store(found); err != nil {
 		return l.writeFailed(err)
 	}

@@ -22,8 +22,9 @@ func (l *locatedError) Error() string {
 
 func (l *locatedError) Unwrap() []error { return []error{l.error, l.damage} }
 
-// locate finds the damaged range that made a recovery fail. The range may begin before the place where the recovery failed,
-// because checksums do not cover offsets and leader epochs. If there is no such range, the error stays as it is.
+// locate finds the damaged range that made a recovery fail. The range may begin before the place
+// where the recovery failed, because checksums do not cover offsets and leader epochs. If there is
+// no such range, the error stays as it is.
 func (l *Log) locate(list []*segment, top int64, cause error) error {
 	if !errors.Is(cause, ErrCorrupt) || errors.Is(cause, record.ErrOldMagic) {
 		return cause
@@ -44,8 +45,9 @@ func (l *Log) locate(list []*segment, top int64, cause error) error {
 	return fmt.Errorf("%w%s", cause, offlineAdvice)
 }
 
-// firstDamage returns the first damaged range of a segment, or nil. It does not use the leader epochs of the checkpoint: the
-// last ones may be missing, and the recovery may have added wrong ones from damaged batches.
+// firstDamage returns the first damaged range of a segment, or nil. It does not use the leader
+// epochs of the checkpoint: the last ones may be missing, and the recovery may have added wrong
+// ones from damaged batches.
 func (l *Log) firstDamage(s *segment, top int64) (*Damage, error) {
 	f, err := s.acquire()
 	if err != nil {
@@ -58,7 +60,16 @@ func (l *Log) firstDamage(s *segment, top int64) (*Damage, error) {
 	if err != nil || bad == nil {
 		return nil, err
 	}
-	d := &Damage{Topic: l.o.Topic, Partition: l.o.Partition, File: s.path(logfile.LogSuffix), Position: reached, Offset: offset, Cause: bad, segment: s.base, top: top}
+	d := &Damage{
+		Topic:     l.o.Topic,
+		Partition: l.o.Partition,
+		File:      s.path(logfile.LogSuffix),
+		Position:  reached,
+		Offset:    offset,
+		Cause:     bad,
+		segment:   s.base,
+		top:       top,
+	}
 	d.End, d.EndOffset, err = nextIntact(f, reached, n.size, offset, s.base, top)
 	return d, err
 }

@@ -96,7 +96,8 @@ func (l Maintenance) RememberDamage() {
 	}
 	path := filepath.Join(l.dir, logfile.DamagedFile)
 	if err := writeDamagedFile(l.fs, path, bases); err != nil {
-		l.slog.Warn("cannot write a file; after a restart the damage is unknown until the records are read again", "file", path, "error", err)
+		l.slog.Warn("cannot write a file; after a restart the damage is unknown until the records are read again",
+			"file", path, "error", err)
 		return
 	}
 	l.damage.written = bases

@@ -19,8 +19,8 @@ import (
 	"gregor/test/kit"
 )
 
-// damagedLog returns a log of several segments on a disk in memory that was closed and opened again, so that nothing of it was
-// checked by the process.
+// damagedLog returns a log of several segments on a disk in memory that was closed and opened
+// again, so that nothing of it was checked by the process.
 func damagedLog(t *testing.T, n int, damage func(fs vfs.FS, path string)) *Log {
 	t.Helper()
 	fsys := vfstest.NewMem(time.Now)
@@ -51,7 +51,8 @@ func damagedLog(t *testing.T, n int, damage func(fs vfs.FS, path string)) *Log {
 	return l
 }
 
-// readAll reads a log from an offset on, over the damaged ranges, and gives the bytes of each batch by its offset.
+// readAll reads a log from an offset on, over the damaged ranges, and gives the bytes of each batch
+// by its offset.
 func readAll(t *testing.T, l *Log, maxBytes int) (got map[int64]string, damages []*Damage) {
 	t.Helper()
 	got = map[int64]string{}
@@ -59,7 +60,8 @@ func readAll(t *testing.T, l *Log, maxBytes int) (got map[int64]string, damages 
 		s, err := l.Read(offset, l.EndOffset(), maxBytes, true)
 		var d *Damage
 		if errors.As(err, &d) {
-			if !errors.Is(err, ErrCorrupt) || !errors.Is(err, ErrDamaged) || d.Topic != "t" || d.File == "" || d.EndOffset <= offset || d.Offset > offset {
+			if !errors.Is(err, ErrCorrupt) || !errors.Is(err, ErrDamaged) || d.Topic != "t" ||
+				d.File == "" || d.EndOffset <= offset || d.Offset > offset {
 				t.Fatalf("the error of offset %d is %v", offset, err)
 			}
 			damages = append(damages, d)

@@ -26,7 +26,9 @@ var errUnverified = errors.New("the transaction index is not verified")
 
 // verifiedAborted is like aborted, but returns errUnverified if the index must first be compared
 // with the batches.
-func (s *segment) verifiedAborted(dst []logfile.AbortedTxn, from, to int64, transactional bool) (_ []logfile.AbortedTxn, done bool, err error) {
+func (s *segment) verifiedAborted(
+	dst []logfile.AbortedTxn, from, to int64, transactional bool,
+) (_ []logfile.AbortedTxn, done bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	err = s.loadTxns()
@@ -268,7 +270,8 @@ func (l *Log) replaceTxns(s *segment, txns []logfile.AbortedTxn, end int64) erro
 		x.verified = true
 		return nil
 	}
-	l.slog.Warn("rebuilding a transaction index that does not match its segment", "file", path, "entries", len(x.list), "transactions", len(txns), "error", err)
+	l.slog.Warn("rebuilding a transaction index that does not match its segment",
+		"file", path, "entries", len(x.list), "transactions", len(txns), "error", err)
 	x.list, x.loaded, x.verified = txns, true, true
 	return x.replace(l.fs, path)
 }
@@ -288,8 +291,11 @@ func (x *txnIndex) replace(fsys vfs.FS, path string) error {
 	return err
 }
 
-// replayer returns a function for walkBatches that applies the batches of a segment to the producers.
-func replayer(ps *producer.Table, s *segment, aborted func(logfile.AbortedTxn) error) func(record.Batch, *record.Scanner, int64, int64) error {
+// replayer returns a function for walkBatches that applies the batches of a segment to the
+// producers.
+func replayer(
+	ps *producer.Table, s *segment, aborted func(logfile.AbortedTxn) error,
+) func(record.Batch, *record.Scanner, int64, int64) error {
 	return func(b record.Batch, w *record.Scanner, pos, limit int64) (err error) {
 		if !b.HasProducerID() {
 			return nil

@@ -34,7 +34,8 @@ func (l *Log) rewrittenSince(seen revision) bool {
 	return l.revision() != seen
 }
 
-// addDamage adds a damaged range to its segment. Errors: errGone; errReadAgain if the range is known, or may have changed.
+// addDamage adds a damaged range to its segment. Errors: errGone; errReadAgain if the range is
+// known, or may have changed.
 func (l *Log) addDamage(s *segment, d *Damage, seen revision) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

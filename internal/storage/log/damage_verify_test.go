@@ -14,7 +14,8 @@ func scrubAll(l *Log) error {
 	return l.scrubSegments(*l.segments.Load(), func(int) error { return nil })
 }
 
-// The log is truncated, and perhaps filled again, before each access that a reader makes to the file without a lock.
+// The log is truncated, and perhaps filled again, before each access that a reader makes to the
+// file without a lock.
 func TestNoReaderTakesATruncationForDamage(t *testing.T) {
 	readers := map[string]func(*Log) error{
 		"scrub": scrubAll,

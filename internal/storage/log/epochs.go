@@ -226,7 +226,8 @@ func (c *epochs) endOffset(epoch int32, logEnd int64) (int32, int64) {
 	return list[i-1].Epoch, list[i].Start
 }
 
-// trySaveEpochs stores the leader epochs. After a retriable error it returns nil, and leaves them to saveOverdueEpochs.
+// trySaveEpochs stores the leader epochs. After a retriable error it returns nil, and leaves them
+// to saveOverdueEpochs.
 func (l *Log) trySaveEpochs() error {
 	c := l.epochs
 	c.writing.Lock()

@@ -11,25 +11,31 @@ import (
 // Test for these errors with errors.Is; returned errors wrap them with the path, the offset and
 // advice. The names in parentheses are the Kafka error codes that clients get.
 var (
-	// ErrOffsetOutOfRange means that the offset is below the log start or above the end (OFFSET_OUT_OF_RANGE).
+	// ErrOffsetOutOfRange means that the offset is below the log start or above the end
+	// (OFFSET_OUT_OF_RANGE).
 	ErrOffsetOutOfRange = errors.New("offset out of range")
 
-	// ErrNotLocal means that the offset is in the log, but only the remote tier has it (for a follower OFFSET_MOVED_TO_TIERED_STORAGE).
+	// ErrNotLocal means that the offset is in the log, but only the remote tier has it (for a
+	// follower OFFSET_MOVED_TO_TIERED_STORAGE).
 	ErrNotLocal = errors.New("offset is in the remote tier")
 
-	// ErrCorrupt means that a checksum or a length is wrong, in a request (CORRUPT_MESSAGE) or in a file.
+	// ErrCorrupt means that a checksum or a length is wrong, in a request (CORRUPT_MESSAGE) or in a
+	// file.
 	ErrCorrupt = record.ErrCorrupt
 
 	// ErrTooLarge means that a batch is larger than max.message.bytes (MESSAGE_TOO_LARGE).
 	ErrTooLarge = record.ErrTooLarge
 
-	// ErrTooLargeForSegment means that the batches of one append do not fit one segment (RECORD_LIST_TOO_LARGE).
+	// ErrTooLargeForSegment means that the batches of one append do not fit one segment
+	// (RECORD_LIST_TOO_LARGE).
 	ErrTooLargeForSegment = errors.New("batches larger than a segment")
 
-	// ErrInvalidRecord means that a batch breaks a rule of the format or of the topic (INVALID_RECORD).
+	// ErrInvalidRecord means that a batch breaks a rule of the format or of the topic
+	// (INVALID_RECORD).
 	ErrInvalidRecord = record.ErrInvalidRecord
 
-	// ErrInvalidTimestamp means that a timestamp is outside message.timestamp.before.max.ms or after.max.ms (INVALID_TIMESTAMP).
+	// ErrInvalidTimestamp means that a timestamp is outside message.timestamp.before.max.ms or
+	// after.max.ms (INVALID_TIMESTAMP).
 	ErrInvalidTimestamp = record.ErrInvalidTimestamp
 
 	// These errors are documented in the packages that detect them.
@@ -45,7 +51,8 @@ var (
 	// AppendAt expects.
 	ErrUnexpectedOffset = errors.New("unexpected offset")
 
-	// ErrDirOffline means that the log directory failed and is not used until a restart (KAFKA_STORAGE_ERROR).
+	// ErrDirOffline means that the log directory failed and is not used until a restart
+	// (KAFKA_STORAGE_ERROR).
 	ErrDirOffline = errors.New("log directory offline")
 
 	// errOutOfService means that one log has failed while its directory still works. It matches

@@ -23,8 +23,8 @@ func (f *fixture) faulty() *vfs.Fault {
 	return fault
 }
 
-// The test refuses appends while there is no space, keeps serving reads, deletes and retention, and goes on when
-// there is space again.
+// The test refuses appends while there is no space, keeps serving reads, deletes and retention, and
+// goes on when there is space again.
 func TestFullDiskRefusesOnlyAppends(t *testing.T) {
 	f := newFixture(t)
 	disk := f.fs.(*vfstest.Mem)
@@ -195,8 +195,8 @@ func TestFlushDoesNotPublishTruncatedRecords(t *testing.T) {
 	})
 }
 
-// The test gives the log up after an fsync that failed for want of space, too: the system may have dropped what it
-// could not write, and a second fsync would succeed without it.
+// The test gives the log up after an fsync that failed for want of space, too: the system may have
+// dropped what it could not write, and a second fsync would succeed without it.
 func TestFailedSyncIsNeverRetriable(t *testing.T) {
 	f := newFixture(t)
 	fault := f.faulty()

@@ -78,7 +78,8 @@ func (f *flusher) stop(err error) {
 	}
 }
 
-// lower lowers the recovery point after a truncation. The log's mutex is held, so no flush raises it at the same time.
+// lower lowers the recovery point after a truncation. The log's mutex is held, so no flush raises
+// it at the same time.
 func (f *flusher) lower(end int64) {
 	f.point.Store(min(f.point.Load(), end))
 	f.synced.Store(min(f.synced.Load(), end))

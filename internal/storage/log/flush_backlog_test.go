@@ -9,7 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A flush that has fallen far behind the rolls does not sync one file after the other, because a stop waits for that flush.
+// A flush that has fallen far behind the rolls does not sync one file after the other, because a
+// stop waits for that flush.
 func TestBacklogOfSegmentsIsSyncedTogether(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		const segments, syncTime = 500, 10 * time.Millisecond

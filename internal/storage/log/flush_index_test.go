@@ -9,7 +9,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// Readers and retention do not wait for the fsync of an index, and the flush does not bring back files that were deleted meanwhile.
+// Readers and retention do not wait for the fsync of an index, and the flush does not bring back
+// files that were deleted meanwhile.
 func TestSegmentIsUsedWhileItsIndexIsSynced(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.SegmentBytes, f.opts.Config.RetentionBytes = len(logtest.Batch("a")), 1

@@ -12,7 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// Retention is slow to rename a segment that was never synced. Whenever the flush returns, its records survive a power failure.
+// Retention is slow to rename a segment that was never synced. Whenever the flush returns, its
+// records survive a power failure.
 func TestFlushDoesNotPassASegmentThatRetentionIsRemoving(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)

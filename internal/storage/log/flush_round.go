@@ -141,7 +141,8 @@ func syncEach[T any](files []T, sync func(T) error) (err error) {
 	}
 	errs := make([]error, len(files))
 	logio.Parallel(len(files), backlogSyncs, func(i int) { errs[i] = sync(files[i]) })
-	// A temporary error must not hide a failed fsync: the flush would be repeated, and the system reports lost pages only once.
+	// A temporary error must not hide a failed fsync: the flush would be repeated, and the system
+	// reports lost pages only once.
 	for _, next := range errs {
 		if next != nil && (err == nil || logio.Retriable(err)) {
 			err = next

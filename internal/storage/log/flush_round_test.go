@@ -6,7 +6,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// The flush of a rolled segment that retention has deleted meanwhile does not sync the later ones in its place.
+// The flush of a rolled segment that retention has deleted meanwhile does not sync the later ones
+// in its place.
 func TestFlushOfADeletedSegmentLeavesLaterOnes(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()

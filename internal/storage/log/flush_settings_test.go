@@ -11,8 +11,9 @@ import (
 	"gregor/test/kit"
 )
 
-// The test changes settings while an append waits for the disk, and appends on: what is read is always
-// what was appended from the asked offset on, before the flush ends, after it, and after a restart.
+// The test changes settings while an append waits for the disk, and appends on: what is read is
+// always what was appended from the asked offset on, before the flush ends, after it, and after a
+// restart.
 func TestReadsStayCorrectIfSettingsChangeDuringAFlush(t *testing.T) {
 	size := len(logtest.Batch("six six"))
 	for name, change := range map[string]func(c *Config){
@@ -66,7 +67,8 @@ func TestReadsStayCorrectIfSettingsChangeDuringAFlush(t *testing.T) {
 				f.opts.CleanShutdown = true
 				l = f.open()
 				check("after a restart", true)
-				if info, err := f.fs.Stat(logfile.SegmentPath(f.opts.Dir, 0, logfile.LogSuffix)); err != nil || info.Size() > int64(4*size+20) {
+				if info, err := f.fs.Stat(logfile.SegmentPath(f.opts.Dir, 0, logfile.LogSuffix)); err != nil ||
+					info.Size() > int64(4*size+20) {
 					t.Errorf("the first segment has %d bytes: %v", info.Size(), err)
 				}
 			})

@@ -26,7 +26,8 @@ func (f *fixture) gated() (gate chan error) {
 	return gate
 }
 
-// One appender has many appends under way; they share the next fsync, and readers see them after it.
+// One appender has many appends under way; they share the next fsync, and readers see them after
+// it.
 func TestAppendsDoNotWaitForTheDisk(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)

@@ -45,8 +45,8 @@ const patchRetryDelay = 5 * time.Minute
 // keeps each flush short, because the fetcher's other partitions wait for it.
 const patchSyncBytes = 16 << 20
 
-// NextMissing returns the offset that FillHole needs next, and the leader epoch of the record before it, or -1. found is false if the
-// log has no hole.
+// NextMissing returns the offset that FillHole needs next, and the leader epoch of the record
+// before it, or -1. found is false if the log has no hole.
 func (l *Log) NextMissing() (offset int64, lastEpoch int32, found bool) {
 	if l.hole.Load() == nil {
 		return 0, 0, false
@@ -162,8 +162,10 @@ func (l *Log) batchesFor(missing Hole, records []byte, leaderEpoch int32) (bytes
 			return bytes, false, nil
 		case b.BaseOffset() >= missing.To:
 			return bytes, true, nil
-		case b.NextOffset() > missing.To, known >= 0 && b.LeaderEpoch() != known, known < 0 && len(epochs) > 0 && b.LeaderEpoch() > epochs[0].Epoch:
-			return 0, false, fmt.Errorf("%w: this log had no batch of leader epoch %d at offset %d", ErrNoFit, b.LeaderEpoch(), b.BaseOffset())
+		case b.NextOffset() > missing.To, known >= 0 && b.LeaderEpoch() != known,
+			known < 0 && len(epochs) > 0 && b.LeaderEpoch() > epochs[0].Epoch:
+			return 0, false, fmt.Errorf("%w: this log had no batch of leader epoch %d at offset %d",
+				ErrNoFit, b.LeaderEpoch(), b.BaseOffset())
 		case followsRemotePart && b.IsTransactional():
 			return 0, false, fmt.Errorf("%w: %w", ErrNoFit, errRemoteProducersLost)
 		}

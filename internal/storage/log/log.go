@@ -94,9 +94,9 @@ type Log struct {
 	recompressor record.Recompressor
 }
 
-// Open opens a log, or creates it if the directory is missing or empty, and recovers it after a crash. Errors: ErrCorrupt if
-// flushed records, or records before intact ones, are damaged; ErrInconsistent if the directory belongs to another topic; those
-// of the file system.
+// Open opens a log, or creates it if the directory is missing or empty, and recovers it after a
+// crash. Errors: ErrCorrupt if flushed records, or records before intact ones, are damaged;
+// ErrInconsistent if the directory belongs to another topic; those of the file system.
 func Open(o Options) (*Log, error) {
 	o.Config = cmp.Or(o.Config, DefaultConfig().Provisional())
 	if o.Clock == nil {
@@ -201,7 +201,8 @@ func (l *Log) SetConfig(c *Config) {
 	}
 }
 
-// MakeProvisional stops retention and compaction until the next SetConfig. It never waits for the disk.
+// MakeProvisional stops retention and compaction until the next SetConfig. It never waits for the
+// disk.
 func (l *Log) MakeProvisional() {
 	for {
 		c := l.config.Load()
@@ -223,7 +224,8 @@ func (l *Log) changesRemotePart(c *Config) bool {
 // StartOffset returns the first offset that may be read, locally or from the remote tier.
 func (l *Log) StartOffset() int64 { return l.start.Load() }
 
-// EndOffset returns the offset after the last record. With flush.messages=1 it counts only what is on disk.
+// EndOffset returns the offset after the last record. With flush.messages=1 it counts only what is
+// on disk.
 func (l *Log) EndOffset() int64 { return l.end.Load() }
 
 // HighWatermark returns the offset below which every record is replicated.
@@ -241,7 +243,8 @@ func (l *Log) LastStableOffset() int64 {
 	return min(hw, l.unstable.Load())
 }
 
-// SetHighWatermark raises the high watermark, at most to the end of the log. Only a truncation lowers it.
+// SetHighWatermark raises the high watermark, at most to the end of the log. Only a truncation
+// lowers it.
 func (l *Log) SetHighWatermark(offset int64) (moved bool) {
 	offset = min(offset, l.end.Load())
 	for {
@@ -290,8 +293,8 @@ func (l *Log) Producers() []producer.State {
 	return l.producers.List()
 }
 
-// ExpireProducers forgets the producers idle for longer than producer.id.expiration.ms, unless the configuration is
-// provisional.
+// ExpireProducers forgets the producers idle for longer than producer.id.expiration.ms, unless the
+// configuration is provisional.
 func (l Maintenance) ExpireProducers() {
 	if l.config.Load().provisional {
 		return
@@ -307,7 +310,8 @@ func (l *Log) LatestEpoch() int32 { return l.epochs.latest() }
 // EpochForOffset returns the leader epoch that an offset was written in; -1 if unknown.
 func (l *Log) EpochForOffset(offset int64) int32 { return l.epochs.forOffset(offset) }
 
-// EndOffsetForEpoch returns the largest epoch that is not above the given one, and where it ends; -1, -1 if unknown (KIP-101).
+// EndOffsetForEpoch returns the largest epoch that is not above the given one, and where it ends;
+// -1, -1 if unknown (KIP-101).
 func (l *Log) EndOffsetForEpoch(epoch int32) (foundEpoch int32, endOffset int64) {
 	if epoch < l.epochs.latest() && !l.epochs.compared.Load() {
 		if err := l.compareEpochs(); err != nil {
@@ -362,8 +366,8 @@ func (l *Log) Fail(cause error) {
 	}
 }
 
-// writeFailed handles an error of writing. After a temporary error the log stays in use; a full disk is reported. A broken disk
-// takes the log offline. Other errors are returned unchanged.
+// writeFailed handles an error of writing. After a temporary error the log stays in use; a full
+// disk is reported. A broken disk takes the log offline. Other errors are returned unchanged.
 func (l *Log) writeFailed(err error) error {
 	if err == nil {
 		return nil
@@ -405,7 +409,8 @@ func (l *Log) addSegment(s *segment) {
 	l.segments.Store(&list)
 }
 
-// floor returns the index of the segment that holds an offset; -1 if the offset is before the first segment.
+// floor returns the index of the segment that holds an offset; -1 if the offset is before the first
+// segment.
 func floor(list []*segment, offset int64) int {
 	return sort.Search(len(list), func(i int) bool { return list[i].base > offset }) - 1
 }

@@ -24,7 +24,9 @@ type fixture struct {
 func newFixture(t testing.TB) *fixture {
 	clock := &logtest.Clock{Ms: logtest.EpochMs}
 	fsys := vfstest.NewMem(clock.Now)
-	return &fixture{t: t, fs: fsys, clock: clock, opts: Options{Dir: "/data/t-0", Topic: "t", Config: DefaultConfig(), Clock: clock.Now, FS: fsys}}
+	return &fixture{
+		t: t, fs: fsys, clock: clock, opts: Options{Dir: "/data/t-0", Topic: "t", Config: DefaultConfig(), Clock: clock.Now, FS: fsys},
+	}
 }
 
 func (f *fixture) open() *Log {
@@ -61,7 +63,8 @@ func TestAppendedRecordsCanBeRead(t *testing.T) {
 	l := f.open()
 	f.append(l, logtest.Batch("a", "b"))
 	info := f.append(l, logtest.Batch("c"))
-	if info.FirstOffset != 2 || info.LastOffset != 2 || info.Batches != 1 || info.LogAppendTimeMs != -1 || info.MaxTimestampMs != logtest.EpochMs {
+	if info.FirstOffset != 2 || info.LastOffset != 2 || info.Batches != 1 ||
+		info.LogAppendTimeMs != -1 || info.MaxTimestampMs != logtest.EpochMs {
 		t.Fatalf("%+v", info)
 	}
 	f.expect(l, 0, "0:a", "1:b", "2:c")
@@ -157,14 +160,17 @@ func TestSegmentsRollAndReopen(t *testing.T) {
 			f.append(l, logtest.Batch("x"))
 			f.expect(l, 9, "9:9", "10:x")
 			b, err := logio.ReadFile(f.fs, "/data/t-0/00000000000000000003.index")
-			if err != nil || !bytes.Equal(b, []byte{0, 0, 0, 1, 0, 0, 0, byte(len(logtest.Batch("0"))), 0, 0, 0, 2, 0, 0, 0, byte(2 * len(logtest.Batch("0")))}) {
+			if err != nil || !bytes.Equal(b, []byte{
+				0, 0, 0, 1, 0, 0, 0, byte(len(logtest.Batch("0"))), 0, 0, 0, 2, 0, 0, 0, byte(2 * len(logtest.Batch("0"))),
+			}) {
 				t.Fatal(b, err)
 			}
 		})
 	}
 }
 
-// checkRun checks that bytes are whole batches with consecutive offsets from one on, and gives the next offset.
+// checkRun checks that bytes are whole batches with consecutive offsets from one on, and gives the
+// next offset.
 func checkRun(buf []byte, from int64) (int64, error) {
 	for len(buf) > 0 {
 		b, rest, err := record.Next(buf)

@@ -19,8 +19,8 @@ type manner struct {
 	restart, kill, compact, sweep       int // after so many operations; 0: never
 }
 
-// play does the operations of a seed in a manner, and gives what the log says in the end, with the last committed value of
-// each key.
+// play does the operations of a seed in a manner, and gives what the log says in the end, with the
+// last committed value of each key.
 func (by manner) play(t *testing.T, seed uint64, operations int) (logtest.FileState, map[string]string) {
 	t.Helper()
 	f := newFixture(t)
@@ -109,9 +109,10 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// The test does the same operations, of transactions too, with other sizes of segments, intervals of indexes, flushes,
-// restarts, kills and compactions. What is read, with both isolation levels, is the same: every record and every answer about
-// producers, epochs, aborted transactions and times, or with compaction the last committed value of every key.
+// The test does the same operations, of transactions too, with other sizes of segments, intervals
+// of indexes, flushes, restarts, kills and compactions. What is read, with both isolation levels,
+// is the same: every record and every answer about producers, epochs, aborted transactions and
+// times, or with compaction the last committed value of every key.
 func TestReadsDoNotDependOnSegmentsOrRestarts(t *testing.T) {
 	plain := manner{name: "plain", segmentBytes: 1 << 20, indexBytes: 4096}
 	manners := []manner{
@@ -137,7 +138,8 @@ func TestReadsDoNotDependOnSegmentsOrRestarts(t *testing.T) {
 			if by.compact > 0 {
 				// The remaining records may differ, but the last value of each key must not.
 				if got.End != want.End || got.Stable != want.Stable || got.Producers != want.Producers || !maps.Equal(last, wantLast) {
-					t.Errorf("seed %d, %s: end %d, stable %d, producers %s\n%v\nplain %d, %d, %s\n%v", seed, by.name, got.End, got.Stable, got.Producers, last,
+					t.Errorf("seed %d, %s: end %d, stable %d, producers %s\n%v\nplain %d, %d, %s\n%v",
+						seed, by.name, got.End, got.Stable, got.Producers, last,
 						want.End, want.Stable, want.Producers, wantLast)
 				}
 				continue

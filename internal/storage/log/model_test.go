@@ -26,8 +26,8 @@ type model struct {
 	epoch      int32
 }
 
-// The test runs the same operations on a log and on a slice. Segment size, index density and restarts, by which the
-// log's files differ, must not be seen in what it answers.
+// The test runs the same operations on a log and on a slice. Segment size, index density and
+// restarts, by which the log's files differ, must not be seen in what it answers.
 func TestLogAgreesWithItsModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		f := newFixture(t)
@@ -84,7 +84,8 @@ func TestLogAgreesWithItsModel(t *testing.T) {
 			},
 			"restart": func(rt *rapid.T) {
 				kit.Must(rt, l.Close())
-				f.opts.CleanShutdown, f.opts.RecoveryPoint, f.opts.LogStartOffset, f.opts.HighWatermark = true, l.RecoveryPoint(), l.StartOffset(), l.HighWatermark()
+				f.opts.CleanShutdown, f.opts.RecoveryPoint, f.opts.LogStartOffset, f.opts.HighWatermark =
+					true, l.RecoveryPoint(), l.StartOffset(), l.HighWatermark()
 				l = f.open()
 			},
 			"kill": func(*rapid.T) {

@@ -12,13 +12,15 @@ import (
 	"gregor/test/kit"
 )
 
-// A node with more replicas than it may open files closes those that are idle, what was written to them synced first. Logs that
-// are all busy take turns.
+// A node with more replicas than it may open files closes those that are idle, what was written to
+// them synced first. Logs that are all busy take turns.
 func TestIdleFilesAreClosed(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		const n, limit = 50, 20
 		fsys := vfstest.NewMem(nil)
-		d, err := logdirs.Open(logdirs.Options{Paths: []string{"/d"}, FS: fsys, NodeID: 1, MaxOpenFiles: limit, Clock: (&logtest.Clock{Ms: logtest.EpochMs}).Now})
+		d, err := logdirs.Open(logdirs.Options{
+			Paths: []string{"/d"}, FS: fsys, NodeID: 1, MaxOpenFiles: limit, Clock: (&logtest.Clock{Ms: logtest.EpochMs}).Now,
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

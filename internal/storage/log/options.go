@@ -80,7 +80,8 @@ type Options struct {
 	// low. It may be nil.
 	Room func(bytes int, origin Origin) error
 
-	// Damaged is called each time that damaged records are found; may be nil. It must return at once.
+	// Damaged is called each time that damaged records are found; may be nil. It must return at
+	// once.
 	Damaged func(l *Log)
 
 	// Unconfirmed is true if records above HighWatermark may be committed, despite a clean
@@ -115,8 +116,8 @@ type Options struct {
 
 	// Watchdog monitors the log's disk. It may be nil.
 	Watchdog *vfs.Watchdog
-	// NoteID is called for a log that was never flushed. The log calls sync before its first append,
-	// to make its topic id durable. NoteID may be nil.
+	// NoteID is called for a log that was never flushed. The log calls sync before its first
+	// append, to make its topic id durable. NoteID may be nil.
 	NoteID func(topicID [16]byte) (sync func() error)
 
 	// InTurn runs read-heavy work in the background, one function at a time per disk. If it is nil,

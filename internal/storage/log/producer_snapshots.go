@@ -12,13 +12,14 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A producer snapshot is written when a segment is rolled, at the base offset of the new segment. It is named
-// OFFSET.snapshot.tmp until the records below that offset are synced; the flush that syncs them renames it. A start removes
-// files that are still .tmp. So a snapshot that survives a power failure proves that the log below it was on disk. Recovery
-// uses this to distinguish gaps of a compacted log from lost records, see Log.lostBefore.
+// A producer snapshot is written when a segment is rolled, at the base offset of the new segment.
+// It is named OFFSET.snapshot.tmp until the records below that offset are synced; the flush that
+// syncs them renames it. A start removes files that are still .tmp. So a snapshot that survives a
+// power failure proves that the log below it was on disk. Recovery uses this to distinguish gaps of
+// a compacted log from lost records, see Log.lostBefore.
 
-// takeSnapshot writes the producers' state at an offset, unless there is a snapshot at or after it. The next flush syncs it. mu
-// is held.
+// takeSnapshot writes the producers' state at an offset, unless there is a snapshot at or after it.
+// The next flush syncs it. mu is held.
 func (l *Log) takeSnapshot(offset int64) error {
 	if n := len(l.snapshots); n > 0 && l.snapshots[n-1] >= offset || offset <= l.start.Load() && n == 0 && l.producers.Len() == 0 {
 		return nil
@@ -165,7 +166,8 @@ func (l *Log) forgetSnapshots(which func(offset int64) bool) (removed []int64) {
 	return removed
 }
 
-// removeSnapshotFiles deletes snapshots under both names, .tmp first, because a flush may be about to rename it.
+// removeSnapshotFiles deletes snapshots under both names, .tmp first, because a flush may be about
+// to rename it.
 func (l *Log) removeSnapshotFiles(offsets []int64) error {
 	for _, offset := range offsets {
 		path := logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix)

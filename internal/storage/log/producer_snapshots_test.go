@@ -9,7 +9,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// A snapshot gets its name when the records below it are on disk, not before: recovery relies on it.
+// A snapshot gets its name when the records below it are on disk, not before: recovery relies on
+// it.
 func TestSnapshotComesAfterItsRecords(t *testing.T) {
 	f := newFixture(t)
 	path := logfile.SegmentPath(f.opts.Dir, 1, logfile.SnapshotSuffix)

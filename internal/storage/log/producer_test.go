@@ -51,7 +51,9 @@ func TestRetriesAreDeduplicatedAndSequenceGapsRefused(t *testing.T) {
 	if info := ok(1, 0, "new"); !info.Duplicate || info.FirstOffset != 14 {
 		t.Fatalf("%+v", info)
 	}
-	if got := l.Producers(); len(got) != 1 || got[0] != (producer.State{ProducerID: 5, ProducerEpoch: 1, LastSequence: 0, LastTimestampMs: logtest.EpochMs, CoordinatorEpoch: -1, CurrentTxnStartOffset: -1}) {
+	if got := l.Producers(); len(got) != 1 || got[0] != (producer.State{
+		ProducerID: 5, ProducerEpoch: 1, LastSequence: 0, LastTimestampMs: logtest.EpochMs, CoordinatorEpoch: -1, CurrentTxnStartOffset: -1,
+	}) {
 		t.Fatalf("%+v", got)
 	}
 }
@@ -69,7 +71,8 @@ func TestSequenceWrapsAround(t *testing.T) {
 	}
 }
 
-// TestProducerStateSurvivesRestarts restarts: from a snapshot, from the segments alone, with a damaged snapshot.
+// TestProducerStateSurvivesRestarts restarts: from a snapshot, from the segments alone, with a
+// damaged snapshot.
 func TestProducerStateSurvivesRestarts(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -95,7 +98,8 @@ func TestProducerStateSurvivesRestarts(t *testing.T) {
 				}
 			}
 			if c.damage {
-				if err := vfs.WriteFile(f.fs, "/data/t-0/00000000000000000005.snapshot", []byte("nonsense and more"), vfs.Synced); err != nil {
+				if err := vfs.WriteFile(f.fs, "/data/t-0/00000000000000000005.snapshot",
+					[]byte("nonsense and more"), vfs.Synced); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -212,7 +216,8 @@ func TestMarkersEndTransactionsAndMoveTheStableOffset(t *testing.T) {
 	expectLSO(6)
 }
 
-// A leader moves the high watermark in work for all disks, while an append may hold the log's mutex.
+// A leader moves the high watermark in work for all disks, while an append may hold the log's
+// mutex.
 func TestHighWatermarkAndLastStableOffsetMoveWhileTheLogIsLocked(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()

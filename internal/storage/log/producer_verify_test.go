@@ -70,7 +70,8 @@ func TestFirstAppendOfATransactionNeedsItsGuard(t *testing.T) {
 		t.Fatalf("a transaction hangs: %+v", l.Producers())
 	}
 
-	// A new epoch is another transaction, even while one of the old is open; an old epoch is refused.
+	// A new epoch is another transaction, even while one of the old is open; an old epoch is
+	// refused.
 	ok(try(f.guard(l, 1, 0, 2), 0, 2))
 	g = f.guard(l, 1, 1, 0)
 	if g == 0 {
@@ -135,7 +136,9 @@ func TestMarkerOfVersion2NeedsAHigherEpoch(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	mark := func(epoch int16, version int8, coordinator int32) error {
-		_, err := f.marker(l, Marker{ProducerID: 1, ProducerEpoch: epoch, Commit: true, CoordinatorEpoch: coordinator, TransactionVersion: version})
+		_, err := f.marker(l, Marker{
+			ProducerID: 1, ProducerEpoch: epoch, Commit: true, CoordinatorEpoch: coordinator, TransactionVersion: version,
+		})
 		return err
 	}
 	f.append(l, logtest.TxnBatch(1, 4, 0, "x"))
@@ -222,8 +225,9 @@ func TestStableOffsetIsNeverBelowTheLogStart(t *testing.T) {
 	}
 }
 
-// With transaction version 2 a producer writes for its next transaction while the marker of the one before is on its way.
-// That marker has the epoch of the next transaction already, and must not take its guard away.
+// With transaction version 2 a producer writes for its next transaction while the marker of the one
+// before is on its way. That marker has the epoch of the next transaction already, and must not
+// take its guard away.
 func TestMarkerOfTheTransactionBeforeLeavesTheGuard(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()

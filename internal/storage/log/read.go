@@ -75,7 +75,8 @@ func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool
 		case err == nil:
 			return slice, txns, nil
 		case errors.Is(err, errGone):
-			// Retention or compaction removed the segment after the list was loaded, or the log is closed.
+			// Retention or compaction removed the segment after the list was loaded, or the log is
+			// closed.
 			if err := l.checkUsable(); err != nil {
 				return Slice{}, nil, err
 			}
@@ -103,7 +104,8 @@ func (l *Log) readSegments(list []*segment, offset, limit int64, maxBytes int, a
 	if i < 0 {
 		return Slice{}, errGone
 	}
-	// Compaction may remove the offset from its segment; then the next segment has the following records.
+	// Compaction may remove the offset from its segment; then the next segment has the following
+	// records.
 	for ; i < len(list) && list[i].base < limit; i++ {
 		below := i < len(list)-1 && list[i+1].base <= limit
 		slice, err := l.readSegment(list[i], offset, limit, below, maxBytes, atLeastOne)
@@ -128,8 +130,8 @@ func (l *Log) readSegment(s *segment, offset, limit int64, below bool, maxBytes 
 		s.mu.Unlock()
 		return Slice{}, err
 	}
-	// An append updates the size before the end offset. So records below the size may lie above the limit, even if the limit is
-	// the log's end.
+	// An append updates the size before the end offset. So records below the size may lie above the
+	// limit, even if the limit is the log's end.
 	size := s.size.Load()
 	lo, hi, first := int64(0), size, s.base
 	if len(s.trust.damaged) > 0 {
@@ -346,8 +348,8 @@ func (r *rangeSearch) readAheadTo(pos int64) error {
 	return nil
 }
 
-// BytesFrom estimates the bytes between two offsets without reading a file, over any number of segments. It is at
-// least 1 if there are records.
+// BytesFrom estimates the bytes between two offsets without reading a file, over any number of
+// segments. It is at least 1 if there are records.
 func (l *Log) BytesFrom(offset, limit int64) int64 {
 	limit = min(limit, l.end.Load())
 	if offset >= limit {

@@ -120,7 +120,8 @@ type openTxns struct {
 	firstOffsets []int64 // firstOffsets holds the transactions' first offsets in ascending order.
 }
 
-// openAtBase returns the first offsets of the transactions that began below an offset, and are open where a segment begins.
+// openAtBase returns the first offsets of the transactions that began below an offset, and are open
+// where a segment begins.
 func (l *Log) openAtBase(s *segment, below int64) (firstOffsets []int64, known bool) {
 	open := s.openTxns.Load()
 	if open == nil {
@@ -141,7 +142,8 @@ func (l *Log) openAtBase(s *segment, below int64) (firstOffsets []int64, known b
 	return open.firstOffsets[:n], open.known
 }
 
-// maxMarkerSearchBytes is how far a markerSearch reads beyond its range before the index is verified instead.
+// maxMarkerSearchBytes is how far a markerSearch reads beyond its range before the index is
+// verified instead.
 const maxMarkerSearchBytes = 12 << 20
 
 var (

@@ -52,7 +52,8 @@ func TestRecoveryDoesNotBelieveEmptySnapshotsOfApacheKafka(t *testing.T) {
 	x.end(1, false)
 	x.restart(true)
 	for _, offset := range x.l.snapshots {
-		x.check(vfs.WriteFile(x.fs, logfile.SegmentPath(x.opts.Dir, offset, logfile.SnapshotSuffix), logfile.EncodeSnapshot(nil), vfs.Unsynced))
+		x.check(vfs.WriteFile(x.fs, logfile.SegmentPath(x.opts.Dir, offset, logfile.SnapshotSuffix),
+			logfile.EncodeSnapshot(nil), vfs.Unsynced))
 	}
 	x.restart(false, logfile.TxnChecksumFile)
 	if got := x.l.LastStableOffset(); got != 1 {
@@ -63,7 +64,8 @@ func TestRecoveryDoesNotBelieveEmptySnapshotsOfApacheKafka(t *testing.T) {
 	x.expectCommitted()
 }
 
-// Apache Kafka truncates a segment and fills it again, and leaves the checksums as they are. Then the index is lost.
+// Apache Kafka truncates a segment and fills it again, and leaves the checksums as they are. Then
+// the index is lost.
 func TestChecksumOfAnotherSegmentOfTheSameSizeHidesNoAbort(t *testing.T) {
 	x := newTxnLog(t)
 	x.write(1, 1)

@@ -79,14 +79,16 @@ func (x *txnLog) restart(clean bool, lost ...string) {
 	clear(x.reads)
 }
 
-// expectAborted reads one batch, which must belong to an aborted transaction, with a limited number of reads from segments.
+// expectAborted reads one batch, which must belong to an aborted transaction, with a limited number
+// of reads from segments.
 func (x *txnLog) expectAborted(offset int64, maxReads int) {
 	x.t.Helper()
 	slice, txns, err := x.l.ReadCommitted(offset, x.l.LastStableOffset(), 1, true)
 	x.check(err)
 	slice.Close()
 	if len(txns) != 1 || txns[0].FirstOffset > offset || x.reads[logfile.LogSuffix] > maxReads {
-		x.t.Fatalf("offset %d: got %v after %d reads, want its transaction after at most %d", offset, txns, x.reads[logfile.LogSuffix], maxReads)
+		x.t.Fatalf("offset %d: got %v after %d reads, want its transaction after at most %d",
+			offset, txns, x.reads[logfile.LogSuffix], maxReads)
 	}
 }
 
@@ -163,7 +165,10 @@ func TestCommittedReadVisitsOnlyTheSegmentsOfItsMarkers(t *testing.T) {
 }
 
 func TestCommittedRecordsAreTheSameWhateverIsLost(t *testing.T) {
-	losses := [][]string{nil, {logfile.TxnChecksumFile}, {logfile.TxnIndexSuffix}, {logfile.SnapshotSuffix}, {"1" + logfile.SnapshotSuffix, "2" + logfile.SnapshotSuffix, "3" + logfile.TxnIndexSuffix}}
+	losses := [][]string{
+		nil, {logfile.TxnChecksumFile}, {logfile.TxnIndexSuffix}, {logfile.SnapshotSuffix},
+		{"1" + logfile.SnapshotSuffix, "2" + logfile.SnapshotSuffix, "3" + logfile.TxnIndexSuffix},
+	}
 	for round := range kit.Size(10, 2000) {
 		rnd := rand.New(rand.NewPCG(kit.Seed(), uint64(round)))
 		x := newTxnLog(t)
@@ -274,7 +279,8 @@ func TestEmptySnapshotsOfApacheKafkaHideNoAbort(t *testing.T) {
 	x.end(2, false)
 	x.restart(true)
 	for _, offset := range x.l.snapshots {
-		x.check(vfs.WriteFile(x.fs, logfile.SegmentPath(x.opts.Dir, offset, logfile.SnapshotSuffix), logfile.EncodeSnapshot(nil), vfs.Unsynced))
+		x.check(vfs.WriteFile(x.fs, logfile.SegmentPath(x.opts.Dir, offset, logfile.SnapshotSuffix),
+			logfile.EncodeSnapshot(nil), vfs.Unsynced))
 	}
 	x.restart(true, logfile.TxnChecksumFile)
 	x.expectCommitted()

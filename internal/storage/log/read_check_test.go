@@ -60,7 +60,8 @@ func uncheckedLog(t *testing.T, batches, valueBytes int) (*Log, *orderFS) {
 	return l, disk
 }
 
-// A consumer of old records makes the log read each byte about once for the check, and never far ahead of the last read.
+// A consumer of old records makes the log read each byte about once for the check, and never far
+// ahead of the last read.
 func TestOldRecordsAreCheckedOnceAndInOrder(t *testing.T) {
 	for _, valueBytes := range []int{1000, 35_000, 500_000} {
 		l, disk := uncheckedLog(t, 4_000_000/valueBytes, valueBytes)
@@ -90,7 +91,8 @@ func TestOldRecordsAreCheckedOnceAndInOrder(t *testing.T) {
 	}
 }
 
-// A read that begins in checked batches finds damage in the first unchecked one, also in the fields that have no checksum.
+// A read that begins in checked batches finds damage in the first unchecked one, also in the fields
+// that have no checksum.
 func TestDamageRightAfterCheckedBatchesIsFound(t *testing.T) {
 	for field, at := range map[string]int64{"offset": 7, "epoch": 15, "value": 70_000} {
 		l, disk := uncheckedLog(t, 4, 80_000)

@@ -11,8 +11,9 @@ import (
 // end of a sealed segment, or would fail.
 const Plenty = math.MaxInt64
 
-// Gauge counts the bytes that a waiting fetch could read from one offset of one log. It remembers the positions of the offset and of
-// the last limit, so it must not be used after a truncation. The zero Gauge is ready, and goroutines may share it.
+// Gauge counts the bytes that a waiting fetch could read from one offset of one log. It remembers
+// the positions of the offset and of the last limit, so it must not be used after a truncation. The
+// zero Gauge is ready, and goroutines may share it.
 type Gauge struct{ from, to knownPosition }
 
 // knownPosition caches a relative offset in its upper 32 bits, and the position of that offset's

@@ -27,14 +27,16 @@ type Slice struct {
 // Len returns the number of bytes.
 func (s Slice) Len() int { return s.n }
 
-// StartOffset returns the base offset of the first batch, which may lie below the offset that was asked for.
+// StartOffset returns the base offset of the first batch, which may lie below the offset that was
+// asked for.
 func (s Slice) StartOffset() int64 { return s.start }
 
 // InOldSegment reports whether the slice comes from a sealed segment that lies entirely below the
 // read's limit. If so, waiting for more records would not enlarge the slice.
 func (s Slice) InOldSegment() bool { return s.old && s.n > 0 }
 
-// Close releases the file. It must be called once for a slice that is not empty; Bytes and WriteTo fail after it.
+// Close releases the file. It must be called once for a slice that is not empty; Bytes and WriteTo
+// fail after it.
 func (s *Slice) Close() {
 	if s.file != nil {
 		s.file.release()
@@ -42,7 +44,8 @@ func (s *Slice) Close() {
 	}
 }
 
-// whole returns how many bytes of the slice are still valid: all, unless the file was truncated meanwhile.
+// whole returns how many bytes of the slice are still valid: all, unless the file was truncated
+// meanwhile.
 func (s Slice) whole() int64 {
 	if s.file.cuts.Load() == s.cuts {
 		return int64(s.n)
@@ -86,9 +89,9 @@ func (s Slice) Bytes() ([]byte, error) {
 	return b[:n], err
 }
 
-// WriteTo writes the range. To a socket it uses sendfile if the system has it: then the bytes are not copied through this
-// process. It neither uses nor moves the file's own position, because the file is shared. Error: io.ErrUnexpectedEOF if the log
-// was truncated meanwhile.
+// WriteTo writes the range. To a socket it uses sendfile if the system has it: then the bytes are
+// not copied through this process. It neither uses nor moves the file's own position, because the
+// file is shared. Error: io.ErrUnexpectedEOF if the log was truncated meanwhile.
 func (s Slice) WriteTo(w io.Writer) (int64, error) {
 	if s.n == 0 {
 		return 0, nil
@@ -154,7 +157,8 @@ func (f *memoryFile) Close() error {
 	return nil
 }
 
-// InMemory reports whether the slice comes from SliceOf, so that it holds memory until it is closed.
+// InMemory reports whether the slice comes from SliceOf, so that it holds memory until it is
+// closed.
 func (s Slice) InMemory() bool {
 	if s.file == nil {
 		return false

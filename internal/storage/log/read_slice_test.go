@@ -42,8 +42,8 @@ func diskLog(t testing.TB) (*fixture, *Log) {
 // onlyWriter hides that a connection is more than a writer, as TLS does.
 type onlyWriter struct{ io.Writer }
 
-// The test sends slices of one segment to two sockets at once, with sendfile and without: the file is shared,
-// so nobody may move its position.
+// The test sends slices of one segment to two sockets at once, with sendfile and without: the file
+// is shared, so nobody may move its position.
 func TestSlicesOfOneFileCanBeSentConcurrently(t *testing.T) {
 	f, l := diskLog(t)
 	values := make([]string, 64)
@@ -216,8 +216,9 @@ func TestReadDuringPublicationRespectsItsLimit(t *testing.T) {
 	l.end.Store(2)
 }
 
-// Readers follow an append without a lock. No read may return a batch beyond its limit, not even between the moment when
-// the segment's new size is visible and the moment when the log's new end is.
+// Readers follow an append without a lock. No read may return a batch beyond its limit, not even
+// between the moment when the segment's new size is visible and the moment when the log's new end
+// is.
 func TestConcurrentReadersNeverPassTheirLimit(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.SegmentBytes = 5000
@@ -262,9 +263,9 @@ func TestConcurrentReadersNeverPassTheirLimit(t *testing.T) {
 	wg.Wait()
 }
 
-// The test truncates a log while a response of it is being sent, and appends the records of the next leader there.
-// The response ends with what the truncation left, to followers and consumers alike; and if its bytes were on their way
-// already, the follower stores none of the newer epoch.
+// The test truncates a log while a response of it is being sent, and appends the records of the
+// next leader there. The response ends with what the truncation left, to followers and consumers
+// alike; and if its bytes were on their way already, the follower stores none of the newer epoch.
 func TestSlowResponseEndsAtATruncation(t *testing.T) {
 	f, old := diskLog(t)
 	common, one, two := logtest.Batch("common"), logtest.Batch("old-1"), logtest.Batch("old-2")

@@ -19,8 +19,8 @@ type timestampOffset struct {
 
 var notFound = timestampOffset{-1, -1, -1}
 
-// OffsetForTimestamp returns the first record, at or above the log start, with a timestamp at or after ts (ms); offset -1 if
-// there is none.
+// OffsetForTimestamp returns the first record, at or above the log start, with a timestamp at or
+// after ts (ms); offset -1 if there is none.
 func (l *Log) OffsetForTimestamp(ts int64) (offset, timestamp int64, leaderEpoch int32, err error) {
 	found, err := l.search(func(totals *sealedTotals) (timestampOffset, error) {
 		list, start := *totals.of, l.start.Load()
@@ -43,7 +43,8 @@ func (l *Log) OffsetForTimestamp(ts int64) (offset, timestamp int64, leaderEpoch
 	return found.offset, found.timestampMs, found.epoch, err
 }
 
-// MaxTimestampOffset returns the first record with the largest timestamp (KIP-734); offset -1 if the log is empty.
+// MaxTimestampOffset returns the first record with the largest timestamp (KIP-734); offset -1 if
+// the log is empty.
 func (l *Log) MaxTimestampOffset() (offset, timestamp int64, leaderEpoch int32, err error) {
 	found, err := l.search(func(totals *sealedTotals) (timestampOffset, error) {
 		// Among the sealed segments, only the first one with the largest timestamp needs to be
@@ -89,7 +90,8 @@ func (l *Log) latestIn(list []*segment) (timestampOffset, error) {
 	return notFound, nil
 }
 
-// search runs a search over the segments, and repeats it if one of them is deleted, truncated or repaired meanwhile.
+// search runs a search over the segments, and repeats it if one of them is deleted, truncated or
+// repaired meanwhile.
 func (l *Log) search(do func(totals *sealedTotals) (timestampOffset, error)) (timestampOffset, error) {
 	for looks := 0; ; looks++ {
 		seen := l.revision()
@@ -109,7 +111,8 @@ func (l *Log) search(do func(totals *sealedTotals) (timestampOffset, error)) (ti
 	}
 }
 
-// firstAtOrAfter returns the first record of a segment with an offset in [from, end) and a timestamp at or after ts.
+// firstAtOrAfter returns the first record of a segment with an offset in [from, end) and a
+// timestamp at or after ts.
 func (l *Log) firstAtOrAfter(s *segment, ts, from, end int64) (timestampOffset, error) {
 	seen := l.revision()
 	s.mu.Lock()

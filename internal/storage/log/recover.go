@@ -92,7 +92,8 @@ func (l *Log) setAsideAtStart(list []*segment, reason string) error {
 		aside.discard()
 		return err
 	}
-	l.slog.Warn("log set aside; it is kept but not served", "dir", aside.path, "reason", reason, "remove_with", logfile.RemoveSetAsideCommand)
+	l.slog.Warn("log set aside; it is kept but not served",
+		"dir", aside.path, "reason", reason, "remove_with", logfile.RemoveSetAsideCommand)
 	return aside.take(list)
 }
 
@@ -300,8 +301,8 @@ func (r *recovery) run() error {
 	pos, size := int64(0), s.size.Load()
 	flushed := int64(0) // the position of the recovery point
 	for pos < size {
-		// In the segment with the recovery point, the flushed batches are checked too: they are read for the producers anyway,
-		// and damage among them must be found.
+		// In the segment with the recovery point, the flushed batches are checked too: they are
+		// read for the producers anyway, and damage among them must be found.
 		b, bytes, err := w.Check(pos, size)
 		if err == nil && b.IsControl() {
 			b, err = w.Batch(pos, size) // The producer state needs the marker inside the batch.
@@ -382,9 +383,11 @@ func (r *recovery) follows(b record.Batch, pos int64) error {
 	e := b.LeaderEpoch()
 	switch {
 	case b.BaseOffset() < r.next || b.LastOffsetDelta() < 0 || !r.s.fits(b.LastOffset()):
-		return logio.Corruptf(r.s.path(logfile.LogSuffix), "position %d: offsets %d to %d after offset %d", pos, b.BaseOffset(), b.LastOffset(), r.next-1)
+		return logio.Corruptf(r.s.path(logfile.LogSuffix), "position %d: offsets %d to %d after offset %d",
+			pos, b.BaseOffset(), b.LastOffset(), r.next-1)
 	case e >= 0 && e < r.epoch:
-		return logio.Corruptf(r.s.path(logfile.LogSuffix), "position %d, offset %d: leader epoch %d after epoch %d", pos, b.BaseOffset(), e, r.epoch)
+		return logio.Corruptf(r.s.path(logfile.LogSuffix), "position %d, offset %d: leader epoch %d after epoch %d",
+			pos, b.BaseOffset(), e, r.epoch)
 	}
 	return nil
 }

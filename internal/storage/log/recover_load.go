@@ -106,7 +106,8 @@ func (l *Log) create() error {
 	l.flush.neverFlushed.Store(true)
 	l.id = l.o.TopicID
 	if l.id != [16]byte{} {
-		if err := vfs.WriteFile(l.fs, filepath.Join(l.dir, logfile.PartitionMetadataFile), logfile.EncodePartitionMetadata(l.id), vfs.Unsynced); err != nil {
+		if err := vfs.WriteFile(l.fs, filepath.Join(l.dir, logfile.PartitionMetadataFile),
+			logfile.EncodePartitionMetadata(l.id), vfs.Unsynced); err != nil {
 			return err
 		}
 	}
@@ -115,7 +116,8 @@ func (l *Log) create() error {
 	return l.startEmpty(l.o.LogStartOffset)
 }
 
-// loadTopicID compares partition.metadata with the topic id in the options, and writes the file if it is missing.
+// loadTopicID compares partition.metadata with the topic id in the options, and writes the file if
+// it is missing.
 func (l *Log) loadTopicID() error {
 	path := filepath.Join(l.dir, logfile.PartitionMetadataFile)
 	b, err := logio.ReadFile(l.fs, path)
@@ -139,11 +141,14 @@ func (l *Log) loadTopicID() error {
 	case err != nil:
 		return err
 	case derr != nil:
-		return fmt.Errorf("%w; write the topic id that kafka-topics --describe shows (version: 0, topic_id: ID), or remove the file: then the log belongs to the topic of this name", derr)
+		return fmt.Errorf(
+			"%w; write the topic id that kafka-topics --describe shows (version: 0, topic_id: ID), or remove the file: then the log belongs to the topic of this name",
+			derr)
 	}
 	l.id = id
 	if l.o.TopicID != zero && l.o.TopicID != l.id {
-		return fmt.Errorf("%w: %s holds topic id %s, but topic %s has %s", logfile.ErrInconsistent, l.dir, ident.UUID(l.id).String(), l.o.Topic, ident.UUID(l.o.TopicID).String())
+		return fmt.Errorf("%w: %s holds topic id %s, but topic %s has %s",
+			logfile.ErrInconsistent, l.dir, ident.UUID(l.id).String(), l.o.Topic, ident.UUID(l.o.TopicID).String())
 	}
 	return nil
 }
@@ -158,9 +163,9 @@ func isUnfinished(e fs.DirEntry) bool {
 	return false
 }
 
-// finishSwap finishes a deletion of files, or a replacement of segments by the cleaner, that a crash interrupted. It removes
-// files that the cleaner was still writing (.cleaned), and replaces segments with finished ones (.swap). cleanSwap describes
-// the possible states.
+// finishSwap finishes a deletion of files, or a replacement of segments by the cleaner, that a
+// crash interrupted. It removes files that the cleaner was still writing (.cleaned), and replaces
+// segments with finished ones (.swap). cleanSwap describes the possible states.
 func (l *Log) finishSwap(names []fs.DirEntry) error {
 	minCleaned := int64(-1)
 	var leftovers, cleaned, swaps, undone []string
@@ -168,7 +173,8 @@ func (l *Log) finishSwap(names []fs.DirEntry) error {
 		name := e.Name()
 		switch {
 		case e.IsDir():
-		case strings.HasSuffix(name, ".checkpoint"+logfile.DeletedSuffix): // The journal removes its own metadata snapshots.
+		case strings.HasSuffix(name, ".checkpoint"+logfile.DeletedSuffix):
+			// The journal removes its own metadata snapshots.
 		case strings.HasSuffix(name, logfile.DeletedSuffix):
 			leftovers = append(leftovers, name)
 		case strings.HasSuffix(name, vfs.TmpSuffix):

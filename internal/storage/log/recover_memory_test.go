@@ -11,7 +11,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// The test recovers a segment of large batches, the last of which is torn, within a few megabytes of memory.
+// The test recovers a segment of large batches, the last of which is torn, within a few megabytes
+// of memory.
 func TestRecoveryOfLargeBatchesNeedsLittleMemory(t *testing.T) {
 	o := Options{Dir: filepath.Join(t.TempDir(), "t-0"), Topic: "t", Config: DefaultConfig()}
 	o.Config.MaxMessageBytes = 1 << 30

@@ -12,7 +12,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// compactedCopy returns a follower's copy of a compacted log: ten offsets from one record to the next, several segments.
+// compactedCopy returns a follower's copy of a compacted log: ten offsets from one record to the
+// next, several segments.
 func compactedCopy(f *fixture) *Log {
 	f.opts.Config.SegmentBytes = 300
 	l := f.open()
@@ -27,7 +28,8 @@ func compactedCopy(f *fixture) *Log {
 	return l
 }
 
-// The gaps of a compacted log are no lost records: what was flushed stays after a power failure before the next checkpoint.
+// The gaps of a compacted log are no lost records: what was flushed stays after a power failure
+// before the next checkpoint.
 func TestGapsStayAfterAPowerFailure(t *testing.T) {
 	f := newFixture(t)
 	l := compactedCopy(f)
@@ -53,13 +55,15 @@ func TestSegmentsAfterALostTailAreRemoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	size := int64(len(logtest.Batch("0")))
-	if err := logio.CutFile(f.fs, first.path(logfile.LogSuffix), first.size.Load()-size); err != nil { // its last record never reached the disk
+	// its last record never reached the disk
+	if err := logio.CutFile(f.fs, first.path(logfile.LogSuffix), first.size.Load()-size); err != nil {
 		t.Fatal(err)
 	}
 	f.expect(f.open(), 0, kept[:len(kept)-1]...)
 }
 
-// The last batch begins some bytes before the end of a page, and only its second page reaches the disk.
+// The last batch begins some bytes before the end of a page, and only its second page reaches the
+// disk.
 func TestBatchThatLostItsFirstBytesIsATornWrite(t *testing.T) {
 	for lost := int64(1); lost < 20; lost++ {
 		f := newFixture(t)
@@ -79,7 +83,10 @@ func TestBatchThatLostItsFirstBytesIsATornWrite(t *testing.T) {
 		f.append(l, logtest.Batch("torn"))
 		f.append(l, logtest.Batch("behind it"))
 		path := (*l.segments.Load())[0].path(logfile.LogSuffix)
-		if err := logio.UpdateFile(f.fs, path, func(file vfs.File) error { _, err := file.WriteAt(make([]byte, lost), at); return err }); err != nil {
+		if err := logio.UpdateFile(f.fs, path, func(file vfs.File) error {
+			_, err := file.WriteAt(make([]byte, lost), at)
+			return err
+		}); err != nil {
 			t.Fatal(err)
 		}
 		f.opts.RecoveryPoint = end

@@ -50,7 +50,8 @@ func (l *Log) ForgetHole() error {
 	return l.missNothingBelow(math.MaxInt64)
 }
 
-// setMissing replaces the missing ranges in memory. Log.structure is held, or the log is being opened.
+// setMissing replaces the missing ranges in memory. Log.structure is held, or the log is being
+// opened.
 func (l *Log) setMissing(ranges []Hole) {
 	l.refill.ranges = ranges
 	if len(ranges) == 0 {
@@ -147,8 +148,9 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) er
 		}
 		return l.removeHoleFile()
 	}
-	l.slog.Warn("segments of a log were removed; if other replicas have the records, they are copied from there; if this is the only replica, "+
-		"stop the broker and put the segments back; to free space, use kafka-delete-records or a shorter retention",
+	l.slog.Warn(
+		"segments of a log were removed; if other replicas have the records, they are copied from there; if this is the only replica, "+
+			"stop the broker and put the segments back; to free space, use kafka-delete-records or a shorter retention",
 		"dir", l.dir, "from", h.From, "to", h.To)
 	l.noteCut()
 	// Record only the missing segments, because retention and compaction may rightly remove the

@@ -39,7 +39,8 @@ func (l *Log) setAsideReplaced(list []*segment) ([]*segment, error) {
 		aside.discard()
 		return nil, err
 	}
-	l.slog.Info("segments of an older copy set aside; the log has their records", "dir", aside.path, "reason", reason, "remove_with", logfile.RemoveSetAsideCommand)
+	l.slog.Info("segments of an older copy set aside; the log has their records",
+		"dir", aside.path, "reason", reason, "remove_with", logfile.RemoveSetAsideCommand)
 	// An older release may have listed the replaced segments at its stop. Do not report them as
 	// missing.
 	l.o.AtStop.Bases = slices.DeleteFunc(slices.Clone(l.o.AtStop.Bases), func(base int64) bool {

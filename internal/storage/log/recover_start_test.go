@@ -10,13 +10,15 @@ import (
 	"gregor/test/kit"
 )
 
-// Records that are deleted before they are flushed never reach the disk. So the log start says nothing about the recovery point.
+// Records that are deleted before they are flushed never reach the disk. So the log start says
+// nothing about the recovery point.
 func TestDeletingUnflushedRecordsDoesNotRaiseTheRecoveryPoint(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(40, 200)) {
 		f := newFixture(t)
 		l := f.open()
 		reopen := func(sameBoot bool) {
-			f.opts.CleanShutdown, f.opts.SameBoot, f.opts.RecoveryPoint, f.opts.LogStartOffset = false, sameBoot, l.RecoveryPoint(), l.StartOffset()
+			f.opts.CleanShutdown, f.opts.SameBoot, f.opts.RecoveryPoint, f.opts.LogStartOffset =
+				false, sameBoot, l.RecoveryPoint(), l.StartOffset()
 			l = f.open()
 		}
 		f.append(l, logtest.Batch("flushed"))

@@ -52,7 +52,8 @@ func (l *Log) saveSuccessors() {
 	for i := 1; i < len(list) && list[i].base <= l.RecoveryPoint(); i++ {
 		if s := list[i-1]; state.bytes == 0 || s.savedSuccessor != list[i].base {
 			s.savedSuccessor = list[i].base
-			text = fmt.Appendf(text, "%d %s %d %d\n", s.base, logio.IdentityOf(l.fs, s.path(logfile.LogSuffix)), s.size.Load(), list[i].base)
+			text = fmt.Appendf(text, "%d %s %d %d\n", s.base,
+				logio.IdentityOf(l.fs, s.path(logfile.LogSuffix)), s.size.Load(), list[i].base)
 			state.lines++
 		}
 	}
@@ -97,7 +98,8 @@ func (l *Log) missingSuccessors(list []*segment) (bases []int64) {
 		if i < 0 || i == len(list)-1 || list[i].base != base || list[i].written != size {
 			continue
 		}
-		if identity != logio.NoIdentity && identity == logio.IdentityOf(l.fs, list[i].path(logfile.LogSuffix)) && l.wasOnDisk(next, list[i+1]) {
+		if identity != logio.NoIdentity &&
+			identity == logio.IdentityOf(l.fs, list[i].path(logfile.LogSuffix)) && l.wasOnDisk(next, list[i+1]) {
 			bases = append(bases, next)
 		}
 	}

@@ -16,7 +16,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// The test flips one byte of a log of ten batches in two segments, and opens it as after a kill, or a power failure.
+// The test flips one byte of a log of ten batches in two segments, and opens it as after a kill, or
+// a power failure.
 func TestRecoveryCutsTornWritesAndRefusesDamage(t *testing.T) {
 	size := int64(len(logtest.Batch("0")))
 	const first, second = "/data/t-0/00000000000000000000.log", "/data/t-0/00000000000000000005.log"
@@ -108,8 +109,10 @@ func TestIndexesAreRebuilt(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				bad := map[string][]byte{"nonsense": []byte("nonsense and nonsense and nonsense and so on."[:24]), "odd size": good[:len(good)-1],
-					"longer than the segment": {0, 0, 0, 1, 0, 0, 0xff, 0xff, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1}}[damage]
+				bad := map[string][]byte{
+					"nonsense": []byte("nonsense and nonsense and nonsense and so on."[:24]), "odd size": good[:len(good)-1],
+					"longer than the segment": {0, 0, 0, 1, 0, 0, 0xff, 0xff, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1},
+				}[damage]
 				if damage == "missing" {
 					err = f.fs.Remove(path)
 				} else {
@@ -140,7 +143,10 @@ func TestOpenRemovesOrphanedAndTemporaryFiles(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"00000000000000000007.index", "00000000000000000000.log.deleted", "00000000000000000001.log.cleaned", "leader-epoch-checkpoint.tmp", "00000000000000000001.snapshot"} {
+	for _, name := range []string{
+		"00000000000000000007.index", "00000000000000000000.log.deleted",
+		"00000000000000000001.log.cleaned", "leader-epoch-checkpoint.tmp", "00000000000000000001.snapshot",
+	} {
 		if err := vfs.WriteFile(f.fs, "/data/t-0/"+name, nil, vfs.Synced); err != nil {
 			t.Fatal(err)
 		}
@@ -163,8 +169,8 @@ func TestOpenRemovesOrphanedAndTemporaryFiles(t *testing.T) {
 	}
 }
 
-// The test finds what Kafka's cleaner leaves when it is ended between writing its result and putting
-// it in place.
+// The test finds what Kafka's cleaner leaves when it is ended between writing its result and
+// putting it in place.
 func TestOpenFinishesAnInterruptedCompaction(t *testing.T) {
 	f := newFixture(t)
 	l := f.rolled(3)
@@ -203,8 +209,8 @@ func TestTopicIDIsStoredAndChecked(t *testing.T) {
 	logtest.ExpectError(t, err, logfile.ErrInconsistent)
 }
 
-// A message of an old format is refused and left as it is, even one that is shorter than a batch's header; what a torn
-// write left, with zeros from the magic on, is cut off.
+// A message of an old format is refused and left as it is, even one that is shorter than a batch's
+// header; what a torn write left, with zeros from the magic on, is cut off.
 func TestOldFormatIsNotATornTail(t *testing.T) {
 	old := binary.BigEndian.AppendUint64(nil, 0)
 	body := []byte{0, 0, 0xff, 0xff, 0xff, 0xff, 0, 0, 0, 1, 'x'} // magic, attributes, null key, value

@@ -13,7 +13,8 @@ import (
 // offlineAdvice is appended to the error for a log that is too damaged to be opened.
 const offlineAdvice = "; the replica stays offline until it is repaired from another in-sync replica; without one, restore the file from a backup, or copy the partition's directory to a safe place and truncate the file at that position to serve the records before it"
 
-// tornTail decides whether a damaged batch is a torn write, which is removed, or damage, which is an error.
+// tornTail decides whether a damaged batch is a torn write, which is removed, or damage, which is
+// an error.
 func (r *recovery) tornTail(f io.ReaderAt, pos, size int64, cause error) error {
 	path := r.s.path(logfile.LogSuffix)
 	// Records below the recovery point were synced, so no crash can have torn them. Cutting here
@@ -39,7 +40,8 @@ func (r *recovery) tornTail(f io.ReaderAt, pos, size int64, cause error) error {
 		r.l.slog.Warn("log truncated after a power failure: unflushed records are lost on this replica",
 			"file", path, "position", pos, "bytes", r.cut, "end_offset", r.next, "behind", what, "cause", cause)
 	} else {
-		r.l.slog.Warn("torn write removed from the end of the log", "file", path, "position", pos, "bytes", r.cut, "end_offset", r.next, "cause", cause)
+		r.l.slog.Warn("torn write removed from the end of the log",
+			"file", path, "position", pos, "bytes", r.cut, "end_offset", r.next, "cause", cause)
 	}
 	return nil
 }
@@ -53,7 +55,8 @@ const sectorBytes = 64
 // reached the disk, these bytes read as zeros, and the checksum does not cover them.
 func (r *recovery) lostHead(b record.Batch, pos int64) bool {
 	lost := sectorBytes - pos%sectorBytes
-	return !r.l.o.keptAllWrites() && r.next >= r.l.o.RecoveryPoint && b.BaseOffset() < r.next && lost <= 16 && bytes.Equal(b[:lost], zeros[:lost])
+	return !r.l.o.keptAllWrites() && r.next >= r.l.o.RecoveryPoint &&
+		b.BaseOffset() < r.next && lost <= 16 && bytes.Equal(b[:lost], zeros[:lost])
 }
 
 // intactAfter searches this and all later segments for an intact batch after the invalid batch at

@@ -62,15 +62,16 @@ type RemoteState struct {
 	End       int64                // the offset after the last remote record, where the local records begin
 	Epochs    []logfile.EpochStart // Epochs are the leader epochs of the records below End.
 	Producers []byte               // the producer snapshot at End
-	Committed []int64              // the producers whose transactions are open at End, and are known to have been committed later
+	// The producers whose transactions are open at End, and are known to have been committed later.
+	Committed []int64
 
 	// LacksBelow is the offset after the replica's last local record that the remote tier lacks, or
 	// 0 if the tier has all of them. Dropping the local records below it may lose data.
 	LacksBelow int64
 }
 
-// TierWait describes a leader that serves no requests until its log has been compared with the remote
-// tier.
+// TierWait describes a leader that serves no requests until its log has been compared with the
+// remote tier.
 type TierWait struct {
 	Epoch int32
 	Since time.Time
@@ -87,7 +88,9 @@ type Resumption struct {
 	After    *RemoteState // After, unless nil, replaces the content of the log.
 	KeepFrom int64        // the replaced records from this offset on are set aside
 
-	DecidedBelow int64   // the transactions that began below this offset have ended, even if the log lacks their markers
+	// The transactions that began below this offset have ended, even if the log lacks their
+	// markers.
+	DecidedBelow int64
 	Committed    []int64 // Committed lists the producers known to have committed below DecidedBelow.
 
 	Uncompared bool // Uncompared is true if the leader has stopped waiting for the remote tier.

@@ -98,7 +98,9 @@ func (state RemoteState) decode(dir string) ([]logfile.EpochStart, []logfile.Sna
 //  3. The leader epochs, the producer snapshot and the remote note are written and synced.
 //  4. The new segment is created. This is the commit point: the log now ends at state.End, and the
 //     state for that offset is already durable.
-func (l *Log) replaceAll(state RemoteState, epochs []logfile.EpochStart, producers []logfile.SnapshotEntry, drop func([]*segment) error) error {
+func (l *Log) replaceAll(
+	state RemoteState, epochs []logfile.EpochStart, producers []logfile.SnapshotEntry, drop func([]*segment) error,
+) error {
 	if err := l.lowerPoint(0); err != nil {
 		return l.truncationNotBegun(err)
 	}
@@ -187,11 +189,12 @@ func (l *Log) storeRemoteState(state RemoteState, epochs []logfile.EpochStart) e
 	return l.syncNames()
 }
 
-// Before returns the state at a lower offset, for a remote segment whose last records an unclean election has lost. The offset must not
-// be below Start.
+// Before returns the state at a lower offset, for a remote segment whose last records an unclean
+// election has lost. The offset must not be below Start.
 //
-// A snapshot has only the last batch of each producer. So a producer with a lost batch is forgotten, like one that has expired, unless
-// its open transaction began before the offset: that still limits the last stable offset.
+// A snapshot has only the last batch of each producer. So a producer with a lost batch is
+// forgotten, like one that has expired, unless its open transaction began before the offset: that
+// still limits the last stable offset.
 func (state RemoteState) Before(offset int64) (RemoteState, error) {
 	producers, err := logfile.DecodeSnapshot("the producer snapshot of a remote segment", state.Producers)
 	if err != nil {

@@ -27,7 +27,8 @@ func TestStateBeforeAnOffsetKnowsNothingOfLaterRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 	if shortened.Start != 2 || shortened.End != 10 || !slices.Equal(shortened.Epochs, state.Epochs[:2]) {
-		t.Errorf("got the offsets %d to %d and the epochs %v, want 2 to 10 and %v", shortened.Start, shortened.End, shortened.Epochs, state.Epochs[:2])
+		t.Errorf("got the offsets %d to %d and the epochs %v, want 2 to 10 and %v",
+			shortened.Start, shortened.End, shortened.Epochs, state.Epochs[:2])
 	}
 	want := []logfile.SnapshotEntry{earlier, {ProducerID: 4, LastSequence: -1, LastOffset: -1, TxnFirstOffset: 8}}
 	if !slices.Equal(producers, want) {

@@ -93,8 +93,9 @@ func (l *Log) SizeFrom(from int64) (bytes int64, sealed int, sealedBytes int64) 
 	return sealedBytes + list[len(list)-1].size.Load(), sealed, sealedBytes
 }
 
-// OpenSegment opens the sealed segment with a base offset for copying. Errors: ErrOffsetOutOfRange if there is no such segment, or
-// if it is not below the high watermark; ErrCorrupt; ErrDirOffline; ErrClosed.
+// OpenSegment opens the sealed segment with a base offset for copying. Errors: ErrOffsetOutOfRange
+// if there is no such segment, or if it is not below the high watermark; ErrCorrupt; ErrDirOffline;
+// ErrClosed.
 func (l *Log) OpenSegment(base int64) (*SegmentCopy, error) {
 	seen := l.revision()
 	c, err := l.openSegment(base)
@@ -208,8 +209,9 @@ func (l *Log) snapshotAfter(list []*segment, end int64, snapshots []int64) ([]by
 // checkAheadBytes is how many bytes checkedRecords checks at a time, rounded up to whole batches.
 const checkAheadBytes = 256 << 10
 
-// checkedRecords reads a sealed segment, and checks its batches and their index entries before it yields them. The local copy is
-// deleted once the remote one exists, so damage must be found now, while another replica may still be intact.
+// checkedRecords reads a sealed segment, and checks its batches and their index entries before it
+// yields them. The local copy is deleted once the remote one exists, so damage must be found now,
+// while another replica may still be intact.
 type checkedRecords struct {
 	l      *Log
 	s      *segment

@@ -23,7 +23,8 @@ func TestCopyOfASegmentHasWhatKafkasFilesHave(t *testing.T) {
 	}
 	files[logfile.SnapshotSuffix], _ = logio.ReadFile(n.disk, logfile.SegmentPath(tieredDir, 8, logfile.SnapshotSuffix))
 	// All of these can be rebuilt.
-	n.remove(logfile.SegmentPath(tieredDir, 8, logfile.SnapshotSuffix), logfile.SegmentPath(tieredDir, 6, logfile.TxnIndexSuffix), logfile.SegmentPath(tieredDir, 6, logfile.IndexSuffix))
+	n.remove(logfile.SegmentPath(tieredDir, 8, logfile.SnapshotSuffix),
+		logfile.SegmentPath(tieredDir, 6, logfile.TxnIndexSuffix), logfile.SegmentPath(tieredDir, 6, logfile.IndexSuffix))
 	logtest.Flip(t, n.disk, logfile.SegmentPath(tieredDir, 6, logfile.SnapshotSuffix), 20, 1)
 	n.start()
 
@@ -31,7 +32,8 @@ func TestCopyOfASegmentHasWhatKafkasFilesHave(t *testing.T) {
 	n.must(err)
 	x := c.Indexes
 	for suffix, got := range map[string][]byte{
-		logfile.LogSuffix: records, logfile.IndexSuffix: x.Offsets, logfile.TimeIndexSuffix: x.Times, logfile.TxnIndexSuffix: x.Transactions, logfile.SnapshotSuffix: x.Producers,
+		logfile.LogSuffix: records, logfile.IndexSuffix: x.Offsets, logfile.TimeIndexSuffix: x.Times,
+		logfile.TxnIndexSuffix: x.Transactions, logfile.SnapshotSuffix: x.Producers,
 	} {
 		if len(got) == 0 || !bytes.Equal(got, files[suffix]) {
 			t.Errorf("%s: got %x, want %x", suffix, got, files[suffix])
@@ -81,7 +83,10 @@ func TestCopyFailsWithAnyFlippedBitOrHasTheRightBytes(t *testing.T) {
 	want, wantRecords, err := copyOf(origin.l, 4)
 	origin.must(err)
 	origin.stop()
-	for suffix, size := range map[string]int{logfile.LogSuffix: len(wantRecords), logfile.IndexSuffix: len(want.Indexes.Offsets), logfile.TimeIndexSuffix: len(want.Indexes.Times)} {
+	for suffix, size := range map[string]int{
+		logfile.LogSuffix: len(wantRecords), logfile.IndexSuffix: len(want.Indexes.Offsets),
+		logfile.TimeIndexSuffix: len(want.Indexes.Times),
+	} {
 		for at := range size {
 			n := &tieredNode{t: t, clock: origin.clock, disk: origin.disk.Crash(nil)}
 			logtest.Flip(t, n.disk, logfile.SegmentPath(tieredDir, 4, suffix), int64(at), 0)
@@ -92,12 +97,14 @@ func TestCopyFailsWithAnyFlippedBitOrHasTheRightBytes(t *testing.T) {
 			}
 			switch {
 			case suffix == logfile.LogSuffix && err == nil && fmt.Sprint(c.Epochs) == "[{2 4} {3 5}]":
-				// The last batch names the next epoch. Nothing shows whether it or the file of the epochs is right.
+				// The last batch names the next epoch. Nothing shows whether it or the file of the
+				// epochs is right.
 			case suffix == logfile.LogSuffix && (!errors.Is(err, log.ErrCorrupt) || len(n.l.Damages()) == 0):
 				t.Errorf("byte %d of the records: got %v and the damage %v, want damage that can be repaired", at, err, n.l.Damages())
 			case suffix != logfile.LogSuffix && (err != nil || !bytes.Equal(records, wantRecords) || c.MaxTimestamp != want.MaxTimestamp):
 				t.Errorf("byte %d of %s: got %v, want the records", at, suffix, err)
-			case suffix != logfile.LogSuffix && !(bytes.Equal(c.Indexes.Offsets, want.Indexes.Offsets) && bytes.Equal(c.Indexes.Times, want.Indexes.Times)):
+			case suffix != logfile.LogSuffix &&
+				!(bytes.Equal(c.Indexes.Offsets, want.Indexes.Offsets) && bytes.Equal(c.Indexes.Times, want.Indexes.Times)):
 				t.Errorf("byte %d of %s: the copy has other indexes", at, suffix)
 			}
 			n.stop()

@@ -7,7 +7,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// unawareNode has a log from offset 8 on, as a version without tiered storage makes it. It returns the epochs of all records too.
+// unawareNode has a log from offset 8 on, as a version without tiered storage makes it. It returns
+// the epochs of all records too.
 func unawareNode(t *testing.T) (*tieredNode, []logfile.EpochStart) {
 	n := newTieredNode(t).fill().moveToRemote(8)
 	epochs := n.l.Epochs()

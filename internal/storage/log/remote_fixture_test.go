@@ -105,8 +105,9 @@ func (n *tieredNode) becomeKafkas() {
 	n.remove(tieredDir+"/"+logfile.RemoteNoteFile, "/a/"+logfile.SegmentListFile, "/a/"+logfile.RunFileName, logfile.LockPath("/a"))
 }
 
-// fill writes five sealed segments of two offsets, each in the leader epoch of its number, and the offset 10. Producer 7 begins a
-// transaction at 1 that stays open. Producer 8 has one from 3 that is aborted at 7.
+// fill writes five sealed segments of two offsets, each in the leader epoch of its number, and the
+// offset 10. Producer 7 begins a transaction at 1 that stays open. Producer 8 has one from 3 that
+// is aborted at 7.
 func (n *tieredNode) fill() *tieredNode {
 	n.t.Helper()
 	for offset := range 11 {

@@ -53,7 +53,8 @@ func ParseTimeIndex(name string, b []byte, base int64) (TimeIndex, error) {
 	return TimeIndex{base: base, index: index}, err
 }
 
-// Offset returns where a search for a timestamp may begin: all records of the segment below that offset are older.
+// Offset returns where a search for a timestamp may begin: all records of the segment below that
+// offset are older.
 func (x TimeIndex) Offset(timestampMs int64) int64 {
 	return x.base + int64(x.index.Entry(timestampMs-1).Offset)
 }
@@ -66,7 +67,8 @@ func (x TimeIndex) Thinned(n int) TimeIndex {
 	thinned := TimeIndex{base: x.base}
 	step := len(entries)/n + 1
 	for i := 1; i < len(entries); i += step {
-		thinned.index.Entries = append(thinned.index.Entries, logfile.TimeEntry{TimestampMs: entries[i].TimestampMs, Offset: entries[i-1].Offset})
+		thinned.index.Entries = append(thinned.index.Entries,
+			logfile.TimeEntry{TimestampMs: entries[i].TimestampMs, Offset: entries[i-1].Offset})
 	}
 	return thinned
 }
@@ -84,8 +86,8 @@ func CheckProducers(name string, b []byte) error {
 	return err
 }
 
-// SearchBatch returns the first record of a batch, at or above the offset from, with a timestamp at or after timestampMs; offset -1
-// if there is none.
+// SearchBatch returns the first record of a batch, at or above the offset from, with a timestamp at
+// or after timestampMs; offset -1 if there is none.
 func SearchBatch(b record.Batch, timestampMs, from int64) (offset, foundMs int64, leaderEpoch int32, err error) {
 	found := notFound
 	if b.MaxTimestamp() >= timestampMs && b.LastOffset() >= from {

@@ -36,14 +36,15 @@ func (l *Log) HasRemotePart() bool {
 	return l.remote.possible.Load() && l.StartOffset() < l.LocalStartOffset()
 }
 
-// LocalStartOffset returns the first offset that may be read from the local segments. The records from StartOffset up to it are only
-// in the remote tier.
+// LocalStartOffset returns the first offset that may be read from the local segments. The records
+// from StartOffset up to it are only in the remote tier.
 func (l *Log) LocalStartOffset() int64 {
 	base := (*l.segments.Load())[0].base
 	return max(base, l.start.Load())
 }
 
-// Epochs returns the leader epochs from the log start on, ascending. The last one may have no records yet.
+// Epochs returns the leader epochs from the log start on, ascending. The last one may have no
+// records yet.
 func (l *Log) Epochs() []logfile.EpochStart { return slices.Clone(l.epochs.entries()) }
 
 // LocalAborted returns the aborted transactions that overlap the offsets [from, end), and whose
@@ -86,5 +87,6 @@ func (l *Log) SetCopied(end int64, lastEpoch int32) {
 	}
 }
 
-// Copied returns the offset below which every local record is known to be in the remote tier; -1 if nothing is known.
+// Copied returns the offset below which every local record is known to be in the remote tier; -1 if
+// nothing is known.
 func (l *Log) Copied() int64 { return l.remote.copied.Load() }

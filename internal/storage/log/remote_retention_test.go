@@ -173,7 +173,8 @@ func TestLogWithARemotePartIsNotCompacted(t *testing.T) {
 	}
 }
 
-// Local retention syncs files between its decision and the deletion, and holds no lock that keeps the settings.
+// Local retention syncs files between its decision and the deletion, and holds no lock that keeps
+// the settings.
 func TestLocalRetentionFollowsAChangeWhileItRuns(t *testing.T) {
 	for name, change := range map[string]func(*log.Log){
 		"of the settings": func(l *log.Log) {
@@ -200,7 +201,9 @@ func TestLocalRetentionNeedsAFreshLookAtItsOwnRecords(t *testing.T) {
 	n := newTieredNode(t).fill()
 	n.l.SetCopied(8, 3)
 	later := time.Now().Add(time.Hour)
-	for _, seen := range []log.SeenCopies{{}, {End: 8, LastEpoch: 3, Until: time.Now().Add(-time.Second)}, {End: 8, LastEpoch: 2, Until: later}} {
+	for _, seen := range []log.SeenCopies{
+		{}, {End: 8, LastEpoch: 3, Until: time.Now().Add(-time.Second)}, {End: 8, LastEpoch: 2, Until: later},
+	} {
 		_, err := n.l.DeleteSeen(seen)
 		n.must(err)
 		n.wantStarts(0, 0)

@@ -28,8 +28,8 @@ import (
 // offset is used, but the remote part is only suspected, because a crash leaves the same files in a
 // log without tiered storage. The topic's settings decide later.
 
-// loadRemotePart finds out whether a log that is being opened may have a remote part. If so, it sets the log start and the leader
-// epochs of that part. names are the files in the directory.
+// loadRemotePart finds out whether a log that is being opened may have a remote part. If so, it
+// sets the log start and the leader epochs of that part. names are the files in the directory.
 func (l *Log) loadRemotePart(list []*segment, names []fs.DirEntry) error {
 	noted := hasFile(names, logfile.RemoteNoteFile)
 	switch {
@@ -85,7 +85,8 @@ func (l *Log) suspectRemotePart(base int64) {
 	if start >= base || len(l.o.AtStop.Bases) > 0 {
 		return
 	}
-	// Kafka's checkpoint has a start below the first segment only for tiered storage, or after a crash.
+	// Kafka's checkpoint has a start below the first segment only for tiered storage, or after a
+	// crash.
 	checkpointed := l.o.StartCheckpointed && l.o.LogStartOffset < base
 	if !l.o.Tiered && !(checkpointed && (l.o.CleanShutdown || l.o.Foreign)) {
 		return
@@ -179,7 +180,8 @@ func (l *Log) refreshRemoteNote() error {
 	if noted == nil {
 		return nil
 	}
-	if note, err := logfile.DecodeRemoteNote(logfile.RemoteNoteFile, noted); err == nil && (note.Start < l.start.Load() || note.Overruled < l.OverruledStart()) {
+	if note, err := logfile.DecodeRemoteNote(logfile.RemoteNoteFile, noted); err == nil &&
+		(note.Start < l.start.Load() || note.Overruled < l.OverruledStart()) {
 		return l.trySaveRemoteNote()
 	}
 	return nil
@@ -199,7 +201,12 @@ func (l *Log) lowerRemoteNote() error {
 // writeRemoteNote durably writes the remote note, unless its content is unchanged. remote.noting is
 // held.
 func (l *Log) writeRemoteNote(start, base int64) error {
-	note := logfile.RemoteNote{Start: start, Base: base, Confirmed: l.remote.confirmed.Load() && !l.StartInDoubt(), Epochs: l.epochs.entries()}
+	note := logfile.RemoteNote{
+		Start:     start,
+		Base:      base,
+		Confirmed: l.remote.confirmed.Load() && !l.StartInDoubt(),
+		Epochs:    l.epochs.entries(),
+	}
 	note.Overruled = l.OverruledStart()
 	b := note.Encode()
 	if bytes.Equal(b, l.remote.noted) {
@@ -313,7 +320,8 @@ func (l *Log) describeTieringMismatch() string {
 	case cfg.provisional:
 		return ""
 	case l.keepsRemotePart(cfg):
-		return fmt.Sprintf("the offsets %d to %d are only in the remote tier, but the topic has neither remote.storage.enable nor remote.log.delete.on.disable",
+		return fmt.Sprintf(
+			"the offsets %d to %d are only in the remote tier, but the topic has neither remote.storage.enable nor remote.log.delete.on.disable",
 			l.StartOffset(), l.LocalStartOffset()-1)
 	case cfg.Tiering.Enabled && !l.o.Tiered:
 		return "the topic has remote.storage.enable, but this broker has no tiered storage"

@@ -286,7 +286,8 @@ func TestCrashAfterTheStartHasRisenLeavesNoGapBeforeTheEpochs(t *testing.T) {
 	}
 }
 
-// A version without tiered storage lets the log begin with its first segment, and leaves the note alone.
+// A version without tiered storage lets the log begin with its first segment, and leaves the note
+// alone.
 func TestStartOfAnOlderVersionGivesUpNoRemoteRecords(t *testing.T) {
 	for name, checkpoint := range map[string]string{"without a line": "0\n0\n", "with a line": "0\n1\nt 0 8\n"} {
 		t.Run(name, func(t *testing.T) {
@@ -301,7 +302,8 @@ func TestStartOfAnOlderVersionGivesUpNoRemoteRecords(t *testing.T) {
 	}
 }
 
-// As a follower, that version takes the first local offset of its leader for the start, and deletes the segments below it.
+// As a follower, that version takes the first local offset of its leader for the start, and deletes
+// the segments below it.
 func TestStartThatAnOlderVersionHasTakenFromItsLeaderGivesUpNoRemoteRecords(t *testing.T) {
 	for name, c := range map[string]struct{ before, after int64 }{
 		"the segments are still there": {4, 4},
@@ -354,7 +356,8 @@ func TestRecordsThatWereDeletedOnAFullDiskStayDeleted(t *testing.T) {
 	}
 }
 
-// keepNote returns a function that puts the present note back, as if another program had made the changes in between.
+// keepNote returns a function that puts the present note back, as if another program had made the
+// changes in between.
 func (n *tieredNode) keepNote() (putBack func()) {
 	path := tieredDir + "/" + logfile.RemoteNoteFile
 	note, err := logio.ReadFile(n.disk, path)

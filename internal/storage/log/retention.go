@@ -11,9 +11,9 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// DeleteRecordsBefore raises the log start, so that records below an offset are no longer served; -1 stands for the high
-// watermark. DeleteOldSegments deletes the segments below it. Error: ErrOffsetOutOfRange if the offset is above the high
-// watermark.
+// DeleteRecordsBefore raises the log start, so that records below an offset are no longer served;
+// -1 stands for the high watermark. DeleteOldSegments deletes the segments below it. Error:
+// ErrOffsetOutOfRange if the offset is above the high watermark.
 func (l *Log) DeleteRecordsBefore(offset int64) (newStart int64, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -25,7 +25,8 @@ func (l *Log) DeleteRecordsBefore(offset int64) (newStart int64, err error) {
 		offset = hw
 	}
 	if offset < 0 || offset > hw {
-		return 0, fmt.Errorf("%w: records of %s before %d cannot be deleted, the high watermark is %d", ErrOffsetOutOfRange, l.dir, offset, hw)
+		return 0, fmt.Errorf("%w: records of %s before %d cannot be deleted, the high watermark is %d",
+			ErrOffsetOutOfRange, l.dir, offset, hw)
 	}
 	if err := l.raiseStart(offset); err != nil {
 		return 0, err
@@ -97,7 +98,8 @@ func (l *Log) raiseStart(offset int64) error {
 	return l.writeFailed(l.trySaveRemoteNote())
 }
 
-// OnStartMoved sets a function that is called, with no lock held, after retention has raised the log start.
+// OnStartMoved sets a function that is called, with no lock held, after retention has raised the
+// log start.
 func (l *Log) OnStartMoved(f func()) { l.onStartMoved.Store(&f) }
 
 func (l *Log) announceStart(before int64) {
@@ -340,7 +342,8 @@ func (l *Log) isOverAge(s *segment, limits retentionLimits, nowMs int64) (bool, 
 	return nowMs-ts > limits.ms, err
 }
 
-// ageTimestamp returns the largest timestamp of a segment, or the time of its file if the records have no timestamps.
+// ageTimestamp returns the largest timestamp of a segment, or the time of its file if the records
+// have no timestamps.
 func (l *Log) ageTimestamp(s *segment) (int64, error) {
 	ts, err := s.largestTimestamp()
 	if err != nil || ts >= 0 {

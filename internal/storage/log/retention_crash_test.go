@@ -14,7 +14,8 @@ import (
 	"gregor/test/kit"
 )
 
-// withDeletedRecords returns a log of five segments with two records each. It is synced below one offset, and starts at another.
+// withDeletedRecords returns a log of five segments with two records each. It is synced below one
+// offset, and starts at another.
 func (f *fixture) withDeletedRecords(synced, start int64) *Log {
 	l := f.rolled(5)
 	l.SetHighWatermark(10)

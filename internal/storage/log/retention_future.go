@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Retention by time deletes a segment when its largest timestamp is old enough, and only from the start of the log. So one record
-// from next year keeps its segment, and all after it, for a year. min.compaction.lag.ms keeps them from compaction in the same way.
+// Retention by time deletes a segment when its largest timestamp is old enough, and only from the
+// start of the log. So one record from next year keeps its segment, and all after it, for a year.
+// min.compaction.lag.ms keeps them from compaction in the same way.
 
 const (
 	// A timestamp is reported if it is further in the future than the retention time or compaction
@@ -42,10 +43,12 @@ func (f *futureSegment) timestamp() string {
 }
 
 func (f *futureSegment) String() string {
-	return fmt.Sprintf("%s waits for the segment with the offsets %d to %d, which has the timestamp %s", f.blocked(), f.base, f.end-1, f.timestamp())
+	return fmt.Sprintf("%s waits for the segment with the offsets %d to %d, which has the timestamp %s",
+		f.blocked(), f.base, f.end-1, f.timestamp())
 }
 
-// waitMs returns how old a segment must be before it is deleted, or compacted; false if its age does not matter.
+// waitMs returns how old a segment must be before it is deleted, or compacted; false if its age
+// does not matter.
 func (l *Log) waitMs(cfg *Config, compaction bool) (int64, bool) {
 	if compaction {
 		return cfg.MinCompactionLagMs, cfg.CleanupCompact && cfg.MinCompactionLagMs > 0
@@ -58,7 +61,8 @@ func (l *Log) waitMs(cfg *Config, compaction bool) (int64, bool) {
 	return limits.ms, limits.ms >= 0
 }
 
-// stillBlocks reports whether the segment is in the log, and far enough in the future for the current settings.
+// stillBlocks reports whether the segment is in the log, and far enough in the future for the
+// current settings.
 func (f *futureSegment) stillBlocks(l *Log, now time.Time) bool {
 	wait, waits := l.waitMs(l.Config(), f.compaction)
 	tolerated := min(max(wait, minFuture.Milliseconds()), maxFuture.Milliseconds())
@@ -77,7 +81,8 @@ func (l *Log) reviewTimestamps() {
 	}
 }
 
-// findFutureSegment looks at the segments at which retention and compaction stop. It returns nil if neither is in the future.
+// findFutureSegment looks at the segments at which retention and compaction stop. It returns nil if
+// neither is in the future.
 func (l *Log) findFutureSegment() *futureSegment {
 	cfg := l.Config()
 	if cfg.provisional || l.Err() != nil {

@@ -117,7 +117,8 @@ func TestDeletingRecordsRaisesTheLogStart(t *testing.T) {
 		t.Fatal(l.StartOffset(), l.EndOffset())
 	}
 	// The segments were removed by hand: the log goes on where it is known to have been.
-	if err := vfs.WriteFile(f.fs, "/data/t-0/"+logfile.EpochCheckpointFile, logfile.EncodeEpochCheckpoint([]logfile.EpochStart{{Epoch: 0, Start: 20}}), vfs.Synced); err != nil {
+	if err := vfs.WriteFile(f.fs, "/data/t-0/"+logfile.EpochCheckpointFile,
+		logfile.EncodeEpochCheckpoint([]logfile.EpochStart{{Epoch: 0, Start: 20}}), vfs.Synced); err != nil {
 		t.Fatal(err)
 	}
 	l = f.open()
@@ -179,7 +180,8 @@ func TestSegmentWithAFullIndexIsRolled(t *testing.T) {
 	for i := range 6 {
 		f.append(l, logtest.BatchAt(f.clock.Ms+int64(i), fmt.Sprint(i)))
 	}
-	// One entry of the time index is kept for the end of the segment, and the first batch has no entry.
+	// One entry of the time index is kept for the end of the segment, and the first batch has no
+	// entry.
 	if l.Segments() != 2 || (*l.segments.Load())[1].base != 5 {
 		t.Fatal(l.Segments())
 	}

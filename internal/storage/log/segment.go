@@ -18,9 +18,10 @@ var errGone = errors.New("segment deleted")
 
 // segment is one .log file with its indexes: the batches from base up to the next segment.
 //
-// Appends go only to the last segment, under the log's mutex. Readers use size, which grows after the bytes are in the file,
-// and need no lock for the file's content. mu guards the indexes and the open file. It is held for a search in memory, and for
-// the first read of an index or the opening of the file.
+// Appends go only to the last segment, under the log's mutex. Readers use size, which grows after
+// the bytes are in the file, and need no lock for the file's content. mu guards the indexes and the
+// open file. It is held for a search in memory, and for the first read of an index or the opening
+// of the file.
 type segment struct {
 	fs       vfs.FS
 	files    *OpenFiles
@@ -179,7 +180,8 @@ func (s *segment) closeIdle() {
 	}
 }
 
-// sweep releases the memory and the descriptor of a sealed segment that was not used since the last sweep.
+// sweep releases the memory and the descriptor of a sealed segment that was not used since the last
+// sweep.
 func (s *segment) sweep() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,8 +11,8 @@ import (
 // allocating blocks. The old batches would follow the new ones with valid checksums, and recovery,
 // ours or Kafka's, could take them for records. Also, readers may still have the file open.
 
-// dropSegments deletes the files of segments: it renames them now, in the given order, and removes them after
-// file.delete.delay.ms.
+// dropSegments deletes the files of segments: it renames them now, in the given order, and removes
+// them after file.delete.delay.ms.
 func (l *Log) dropSegments(list []*segment) error {
 	if len(list) == 0 {
 		return nil
@@ -55,8 +55,8 @@ func (l *Log) dropOldest(list []*segment) error {
 	return nil
 }
 
-// markDeleted renames the files to .deleted, and returns a function that removes them later. If the disk has no space for
-// another name, it removes them at once.
+// markDeleted renames the files to .deleted, and returns a function that removes them later. If the
+// disk has no space for another name, it removes them at once.
 func (s *segment) markDeleted() (remove func(), err error) {
 	s.retire()
 	var paths []string
@@ -85,8 +85,8 @@ func (s *segment) markDeletedNow() {
 	}
 }
 
-// removeLeftovers removes .deleted files of an earlier process. The renames must be synced first: otherwise a power failure
-// could restore the old names among newer segments.
+// removeLeftovers removes .deleted files of an earlier process. The renames must be synced first:
+// otherwise a power failure could restore the old names among newer segments.
 func (l *Log) removeLeftovers(names []string) error {
 	if len(names) > 0 && !l.o.CleanShutdown {
 		if err := l.fs.SyncDir(l.dir); err != nil {

@@ -10,7 +10,8 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// beginAppends loads and prepares the indexes of a segment before its first append. The log's mutex is held.
+// beginAppends loads and prepares the indexes of a segment before its first append. The log's mutex
+// is held.
 func (s *segment) beginAppends() error {
 	if s.appending {
 		return nil
@@ -50,7 +51,8 @@ func (s *segment) writeIndexes(sync bool) error {
 	return nil
 }
 
-// saveIndexes writes new entries of an active segment without a sync: after a crash the indexes are rebuilt.
+// saveIndexes writes new entries of an active segment without a sync: after a crash the indexes are
+// rebuilt.
 func (s *segment) saveIndexes() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -76,7 +78,8 @@ func (s *segment) largestTimestamp() (int64, error) {
 	return s.MaxTs.TimestampMs, nil
 }
 
-// load reads the index files of a sealed segment, and rebuilds them if they do not match the segment.
+// load reads the index files of a sealed segment, and rebuilds them if they do not match the
+// segment.
 func (s *segment) load() error {
 	if s.gone {
 		return errGone
@@ -121,7 +124,8 @@ func (s *segment) loadIndexes() error {
 	return s.compareIndexes()
 }
 
-// compareIndexes compares the last index entries with the segment. The others are compared when they are used.
+// compareIndexes compares the last index entries with the segment. The others are compared when
+// they are used.
 func (s *segment) compareIndexes() error {
 	if len(s.tidx.Entries) == 0 {
 		return nil
@@ -145,21 +149,24 @@ func (s *segment) compareIndexes() error {
 	if !s.hasTimestamp(w, s.idx.Lookup(int64(last.Offset)-1), size, last) {
 		return logio.Corruptf(s.path(logfile.TimeIndexSuffix), "entry %v: no batch that ends at that offset has that timestamp", last)
 	}
-	// If the time index lost its last entries, a batch after the last entry of the offset index has a larger timestamp.
+	// If the time index lost its last entries, a batch after the last entry of the offset index has
+	// a larger timestamp.
 	for pos := s.idx.Floor(math.MaxInt64); pos < size; {
 		b, bytes, err := w.Header(pos, size)
 		if err != nil {
 			return nil // A read or the scrub will report the damage.
 		}
 		if b.MaxTimestamp() > last.TimestampMs {
-			return logio.Corruptf(s.path(logfile.TimeIndexSuffix), "it ends with %v, and the batch at offset %d has timestamp %d", last, b.BaseOffset(), b.MaxTimestamp())
+			return logio.Corruptf(s.path(logfile.TimeIndexSuffix), "it ends with %v, and the batch at offset %d has timestamp %d",
+				last, b.BaseOffset(), b.MaxTimestamp())
 		}
 		pos += bytes
 	}
 	return nil
 }
 
-// rebuild rebuilds the indexes of a sealed segment from its batches. Error: ErrCorrupt if the segment itself is damaged.
+// rebuild rebuilds the indexes of a sealed segment from its batches. Error: ErrCorrupt if the
+// segment itself is damaged.
 func (s *segment) rebuild() error {
 	f, err := s.acquireLocked()
 	if err != nil {

@@ -6,8 +6,9 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// recent holds the positions of the last appended batches of a segment, so that consumers and followers at the log's end need
-// not search the file. It is nil in a segment without appends since it was opened.
+// recent holds the positions of the last appended batches of a segment, so that consumers and
+// followers at the log's end need not search the file. It is nil in a segment without appends since
+// it was opened.
 type recent struct {
 	places [recentBatches]place
 	next   int // next counts the added batches; places is a ring buffer.

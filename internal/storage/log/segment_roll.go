@@ -5,7 +5,8 @@ import (
 	"math/rand/v2"
 )
 
-// segmentFor returns the segment for an append: a new one if the active one is full or too old. mu is held.
+// segmentFor returns the segment for an append: a new one if the active one is full or too old. mu
+// is held.
 func (l *Log) segmentFor(size int, info *AppendInfo, cfg *Config, nowMs int64) (*segment, error) {
 	s := l.active()
 	switch {
@@ -63,7 +64,8 @@ func (s *segment) full(cfg *Config) bool {
 	return s.idx.Full(cfg.SegmentIndexBytes) || s.tidx.Full(cfg.SegmentIndexBytes)
 }
 
-// roll seals the active segment and creates one at base. After an error the old one stays active. mu is held.
+// roll seals the active segment and creates one at base. After an error the old one stays active.
+// mu is held.
 func (l *Log) roll(base int64, cfg *Config) (*segment, error) {
 	old := l.active()
 	if old.base == base {

@@ -12,7 +12,8 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// txnIndex is a segment's transaction index. It is read at first use, because few segments have one, and then kept in memory.
+// txnIndex is a segment's transaction index. It is read at first use, because few segments have
+// one, and then kept in memory.
 type txnIndex struct {
 	list      []logfile.AbortedTxn
 	loaded    bool
@@ -157,7 +158,8 @@ func (x *txnIndex) overlapping(dst []logfile.AbortedTxn, from, to int64) (_ []lo
 	return dst, false
 }
 
-// loadTxns reads the transaction index unless it is in memory. mu is held. Errors: errGone, ErrCorrupt.
+// loadTxns reads the transaction index unless it is in memory. mu is held. Errors: errGone,
+// ErrCorrupt.
 func (s *segment) loadTxns() error {
 	switch {
 	case s.gone:

@@ -5,12 +5,13 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// With flush.messages=1 small appends overwrite zeros that are already in the file, so an fsync writes only the records. When a
-// file grows, the fsync also writes its size and block map: that takes 1.5 times as long, and three times as long on a file
-// system with a journal.
+// With flush.messages=1 small appends overwrite zeros that are already in the file, so an fsync
+// writes only the records. When a file grows, the fsync also writes its size and block map: that
+// takes 1.5 times as long, and three times as long on a file system with a journal.
 //
-// The zeros are like those of Kafka's preallocate=true. They are removed when the segment is rolled and when the log is closed.
-// After a crash recovery removes them, ours and Kafka's, because no batch begins with zeros.
+// The zeros are like those of Kafka's preallocate=true. They are removed when the segment is rolled
+// and when the log is closed. After a crash recovery removes them, ours and Kafka's, because no
+// batch begins with zeros.
 const (
 	maxZeroBytes    = 256 << 10 // maxZeroBytes limits the zeros that are written ahead at once.
 	zeroBlock       = 4 << 10

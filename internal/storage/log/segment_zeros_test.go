@@ -24,7 +24,8 @@ func sizes(t *testing.T, f *fixture, base int64, l *Log) (file, written int64) {
 	return info.Size(), l.Size()
 }
 
-// Small appends that are flushed are written over zeros: one write of the file's size serves many of them.
+// Small appends that are flushed are written over zeros: one write of the file's size serves many
+// of them.
 func TestFlushedAppendsOverwriteZeros(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.FlushMessages = 1
@@ -94,8 +95,8 @@ func TestRecoveryRemovesZerosSilently(t *testing.T) {
 	}
 }
 
-// Zeros that a recovery cut off, and that a power failure brings back when the segment was just rolled, are not taken for
-// damage of what was flushed.
+// Zeros that a recovery cut off, and that a power failure brings back when the segment was just
+// rolled, are not taken for damage of what was flushed.
 func TestZerosThatReappearAreNotDamage(t *testing.T) {
 	f := newFixture(t)
 	disk := f.fs.(*vfstest.Mem)

@@ -82,7 +82,8 @@ func (l *Log) truncate(list []*segment, i int, offset int64, drop func([]*segmen
 	return l.truncateFailed(l.truncateSegments(list, i, position, end, drop))
 }
 
-// truncationNotBegun handles an error before a truncation has changed the log. After a temporary one the log stays in use.
+// truncationNotBegun handles an error before a truncation has changed the log. After a temporary
+// one the log stays in use.
 func (l *Log) truncationNotBegun(err error) error {
 	if logio.Retriable(err) {
 		return l.writeFailed(err)
@@ -194,8 +195,8 @@ func (s *segment) positionOf(offset int64) (position, end, last int64, err error
 	return position, end, last, nil
 }
 
-// TruncateFullyAndStartAt empties the log and continues at an offset. A follower uses it when its log ends before the leader's
-// log starts.
+// TruncateFullyAndStartAt empties the log and continues at an offset. A follower uses it when its
+// log ends before the leader's log starts.
 func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	l.structure.Lock()
 	defer l.structure.Unlock()
@@ -249,8 +250,8 @@ func (l *Log) restartAt(offset int64, drop func([]*segment) error) error {
 	return l.truncateFailed(err)
 }
 
-// truncateFailed takes the log offline after an error during a truncation: the state in memory and on disk may differ. If the
-// disk works, the log can be opened again. mu is held.
+// truncateFailed takes the log offline after an error during a truncation: the state in memory and
+// on disk may differ. If the disk works, the log can be opened again. mu is held.
 func (l *Log) truncateFailed(err error) error {
 	if err == nil {
 		return nil
@@ -273,9 +274,9 @@ func (l *Log) reloadProducers(end int64) error {
 	return nil
 }
 
-// restoreProducers restores the producers' state at an offset, from the last snapshot and the batches after it. A snapshot does
-// not contain transactions that ended above the high watermark, which still limit the last stable offset. These are found from
-// an earlier snapshot.
+// restoreProducers restores the producers' state at an offset, from the last snapshot and the
+// batches after it. A snapshot does not contain transactions that ended above the high watermark,
+// which still limit the last stable offset. These are found from an earlier snapshot.
 func (l *Log) restoreProducers(end, highWatermark int64) error {
 	from, err := l.restoreSnapshot(end)
 	if err != nil {
@@ -319,7 +320,8 @@ func (l *Log) markersBetween(from, end int64) (found bool, err error) {
 	return found, err
 }
 
-// replayProducers applies the batches between two offsets to the producers' state. It does not change the transaction indexes.
+// replayProducers applies the batches between two offsets to the producers' state. It does not
+// change the transaction indexes.
 func (l *Log) replayProducers(from, end int64) error {
 	list := *l.segments.Load()
 	for i := max(floor(list, from), 0); i < len(list) && list[i].base < end && from < end; i++ {
@@ -330,7 +332,8 @@ func (l *Log) replayProducers(from, end int64) error {
 	return nil
 }
 
-// positionNear returns the position of a batch at or before an offset; 0 if the index is not in memory.
+// positionNear returns the position of a batch at or before an offset; 0 if the index is not in
+// memory.
 func (s *segment) positionNear(offset int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

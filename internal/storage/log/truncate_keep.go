@@ -71,7 +71,8 @@ func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) erro
 	// The directory and the copied tail are durable before the log changes. So after a crash at any
 	// point, each record is in the log, in the new directory, or in both.
 	aside := l.newAsideDir()
-	err := aside.create(logfile.AsideNote{Reason: reason, LogStartOffset: l.start.Load(), HighWatermark: l.highWatermark.Load()}, list[i+1:])
+	err := aside.create(logfile.AsideNote{Reason: reason, LogStartOffset: l.start.Load(), HighWatermark: l.highWatermark.Load()},
+		list[i+1:])
 	if err == nil && split {
 		err = aside.copyFrom(list[i], position, first)
 	}
@@ -80,7 +81,8 @@ func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) erro
 	}
 	if err != nil {
 		aside.discard()
-		return fmt.Errorf("the truncation of %s waits, because the records from offset %d on may be committed and cannot be set aside; free some space, for example with %s: %w",
+		return fmt.Errorf(
+			"the truncation of %s waits, because the records from offset %d on may be committed and cannot be set aside; free some space, for example with %s: %w",
 			l.dir, first, logfile.RemoveSetAsideCommand, l.writeFailed(err))
 	}
 	if i < 0 {

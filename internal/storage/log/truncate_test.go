@@ -194,8 +194,9 @@ func TestLeaderEpochsFollowTheRecords(t *testing.T) {
 	}
 }
 
-// A kill leaves in the file the entry of an epoch without records, which an older epoch of another leader contradicts,
-// and lacks those that were noted since the last flush. The records tell what is right.
+// A kill leaves in the file the entry of an epoch without records, which an older epoch of another
+// leader contradicts, and lacks those that were noted since the last flush. The records tell what
+// is right.
 func TestRecoveryCorrectsTheEpochsFromTheRecords(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
@@ -255,7 +256,8 @@ func TestRecordsAreFoundByTimestamp(t *testing.T) {
 	check := func(l *Log) {
 		t.Helper()
 		for _, c := range []struct{ ts, offset, found int64 }{
-			{0, 0, 100}, {100, 0, 100}, {101, 1, 300}, {300, 1, 300}, {301, 3, 500}, {500, 3, 500}, {501, 7, 700}, {700, 7, 700}, {701, -1, -1},
+			{0, 0, 100}, {100, 0, 100}, {101, 1, 300}, {300, 1, 300}, {301, 3, 500},
+			{500, 3, 500}, {501, 7, 700}, {700, 7, 700}, {701, -1, -1},
 		} {
 			offset, ts, epoch, err := l.OffsetForTimestamp(c.ts)
 			wantEpoch := int32(0)
@@ -352,8 +354,8 @@ func TestBatchesGetTheCodecOfTheTopic(t *testing.T) {
 	}
 }
 
-// An epoch in which nothing was written is forgotten when the log is opened. The file may keep it, but not past the
-// next record of an older epoch, which a new leader may still bring.
+// An epoch in which nothing was written is forgotten when the log is opened. The file may keep it,
+// but not past the next record of an older epoch, which a new leader may still bring.
 func TestForgottenEpochStaysForgotten(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()

@@ -65,7 +65,8 @@ type sizedReader struct {
 	body io.Reader
 	size int64
 	read int64
-	// err is returned by all further reads, because io.ReadFull drops an error that comes with the last bytes that it wants.
+	// err is returned by all further reads, because io.ReadFull drops an error that comes with the
+	// last bytes that it wants.
 	err error
 }
 

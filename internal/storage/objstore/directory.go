@@ -20,10 +20,12 @@ const (
 	// lockName is the name of the lock file in the store's root. Swap locks it. If it disappears,
 	// the root is no longer the same directory, as after an unmount.
 	lockName = ".gregor-lock"
-	// uploadInfix is in the name of a file that is still being written: <name of the object><uploadInfix><random text>.
+	// uploadInfix is in the name of a file that is still being written: <name of the
+	// object><uploadInfix><random text>.
 	uploadInfix = ".gregor-upload-"
 
-	// maxDirectoryCalls limits the calls that are in the file system at once. Each one that hangs there holds a thread.
+	// maxDirectoryCalls limits the calls that are in the file system at once. Each one that hangs
+	// there holds a thread.
 	maxDirectoryCalls = 1024
 	// copyBytes is how much is read or written at a time.
 	copyBytes = 256 << 10

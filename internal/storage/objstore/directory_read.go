@@ -52,7 +52,8 @@ func (d *directory) open(path string) (vfs.File, int64, error) {
 	if err != nil && !isMissing(err) {
 		return nil, 0, err
 	}
-	// The root is checked after the file, so that an object is never reported as missing because a mount went away in between.
+	// The root is checked after the file, so that an object is never reported as missing because a
+	// mount went away in between.
 	if err := d.checkRoot(); err != nil {
 		return nil, 0, err
 	}
@@ -119,8 +120,9 @@ func (d *directory) ListAfter(ctx context.Context, prefix, after string) iter.Se
 	}
 }
 
-// walk visits the files whose keys begin with prefix, in the order of their keys, until visit returns false. It begins at the root and
-// follows only names that it has read, so no prefix leads out of the root.
+// walk visits the files whose keys begin with prefix, in the order of their keys, until visit
+// returns false. It begins at the root and follows only names that it has read, so no prefix leads
+// out of the root.
 func (d *directory) walk(ctx context.Context, prefix string, visit func(Object) bool) error {
 	// The top of the stack is the next entry in key order. A directory's key ends with '/', and the
 	// root's key is empty.
@@ -148,7 +150,8 @@ func (d *directory) walk(ctx context.Context, prefix string, visit func(Object) 
 	return nil
 }
 
-// readDir returns the files of a directory that begin with prefix, and the directories in it that can have such files.
+// readDir returns the files of a directory that begin with prefix, and the directories in it that
+// can have such files.
 func (d *directory) readDir(dirKey, prefix string) ([]Object, error) {
 	dir := filepath.Join(d.root, filepath.FromSlash(dirKey))
 	entries, err := d.fs.ReadDir(dir)

@@ -46,7 +46,8 @@ func TestListingGoesOnAfterItsLastKey(t *testing.T) {
 				}
 				requests := store.Count(storetest.OpList)
 				if keys.String() != c.keys || !errors.Is(last, c.wantErr) || requests != c.requests {
-					t.Errorf("got %q and %v after %d requests, want %q and %v after %d", &keys, last, requests, c.keys, c.wantErr, c.requests)
+					t.Errorf("got %q and %v after %d requests, want %q and %v after %d",
+						&keys, last, requests, c.keys, c.wantErr, c.requests)
 				}
 			})
 		})

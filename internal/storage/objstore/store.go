@@ -13,16 +13,16 @@ import (
 var (
 	ErrNotFound = errors.New("the object does not exist")
 	ErrChanged  = errors.New("somebody else has written the object")
-	// ErrRefused means that the store has answered, and will answer the same until a setting or a permission is changed: the bucket
-	// does not exist, or the key is wrong.
+	// ErrRefused means that the store has answered, and will answer the same until a setting or a
+	// permission is changed: the bucket does not exist, or the key is wrong.
 	ErrRefused = errors.New("the store refuses the request")
 	// ErrArchived is returned together with ErrRefused for an object that must be restored from an
 	// archive before it can be read.
 	ErrArchived = errors.New("the object has been moved to an archive")
 )
 
-// Store holds objects under keys, whose parts are separated by '/'. Its methods may be called from any goroutine, and return soon
-// after their context has ended.
+// Store holds objects under keys, whose parts are separated by '/'. Its methods may be called from
+// any goroutine, and return soon after their context has ended.
 type Store interface {
 	// Put stores an object of size bytes, or of unknown size if size is -1. When Put returns nil,
 	// the object is durable. Put is atomic: if body fails or has another size, nothing is stored.

@@ -25,9 +25,10 @@ type Appended struct {
 	Committed bool
 }
 
-// Append appends batches as the leader, without verification of transactions: see AppendGuarded. epoch is the leader epoch of
-// the caller, or NoEpoch. With AcksAll it refuses the records when too few replicas are in sync. To wait for the commit use
-// [Partition.AwaitCommit]. The batches are changed in place.
+// Append appends batches as the leader, without verification of transactions: see AppendGuarded.
+// epoch is the leader epoch of the caller, or NoEpoch. With AcksAll it refuses the records when too
+// few replicas are in sync. To wait for the commit use [Partition.AwaitCommit]. The batches are
+// changed in place.
 func (p *Partition) Append(records []byte, acks int16, epoch int32, origin log.Origin) (Appended, error) {
 	return p.AppendGuarded(records, acks, epoch, origin, producer.Unverified)
 }
@@ -58,8 +59,9 @@ func (p *Partition) AppendMarker(m log.Marker, epoch int32) (Appended, error) {
 	return p.appendUnlessHung(epoch, appendArgs{marker: &m})
 }
 
-// AppendAndWait appends records that this broker produces itself, with acks=all, and blocks until they are committed
-// or ctx ends. It does not modify records. After an error the records may still be committed later.
+// AppendAndWait appends records that this broker produces itself, with acks=all, and blocks until
+// they are committed or ctx ends. It does not modify records. After an error the records may still
+// be committed later.
 func (p *Partition) AppendAndWait(ctx context.Context, records []byte) error {
 	appended, err := p.appendUnlessHung(NoEpoch, appendArgs{records: slices.Clone(records), origin: log.Client, guard: producer.Unverified})
 	if err != nil {
@@ -68,8 +70,9 @@ func (p *Partition) AppendAndWait(ctx context.Context, records []byte) error {
 	return p.WaitCommitted(ctx, appended)
 }
 
-// WaitCommitted is like [Partition.AwaitCommit], but blocks until the appended records are committed or ctx ends. It
-// leaves no waiter queued, so a caller that retries on a stalled partition does not accumulate waiters.
+// WaitCommitted is like [Partition.AwaitCommit], but blocks until the appended records are
+// committed or ctx ends. It leaves no waiter queued, so a caller that retries on a stalled
+// partition does not accumulate waiters.
 func (p *Partition) WaitCommitted(ctx context.Context, appended Appended) error {
 	if appended.Committed {
 		return nil
@@ -156,10 +159,11 @@ func (p *Partition) append(acks int16, epoch int32, a appendArgs) (Appended, err
 	return Appended{info, ld.epoch, ld.appended(info.LastOffset + 1)}, nil
 }
 
-// AwaitCommit calls done once, when all records up to and including lastOffset are committed, or with an error when that cannot
-// be known. epoch is the leader epoch of the append: after a change of leaders, the offset may hold another record. If done was
-// called before AwaitCommit returns, cancel is nil. Otherwise cancel stops the wait, and reports whether it did so before done
-// was called.
+// AwaitCommit calls done once, when all records up to and including lastOffset are committed, or
+// with an error when that cannot be known. epoch is the leader epoch of the append: after a change
+// of leaders, the offset may hold another record. If done was called before AwaitCommit returns,
+// cancel is nil. Otherwise cancel stops the wait, and reports whether it did so before done was
+// called.
 func (p *Partition) AwaitCommit(lastOffset int64, epoch int32, done func(error)) (cancel func() bool) {
 	ld, err := p.leaderIn(NoEpoch)
 	if err == nil && epoch != NoEpoch && ld.epoch != epoch {

@@ -32,12 +32,14 @@ const (
 	maxPlacePause = 10 * time.Second
 )
 
-// reportsDirs reports whether this broker can inform the controller of its replicas' log directories.
+// reportsDirs reports whether this broker can inform the controller of its replicas' log
+// directories.
 func (m *Manager) reportsDirs() bool {
 	return m.o.AssignDirs != nil && m.current.Load().HasDirectories()
 }
 
-// place compares the directory of a replica's log with the metadata, and tells the controller if they differ.
+// place compares the directory of a replica's log with the metadata, and tells the controller if
+// they differ.
 func (m *Manager) place(p *Partition, mp *metadata.Partition) {
 	l := p.log.Load()
 	if l == nil || p.leaving.Load() || !m.reportsDirs() {
@@ -123,9 +125,10 @@ func (ps *placements) send() {
 		asked[key] = ps.want[key]
 	}
 	ps.mu.Unlock()
-	ps.manager.o.AssignDirs(ps.manager.ticker.ctx, placementRequest(ps.manager.o.NodeID, ps.manager.brokerEpoch(), asked), func(resp *kmsg.AssignReplicasToDirsResponse, err error) {
-		ps.answered(asked, resp, err)
-	})
+	ps.manager.o.AssignDirs(ps.manager.ticker.ctx, placementRequest(ps.manager.o.NodeID, ps.manager.brokerEpoch(), asked),
+		func(resp *kmsg.AssignReplicasToDirsResponse, err error) {
+			ps.answered(asked, resp, err)
+		})
 }
 
 func placementRequest(broker int32, epoch int64, asked map[ident.TopicIDPartition]metadata.UUID) *kmsg.AssignReplicasToDirsRequest {
@@ -192,7 +195,8 @@ func (ps *placements) answered(asked map[ident.TopicIDPartition]metadata.UUID, r
 	ps.manager.failures.Note(health.ControllerRefuses, dirsSubject, err.Error())
 	ps.mu.Unlock()
 	if pause == maxPlacePause && ps.manager.ticker.ctx.Err() == nil {
-		ps.manager.logger.Warn("cannot tell the controller which log directories hold the replicas; trying again", "error", err.Error(), "retry_in", pause)
+		ps.manager.logger.Warn("cannot tell the controller which log directories hold the replicas; trying again",
+			"error", err.Error(), "retry_in", pause)
 	}
 	ps.manager.wake()
 }

@@ -7,8 +7,9 @@ import (
 	"gregor/internal/base/backoff"
 )
 
-// batcher decides when queued changes may be sent to the controller: one request at a time, not while requests are
-// held, and with a backoff after a failure. The type that embeds a batcher owns the queue, and guards it with mu.
+// batcher decides when queued changes may be sent to the controller: one request at a time, not
+// while requests are held, and with a backoff after a failure. The type that embeds a batcher owns
+// the queue, and guards it with mu.
 type batcher struct {
 	manager *Manager
 
@@ -19,7 +20,8 @@ type batcher struct {
 	retryAt  time.Time // retryAt is the end of the backoff, or zero after a success.
 }
 
-// hold delays requests, so that the changes of many partitions share a request. release ends the delay, and calls send.
+// hold delays requests, so that the changes of many partitions share a request. release ends the
+// delay, and calls send.
 func (b *batcher) hold(send func()) (release func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

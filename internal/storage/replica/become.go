@@ -53,8 +53,8 @@ func (p *Partition) takeRole(m *Manager, mp *metadata.Partition) {
 	p.advanced()
 }
 
-// becomeLeader begins a leader epoch. The log stores the start of the epoch before its first append, so that followers find it
-// even if nothing is written in it.
+// becomeLeader begins a leader epoch. The log stores the start of the epoch before its first
+// append, so that followers find it even if nothing is written in it.
 func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	p.epochMu.Lock()
 	defer p.epochMu.Unlock()
@@ -63,13 +63,15 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	// may still append, and the new epoch would start at a wrong offset. Followers truncate by that
 	// offset. The intermediate role accepts no appends.
 	previous := p.endRole(m, &role{leaderID: metadata.NoLeader, leaderEpoch: mp.LeaderEpoch, continues: p.role.Load().leader})
-	sameLeadership := previous != nil && !p.isDeposed(previous) && previous.log.Load() == l && m.o.SpansEpochs != nil && m.o.SpansEpochs(p.topic)
+	sameLeadership := previous != nil && !p.isDeposed(previous) &&
+		previous.log.Load() == l && m.o.SpansEpochs != nil && m.o.SpansEpochs(p.topic)
 	if !sameLeadership {
 		p.announceEnd(m, previous)
 	}
 	doubts, err := p.beginEpoch(l, mp)
 	if err != nil {
-		m.logger.Error("cannot begin a leader epoch; the partition is offline", "topic", p.topic, "partition", p.index, "error", err.Error())
+		m.logger.Error("cannot begin a leader epoch; the partition is offline",
+			"topic", p.topic, "partition", p.index, "error", err.Error())
 		p.noteOffline(err)
 		p.swapRole(&role{leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch, offline: true})
 		if sameLeadership {
@@ -117,9 +119,9 @@ func (p *Partition) announceEnd(m *Manager, resigned *leader) {
 	}
 }
 
-// swapRole installs the next role, and returns the old role. Every append and truncation holds roleMu
-// for reading, and checks the role under that lock. So a change of the log either finishes before
-// the swap, or sees the new role and is refused.
+// swapRole installs the next role, and returns the old role. Every append and truncation holds
+// roleMu for reading, and checks the role under that lock. So a change of the log either finishes
+// before the swap, or sees the new role and is refused.
 func (p *Partition) swapRole(next *role) *role {
 	p.lockRole()
 	defer p.roleMu.Unlock()

@@ -10,8 +10,8 @@ import (
 // and forwards every change. At all other times its configuration is provisional, and nothing is
 // deleted (see [log.Config.Provisional]).
 
-// configure applies changed topic configurations to their logs. For changes of the brokers' defaults, the caller uses
-// Reconfigure.
+// configure applies changed topic configurations to their logs. For changes of the brokers'
+// defaults, the caller uses Reconfigure.
 func (m *Manager) configure(jobs *round, delta *metadata.Delta, image *metadata.Image) {
 	for r := range delta.Configs() {
 		if r.Kind == metadata.TopicConfig {
@@ -22,8 +22,9 @@ func (m *Manager) configure(jobs *round, delta *metadata.Delta, image *metadata.
 	}
 }
 
-// Reconfigure updates the configuration of every topic after the broker's own defaults have changed. The caller first publishes
-// the image that has changed them. Otherwise a topic would get the new defaults without the overrides of that image.
+// Reconfigure updates the configuration of every topic after the broker's own defaults have
+// changed. The caller first publishes the image that has changed them. Otherwise a topic would get
+// the new defaults without the overrides of that image.
 func (m *Manager) Reconfigure() {
 	m.publishing.Lock()
 	defer m.publishing.Unlock()
@@ -137,8 +138,8 @@ func (p *Partition) storeConfig(c *TopicConfig) {
 	}
 }
 
-// useLog makes l the replica's log. It applies the current configuration, which may have changed while
-// the log was being moved or created.
+// useLog makes l the replica's log. It applies the current configuration, which may have changed
+// while the log was being moved or created.
 func (p *Partition) useLog(l *log.Log) {
 	if !p.manager.o.Inline {
 		l.OnFlushed(p.flushed)

@@ -7,8 +7,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A throttle that was removed while the broker was down ends with the first image. The manager is created earlier, when the broker
-// has only its own old copy of the metadata.
+// A throttle that was removed while the broker was down ends with the first image. The manager is
+// created earlier, when the broker has only its own old copy of the metadata.
 func TestFirstImageSetsRates(t *testing.T) {
 	f := newFixture(t)
 	rates := DefaultRates()

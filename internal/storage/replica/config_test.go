@@ -6,7 +6,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A log acts on its topic's settings only while they are valid, and while its replica passes changes on to it.
+// A log acts on its topic's settings only while they are valid, and while its replica passes
+// changes on to it.
 func TestLogIsProvisionalWithoutValidSettings(t *testing.T) {
 	f := newFixture(t)
 	expect := func(when string, want bool) {

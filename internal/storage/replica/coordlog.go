@@ -20,7 +20,8 @@ type leadership struct {
 	newest atomic.Pointer[leader]
 }
 
-// CoordinatorLog is a partition as a coordinator sees it: the leader's log of an internal topic, during one leadership.
+// CoordinatorLog is a partition as a coordinator sees it: the leader's log of an internal topic,
+// during one leadership.
 type CoordinatorLog struct {
 	p          *Partition
 	leadership *leadership // leadership is nil if this broker was not the leader.
@@ -71,8 +72,9 @@ func (c CoordinatorLog) AppendMarker(leaderEpoch int32, m log.Marker) (lastOffse
 	return c.append(leaderEpoch, appendArgs{marker: &m})
 }
 
-// Committed returns the high watermark. After the end of the leadership it returns its last value: another leader may have
-// truncated and extended the log, so the current high watermark says nothing about earlier appends.
+// Committed returns the high watermark. After the end of the leadership it returns its last value:
+// another leader may have truncated and extended the log, so the current high watermark says
+// nothing about earlier appends.
 func (c CoordinatorLog) Committed() int64 {
 	if c.leadership == nil {
 		return 0
@@ -80,7 +82,8 @@ func (c CoordinatorLog) Committed() int64 {
 	return c.leadership.newest.Load().highWatermark()
 }
 
-// OnCommitted sets a function that is called with each new high watermark while this broker leads; nil removes it.
+// OnCommitted sets a function that is called with each new high watermark while this broker leads;
+// nil removes it.
 func (c CoordinatorLog) OnCommitted(f func(offset int64)) {
 	c.p.waiters.mu.Lock()
 	defer c.p.waiters.mu.Unlock()

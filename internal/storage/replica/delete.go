@@ -107,8 +107,8 @@ func (ld *leader) settleDeletions(todo *effects) {
 	}
 }
 
-// lowWatermark returns the lowest log start of all replicas whose brokers are alive. As in Kafka, a broker that is down deletes
-// the records when it returns. ld.mu is held.
+// lowWatermark returns the lowest log start of all replicas whose brokers are alive. As in Kafka, a
+// broker that is down deletes the records when it returns. ld.mu is held.
 func (ld *leader) lowWatermark() int64 {
 	low := ld.log.Load().StartOffset()
 	for id, r := range ld.remote {

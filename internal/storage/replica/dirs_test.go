@@ -25,8 +25,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// manyDirs is a broker with the log directories /a, /b and /c in memory, any of which may fail, and a controller that
-// notes what it is told of them.
+// manyDirs is a broker with the log directories /a, /b and /c in memory, any of which may fail, and
+// a controller that notes what it is told of them.
 type manyDirs struct {
 	t           *testing.T
 	mem         *vfstest.Mem
@@ -69,9 +69,11 @@ func withDirs(t *testing.T, do func(d *manyDirs)) {
 func (d *manyDirs) open() {
 	d.t.Helper()
 	var err error
-	d.dirs, err = logdirs.Open(logdirs.Options{Paths: []string{"/a", "/b", "/c"}, ClusterID: "c", NodeID: node, FS: d.fault, HangTimeout: d.hangTimeout,
+	d.dirs, err = logdirs.Open(logdirs.Options{
+		Paths: []string{"/a", "/b", "/c"}, ClusterID: "c", NodeID: node, FS: d.fault, HangTimeout: d.hangTimeout,
 		Offline:   func(logdirs.Dir, error) { d.manager.DirsFailed() },
-		LogFailed: func(string, int32, error) { d.manager.DirsFailed() }})
+		LogFailed: func(string, int32, error) { d.manager.DirsFailed() },
+	})
 	if err != nil {
 		d.t.Fatal(err)
 	}
@@ -252,7 +254,8 @@ func TestFailedDirectoryTakesOnlyItsReplicasOffline(t *testing.T) {
 		if got := d.dirs.Offline(); len(got) != 1 || got[0] != [16]byte(d.dirID(bad)) {
 			t.Errorf("offline directories %v", got)
 		}
-		// The controller gives the leadership away; the replica does not begin to follow with another log.
+		// The controller gives the leadership away; the replica does not begin to follow with
+		// another log.
 		moved := place("t", 0, 2, node, 2)
 		moved.LeaderEpoch, moved.PartitionEpoch = 1, 1
 		d.publish(moved)
@@ -268,7 +271,8 @@ func TestFailedDirectoryTakesOnlyItsReplicasOffline(t *testing.T) {
 	})
 }
 
-// A directory whose files vanish is noticed without an error of a write: what is written to open files of it goes nowhere.
+// A directory whose files vanish is noticed without an error of a write: what is written to open
+// files of it goes nowhere.
 func TestVanishedDirectoryIsNoticedWithoutAWriteError(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 3)
@@ -285,7 +289,8 @@ func TestVanishedDirectoryIsNoticedWithoutAWriteError(t *testing.T) {
 	})
 }
 
-// While a directory is offline nobody makes another log for a replica that may have its records there.
+// While a directory is offline nobody makes another log for a replica that may have its records
+// there.
 func TestReplicaMayBeInFailedDirectory(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)
@@ -391,7 +396,8 @@ func TestReplicaMovesWhileItIsWrittenTo(t *testing.T) {
 	})
 }
 
-// The limit of bytes a second slows the copying, not the replica; a move can be taken back and sent elsewhere.
+// The limit of bytes a second slows the copying, not the replica; a move can be taken back and sent
+// elsewhere.
 func TestMoveIsThrottled(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)
@@ -435,7 +441,8 @@ func TestMoveIsThrottled(t *testing.T) {
 	})
 }
 
-// The copy follows whatever the log goes through: truncation, another leader's records, a moved start.
+// The copy follows whatever the log goes through: truncation, another leader's records, a moved
+// start.
 func TestMoveFollowsTheLog(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)
@@ -459,8 +466,10 @@ func TestMoveFollowsTheLog(t *testing.T) {
 					t.Fatal(what, err)
 				}
 			}
-			if got, want := logValues(t, f), logValues(t, l); fmt.Sprint(got) != fmt.Sprint(want) || f.StartOffset() != l.StartOffset() || f.EndOffset() != l.EndOffset() || f.LatestEpoch() != l.LatestEpoch() {
-				t.Fatalf("%s: copy has %v from %d to %d, want %v from %d to %d", what, got, f.StartOffset(), f.EndOffset(), want, l.StartOffset(), l.EndOffset())
+			if got, want := logValues(t, f), logValues(t, l); fmt.Sprint(got) != fmt.Sprint(want) ||
+				f.StartOffset() != l.StartOffset() || f.EndOffset() != l.EndOffset() || f.LatestEpoch() != l.LatestEpoch() {
+				t.Fatalf("%s: copy has %v from %d to %d, want %v from %d to %d",
+					what, got, f.StartOffset(), f.EndOffset(), want, l.StartOffset(), l.EndOffset())
 			}
 		}
 		put := func(epoch int32, n int) {

@@ -81,7 +81,8 @@ func (d *Doubt) WarnOfAbort() {
 		return
 	}
 	p := d.Partition
-	p.manager.logger.Warn("aborting a transaction whose marker is missing, because no commit is known; if it was committed, only read_uncommitted shows its records",
+	p.manager.logger.Warn(
+		"aborting a transaction whose marker is missing, because no commit is known; if it was committed, only read_uncommitted shows its records",
 		"topic", p.topic, "partition", p.index, "producer_id", d.Producer.ProducerID, "producer_epoch", d.Producer.ProducerEpoch,
 		"first_offset", d.Producer.CurrentTxnStartOffset, "below_offset", d.leader.start)
 }
@@ -160,7 +161,8 @@ func (p *Partition) reportDoubts(report health.Report) {
 		return
 	}
 	detail := fmt.Sprintf("the transaction of producer %d at offset %d may have missed its marker, and waits for its coordinator; "+
-		"check that all partitions of __transaction_state have leaders, and that no recovery has left them out", first.Producer.ProducerID, first.Producer.CurrentTxnStartOffset)
+		"check that all partitions of __transaction_state have leaders, and that no recovery has left them out",
+		first.Producer.ProducerID, first.Producer.CurrentTxnStartOffset)
 	report(health.Problem{Kind: health.TransactionUnfinished, Subject: p.subject(), Detail: detail, Since: first.raised})
 }
 

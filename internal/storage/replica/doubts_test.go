@@ -41,7 +41,9 @@ func TestNothingJoinsATransactionThatIsInDoubt(t *testing.T) {
 		for _, verify := range []func(Verification, func([]error)){nil, agree} {
 			p.manager.o.Verify = verify
 			var refusal error
-			p.manager.Verify("x", false, []Opening{{Partition: p, ProducerID: producerID, Append: func(_ producer.Guard, err error) { refusal = err }}})
+			p.manager.Verify("x", false, []Opening{
+				{Partition: p, ProducerID: producerID, Append: func(_ producer.Guard, err error) { refusal = err }},
+			})
 			if errors.Is(refusal, ErrNotVerified) != want {
 				t.Errorf("the records of producer %d get %v", producerID, refusal)
 			}
@@ -100,7 +102,9 @@ func TestADoubtOutlastsTheTrash(t *testing.T) {
 	t.Run("unclean election", func(t *testing.T) {
 		w := transactionWorld(t)
 		w.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: metadata.NoLeader, ISR: []int32{}})
-		w.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: 1, ISR: []int32{1}, LeaderRecoveryState: int8(metadata.LeaderRecovering)})
+		w.publish(&metadata.PartitionChangeRecord{
+			TopicID: id("t"), Leader: 1, ISR: []int32{1}, LeaderRecoveryState: int8(metadata.LeaderRecovering),
+		})
 		wantDoubtAfterTrash(t, w)
 	})
 }

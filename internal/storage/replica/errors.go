@@ -2,19 +2,22 @@ package replica
 
 import "errors"
 
-// The errors of this package, with the Kafka error for clients. Errors of package log are returned unchanged.
+// The errors of this package, with the Kafka error for clients. Errors of package log are returned
+// unchanged.
 var (
 	// ErrUnknownPartition: no such topic or partition (UNKNOWN_TOPIC_OR_PARTITION).
 	ErrUnknownPartition = errors.New("unknown topic or partition")
 	// ErrUnknownTopicID: no topic has this id (UNKNOWN_TOPIC_ID).
 	ErrUnknownTopicID = errors.New("unknown topic id")
-	// ErrNotLeader: the partition exists, but this broker does not lead it (NOT_LEADER_OR_FOLLOWER).
+	// ErrNotLeader: the partition exists, but this broker does not lead it
+	// (NOT_LEADER_OR_FOLLOWER).
 	ErrNotLeader = errors.New("not the leader of the partition")
 	// ErrFencedEpoch: the caller's leader epoch is older than ours (FENCED_LEADER_EPOCH).
 	ErrFencedEpoch = errors.New("leader epoch is older than the partition's")
 	// ErrUnknownEpoch: the caller's leader epoch is newer than ours (UNKNOWN_LEADER_EPOCH).
 	ErrUnknownEpoch = errors.New("leader epoch is newer than the partition's")
-	// ErrNotEnoughReplicas: fewer in sync than min.insync.replicas; nothing was written (NOT_ENOUGH_REPLICAS).
+	// ErrNotEnoughReplicas: fewer in sync than min.insync.replicas; nothing was written
+	// (NOT_ENOUGH_REPLICAS).
 	ErrNotEnoughReplicas = errors.New("fewer in-sync replicas than min.insync.replicas")
 	// ErrNotEnoughReplicasAfterAppend: the records were written and committed, but the ISR is now
 	// smaller than min.insync.replicas (NOT_ENOUGH_REPLICAS_AFTER_APPEND).
@@ -23,17 +26,21 @@ var (
 	ErrStorage = errors.New("the replica's log directory is offline")
 	// ErrLogLost: the replica's log is gone, and it has no new one yet (LOG_DIR_NOT_FOUND).
 	ErrLogLost = errors.New("the replica has lost its log")
-	// ErrOffsetNotAvailable: a new leader does not yet know the high watermark of its predecessor (OFFSET_NOT_AVAILABLE).
+	// ErrOffsetNotAvailable: a new leader does not yet know the high watermark of its predecessor
+	// (OFFSET_NOT_AVAILABLE).
 	ErrOffsetNotAvailable = errors.New("the leader's high watermark has not caught up with its epoch")
 	// ErrReplicaNotHere: this broker has no replica of the partition (REPLICA_NOT_AVAILABLE).
 	ErrReplicaNotHere = errors.New("no replica of the partition on this broker")
 	// ErrPolicy: the topic's cleanup policy does not allow the operation (POLICY_VIOLATION).
 	ErrPolicy = errors.New("not allowed by the topic's cleanup.policy")
-	// ErrMovedToTier: a follower asks for records that only the remote tier has (OFFSET_MOVED_TO_TIERED_STORAGE).
+	// ErrMovedToTier: a follower asks for records that only the remote tier has
+	// (OFFSET_MOVED_TO_TIERED_STORAGE).
 	ErrMovedToTier = errors.New("the offset has moved to tiered storage")
-	// ErrTierUnavailable: remote records exist, and cannot be read now. Clients must get an error after which they try again.
+	// ErrTierUnavailable: remote records exist, and cannot be read now. Clients must get an error
+	// after which they try again.
 	ErrTierUnavailable = errors.New("the remote tier is not available")
-	// ErrNeedsTier: the answer needs the remote tier, so the caller must use [Partition.ListOffsetWaiting]. No client gets it.
+	// ErrNeedsTier: the answer needs the remote tier, so the caller must use
+	// [Partition.ListOffsetWaiting]. No client gets it.
 	ErrNeedsTier = errors.New("the remote tier must be asked")
 )
 

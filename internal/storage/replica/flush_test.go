@@ -10,8 +10,8 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// With flush.messages=1 nobody is answered before the disk has the records: neither acks=1 nor, on the only replica,
-// acks=all. A change of the leader waits until what was written is the log's end.
+// With flush.messages=1 nobody is answered before the disk has the records: neither acks=1 nor, on
+// the only replica, acks=all. A change of the leader waits until what was written is the log's end.
 func TestAcksWaitForTheDisk(t *testing.T) {
 	gate, entered := make(chan struct{}), make(chan struct{}, 100)
 	f := openFixtureOn(t, &vfs.Fault{FS: vfs.OS{}, Hook: func(op vfs.Op, name string) error {
@@ -50,7 +50,9 @@ func TestAcksWaitForTheDisk(t *testing.T) {
 		t.Fatalf("after the first fsync %d more are answered, and the end is %d", len(answers), p.Log().EndOffset())
 	}
 	close(gate) // and no fsync waits any more
-	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: 2, LeaderRecoveryState: -1, Replicas: []int32{node, 2}, ISR: []int32{2}})
+	f.publish(&metadata.PartitionChangeRecord{
+		TopicID: id("t"), Leader: 2, LeaderRecoveryState: -1, Replicas: []int32{node, 2}, ISR: []int32{2},
+	})
 	if end := p.Log().EndOffset(); end != 3 {
 		t.Fatalf("the leader resigned with its log's end at %d, and 3 records written", end)
 	}

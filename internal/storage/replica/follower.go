@@ -100,9 +100,9 @@ func (f *follower) Position() (fetcher.Position, error) {
 	return fetcher.Position{Offset: l.EndOffset(), LastEpoch: l.LatestEpoch(), Start: l.StartOffset(), Dir: f.dir}, nil
 }
 
-// AppendFetched appends the records that the leader sent for the follower's position, if any, and takes over the leader's high
-// watermark and log start. With flush.messages=1 the records are on disk when it returns, because the next fetch tells the
-// leader that this replica has them.
+// AppendFetched appends the records that the leader sent for the follower's position, if any, and
+// takes over the leader's high watermark and log start. With flush.messages=1 the records are on
+// disk when it returns, because the next fetch tells the leader that this replica has them.
 func (f *follower) AppendFetched(records []byte, highWatermark, leaderStart int64) error {
 	err := f.append(records, highWatermark, leaderStart)
 	if err == nil {
@@ -250,12 +250,13 @@ func (f *follower) truncate(l *log.Log, to int64) error {
 		level = f.p.manager.logger.Warn
 	}
 	if to < end {
-		level("truncating the log where it differs from the leader's", "topic", f.p.topic, "partition", f.p.index, "to", to, "log_end", end, "high_watermark", hw,
+		level("truncating the log where it differs from the leader's",
+			"topic", f.p.topic, "partition", f.p.index, "to", to, "log_end", end, "high_watermark", hw,
 			"leader", f.leader, "leader_epoch", f.epoch)
 	}
-	// Delete the records outright only if they are proven never to have been committed. After an unclean
-	// election they may be the last copy of acknowledged records, so in every other case the log
-	// sets them aside if its own state shows that they may be committed.
+	// Delete the records outright only if they are proven never to have been committed. After an
+	// unclean election they may be the last copy of acknowledged records, so in every other case
+	// the log sets them aside if its own state shows that they may be committed.
 	if f.neverCommitted(l, to) {
 		return l.TruncateTo(to)
 	}
@@ -301,7 +302,8 @@ func (f *follower) RestartAtLeaderStart(leaderStart int64) error {
 	if leaderStart <= l.EndOffset() {
 		return nil
 	}
-	f.p.manager.logger.Info("the leader has deleted the next records of this replica; continuing at the leader's log start", "topic", f.p.topic, "partition", f.p.index,
+	f.p.manager.logger.Info("the leader has deleted the next records of this replica; continuing at the leader's log start",
+		"topic", f.p.topic, "partition", f.p.index,
 		"leader_start", leaderStart, "log_end", l.EndOffset())
 	if err := l.TruncateFullyAndStartAt(leaderStart); err != nil {
 		return fmt.Errorf("starting again at the leader's log start: %w", err)

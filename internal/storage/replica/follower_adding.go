@@ -98,7 +98,8 @@ func (f *follower) noteSyncTime(took time.Duration) {
 	if took <= m.lag()/3 {
 		f.joinSync.slowSyncs.Store(0)
 	} else if f.joinSync.slowSyncs.Add(1) == maxSlowSyncs {
-		m.logger.Warn("the disk is too slow to sync each fetch of a new replica, so its newest records may be unsynced when the old replicas are deleted",
+		m.logger.Warn(
+			"the disk is too slow to sync each fetch of a new replica, so its newest records may be unsynced when the old replicas are deleted",
 			"topic", f.p.topic, "partition", f.p.index, "took", took.String(), "action", "check the disk, or raise replica.lag.time.max.ms")
 	}
 }

@@ -10,7 +10,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// When a new replica has joined the ISR, the old one is deleted. From then on a power failure must not take old records.
+// When a new replica has joined the ISR, the old one is deleted. From then on a power failure must
+// not take old records.
 func TestNewReplicaIsOnDiskBeforeItJoins(t *testing.T) {
 	for _, restarted := range []bool{false, true} {
 		w := newWorld(t, 1, 2)

@@ -34,8 +34,8 @@ func (m *Manager) startFetching(f *follower) {
 	}
 }
 
-// UnreachedLeaders returns the brokers to which a fetcher has been trying to connect for at least the given time. It
-// never waits for a disk.
+// UnreachedLeaders returns the brokers to which a fetcher has been trying to connect for at least
+// the given time. It never waits for a disk.
 func (m *Manager) UnreachedLeaders(atLeast time.Duration) []int32 {
 	return m.fetchers.UnreachedLeaders(atLeast)
 }
@@ -72,13 +72,15 @@ func (f *follower) SyncsAppends() bool {
 	return c != nil && c.FlushMessages != math.MaxInt64
 }
 
-// FetchDelay delays the next fetch while a new replica syncs its log, or while a lagging replica is throttled.
+// FetchDelay delays the next fetch while a new replica syncs its log, or while a lagging replica is
+// throttled.
 func (f *follower) FetchDelay(offset, leaderHW int64) time.Duration {
 	if f.awaitsDisk(offset, leaderHW) {
 		return syncPoll
 	}
-	// The throttle must not pause a member of the ISR, because requests with acks=all wait for its fetch. Until the
-	// leader has sent its high watermark, only the metadata shows whether the replica lags.
+	// The throttle must not pause a member of the ISR, because requests with acks=all wait for its
+	// fetch. Until the leader has sent its high watermark, only the metadata shows whether the
+	// replica lags.
 	if leaderHW == fetcher.UnknownHighWatermark {
 		return f.throttled(!f.p.inISR.Load())
 	}

@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Answers come in order, so a long poll for an idle partition would delay the next question of another one.
+// Answers come in order, so a long poll for an idle partition would delay the next question of
+// another one.
 func TestNoQuestionWaitsBehindALongPoll(t *testing.T) {
 	w := tieredWorld(t)
 	w.topic("idle", 1, 2)

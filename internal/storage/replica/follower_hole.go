@@ -32,7 +32,8 @@ func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderSta
 	if !errors.Is(err, log.ErrNoFit) {
 		return err
 	}
-	f.p.manager.logger.Info("cannot copy only the removed segments; copying the later ones too", "topic", f.p.topic, "partition", f.p.index, "cause", err.Error())
+	f.p.manager.logger.Info("cannot copy only the removed segments; copying the later ones too",
+		"topic", f.p.topic, "partition", f.p.index, "cause", err.Error())
 	return f.truncateAtHole(l)
 }
 

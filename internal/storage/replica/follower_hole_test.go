@@ -9,7 +9,8 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// worldWithHole has t with the segments 0, 2, 4 and 6 on each broker. Broker 1 is stopped, and lacks some of them.
+// worldWithHole has t with the segments 0, 2, 4 and 6 on each broker. Broker 1 is stopped, and
+// lacks some of them.
 func worldWithHole(t *testing.T, replicas []int32, removed ...int64) (w *world, all []string) {
 	w = worldWithDirs(t, replicas...)
 	for _, id := range replicas {
@@ -88,7 +89,8 @@ func TestRecordsAfterAHoleAreSetAsideIfTheLeaderHasOthers(t *testing.T) {
 	}
 }
 
-// A leader that the metadata names may be dead. Then the log stays, is reported with its hole, and is served if it is elected.
+// A leader that the metadata names may be dead. Then the log stays, is reported with its hole, and
+// is served if it is elected.
 func TestLogWithAHoleStaysUntilALeaderAnswers(t *testing.T) {
 	w, all := worldWithHole(t, []int32{1, 2}, 2)
 	w.publish(elect("t", 2, 2))

@@ -19,9 +19,11 @@ import (
 // background, because the fetcher has other partitions to serve.
 
 const (
-	// tierStartsAtOnce is how many followers of a broker read their state from the store at the same time.
+	// tierStartsAtOnce is how many followers of a broker read their state from the store at the
+	// same time.
 	tierStartsAtOnce = 16
-	// tierStartTimeout limits one attempt, so that a request that hangs does not keep the others waiting for ever.
+	// tierStartTimeout limits one attempt, so that a request that hangs does not keep the others
+	// waiting for ever.
 	tierStartTimeout = time.Minute
 )
 
@@ -133,8 +135,8 @@ func (f *follower) remoteState(ctx context.Context, at fetcher.TierStart) (log.R
 // follower then fetches all records that the leader still has on disk.
 var ErrCopyLost = errors.New("the store has lost records")
 
-// verifyRemoteCopies checks that the object store contains the records that this follower will not keep.
-// If the store lacks records that the follower would skip on the leader's disk, it returns
+// verifyRemoteCopies checks that the object store contains the records that this follower will not
+// keep. If the store lacks records that the follower would skip on the leader's disk, it returns
 // ErrCopyLost, because a reassignment may remove the other replicas as soon as this replica is in
 // sync. If the store lacks records of the follower's own log, it raises state.LacksBelow, so that
 // replaceLog sets them aside.
@@ -159,7 +161,8 @@ var errTierGivenUp = errors.New("the leader has remote records, but the topic's 
 // replaceLog drops the local records, and continues the log after a remote segment. The leader has
 // found no divergence, so the dropped records should be in the remote tier or below the leader's
 // log start. They are set aside if the remote tier lacks some of them, for example because segments
-// of the leader were removed before they were copied. Records after a hole are set aside too, because they were not compared.
+// of the leader were removed before they were copied. Records after a hole are set aside too,
+// because they were not compared.
 //
 // The remote segment may end with records that an unclean election has lost. The next fetch carries
 // their epoch, so the leader reports a divergence, which shortenRemotePart handles.
@@ -177,7 +180,8 @@ func (f *follower) replaceLog(state log.RemoteState) error {
 	}
 	end := l.EndOffset()
 	if state.LacksBelow > max(state.Start, l.LocalStartOffset()) {
-		reason := fmt.Sprintf("neither broker %d, the leader, nor the remote tier had the record at offset %d", f.leader, state.LacksBelow-1)
+		reason := fmt.Sprintf("neither broker %d, the leader, nor the remote tier had the record at offset %d",
+			f.leader, state.LacksBelow-1)
 		if err := l.TruncateAndKeep(l.StartOffset(), reason); err != nil {
 			return err
 		}
@@ -211,7 +215,8 @@ func shortenRemotePart(l *log.Log, offset int64) error {
 func (f *follower) SkipsCopiedRecords(at fetcher.Position) bool {
 	m := f.p.manager
 	c := f.p.config.Load().Log
-	return at.Start == at.Offset && m.o.Tier != nil && c != nil && c.Tiering.Enabled && m.fetching().FromLastTiered && !f.skipsNothing.Load()
+	return at.Start == at.Offset && m.o.Tier != nil && c != nil &&
+		c.Tiering.Enabled && m.fetching().FromLastTiered && !f.skipsNothing.Load()
 }
 
 // mayHaveLastCopies reports whether a log may contain records that the other replicas have already

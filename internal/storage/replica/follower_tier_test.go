@@ -102,7 +102,8 @@ func TestEmptyFollowerSkipsAllCopiedRecordsOnRequest(t *testing.T) {
 	}
 }
 
-// The old leader has copied a segment of which the new one, elected uncleanly, has only the first record.
+// The old leader has copied a segment of which the new one, elected uncleanly, has only the first
+// record.
 func TestFollowerContinuesInsideASegmentWithALostEnd(t *testing.T) {
 	lost := tieredWorld(t)
 	lost.fillTo(1, 5)
@@ -259,7 +260,8 @@ func TestHoleThatTheRemoteTierCoversIsNotFetched(t *testing.T) {
 	b.wantSetAside(0)
 }
 
-// Without its first local segment the log cannot end where that began, and it must not go on after a gap.
+// Without its first local segment the log cannot end where that began, and it must not go on after
+// a gap.
 func TestFollowerWithoutItsFirstLocalSegmentHasNoGap(t *testing.T) {
 	for _, leaderStart := range []int64{0, 2, 4, 6} {
 		t.Run(fmt.Sprint("the leader starts at ", leaderStart), func(t *testing.T) {
@@ -309,7 +311,8 @@ func TestFollowerSetsAsideRecordsThatTheStoreLacks(t *testing.T) {
 	}
 }
 
-// The leader would count on records that the follower fetches now, and drops when the store has answered.
+// The leader would count on records that the follower fetches now, and drops when the store has
+// answered.
 func TestLateAnswerOfTheTierDoesNotReplaceALogThatWasMoved(t *testing.T) {
 	w := tieredWorld(t)
 	w.addBroker(2, "/d")

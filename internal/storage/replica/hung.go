@@ -102,7 +102,8 @@ func (p *Partition) checkDisk() error {
 // isDeposed reports whether Manager.depose has fenced ld. It returns false if ld is nil.
 func (p *Partition) isDeposed(ld *leader) bool { return ld != nil && ld.epoch < p.deposedBelow.Load() }
 
-// DiskHangs ends the long polls of the replicas on hung disks. The caller calls it when a disk has begun to hang.
+// DiskHangs ends the long polls of the replicas on hung disks. The caller calls it when a disk has
+// begun to hang.
 func (m *Manager) DiskHangs() {
 	m.All(func(p *Partition) {
 		if p.diskHangs() {
@@ -111,9 +112,9 @@ func (m *Manager) DiskHangs() {
 	})
 }
 
-// applyWithoutDisk applies the urgent parts of metadata changes whose disk jobs have not finished in time.
-// It fences replaced leaders and reports the directories of new replicas, neither of which needs
-// the disk.
+// applyWithoutDisk applies the urgent parts of metadata changes whose disk jobs have not finished
+// in time. It fences replaced leaders and reports the directories of new replicas, neither of which
+// needs the disk.
 func (m *Manager) applyWithoutDisk(steps []*step) {
 	for _, s := range steps {
 		if s.to == nil {

@@ -178,7 +178,9 @@ func TestHangAtTheEndOfAMoveReachesTheController(t *testing.T) {
 		d.hangTimeout = time.Second
 		d.open()
 		d.topic("t", 1)
-		d.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: metadata.NoLeaderChange, Directories: []metadata.UUID{d.dirID("/a")}})
+		d.publish(&metadata.PartitionChangeRecord{
+			TopicID: id("t"), Leader: metadata.NoLeaderChange, Directories: []metadata.UUID{d.dirID("/a")},
+		})
 		var freezer vfs.Freezer
 		defer freezer.Thaw()
 		d.short.Store(new(func(op vfs.Op, name string) error {
@@ -201,7 +203,9 @@ func TestHangAtTheEndOfAMoveReachesTheController(t *testing.T) {
 			if told != d.dirID("/b") {
 				t.Fatalf("%s the controller has not heard that the replica depends on the hung disk", when)
 			}
-			d.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: metadata.NoLeaderChange, Directories: []metadata.UUID{told}})
+			d.publish(&metadata.PartitionChangeRecord{
+				TopicID: id("t"), Leader: metadata.NoLeaderChange, Directories: []metadata.UUID{told},
+			})
 		}
 		_, err = p.Append(batch("a"), AcksLeader, NoEpoch, log.Client)
 		wantErr(t, "an append during the hang", err, ErrStorage)

@@ -8,8 +8,8 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// proposal is a change of the ISR that a leader requests from the controller (KIP-497). Until the controller answers, the old
-// or the new ISR may be valid.
+// proposal is a change of the ISR that a leader requests from the controller (KIP-497). Until the
+// controller answers, the old or the new ISR may be valid.
 type proposal struct {
 	ld  *leader
 	isr []int32
@@ -42,7 +42,8 @@ func (ld *leader) expand(now time.Time, todo *effects) {
 		// join at that stale value, be elected, and make the others truncate acknowledged records.
 		// Everything that earlier leaders committed is below ld.start, so the follower must have
 		// reached that offset too.
-		if r == nil || slices.Contains(ld.isr, id) || r.endOffset < hw || r.endOffset < ld.start || r.endOffset < 0 || now.Before(r.refusedUntil) {
+		if r == nil || slices.Contains(ld.isr, id) || r.endOffset < hw ||
+			r.endOffset < ld.start || r.endOffset < 0 || now.Before(r.refusedUntil) {
 			continue
 		}
 		if ld.eligible(id, r) {
@@ -65,7 +66,8 @@ func (ld *leader) shrink(now time.Time, todo *effects) {
 		return r != nil && !r.caughtUp(end, now, lag)
 	})
 	if len(isr) < len(ld.isr) {
-		ld.p.manager.logger.Info("removing lagging followers from the ISR", "topic", ld.p.topic, "partition", ld.p.index, "isr", ld.isr, "proposed", isr,
+		ld.p.manager.logger.Info("removing lagging followers from the ISR",
+			"topic", ld.p.topic, "partition", ld.p.index, "isr", ld.isr, "proposed", isr,
 			"high_watermark", ld.log.Load().HighWatermark(), "log_end", end)
 		// ld.isr stays unchanged until the controller has accepted the proposal, so the high
 		// watermark keeps waiting for the lagging followers. Otherwise a leader that is cut off
@@ -173,7 +175,8 @@ func (ld *leader) review(now time.Time, shrink bool) (missing bool) {
 	return missing
 }
 
-// mayReturn reports whether a replica is outside of the ISR although its broker is not fenced. ld.mu is held.
+// mayReturn reports whether a replica is outside of the ISR although its broker is not fenced.
+// ld.mu is held.
 func (ld *leader) mayReturn(id int32) bool {
 	if slices.Contains(ld.isr, id) {
 		return false

@@ -11,8 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A leader whose follower the controller has removed commits nothing until a controller has answered that it knows. If that controller
-// writes no record, the leader goes on, and repeats itself for the next one.
+// A leader whose follower the controller has removed commits nothing until a controller has
+// answered that it knows. If that controller writes no record, the leader goes on, and repeats
+// itself for the next one.
 func TestLeaderAsksBeforeItCommitsWithoutAFollower(t *testing.T) {
 	for name, records := range map[string]int32{"recorded": 1, "older controller": 0} {
 		t.Run(name, func(t *testing.T) {

@@ -15,8 +15,9 @@ import (
 // unacknowledged requests.
 type leader struct {
 	p *Partition
-	// log changes within an epoch when the replica moves to another log directory. No append runs at
-	// that moment. A read of the old log fails with log.ErrClosed, and is repeated (see awaitSwitch).
+	// log changes within an epoch when the replica moves to another log directory. No append runs
+	// at that moment. A read of the old log fails with log.ErrClosed, and is repeated (see
+	// awaitSwitch).
 	log   atomic.Pointer[log.Log]
 	epoch int32
 	start int64 // start is the log end offset at which the epoch began.
@@ -54,8 +55,9 @@ type leader struct {
 	seenEnd    int64 // seenEnd is the log end offset at the last call of startLagTimers.
 }
 
-// effects collects the callbacks and requests that result from a change under leader.mu. leader.runEffects
-// runs them after the mutex is released, because they may call back into the leader.
+// effects collects the callbacks and requests that result from a change under leader.mu.
+// leader.runEffects runs them after the mutex is released, because they may call back into the
+// leader.
 type effects struct {
 	due      []ack // due holds the acks=all requests whose records are committed.
 	err      error // err is the result for the requests in due.
@@ -84,7 +86,14 @@ func (ld *leader) runEffects(c *effects) {
 }
 
 func newLeader(p *Partition, l *log.Log, m *metadata.Partition) *leader {
-	ld := &leader{p: p, epoch: m.LeaderEpoch, start: l.EndOffset(), seenEnd: l.EndOffset(), partitionEpoch: -1, remote: make(map[int32]*remoteReplica)}
+	ld := &leader{
+		p:              p,
+		epoch:          m.LeaderEpoch,
+		start:          l.EndOffset(),
+		seenEnd:        l.EndOffset(),
+		partitionEpoch: -1,
+		remote:         make(map[int32]*remoteReplica),
+	}
 	ld.log.Store(l)
 	ld.recovering = p.hasTier() // ld.update clears this unless the metadata marks the leader as recovering.
 	ld.wait.Store(p.waitFor(l, m))
@@ -94,8 +103,8 @@ func newLeader(p *Partition, l *log.Log, m *metadata.Partition) *leader {
 	return ld
 }
 
-// update applies replicas and ISR from the metadata, within the same leader epoch. The controller's answer to a proposal can be
-// newer; then older metadata is ignored.
+// update applies replicas and ISR from the metadata, within the same leader epoch. The controller's
+// answer to a proposal can be newer; then older metadata is ignored.
 func (ld *leader) update(m *metadata.Partition) {
 	ld.mu.Lock()
 	if m.PartitionEpoch < ld.partitionEpoch || ld.resigned {
@@ -128,7 +137,8 @@ func (ld *leader) setISR(isr []int32) {
 	}
 }
 
-// minISR returns how many replicas must be in sync for acks=all: min.insync.replicas, but at most the number of replicas.
+// minISR returns how many replicas must be in sync for acks=all: min.insync.replicas, but at most
+// the number of replicas.
 func (ld *leader) minISR() int { return min(ld.p.config.Load().MinInSyncReplicas, len(ld.replicas)) }
 
 // hasMinISR reports whether enough replicas are in sync for acks=all.
@@ -173,9 +183,9 @@ func (ld *leader) now() time.Time {
 	return ld.p.manager.now()
 }
 
-// startLagTimers starts the lag timer of the followers that were fully caught up until the log grew. The
-// time of their last fetch cannot be used, because incremental fetches omit idle partitions. ld.mu
-// is held.
+// startLagTimers starts the lag timer of the followers that were fully caught up until the log
+// grew. The time of their last fetch cannot be used, because incremental fetches omit idle
+// partitions. ld.mu is held.
 func (ld *leader) startLagTimers(now time.Time) {
 	end := ld.log.Load().EndOffset()
 	if end <= ld.seenEnd {
@@ -189,8 +199,8 @@ func (ld *leader) startLagTimers(now time.Time) {
 	ld.seenEnd = end
 }
 
-// settle updates the high watermark and the waiting requests after a change of the log end, the followers or the ISR. ld.mu is
-// held.
+// settle updates the high watermark and the waiting requests after a change of the log end, the
+// followers or the ISR. ld.mu is held.
 func (ld *leader) settle(now time.Time, todo *effects) {
 	// A resigned leader must not touch the high watermark. The replica may be a follower by now,
 	// with other records at the offsets that the old followers have confirmed.
@@ -254,7 +264,8 @@ func (ld *leader) inMaximal(id int32) bool {
 	return slices.Contains(ld.isr, id) || ld.proposed != nil && slices.Contains(ld.proposed.isr, id)
 }
 
-// maximalISRSize returns the size of the ISR or of the proposed one, whichever is larger. ld.mu is held.
+// maximalISRSize returns the size of the ISR or of the proposed one, whichever is larger. ld.mu is
+// held.
 func (ld *leader) maximalISRSize() int {
 	if ld.proposed == nil {
 		return len(ld.isr)
@@ -311,7 +322,8 @@ func (ld *leader) awaitFlush(offset int64, done func(error)) (cancel func() bool
 	return ld.enqueue(&ld.flushes, offset, done)
 }
 
-// enqueue adds a waiting request to one of the leader's queues, and returns the function that removes it. ld.mu is held.
+// enqueue adds a waiting request to one of the leader's queues, and returns the function that
+// removes it. ld.mu is held.
 func (ld *leader) enqueue(q *ackQueue, offset int64, done func(error)) (cancel func() bool) {
 	id := q.add(offset, done)
 	return func() bool {

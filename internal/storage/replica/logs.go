@@ -70,7 +70,8 @@ func (m *Manager) findLog(p *Partition, mp *metadata.Partition) (*log.Log, error
 // existingLog returns the replica's log if it exists on disk, or nil. A log of another topic with
 // the same name is deleted or marked as stray.
 func (m *Manager) existingLog(p *Partition, mp *metadata.Partition) (*log.Log, error) {
-	if err := m.o.Dirs.Select(logdirs.Placement{TopicPartition: p.name(), TopicID: p.id, Dir: mp.Dir(m.o.NodeID), Sole: len(mp.Replicas) == 1}); err != nil {
+	if err := m.o.Dirs.Select(logdirs.Placement{TopicPartition: p.name(), TopicID: p.id,
+		Dir: mp.Dir(m.o.NodeID), Sole: len(mp.Replicas) == 1}); err != nil {
 		return nil, err
 	}
 	l := m.o.Dirs.Get(p.topic, p.index)
@@ -82,7 +83,8 @@ func (m *Manager) existingLog(p *Partition, mp *metadata.Partition) (*log.Log, e
 		if others, err := m.deleteIfDeleted(p.name()); len(others) == 0 {
 			return nil, err
 		}
-		m.logger.Warn("marking a log as stray: it belongs to a deleted topic of the same name", "dir", l.Dir(), "topic_id", metadata.UUID(l.TopicID()).String(), "want", p.id.String())
+		m.logger.Warn("marking a log as stray: it belongs to a deleted topic of the same name",
+			"dir", l.Dir(), "topic_id", metadata.UUID(l.TopicID()).String(), "want", p.id.String())
 		if err := m.o.Dirs.MarkStray(p.topic, p.index); err != nil {
 			return nil, fmt.Errorf("marking %s as stray: %w", l.Dir(), err)
 		}
@@ -96,7 +98,9 @@ func (m *Manager) existingLog(p *Partition, mp *metadata.Partition) (*log.Log, e
 // stray log or in the trash. empty is the replica's existing empty log, or nil.
 func (m *Manager) logForEmptyReplica(p *Partition, mp *metadata.Partition, empty *log.Log) (*log.Log, error) {
 	if empty == nil && m.mayBeInFailedDir(mp) || m.inAbsentDir(mp) && len(m.o.Dirs.Offline()) > 0 {
-		return nil, fmt.Errorf("%w: it has failed, and the replica may be in it; repair the disk, or take it out of log.dirs, and restart the broker", log.ErrDirOffline)
+		return nil, fmt.Errorf(
+			"%w: it has failed, and the replica may be in it; repair the disk, or take it out of log.dirs, and restart the broker",
+			log.ErrDirOffline)
 	}
 	// Check for a known loss before restoring a stray log. The stray log may be much older than the
 	// lost log, and must not pass for a complete replica.
@@ -185,7 +189,8 @@ func (m *Manager) deleteRemoved(removed []*step, fromSnapshot bool) {
 	}
 }
 
-// markStrays marks logs as stray that the metadata does not place here. Their files are kept, because they contain records.
+// markStrays marks logs as stray that the metadata does not place here. Their files are kept,
+// because they contain records.
 func (m *Manager) markStrays(image *metadata.Image) {
 	names := m.o.Dirs.NotOpen()
 	for l := range m.o.Dirs.All() {

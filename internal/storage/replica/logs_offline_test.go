@@ -28,7 +28,8 @@ func eachShortage(t *testing.T, do func(t *testing.T, s shortage)) {
 	}
 }
 
-// removeOffline starts a broker that can neither open the log of t nor set it aside. Then records remove the replica during a shortage.
+// removeOffline starts a broker that can neither open the log of t nor set it aside. Then records
+// remove the replica during a shortage.
 func (b *testBroker) removeOffline(s shortage, records ...metadata.Record) {
 	isStarting := true
 	b.diskHook = func(op vfs.Op, name string) error {

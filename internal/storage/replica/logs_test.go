@@ -11,12 +11,15 @@ import (
 
 const manyPartitions = 20
 
-// worldWithManyLogs has a stopped broker with a record in each partition of m. Its next process counts the checkpoints it writes.
+// worldWithManyLogs has a stopped broker with a record in each partition of m. Its next process
+// counts the checkpoints it writes.
 func worldWithManyLogs(t *testing.T) (w *world, b *testBroker, checkpoints *int) {
 	w = newWorld(t, 1)
 	records := []metadata.Record{&metadata.TopicRecord{Name: "m", TopicID: id("m")}}
 	for i := range int32(manyPartitions) {
-		records = append(records, &metadata.PartitionRecord{TopicID: id("m"), PartitionID: i, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1})
+		records = append(records, &metadata.PartitionRecord{
+			TopicID: id("m"), PartitionID: i, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1,
+		})
 	}
 	w.publish(records...)
 	for i := range int32(manyPartitions) {

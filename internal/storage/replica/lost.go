@@ -75,7 +75,8 @@ func isOriginal(p *Partition, mp *metadata.Partition, l *log.Log) bool {
 	return metadata.UUID(l.TopicID()) == p.id && (l.MovedIn() || len(mp.Replicas) == 1)
 }
 
-// inAbsentDir reports whether the metadata places this broker's replica in a directory that the broker does not have.
+// inAbsentDir reports whether the metadata places this broker's replica in a directory that the
+// broker does not have.
 func (m *Manager) inAbsentDir(mp *metadata.Partition) bool {
 	dir := mp.Dir(m.o.NodeID)
 	return !dir.IsReserved() && !m.o.Dirs.HasDir(dir)
@@ -122,7 +123,8 @@ func (m *Manager) isGivenUp(p *Partition, mp *metadata.Partition) bool {
 	return elected && (m.showsLoss(mp) || m.losses.wasShown(p))
 }
 
-// prepareReplacing writes the checkpoints once for all lost replicas that are about to get a new log, instead of once for each.
+// prepareReplacing writes the checkpoints once for all lost replicas that are about to get a new
+// log, instead of once for each.
 func (m *Manager) prepareReplacing(steps []*step) {
 	var names []ident.TopicPartition
 	for _, s := range steps {
@@ -139,10 +141,12 @@ func (m *Manager) replaceLost(p *Partition, mp *metadata.Partition) error {
 	m.losses.add(p, shownNow)
 	switch {
 	case m.mayRefill(mp):
-		m.logger.Warn("the log of a replica is gone; creating it again from the leader", "topic", p.topic, "partition", p.index, "dir_id", dir.String(), "leader", mp.Leader)
+		m.logger.Warn("the log of a replica is gone; creating it again from the leader",
+			"topic", p.topic, "partition", p.index, "dir_id", dir.String(), "leader", mp.Leader)
 		return nil
 	case m.isGivenUp(p, mp):
-		m.logger.Warn("the log of a replica is gone, and an unclean election has given it up; the partition begins again", "topic", p.topic, "partition", p.index)
+		m.logger.Warn("the log of a replica is gone, and an unclean election has given it up; the partition begins again",
+			"topic", p.topic, "partition", p.index)
 		return nil
 	}
 	// Report the loss, so that the controller takes the leadership and the ISR membership away from
@@ -208,9 +212,10 @@ func (m *Manager) reviewLosses() {
 	m.losses.mu.Unlock()
 	if len(names) > 0 {
 		slices.Sort(names)
-		m.logger.Error("replicas offline: their logs are gone, and no other replica leads to fill them again; mount the disk, put the entry of log.dirs or "+
-			"the partition's directory back, and restart the broker; "+
-			"to begin anew without their records, run `gregor recover --bootstrap-server HOST:PORT --execute`, or set unclean.leader.election.enable=true",
+		m.logger.Error(
+			"replicas offline: their logs are gone, and no other replica leads to fill them again; mount the disk, put the entry of log.dirs or "+
+				"the partition's directory back, and restart the broker; "+
+				"to begin anew without their records, run `gregor recover --bootstrap-server HOST:PORT --execute`, or set unclean.leader.election.enable=true",
 			"replicas", len(names), "partitions", names[:min(len(names), maxNamedLosses)])
 	}
 	if left == 0 && m.o.Dirs.DirMayBeMissing() && len(m.o.Dirs.Offline()) == 0 {

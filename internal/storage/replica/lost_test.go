@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// worldWithDirs has a controller that stores which directories hold the replicas, and does nothing else about them. Broker 1
-// has two disks, and its replica of t is on /e.
+// worldWithDirs has a controller that stores which directories hold the replicas, and does nothing
+// else about them. Broker 1 has two disks, and its replica of t is on /e.
 func worldWithDirs(t *testing.T, replicas ...int32) *world {
 	w := newWorld(t)
 	w.change(&metadata.FeatureLevelRecord{Name: "metadata.version", FeatureLevel: 30})
@@ -85,7 +85,8 @@ func (b *testBroker) setAside() (list []logfile.SetAside) {
 	return list
 }
 
-// waysToLose are the ways in which the replica of t goes away from a stopped broker. Each returns how it comes back.
+// waysToLose are the ways in which the replica of t goes away from a stopped broker. Each returns
+// how it comes back.
 var waysToLose = map[string]func(b *testBroker) (undo func()){
 	"the disk is not mounted": func(b *testBroker) func() { return b.moveAway("/e") },
 	"the partition's directory is removed": func(b *testBroker) func() {
@@ -184,7 +185,8 @@ func TestLostReplicaIsGivenUp(t *testing.T) {
 	})
 }
 
-// With unclean.leader.election.enable, Apache Kafka's controller may be faster than the broker's report.
+// With unclean.leader.election.enable, Apache Kafka's controller may be faster than the broker's
+// report.
 func TestUncleanElectionThatDidNotKnowOfTheLossGivesNothingUp(t *testing.T) {
 	w := worldWithDirs(t, 1)
 	w.stop(1).moveAway("/e/t-0")
@@ -278,7 +280,8 @@ func TestFollowerKeepsCommittedRecordsThatItsLeaderLacks(t *testing.T) {
 	}
 }
 
-// The leader that the metadata names may be dead, and may have lost its log too. The new log must not pass for the partition's.
+// The leader that the metadata names may be dead, and may have lost its log too. The new log must
+// not pass for the partition's.
 func TestNewLogCountsAsLostUntilALeaderAnswers(t *testing.T) {
 	eachLoss(t, func(t *testing.T, lose func(*testBroker) func()) {
 		w := worldWithDirs(t, 1, 2)
@@ -294,7 +297,8 @@ func TestNewLogCountsAsLostUntilALeaderAnswers(t *testing.T) {
 	})
 }
 
-// The empty log that replaces one on a missing disk does not pass for a moved one at the next start, however the process has ended.
+// The empty log that replaces one on a missing disk does not pass for a moved one at the next
+// start, however the process has ended.
 func TestReplacementIsNotTakenForAMovedLog(t *testing.T) {
 	for name, end := range map[string]func(*testBroker){
 		"stop":          func(b *testBroker) { b.w.stop(b.id) },

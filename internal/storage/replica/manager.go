@@ -33,7 +33,8 @@ type TopicConfig struct {
 	// the remote tier (see [log.TierWait]). A negative value means no limit.
 	TierTimeout time.Duration
 
-	// Validation is nil unless records must name a registered schema. The Manager sets it, also if other settings are invalid.
+	// Validation is nil unless records must name a registered schema. The Manager sets it, also if
+	// other settings are invalid.
 	Validation *metadata.Validation
 }
 
@@ -41,8 +42,8 @@ type TopicConfig struct {
 type Options struct {
 	NodeID int32
 	Dirs   *logdirs.Dirs
-	// TopicConfig returns a topic's configuration for its overrides. An error is logged, and nothing is deleted from
-	// the topic's logs until there is a valid configuration.
+	// TopicConfig returns a topic's configuration for its overrides. An error is logged, and
+	// nothing is deleted from the topic's logs until there is a valid configuration.
 	TopicConfig func(topic string, overrides map[string]string) (TopicConfig, error)
 	// SharedCleanup returns the retention and cleanup settings that a topic has on all the given
 	// brokers, in the form of topic overrides, or nil if the brokers may differ. The field may be
@@ -94,9 +95,11 @@ type Options struct {
 	// BrokerEpoch returns the epoch of this broker's registration. If it is nil or returns -1, the
 	// epoch is unknown, and other nodes do not check it.
 	BrokerEpoch func() int64
-	// Connect opens a connection to the inter-broker listener of a broker. nil: this broker does not fetch.
+	// Connect opens a connection to the inter-broker listener of a broker. nil: this broker does
+	// not fetch.
 	Connect func(ctx context.Context, broker int32) (fetcher.Conn, error)
-	// LagTime is replica.lag.time.max.ms: how long a follower may lag before it leaves the ISR. nil: 30 s.
+	// LagTime is replica.lag.time.max.ms: how long a follower may lag before it leaves the ISR.
+	// nil: 30 s.
 	LagTime func() time.Duration
 	// Fetching returns the settings of the fetchers. If it is nil, Kafka's defaults apply.
 	Fetching func() fetcher.Config
@@ -109,7 +112,8 @@ type Options struct {
 	// settings of a tiered replica change. Locks are held during the call, so it must only signal
 	// another goroutine. It may be nil.
 	OnTiered func()
-	// OnTieredDeletion is called when a client has deleted records of a tiered partition. It must not block, and may be nil.
+	// OnTieredDeletion is called when a client has deleted records of a tiered partition. It must
+	// not block, and may be nil.
 	OnTieredDeletion func()
 	Clock            func() time.Time // Clock defaults to time.Now.
 	// Inline makes the Manager deterministic for simulations. It starts no goroutine or timer,
@@ -123,8 +127,9 @@ type Manager struct {
 	o      Options
 	logger *slog.Logger
 
-	// publishing serializes Publish and Reconfigure. Only they change the fields under mu, so they may read them without mu.
-	// After the first Publish, no holder waits for a disk for longer than Options.DiskTimeout.
+	// publishing serializes Publish and Reconfigure. Only they change the fields under mu, so they
+	// may read them without mu. After the first Publish, no holder waits for a disk for longer than
+	// Options.DiskTimeout.
 	publishing sync.Mutex
 	workers    workers
 
@@ -188,7 +193,8 @@ func NewManager(o Options) *Manager {
 	return m
 }
 
-// Partition returns this broker's replica of a partition. ErrNotLeader means that only other brokers have replicas.
+// Partition returns this broker's replica of a partition. ErrNotLeader means that only other
+// brokers have replicas.
 func (m *Manager) Partition(topic string, partition int32) (*Partition, error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

@@ -80,13 +80,19 @@ func (p *Partition) appendMissedMarkers(l *log.Log, mp *metadata.Partition, open
 		switch {
 		case result == metadata.TxnCommitted, result == metadata.TxnAborted:
 			end, _ := mp.Comeback.TxnEnd(t.ProducerID)
-			marker := log.Marker{ProducerID: t.ProducerID, ProducerEpoch: end.ProducerEpoch, CoordinatorEpoch: max(t.CoordinatorEpoch, 0), Commit: end.Commit}
+			marker := log.Marker{
+				ProducerID:       t.ProducerID,
+				ProducerEpoch:    end.ProducerEpoch,
+				CoordinatorEpoch: max(t.CoordinatorEpoch, 0),
+				Commit:           end.Commit,
+			}
 			if _, err := l.AppendMarker(marker, leaderEpoch); err != nil {
 				return nil, err
 			}
 		case mayBeSkipped, mayBeOlder, t.precedes(mp.CleanSince()):
 			doubts = append(doubts, &Doubt{
-				Partition: p, Producer: t.State, WrittenAs: writtenAs, FirstEpoch: t.firstEpoch, MayBeSkipped: mayBeSkipped, FromTrash: fromTrash,
+				Partition: p, Producer: t.State, WrittenAs: writtenAs,
+				FirstEpoch: t.firstEpoch, MayBeSkipped: mayBeSkipped, FromTrash: fromTrash,
 			})
 		}
 	}

@@ -18,9 +18,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// model is a world in which everything happens by chance, and what must hold is looked at after every step: what is below
-// any replica's high watermark never changes, high watermarks do not go back while a process runs, whoever is in the
-// ISR has all that is committed, and in the end all logs are the same and hold what was acknowledged.
+// model is a world in which everything happens by chance, and what must hold is looked at after
+// every step: what is below any replica's high watermark never changes, high watermarks do not go
+// back while a process runs, whoever is in the ISR has all that is committed, and in the end all
+// logs are the same and hold what was acknowledged.
 type model struct {
 	*world
 	rnd   *rand.Rand
@@ -69,9 +70,14 @@ func newModel(t *testing.T, seed uint64, power bool) *model {
 		m.partitionMax = 1000
 	}
 	minISR, flush := fmt.Sprint(1+m.rnd.IntN(2)), "1"
-	records := []metadata.Record{&metadata.FeatureLevelRecord{Name: metadata.MetadataVersionFeature, FeatureLevel: metadata.MaxMetadataVersion}, &metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: "min.insync.replicas", Value: &minISR}}
+	records := []metadata.Record{
+		&metadata.FeatureLevelRecord{Name: metadata.MetadataVersionFeature, FeatureLevel: metadata.MaxMetadataVersion},
+		&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: "min.insync.replicas", Value: &minISR},
+	}
 	if power {
-		records = append(records, &metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: "flush.messages", Value: &flush})
+		records = append(records, &metadata.ConfigRecord{
+			ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: "flush.messages", Value: &flush,
+		})
 	}
 	m.publish(records...)
 	m.assignDirs = m.assign
@@ -212,8 +218,9 @@ func (m *model) serve() {
 	}
 }
 
-// sendPiece sends the next batch of a response, as it is in the leader's file now. Batches that are torn would be found by their
-// checksums. A response that cannot be sent to its end breaks the connection.
+// sendPiece sends the next batch of a response, as it is in the leader's file now. Batches that are
+// torn would be found by their checksums. A response that cannot be sent to its end breaks the
+// connection.
 func (m *model) sendPiece(link [2]int32, e *exchange) {
 	piece := make([]byte, record.LogOverhead)
 	if n, _ := e.rest.ReadAt(piece, int64(e.sent)); n == len(piece) {
@@ -314,11 +321,13 @@ func (m *model) copyAnew(id int32) {
 	}
 }
 
-// assign is the controller's AssignReplicasToDirs. It takes no replica for lost that is the only one in sync.
+// assign is the controller's AssignReplicasToDirs. It takes no replica for lost that is the only
+// one in sync.
 func (m *model) assign(_ context.Context, req *kmsg.AssignReplicasToDirsRequest, done func(*kmsg.AssignReplicasToDirsResponse, error)) {
 	id, dir, p := req.BrokerID, metadata.UUID(req.Directories[0].ID), m.truth.Topic("t").Partitions[0]
 	isr := slices.DeleteFunc(slices.Clone(p.ISR), func(o int32) bool { return o == id })
-	if m.isolated[id] || m.alterBy != nil && m.rnd.IntN(5) == 0 || metadata.IsLostDir(dir) && len(isr) == 0 || m.truth.Broker(id).Epoch != req.BrokerEpoch {
+	if m.isolated[id] || m.alterBy != nil && m.rnd.IntN(5) == 0 ||
+		metadata.IsLostDir(dir) && len(isr) == 0 || m.truth.Broker(id).Epoch != req.BrokerEpoch {
 		done(nil, errors.New("not now"))
 		return
 	}
@@ -465,9 +474,10 @@ func (m *model) heal() {
 	}
 }
 
-// TestRandomHistoriesLoseNoCommittedRecord plays brokers that fail, lose power, are cut off, fenced and elected. Requests get lost, come late, or
-// come from processes that have ended. After each step: nothing below a high watermark changes, no high watermark goes back,
-// and each member of the ISR has all committed records. In the end all logs are the same.
+// TestRandomHistoriesLoseNoCommittedRecord plays brokers that fail, lose power, are cut off, fenced
+// and elected. Requests get lost, come late, or come from processes that have ended. After each
+// step: nothing below a high watermark changes, no high watermark goes back, and each member of the
+// ISR has all committed records. In the end all logs are the same.
 func TestRandomHistoriesLoseNoCommittedRecord(t *testing.T) {
 	var acked, total, anew, cut int
 	seeds := slices.Collect(kit.Seeds(kit.Size(8, 150)))

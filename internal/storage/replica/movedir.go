@@ -146,7 +146,8 @@ func (ms *moves) add(p *Partition) {
 	ms.running = ms.manager.ticker.run(ms.run)
 }
 
-// resumeMove continues a move that an earlier process began, or deletes the copy if it is not needed.
+// resumeMove continues a move that an earlier process began, or deletes the copy if it is not
+// needed.
 func (m *Manager) resumeMove(p *Partition) {
 	if !p.futureMu.TryLock() {
 		return // The holder of futureMu handles the copy, and may be waiting for another disk.
@@ -177,8 +178,8 @@ func (ms *moves) run() {
 // idleMove is the pause after a step that neither copied records nor could finish the move.
 const idleMove = 20 * time.Millisecond
 
-// step copies a part of each log in turn. It returns how long to wait before the next step, and whether a move is still
-// running.
+// step copies a part of each log in turn. It returns how long to wait before the next step, and
+// whether a move is still running.
 func (ms *moves) step() (wait time.Duration, more bool) {
 	ms.stepping.Lock()
 	defer ms.stepping.Unlock()
@@ -213,7 +214,8 @@ func (ms *moves) step() (wait time.Duration, more bool) {
 			ms.manager.failures.Note(health.LogMoveFailed, mv.p.subject(), err.Error())
 			if mv.failed != err.Error() {
 				mv.failed = err.Error()
-				ms.manager.logger.Warn("cannot move a replica to another log directory; trying again", "topic", mv.p.topic, "partition", mv.p.index, "error", mv.failed)
+				ms.manager.logger.Warn("cannot move a replica to another log directory; trying again",
+					"topic", mv.p.topic, "partition", mv.p.index, "error", mv.failed)
 			}
 		case progress:
 			wait = 0
@@ -261,7 +263,8 @@ func (m *Manager) advanceUnlessHung(mv *move) (bool, bool, error) {
 	return done, progress, err
 }
 
-// advanceMove does one step of a move. done says that the move has ended: it is complete, or the replica was removed.
+// advanceMove does one step of a move. done says that the move has ended: it is complete, or the
+// replica was removed.
 func (m *Manager) advanceMove(mv *move) (done, progress bool, err error) {
 	p := mv.p
 	l, f := p.log.Load(), m.o.Dirs.Future(p.topic, p.index)
@@ -270,7 +273,8 @@ func (m *Manager) advanceMove(mv *move) (done, progress bool, err error) {
 	}
 	if err := errors.Join(l.Err(), f.Err()); err != nil {
 		if f.Err() != nil {
-			m.logger.Error("replica not moved: the new log directory has failed", "topic", p.topic, "partition", p.index, "error", err.Error())
+			m.logger.Error("replica not moved: the new log directory has failed",
+				"topic", p.topic, "partition", p.index, "error", err.Error())
 		}
 		return true, false, nil
 	}

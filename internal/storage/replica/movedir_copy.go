@@ -7,8 +7,8 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// alignFuture makes the future log f a prefix of the replica's log l again, after l was truncated or its
-// start offset has moved. It compares leader epochs, as a follower does with its leader.
+// alignFuture makes the future log f a prefix of the replica's log l again, after l was truncated
+// or its start offset has moved. It compares leader epochs, as a follower does with its leader.
 func alignFuture(l, f *log.Log) error {
 	localStart := l.LocalStartOffset()
 	if localStart > f.EndOffset() || localStart < f.LocalStartOffset() || l.StartOffset() < f.StartOffset() {

@@ -34,7 +34,8 @@ func (d *manyDirs) wantMoved(p *Partition) {
 	}
 }
 
-// A follower may truncate its log and fetch other records after the mover has compared the two logs, and before it reads.
+// A follower may truncate its log and fetch other records after the mover has compared the two
+// logs, and before it reads.
 func TestCopyDoesNotContinueTruncatedRecords(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)
@@ -53,7 +54,8 @@ func TestCopyDoesNotContinueTruncatedRecords(t *testing.T) {
 	})
 }
 
-// While the disk of a copy was away, compaction may have removed records that the copy has, and the tombstones that delete them.
+// While the disk of a copy was away, compaction may have removed records that the copy has, and the
+// tombstones that delete them.
 func TestOldCopyOfACompactedLogBeginsAgain(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)
@@ -70,7 +72,8 @@ func TestOldCopyOfACompactedLogBeginsAgain(t *testing.T) {
 	})
 }
 
-// The metadata keeps the old directory of a lost replica until a leader has answered: see report_filling.go.
+// The metadata keeps the old directory of a lost replica until a leader has answered: see
+// report_filling.go.
 func TestMoveOfAnUnansweredRefillIsNotReported(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)

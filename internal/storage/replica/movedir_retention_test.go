@@ -2,7 +2,8 @@ package replica
 
 import "testing"
 
-// The mover does not give a future log the topic's retention, because the future log would keep it when the mover pauses or ends.
+// The mover does not give a future log the topic's retention, because the future log would keep it
+// when the mover pauses or ends.
 func TestMoverGivesFutureLogNoRetention(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)

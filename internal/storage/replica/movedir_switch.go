@@ -17,10 +17,12 @@ import (
 // halfway. The replica has neither log until the broker restarts.
 var errLogLostInSwitch = errors.New("the old log is closed, and its copy is not open")
 
-// errMoveEnded says that the move was cancelled, or that the replica no longer has the log that was copied.
+// errMoveEnded says that the move was cancelled, or that the replica no longer has the log that was
+// copied.
 var errMoveEnded = errors.New("the move has ended")
 
-// finishMove replaces the log with the future log, if that is complete. done says that the move has ended, with or without success.
+// finishMove replaces the log with the future log, if that is complete. done says that the move has
+// ended, with or without success.
 func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	moved, err := m.switchLogs(p, l)
 	if p.placedEarly.Swap(false) && moved == nil && !errors.Is(err, errLogLostInSwitch) {
@@ -116,12 +118,18 @@ func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	return moved, nil
 }
 
-// restartFollower restarts fetching on the fetcher of the replica's current disk, so that the leader
-// receives a fresh position. It installs a new follower value, so that the old fetcher cannot
-// append a late response. roleMu is held for writing.
+// restartFollower restarts fetching on the fetcher of the replica's current disk, so that the
+// leader receives a fresh position. It installs a new follower value, so that the old fetcher
+// cannot append a late response. roleMu is held for writing.
 func (m *Manager) restartFollower(p *Partition, old *role) {
 	next := *old
-	next.follower = &follower{p: p, leader: old.follower.leader, epoch: old.follower.epoch, cleanSince: old.follower.cleanSince, staysOut: m.mustStayOut(p)}
+	next.follower = &follower{
+		p:          p,
+		leader:     old.follower.leader,
+		epoch:      old.follower.epoch,
+		cleanSince: old.follower.cleanSince,
+		staysOut:   m.mustStayOut(p),
+	}
 	p.role.Store(&next)
 	m.fetchers.Remove(old.follower)
 	m.startFetching(next.follower)

@@ -16,15 +16,17 @@ import (
 	"gregor/test/kit"
 )
 
-// letOthersRun lets other goroutines end, or come to wait for a mutex. synctest.Wait cannot tell the latter.
+// letOthersRun lets other goroutines end, or come to wait for a mutex. synctest.Wait cannot tell
+// the latter.
 func letOthersRun() {
 	for range 200 {
 		runtime.Gosched()
 	}
 }
 
-// duringSwitch moves a replica to /b, and begins do in the middle of the last step: at the operation on a file with the
-// number at. It returns when both have ended, and reports whether the step has so many operations.
+// duringSwitch moves a replica to /b, and begins do in the middle of the last step: at the
+// operation on a file with the number at. It returns when both have ended, and reports whether the
+// step has so many operations.
 func (d *manyDirs) duringSwitch(p *Partition, at int, do func()) (began bool) {
 	d.t.Helper()
 	var doing sync.WaitGroup
@@ -54,8 +56,8 @@ func (d *manyDirs) duringSwitch(p *Partition, at int, do func()) (began bool) {
 	return began
 }
 
-// switchCase prepares a partition in /a that has 20 records, of which 10 are committed. It returns what happens during the switch, and what
-// must hold afterwards.
+// switchCase prepares a partition in /a that has 20 records, of which 10 are committed. It returns
+// what happens during the switch, and what must hold afterwards.
 type switchCase func(d *manyDirs, p *Partition) (during, after func() error)
 
 func nothing() error { return nil }
@@ -160,7 +162,8 @@ func wantOffset(what string, got, want int64) error {
 	return nil
 }
 
-// The last step of a move closes one log and opens another. No request fails because of that, and nothing that it did is undone.
+// The last step of a move closes one log and opens another. No request fails because of that, and
+// nothing that it did is undone.
 func TestRequestsDuringTheSwitchOfDirectories(t *testing.T) {
 	for name, prepare := range switchCases {
 		t.Run(name, func(t *testing.T) {
@@ -175,7 +178,8 @@ func TestRequestsDuringTheSwitchOfDirectories(t *testing.T) {
 	}
 }
 
-// requestAt plays a case at one operation of the switch. It reports whether there was such an operation, and the case has held.
+// requestAt plays a case at one operation of the switch. It reports whether there was such an
+// operation, and the case has held.
 func requestAt(t *testing.T, at int, prepare switchCase) (held bool) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)
@@ -198,7 +202,8 @@ func requestAt(t *testing.T, at int, prepare switchCase) (held bool) {
 	return held
 }
 
-// A request for a third directory replaces the complete copy with an empty one. That one must not take the place of the log.
+// A request for a third directory replaces the complete copy with an empty one. That one must not
+// take the place of the log.
 func TestMoveIsRedirectedAfterTheComparison(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)
@@ -226,7 +231,8 @@ func TestMoveIsRedirectedAfterTheComparison(t *testing.T) {
 	})
 }
 
-// The disk of the copy fails between the two renames, while a leader epoch waits to begin. Only this replica goes offline.
+// The disk of the copy fails between the two renames, while a leader epoch waits to begin. Only
+// this replica goes offline.
 func TestSwitchFailsWhileALeaderEpochBegins(t *testing.T) {
 	for range 20 { // which of the two goes on first is up to the scheduler
 		withDirs(t, func(d *manyDirs) {

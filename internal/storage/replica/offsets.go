@@ -99,7 +99,8 @@ func (p *Partition) listOffset(timestamp int64, isolation Isolation, epoch int32
 	return noOffset, nil
 }
 
-// epochOf returns the leader epoch of the record at offset, or the current one at the end of the log.
+// epochOf returns the leader epoch of the record at offset, or the current one at the end of the
+// log.
 func (ld *leader) epochOf(offset int64) int32 {
 	if e := ld.log.Load().EpochForOffset(offset); e >= 0 {
 		return e
@@ -110,8 +111,8 @@ func (ld *leader) epochOf(offset int64) int32 {
 	return -1
 }
 
-// EndOffsetForEpoch returns the largest leader epoch that is not above the given one, and where its records end; -1, -1 if
-// there is none (KIP-101, KIP-279).
+// EndOffsetForEpoch returns the largest leader epoch that is not above the given one, and where its
+// records end; -1, -1 if there is none (KIP-101, KIP-279).
 func (p *Partition) EndOffsetForEpoch(asked, current int32) (EpochEnd, error) {
 	ld, err := p.leaderIn(current)
 	if err != nil {
@@ -136,7 +137,8 @@ func (p *Partition) Producers() ([]producer.State, error) {
 	return l.Producers(), nil
 }
 
-// LeaderEnd returns the end of the leader's log, and its present epoch. It does not wait for the disk.
+// LeaderEnd returns the end of the leader's log, and its present epoch. It does not wait for the
+// disk.
 func (p *Partition) LeaderEnd() (OffsetInfo, error) {
 	ld, err := p.leaderIn(NoEpoch)
 	if err != nil {
@@ -145,7 +147,8 @@ func (p *Partition) LeaderEnd() (OffsetInfo, error) {
 	return OffsetInfo{Offset: ld.log.Load().EndOffset(), Timestamp: -1, LeaderEpoch: ld.epoch}, nil
 }
 
-// CleanSince returns the leader epoch since which all elections are known to be clean; 0 for a replica that was removed.
+// CleanSince returns the leader epoch since which all elections are known to be clean; 0 for a
+// replica that was removed.
 func (p *Partition) CleanSince() int32 {
 	if mp := p.manager.metadataOf(p); mp != nil {
 		return mp.CleanSince()

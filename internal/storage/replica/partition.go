@@ -10,8 +10,9 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// Partition is this broker's replica of one partition. It exists from the moment when the metadata places it here until it is
-// deleted or moved away. After that, every call returns ErrNotLeader or ErrUnknownPartition.
+// Partition is this broker's replica of one partition. It exists from the moment when the metadata
+// places it here until it is deleted or moved away. After that, every call returns ErrNotLeader or
+// ErrUnknownPartition.
 type Partition struct {
 	topic   string
 	id      metadata.UUID
@@ -97,8 +98,9 @@ func (p *Partition) Index() int32 { return p.index }
 // Log is the replica's log; nil if its directory is offline.
 func (p *Partition) Log() *log.Log { return p.log.Load() }
 
-// LogLost reports whether the replica has no log because it was lost: it was in a log directory that this broker no longer has,
-// or its own directory was removed. It is false for a log that cannot be opened, and for one in a directory that is offline.
+// LogLost reports whether the replica has no log because it was lost: it was in a log directory
+// that this broker no longer has, or its own directory was removed. It is false for a log that
+// cannot be opened, and for one in a directory that is offline.
 func (p *Partition) LogLost() bool { return p.lost.Load() }
 
 // Config is the topic's configuration in force.
@@ -126,9 +128,17 @@ type Leadership struct {
 func (p *Partition) Leadership() Leadership {
 	r := p.role.Load()
 	if r.continues != nil {
-		return Leadership{Leads: !p.isDeposed(r.continues) && r.continues.wait.Load() == nil, Epoch: r.continues.epoch, Term: r.otherLeaders}
+		return Leadership{
+			Leads: !p.isDeposed(r.continues) && r.continues.wait.Load() == nil,
+			Epoch: r.continues.epoch,
+			Term:  r.otherLeaders,
+		}
 	}
-	return Leadership{Leads: r.leaderID == p.nodeID && !p.isDeposed(r.leader) && r.waits() == nil, Epoch: r.leaderEpoch, Term: r.otherLeaders}
+	return Leadership{
+		Leads: r.leaderID == p.nodeID && !p.isDeposed(r.leader) && r.waits() == nil,
+		Epoch: r.leaderEpoch,
+		Term:  r.otherLeaders,
+	}
 }
 
 // StartOffset is where the log starts; -1 if its directory is offline.

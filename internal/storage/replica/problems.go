@@ -14,7 +14,11 @@ func (m *Manager) ReportProblems(report health.Report) {
 	m.All(func(p *Partition) {
 		p.reportDoubts(report)
 		if p.LogLost() {
-			report(health.Problem{Kind: health.ReplicaLost, Subject: p.subject(), Detail: "its directory was removed, or is on a disk that this broker no longer has"})
+			report(health.Problem{
+				Kind:    health.ReplicaLost,
+				Subject: p.subject(),
+				Detail:  "its directory was removed, or is on a disk that this broker no longer has",
+			})
 		} else if why := m.whyOffline(p); why != "" {
 			report(health.Problem{Kind: health.ReplicaOffline, Subject: p.subject(), Detail: why})
 		}

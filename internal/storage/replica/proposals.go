@@ -123,10 +123,12 @@ func (ps *proposals) answered(asked map[ident.TopicIDPartition]*proposal, resp *
 	if len(again) == 0 {
 		ps.manager.failures.Clear(health.ControllerRefuses, isrSubject)
 	} else {
-		ps.manager.failures.Note(health.ControllerRefuses, isrSubject, fmt.Sprintf("partitions: %d; %v", len(again), cmp.Or(err, errPartitionsRejected)))
+		ps.manager.failures.Note(health.ControllerRefuses, isrSubject,
+			fmt.Sprintf("partitions: %d; %v", len(again), cmp.Or(err, errPartitionsRejected)))
 	}
 	if err != nil && ps.manager.ticker.ctx.Err() == nil {
-		ps.manager.logger.Warn("the controller rejects changes of ISRs; trying again", "partitions", len(again), "error", err.Error(), "retry_in", pause)
+		ps.manager.logger.Warn("the controller rejects changes of ISRs; trying again",
+			"partitions", len(again), "error", err.Error(), "retry_in", pause)
 	}
 	ps.manager.wake()
 	ps.send()
@@ -145,7 +147,8 @@ func (ps *proposals) conclude(pr *proposal, answer *kmsg.AlterPartitionResponseT
 		pr.ld.accepted(pr, answer.ISR, answer.LeaderEpoch, answer.PartitionEpoch)
 	case kerr.OperationNotAttempted, kerr.IneligibleReplica:
 		pr.ld.refused(pr)
-	case kerr.UnknownTopicOrPartition, kerr.UnknownTopicID, kerr.FencedLeaderEpoch, kerr.InvalidUpdateVersion, kerr.InvalidRequest, kerr.NewLeaderElected:
+	case kerr.UnknownTopicOrPartition, kerr.UnknownTopicID, kerr.FencedLeaderEpoch,
+		kerr.InvalidUpdateVersion, kerr.InvalidRequest, kerr.NewLeaderElected:
 		// This broker's metadata is stale, possibly because an earlier attempt succeeded and its
 		// response was lost. Keep ld.proposed, so that the high watermark waits for both ISRs until
 		// the metadata arrives.
@@ -153,7 +156,8 @@ func (ps *proposals) conclude(pr *proposal, answer *kmsg.AlterPartitionResponseT
 		return true
 	}
 	if err != nil {
-		ps.manager.logger.Debug("the controller rejected a change of an ISR", "topic", pr.ld.p.topic, "partition", pr.ld.p.index, "isr", pr.isr, "error", err.Error())
+		ps.manager.logger.Debug("the controller rejected a change of an ISR",
+			"topic", pr.ld.p.topic, "partition", pr.ld.p.index, "isr", pr.isr, "error", err.Error())
 	}
 	return false
 }

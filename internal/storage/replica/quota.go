@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// quota measures a rate over the samples of a sliding window, as Kafka's quotas do, and compares it with a limit. The caller
-// passes the time. The zero quota has no limit.
+// quota measures a rate over the samples of a sliding window, as Kafka's quotas do, and compares it
+// with a limit. The caller passes the time. The zero quota has no limit.
 type quota struct {
 	limit   float64 // limit is in bytes per second, and applies only if set is true.
 	set     bool
@@ -46,8 +46,8 @@ func (q *quota) record(bytes int, now time.Time) {
 	s.sum += float64(bytes)
 }
 
-// rate returns the bytes per second over the window. It divides the samples in the window by the time since the oldest one
-// began, but at least by the width of one sample.
+// rate returns the bytes per second over the window. It divides the samples in the window by the
+// time since the oldest one began, but at least by the width of one sample.
 func (q *quota) rate(now time.Time) float64 {
 	oldest, sum := now, 0.0
 	window := q.width * time.Duration(len(q.samples))

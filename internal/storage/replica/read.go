@@ -21,9 +21,11 @@ type ReadOptions struct {
 	LastFetchedEpoch int32
 	// Committed selects read_committed, which reads only up to the last stable offset.
 	Committed bool
-	// Replica is set if a follower reads: then it reads up to the end of the log, and the leader learns its position.
+	// Replica is set if a follower reads: then it reads up to the end of the log, and the leader
+	// learns its position.
 	Replica *ReplicaRead
-	// Client is set for a client that may read from a follower, and so may be sent to one (Fetch from version 11, KIP-392).
+	// Client is set for a client that may read from a follower, and so may be sent to one (Fetch
+	// from version 11, KIP-392).
 	Client *ClientRead
 }
 
@@ -59,8 +61,8 @@ type ReadResult struct {
 	Aborted []logfile.AbortedTxn
 	// Preferred is set, and Slice is empty, if the client should read from that replica instead.
 	Preferred *int32
-	// Pending is set if the records are on their way from the remote tier; then Slice is empty. The waiters of the partition are not
-	// woken when they arrive.
+	// Pending is set if the records are on their way from the remote tier; then Slice is empty. The
+	// waiters of the partition are not woken when they arrive.
 	Pending log.Pending
 	// Remote is set, even with an error, if the offset is below the local log start. Available and
 	// IsReadable cannot predict the result of such a read.
@@ -109,7 +111,11 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 	// Read StartInDoubt before the start offset. The log corrects the offset first and clears that
 	// flag afterwards, so a cleared flag guarantees a correct offset.
 	startInDoubt := ld.log.Load().StartInDoubt()
-	res := ReadResult{LogStartOffset: ld.log.Load().StartOffset(), LastStableOffset: ld.log.Load().LastStableOffset(), HighWatermark: ld.log.Load().HighWatermark()}
+	res := ReadResult{
+		LogStartOffset:   ld.log.Load().StartOffset(),
+		LastStableOffset: ld.log.Load().LastStableOffset(),
+		HighWatermark:    ld.log.Load().HighWatermark(),
+	}
 	res.LastStableOffset = min(res.LastStableOffset, res.HighWatermark)
 	if startInDoubt {
 		if o.Offset < res.LogStartOffset {
@@ -221,8 +227,8 @@ func (p *Partition) IsReadable(o *ReadOptions) bool {
 	return o.Offset < limit
 }
 
-// CanWait reports whether records may still come for a Read. They cannot if the disk hangs, another broker leads, or the log has been
-// truncated below the offset.
+// CanWait reports whether records may still come for a Read. They cannot if the disk hangs, another
+// broker leads, or the log has been truncated below the offset.
 func (p *Partition) CanWait(o *ReadOptions) bool {
 	l, _ := p.readable(o)
 	return l != nil && o.Offset <= l.EndOffset()
@@ -247,7 +253,8 @@ func (p *Partition) readable(o *ReadOptions) (l *log.Log, limit int64) {
 	return l, l.HighWatermark()
 }
 
-// diverging compares the last epoch of a reader's log with l (KIP-595). It returns nil if the reader's log is a prefix of l.
+// diverging compares the last epoch of a reader's log with l (KIP-595). It returns nil if the
+// reader's log is a prefix of l.
 func (p *Partition) diverging(l *log.Log, current int32, offset int64, epoch int32) (*EpochEnd, error) {
 	found, end := l.EndOffsetForEpoch(epoch)
 	if epoch == current && found < 0 { // nothing was written in the current epoch yet

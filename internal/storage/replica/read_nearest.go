@@ -7,8 +7,9 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// preferredReplica returns a replica that the client should read from: in the client's rack, in sync, and with the offset
-// (KIP-392, RackAwareReplicaSelector). It returns nil if the leader is in that rack, or no replica is.
+// preferredReplica returns a replica that the client should read from: in the client's rack, in
+// sync, and with the offset (KIP-392, RackAwareReplicaSelector). It returns nil if the leader is in
+// that rack, or no replica is.
 func (ld *leader) preferredReplica(c *ClientRead, offset int64) *int32 {
 	m := ld.p.manager
 	if c.Rack == "" || !m.sendsToNearest() {
@@ -57,7 +58,8 @@ func (m *Manager) reviewNearest() {
 
 func inRack(b *metadata.Broker, rack string) bool { return b.Rack != nil && *b.Rack == rack }
 
-// isNear reports whether a broker is in the client's rack and has the listener that the client uses.
+// isNear reports whether a broker is in the client's rack and has the listener that the client
+// uses.
 func isNear(b *metadata.Broker, c *ClientRead) bool {
 	if b == nil || !inRack(b, c.Rack) || b.Fenced || b.ShuttingDown {
 		return false
@@ -76,9 +78,10 @@ func (p *Partition) following(o *ReadOptions) *log.Log {
 	return p.log.Load()
 }
 
-// readFollower serves a client from a follower, up to the high watermark that this replica knows. An offset that the leader has
-// committed but this replica does not have is out of range here; then the client asks the leader and keeps its position
-// (KIP-392). handled is false if this broker does not follow.
+// readFollower serves a client from a follower, up to the high watermark that this replica knows.
+// An offset that the leader has committed but this replica does not have is out of range here; then
+// the client asks the leader and keeps its position (KIP-392). handled is false if this broker does
+// not follow.
 func (p *Partition) readFollower(o *ReadOptions) (res ReadResult, handled bool, err error) {
 	r := p.role.Load()
 	l := p.following(o)
@@ -96,7 +99,8 @@ func (p *Partition) readFollower(o *ReadOptions) (res ReadResult, handled bool, 
 		}
 	}
 	if end := l.EndOffset(); o.Offset < res.LogStartOffset || o.Offset > end {
-		return res, true, fmt.Errorf("%w: %s-%d: %d, this follower's log has %d to %d", log.ErrOffsetOutOfRange, p.topic, p.index, o.Offset, res.LogStartOffset, end)
+		return res, true, fmt.Errorf("%w: %s-%d: %d, this follower's log has %d to %d",
+			log.ErrOffsetOutOfRange, p.topic, p.index, o.Offset, res.LogStartOffset, end)
 	}
 	limit := res.HighWatermark
 	if o.Committed {

@@ -51,13 +51,15 @@ func newRemoteReplica() *remoteReplica {
 	return &remoteReplica{endOffset: -1, startOffset: -1, brokerEpoch: noBrokerEpoch, lastEnd: -1}
 }
 
-// caughtUp reports whether the follower is in sync: it has all records, or had them within the allowed lag.
+// caughtUp reports whether the follower is in sync: it has all records, or had them within the
+// allowed lag.
 func (r *remoteReplica) caughtUp(end int64, now time.Time, lag time.Duration) bool {
 	return r.endOffset == end || now.Sub(r.lastCaughtUp) <= lag
 }
 
-// fetched updates the state after a fetch from an offset, when the leader's log ended at end. A follower that is always a
-// little behind is in sync too: it has caught up with the log end of its previous fetch.
+// fetched updates the state after a fetch from an offset, when the leader's log ended at end. A
+// follower that is always a little behind is in sync too: it has caught up with the log end of its
+// previous fetch.
 func (r *remoteReplica) fetched(offset, end int64, now time.Time) {
 	switch {
 	case offset >= end:
@@ -89,7 +91,8 @@ func later(a, b time.Time) time.Time {
 func (ld *leader) admit(f *ReplicaRead, epoch int32) (*remoteReplica, error) {
 	r := ld.remote[f.ID]
 	if r == nil {
-		// The follower may know of a newer assignment than this leader. It tries again after this error, as with Kafka.
+		// The follower may know of a newer assignment than this leader. It tries again after this
+		// error, as with Kafka.
 		if epoch != NoEpoch {
 			return nil, fmt.Errorf("%w: %s-%d: broker %d is not one of its replicas", ErrUnknownEpoch, ld.p.topic, ld.p.index, f.ID)
 		}
@@ -103,7 +106,8 @@ func (ld *leader) admit(f *ReplicaRead, epoch int32) (*remoteReplica, error) {
 		known = max(known, b.Epoch)
 	}
 	if known > f.BrokerEpoch {
-		return nil, fmt.Errorf("%w: %s-%d: broker %d fetches with broker epoch %d, its epoch is %d", ErrNotLeader, ld.p.topic, ld.p.index, f.ID, f.BrokerEpoch, known)
+		return nil, fmt.Errorf("%w: %s-%d: broker %d fetches with broker epoch %d, its epoch is %d",
+			ErrNotLeader, ld.p.topic, ld.p.index, f.ID, f.BrokerEpoch, known)
 	}
 	return r, nil
 }
@@ -125,8 +129,8 @@ func (ld *leader) mayFetch(f *ReplicaRead, epoch int32) error {
 // moved to another fetcher, the follower reconnects, and its positions are accepted again.
 var ErrOldConnection = fmt.Errorf("%w: the follower fetches on a newer connection", ErrNotLeader)
 
-// fetched updates the position of a follower, which has all records below offset. It raises the high watermark, answers
-// requests and extends the ISR before it returns.
+// fetched updates the position of a follower, which has all records below offset. It raises the
+// high watermark, answers requests and extends the ISR before it returns.
 func (ld *leader) fetched(f *ReplicaRead, epoch int32, offset, end int64) (movedBack bool, err error) {
 	now := ld.p.manager.now()
 	ld.mu.Lock()
@@ -168,7 +172,8 @@ func (ld *leader) eligible(id int32, r *remoteReplica) bool {
 	return b != nil && !b.Fenced && !b.ShuttingDown && ld.hasLog(b, r) && (r.brokerEpoch == unknownBrokerEpoch || r.brokerEpoch == b.Epoch)
 }
 
-// assign creates a remoteReplica for each new follower of an assignment, and removes the others. ld.mu is held.
+// assign creates a remoteReplica for each new follower of an assignment, and removes the others.
+// ld.mu is held.
 func (ld *leader) assign(mp *metadata.Partition) {
 	now := ld.p.manager.now()
 	for _, id := range mp.Replicas {
@@ -197,8 +202,8 @@ func (ld *leader) assign(mp *metadata.Partition) {
 	}
 }
 
-// hasLog reports whether a broker still has the log of its last fetch, as far as is known: its directory works, and is the one
-// in the metadata.
+// hasLog reports whether a broker still has the log of its last fetch, as far as is known: its
+// directory works, and is the one in the metadata.
 func (ld *leader) hasLog(b *metadata.Broker, r *remoteReplica) bool {
 	image := ld.p.manager.current.Load()
 	if image == nil {

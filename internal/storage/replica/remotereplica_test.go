@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// threeRecords is a topic on brokers 1 and 2 that both have three records of, with a controller that knows of log directories.
+// threeRecords is a topic on brokers 1 and 2 that both have three records of, with a controller
+// that knows of log directories.
 func threeRecords(t *testing.T) (w *world, want []string) {
 	t.Helper()
 	w = newWorld(t, 1, 2)
@@ -56,8 +57,9 @@ func (w *world) isEmptyAndOut() {
 	w.isr("t", 1)
 }
 
-// A replica is made anew, and its first fetch is held up. The leader remembers what the log before had told, and must not
-// take the empty one into the ISR by that: if the leader died, everything would be lost.
+// A replica is made anew, and its first fetch is held up. The leader remembers what the log before
+// had told, and must not take the empty one into the ISR by that: if the leader died, everything
+// would be lost.
 func TestReplicaMadeAnewJoinsByItsOwnFetch(t *testing.T) {
 	for _, old := range []bool{false, true} {
 		t.Run(fmt.Sprintf("old controller %v", old), func(t *testing.T) {
@@ -87,7 +89,8 @@ func TestReplicaMadeAnewJoinsByItsOwnFetch(t *testing.T) {
 	}
 }
 
-// A damaged log is kept until the controller has taken the replica for lost: the leader would believe that it is still there.
+// A damaged log is kept until the controller has taken the replica for lost: the leader would
+// believe that it is still there.
 func TestReplicaIsLostBeforeItIsMadeAnew(t *testing.T) {
 	w, _ := threeRecords(t)
 	w.canRepair(2)
@@ -143,7 +146,8 @@ func TestReassignedReplicaJoinsByItsOwnFetch(t *testing.T) {
 	w.isr("t", 1, 2)
 }
 
-// The directory that the metadata names is not the one that was fetched for: whatever is there, it was never heard of.
+// The directory that the metadata names is not the one that was fetched for: whatever is there, it
+// was never heard of.
 func TestOtherDirectoryJoinsByItsOwnFetch(t *testing.T) {
 	w, want := threeRecords(t)
 	w.canRepair(2)
@@ -162,7 +166,8 @@ func TestOtherDirectoryJoinsByItsOwnFetch(t *testing.T) {
 	w.isr("t", 1, 2)
 }
 
-// A replica that moved to another directory has all that it had, and nothing to fetch. It must come back into the ISR all the same.
+// A replica that moved to another directory has all that it had, and nothing to fetch. It must come
+// back into the ISR all the same.
 func TestMovedReplicaComesBack(t *testing.T) {
 	w, want := threeRecords(t)
 	b := w.brokers[2]

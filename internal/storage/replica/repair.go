@@ -66,7 +66,8 @@ type repairState struct {
 func (r *repairState) logOnce(m *Manager, p *Partition, d log.Damage, err error) {
 	if text := err.Error(); text != r.lastLogged {
 		r.lastLogged = text
-		m.logger.Error("cannot repair damaged records; trying again", "topic", p.topic, "partition", p.index, "file", d.File, "offset", d.Offset, "error", text)
+		m.logger.Error("cannot repair damaged records; trying again",
+			"topic", p.topic, "partition", p.index, "file", d.File, "offset", d.Offset, "error", text)
 	}
 }
 
@@ -175,8 +176,8 @@ func (m *Manager) repairPartition(ctx context.Context, p *Partition, l *log.Log)
 	}
 }
 
-// sources returns the brokers that may have the damaged records: first the leader, then those in sync. It skips brokers whose
-// log directory has failed.
+// sources returns the brokers that may have the damaged records: first the leader, then those in
+// sync. It skips brokers whose log directory has failed.
 func (m *Manager) sources(p *Partition) (ids []int32, mp *metadata.Partition) {
 	mp = m.metadataOf(p)
 	if mp == nil {
@@ -227,7 +228,8 @@ func (m *Manager) repairFrom(ctx context.Context, broker int32, p *Partition, d 
 			return err
 		}
 		whole := wholeBatches(got.records)
-		if len(whole) == 0 && next < got.highWatermark && bytes < maxRepair { // The next batch is larger than the fetch size.
+		// The next batch is larger than the fetch size.
+		if len(whole) == 0 && next < got.highWatermark && bytes < maxRepair {
 			bytes *= 2
 			continue
 		}
@@ -294,7 +296,8 @@ type fetchedRange struct {
 	highWatermark int64
 }
 
-// hasOtherCompleteReplica reports whether another replica has all acknowledged records: one in sync, or an eligible leader replica.
+// hasOtherCompleteReplica reports whether another replica has all acknowledged records: one in
+// sync, or an eligible leader replica.
 func (m *Manager) hasOtherCompleteReplica(ids []int32, mp *metadata.Partition) bool {
 	return mp != nil && slices.ContainsFunc(ids, func(id int32) bool { return mp.InISR(id) || slices.Contains(mp.ELR, id) })
 }

@@ -15,8 +15,8 @@ import (
 // complete, the damaged replica stays offline and unchanged, because it may hold the only copy of
 // some records.
 
-// maxRepairedRanges is how many ranges of a log are repaired before the whole replica is copied instead. Each repair needs
-// another recovery of the log.
+// maxRepairedRanges is how many ranges of a log are repaired before the whole replica is copied
+// instead. Each repair needs another recovery of the log.
 const maxRepairedRanges = 32
 
 // repairClosed takes the next step in repairing a replica whose log is too damaged to be opened.
@@ -75,8 +75,8 @@ func (m *Manager) reportLost(p *Partition, r *repairState) {
 	m.leave(p, r)
 }
 
-// repairRange overwrites a range with the records of another replica. If nothing intact follows the range, it is removed, and
-// the follower fetches the records.
+// repairRange overwrites a range with the records of another replica. If nothing intact follows the
+// range, it is removed, and the follower fetches the records.
 func (m *Manager) repairRange(ctx context.Context, p *Partition, d log.Damage) error {
 	fill := func(records []byte) (bool, error) { return m.o.Dirs.RepairClosed(p.topic, p.index, d, records) }
 	if d.Tail() {
@@ -109,6 +109,7 @@ func (m *Manager) replaceBroken(p *Partition, d log.Damage, cause error) {
 	if p.log.Load() != nil || p.role.Load().gone || !m.hasOtherCompleteReplica(ids, mp) || m.isLeaderOrElectable(mp) {
 		return
 	}
-	m.logger.Error("copying a damaged replica again from another one", "topic", p.topic, "partition", p.index, "file", d.File, "offset", d.Offset, "error", cause.Error())
+	m.logger.Error("copying a damaged replica again from another one",
+		"topic", p.topic, "partition", p.index, "file", d.File, "offset", d.Offset, "error", cause.Error())
 	m.recreate(p, mp)
 }

@@ -51,7 +51,8 @@ func (c clientOf) SendFetch(req *kmsg.FetchRequest, done func(*kmsg.FetchRespons
 func (clientOf) Send(kmsg.Request, func(kmsg.Response, error)) {}
 func (clientOf) Close()                                        {}
 
-// canRepair lets a broker ask the others, and tell the world's controller which of its replicas is lost.
+// canRepair lets a broker ask the others, and tell the world's controller which of its replicas is
+// lost.
 func (w *world) canRepair(broker int32) {
 	m := w.brokers[broker].manager
 	m.o.Connect = func(_ context.Context, id int32) (fetcher.Conn, error) { return clientOf{w.brokers[id]}, nil }
@@ -141,7 +142,8 @@ func TestDamagedReplicaIsRepairedOrCopiedAgain(t *testing.T) {
 			b.start()
 			w.canRepair(c.broker)
 			p := w.partition(c.broker, "t")
-			if _, err := p.Read(ReadOptions{LeaderEpoch: NoEpoch, LastFetchedEpoch: NoEpoch, MaxBytes: 1000, Client: &ClientRead{}}); err == nil || p.Log() != nil {
+			if _, err := p.Read(ReadOptions{LeaderEpoch: NoEpoch, LastFetchedEpoch: NoEpoch,
+				MaxBytes: 1000, Client: &ClientRead{}}); err == nil || p.Log() != nil {
 				t.Fatalf("the damaged replica serves: %v", err)
 			}
 			lost := false
@@ -177,7 +179,8 @@ func TestDamagedReplicaIsRepairedOrCopiedAgain(t *testing.T) {
 			if aside := b.setAside(); (len(aside) == 1) != c.anew {
 				t.Errorf("set aside: %+v, want the damaged log if it was not repaired in place", aside)
 			}
-			if len(b.manager.repairs.broken.sorted()) > 0 && b.manager.repairStep(t.Context()) && len(b.manager.repairs.broken.sorted()) > 0 {
+			if len(b.manager.repairs.broken.sorted()) > 0 && b.manager.repairStep(t.Context()) &&
+				len(b.manager.repairs.broken.sorted()) > 0 {
 				t.Error("the replica is still held for broken")
 			}
 		})

@@ -7,8 +7,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A replica whose disk was replaced by an empty one is created again while another broker leads, and the controller hears
-// where. As long as a directory has failed, its log may be there.
+// A replica whose disk was replaced by an empty one is created again while another broker leads,
+// and the controller hears where. As long as a directory has failed, its log may be there.
 func TestReplicaOnAReplacedDiskIsCreatedAgain(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		gone := metadata.UUID{7, 7, 7}
@@ -36,7 +36,8 @@ func TestReplicaOnAReplacedDiskIsCreatedAgain(t *testing.T) {
 	})
 }
 
-// After a diverging epoch, Apache Kafka's fetch session answers again only for new records. Those may need this replica in the ISR.
+// After a diverging epoch, Apache Kafka's fetch session answers again only for new records. Those
+// may need this replica in the ISR.
 func TestDivergingEpochIsAnAnswerForANewLog(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		p := place("t", 0, 2, node, 2)

@@ -106,7 +106,9 @@ func config(topic, name, value string) *metadata.ConfigRecord {
 }
 
 func place(topic string, index int32, leader int32, replicas ...int32) *metadata.PartitionRecord {
-	return &metadata.PartitionRecord{TopicID: id(topic), PartitionID: index, Replicas: replicas, ISR: replicas, Leader: leader, LeaderEpoch: 0}
+	return &metadata.PartitionRecord{
+		TopicID: id(topic), PartitionID: index, Replicas: replicas, ISR: replicas, Leader: leader, LeaderEpoch: 0,
+	}
 }
 
 func (f *fixture) partition(topic string, index int32) *Partition {
@@ -193,7 +195,8 @@ func TestPartitionsFollowTheMetadata(t *testing.T) {
 
 	// The same name again is another topic.
 	again := ident.NewUUID()
-	f.publish(&metadata.TopicRecord{Name: "t", TopicID: again}, &metadata.PartitionRecord{TopicID: again, Replicas: []int32{node}, ISR: []int32{node}, Leader: node})
+	f.publish(&metadata.TopicRecord{Name: "t", TopicID: again},
+		&metadata.PartitionRecord{TopicID: again, Replicas: []int32{node}, ISR: []int32{node}, Leader: node})
 	if end := f.partition("t", 0).Log().EndOffset(); end != 0 {
 		t.Errorf("the new topic begins at %d", end)
 	}
@@ -204,7 +207,10 @@ func TestPartitionsFollowTheMetadata(t *testing.T) {
 func TestPartitionsSurviveARestart(t *testing.T) {
 	dir, cluster := t.TempDir(), ident.NewUUID().String()
 	f := openFixture(t, dir, cluster)
-	records := []metadata.Record{&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node), &metadata.TopicRecord{Name: "gone", TopicID: id("gone")}, place("gone", 0, node, node)}
+	records := []metadata.Record{
+		&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node),
+		&metadata.TopicRecord{Name: "gone", TopicID: id("gone")}, place("gone", 0, node, node),
+	}
 	f.publish(records...)
 	if _, err := f.partition("t", 0).Append(batch("a", "b"), AcksAll, NoEpoch, log.Client); err != nil {
 		t.Fatal(err)
@@ -242,7 +248,8 @@ func TestTopicConfigurationTakesEffectAtOnce(t *testing.T) {
 	}
 }
 
-// The high watermark is the least log end of the ISR, and acks=all waits for it, in the order of offsets.
+// The high watermark is the least log end of the ISR, and acks=all waits for it, in the order of
+// offsets.
 func TestAcksWaitForTheSlowestInSyncReplica(t *testing.T) {
 	f := newFixture(t)
 	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node, 2, 3), config("t", "min.insync.replicas", "2"))
@@ -255,7 +262,9 @@ func TestAcksWaitForTheSlowestInSyncReplica(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		cancels = append(cancels, p.AwaitCommit(info.LastOffset, info.LeaderEpoch, func(err error) { order = append(order, fmt.Sprint(i, err)) }))
+		cancels = append(cancels, p.AwaitCommit(info.LastOffset, info.LeaderEpoch, func(err error) {
+			order = append(order, fmt.Sprint(i, err))
+		}))
 	}
 	check := func(what string, hw int64, want ...string) {
 		t.Helper()
@@ -272,9 +281,12 @@ func TestAcksWaitForTheSlowestInSyncReplica(t *testing.T) {
 		t.Fatal("a wait can be taken back once")
 	}
 	// The slow one leaves the ISR.
-	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), ISR: []int32{1, 2}, Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1})
+	f.publish(&metadata.PartitionChangeRecord{
+		TopicID: id("t"), ISR: []int32{1, 2}, Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1,
+	})
 	check("without the slow one", 3, "0 <nil>", "1 <nil>")
-	// The other one as well: below the minimum nothing gets committed (KIP-966), and acks=all is refused.
+	// The other one as well: below the minimum nothing gets committed (KIP-966), and acks=all is
+	// refused.
 	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), ISR: []int32{1}, Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1})
 	_, err := p.Append(batch("a"), AcksAll, NoEpoch, log.Client)
 	wantErr(t, "acks=all below min.insync.replicas", err, ErrNotEnoughReplicas)
@@ -283,20 +295,26 @@ func TestAcksWaitForTheSlowestInSyncReplica(t *testing.T) {
 	}
 	check("below the minimum", 3, "0 <nil>", "1 <nil>")
 	// It comes back, behind the end: the high watermark stays, and moves with it.
-	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), ISR: []int32{1, 2}, Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1})
+	f.publish(&metadata.PartitionChangeRecord{
+		TopicID: id("t"), ISR: []int32{1, 2}, Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1,
+	})
 	check("back, and behind", 3, "0 <nil>", "1 <nil>")
 	ld.follow(2, 5)
 	check("back", 5, "0 <nil>", "1 <nil>", "3 <nil>")
 	// Committed, and by too few by now.
 	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), ISR: []int32{1}, Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1})
 	p.AwaitCommit(4, NoEpoch, func(err error) { wantErr(t, "committed by too few", err, ErrNotEnoughReplicasAfterAppend) })
-	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), ISR: []int32{1, 2}, Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1})
+	f.publish(&metadata.PartitionChangeRecord{
+		TopicID: id("t"), ISR: []int32{1, 2}, Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1,
+	})
 	var last error
 	info, err := p.Append(batch("b"), AcksAll, NoEpoch, log.Client)
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.AwaitCommit(info.LastOffset, info.LeaderEpoch-1, func(err error) { wantErr(t, "wait for an append of an older epoch", err, ErrNotLeader) })
+	p.AwaitCommit(info.LastOffset, info.LeaderEpoch-1, func(err error) {
+		wantErr(t, "wait for an append of an older epoch", err, ErrNotLeader)
+	})
 	p.AwaitCommit(info.LastOffset, info.LeaderEpoch, func(err error) { last = err })
 	// When another broker is elected, the waiting request fails.
 	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: 2, LeaderRecoveryState: -1})

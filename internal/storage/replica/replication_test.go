@@ -42,7 +42,8 @@ func TestRecordsAreReplicated(t *testing.T) {
 	w.isr("t", 1, 2, 3)
 }
 
-// A coordinator whose epoch is over does not take the commit of what another leader wrote for its own.
+// A coordinator whose epoch is over does not take the commit of what another leader wrote for its
+// own.
 func TestCommittedIsBoundToTheEpoch(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -65,8 +66,8 @@ func TestCommittedIsBoundToTheEpoch(t *testing.T) {
 	}
 }
 
-// After a failover the new leader knows the producers of what it fetched: a batch sent again is answered with the offset
-// it got the first time.
+// After a failover the new leader knows the producers of what it fetched: a batch sent again is
+// answered with the offset it got the first time.
 func TestIdempotentProducerSurvivesFailover(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -96,7 +97,8 @@ func TestIdempotentProducerSurvivesFailover(t *testing.T) {
 	}
 }
 
-// A follower that lags leaves the ISR, what waits for it is acknowledged, and it comes back when it has caught up.
+// A follower that lags leaves the ISR, what waits for it is acknowledged, and it comes back when it
+// has caught up.
 func TestISRShrinksAndGrows(t *testing.T) {
 	w := newWorld(t, 1, 2, 3)
 	w.topic("t", 1, 2, 3)
@@ -129,8 +131,8 @@ func TestISRShrinksAndGrows(t *testing.T) {
 	w.isr("t", 1, 2, 3) // they have the time of a lag to fetch it
 }
 
-// While a change of the ISR is under way, or its answer is lost, those of both ISRs count: the controller may make any of
-// them the next leader.
+// While a change of the ISR is under way, or its answer is lost, those of both ISRs count: the
+// controller may make any of them the next leader.
 func TestHighWatermarkWaitsForTheProposedISRToo(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -192,13 +194,16 @@ func TestISRConvergesAfterRefusedChanges(t *testing.T) {
 	}
 }
 
-// Ticks leave a leader alone while its missing follower is fenced, but it still notices what changes in the metadata.
+// Ticks leave a leader alone while its missing follower is fenced, but it still notices what
+// changes in the metadata.
 func TestFencedFollowerIsNotWatched(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
 	m := w.brokers[1].manager
 	setMinISR := func(n string) {
-		w.publish(&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: "min.insync.replicas", Value: &n})
+		w.publish(&metadata.ConfigRecord{
+			ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: "min.insync.replicas", Value: &n,
+		})
 		m.Tick()
 	}
 	w.fence(2)
@@ -262,8 +267,8 @@ func TestDeleteRecordsReachesFollowers(t *testing.T) {
 	w.same("t", nil, 1, 2, 3)
 }
 
-// With flush.messages=1 a follower's position counts only what is on its disk: an acknowledged record survives the power
-// failure of all.
+// With flush.messages=1 a follower's position counts only what is on its disk: an acknowledged
+// record survives the power failure of all.
 func TestFollowersFlushBeforeTheyCount(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	value := "1"

@@ -41,7 +41,8 @@ func (m *Manager) leadsWhenUnfenced(mp *metadata.Partition) bool {
 	return inactive && len(mp.Replicas) == 1 && len(mp.ISR)+len(mp.ELR)+len(mp.LastKnownELR) > 0
 }
 
-// isAhead reports whether a log knows a leader epoch that the metadata does not. Then the metadata was restored from an older copy.
+// isAhead reports whether a log knows a leader epoch that the metadata does not. Then the metadata
+// was restored from an older copy.
 func isAhead(l *log.Log, mp *metadata.Partition) bool {
 	return l != nil && l.LatestEpoch() > mp.LeaderEpoch
 }
@@ -119,8 +120,9 @@ func (m *Manager) unknownProducerIDs(seenNext int64) int64 {
 	return next
 }
 
-// LocalEnd returns the end of this replica's log and the leader epoch of its last record, whatever its role is. These are the
-// numbers by which the controller compares replicas. The error is ErrLogLost or ErrStorage.
+// LocalEnd returns the end of this replica's log and the leader epoch of its last record, whatever
+// its role is. These are the numbers by which the controller compares replicas. The error is
+// ErrLogLost or ErrStorage.
 func (p *Partition) LocalEnd() (OffsetInfo, error) {
 	r := p.report(p.log.Load(), NoEpoch)
 	switch r.State {

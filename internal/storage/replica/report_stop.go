@@ -35,7 +35,8 @@ func (m *Manager) AwaitLastReports(ctx context.Context) {
 	})
 }
 
-// owesLastReport reports whether a partition has lost its leader, or may be about to, and the controller lacks this replica's report.
+// owesLastReport reports whether a partition has lost its leader, or may be about to, and the
+// controller lacks this replica's report.
 func (m *Manager) owesLastReport(p *Partition) bool {
 	mp := m.current.Load().Partition(p.topic, p.index)
 	if mp == nil || len(mp.Replicas) == 1 {

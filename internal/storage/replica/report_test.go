@@ -48,7 +48,8 @@ func (in *reportInbox) want(t *testing.T, want ...logreport.Log) {
 	in.logs = nil
 }
 
-// onlyEpochZero returns the epochs of a log that starts at offset 0, and has only records of the first leader.
+// onlyEpochZero returns the epochs of a log that starts at offset 0, and has only records of the
+// first leader.
 func onlyEpochZero() [logreport.MaxEpochs]logreport.EpochStart {
 	epochs := logreport.NoEpochs()
 	epochs[0].Epoch = 0
@@ -75,8 +76,8 @@ func TestReportHasTheLatestEpochs(t *testing.T) {
 	}
 }
 
-// A replica without a leader is reported once to each controller, and once for each registration. The report has the epoch of the
-// last record, not that of a leadership without records.
+// A replica without a leader is reported once to each controller, and once for each registration.
+// The report has the epoch of the last record, not that of a leadership without records.
 func TestReplicaWithoutALeaderIsReported(t *testing.T) {
 	w, _ := threeRecords(t)
 	in := w.reportsOf(2)
@@ -109,7 +110,8 @@ func TestReplicaWithoutALeaderIsReported(t *testing.T) {
 	}
 }
 
-// The start of a broker waits until the controller has its reports, unless there are none or the controller does not take them.
+// The start of a broker waits until the controller has its reports, unless there are none or the
+// controller does not take them.
 func TestStartWaitsUntilTheControllerHasTheReports(t *testing.T) {
 	for code, want := range map[int16]error{0: nil, kerr.UnsupportedVersion.Code: nil, kerr.StaleBrokerEpoch.Code: kerr.StaleBrokerEpoch} {
 		w, _ := threeRecords(t)
@@ -135,7 +137,8 @@ func TestStartWaitsUntilTheControllerHasTheReports(t *testing.T) {
 	}
 }
 
-// A log that is newer than the metadata neither leads nor follows, and is reported, until the leader epoch is above its own.
+// A log that is newer than the metadata neither leads nor follows, and is reported, until the
+// leader epoch is above its own.
 func TestLogAheadOfTheMetadataNeitherLeadsNorFollows(t *testing.T) {
 	w, want := threeRecords(t)
 	for _, broker := range []int32{1, 2} {
@@ -152,13 +155,16 @@ func TestLogAheadOfTheMetadataNeitherLeadsNorFollows(t *testing.T) {
 			t.Fatalf("broker %d has the role %+v", broker, r)
 		}
 	}
-	w.publish(&metadata.PartitionRecord{TopicID: id("t"), Replicas: []int32{1, 2}, ISR: []int32{1, 2}, Leader: 1, LeaderEpoch: 10, PartitionEpoch: 10})
+	w.publish(&metadata.PartitionRecord{
+		TopicID: id("t"), Replicas: []int32{1, 2}, ISR: []int32{1, 2}, Leader: 1, LeaderEpoch: 10, PartitionEpoch: 10,
+	})
 	w.produce(1, "t", AcksAll, nil, "new")
 	w.settle()
 	w.same("t", append(want, "new@10"), 1, 2)
 }
 
-// The controller hears of producer ids that the broker remembers or finds in its logs, but not of absurd ones.
+// The controller hears of producer ids that the broker remembers or finds in its logs, but not of
+// absurd ones.
 func TestProducerIDsAreReported(t *testing.T) {
 	w, _ := threeRecords(t)
 	w.publish(&metadata.ProducerIdsRecord{NextProducerID: 1000})
@@ -175,8 +181,8 @@ func TestProducerIDsAreReported(t *testing.T) {
 	}
 }
 
-// The new log of a lost replica counts as lost until a leader has answered, also after a restart. Then it is unfinished until it has
-// caught up.
+// The new log of a lost replica counts as lost until a leader has answered, also after a restart.
+// Then it is unfinished until it has caught up.
 func TestReplacementLogCountsAsLostUntilALeaderAnswers(t *testing.T) {
 	w := worldWithDirs(t, 2, 1)
 	w.produce(2, "t", AcksLeader, nil, "c")

@@ -13,7 +13,8 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// lacks has every operation that begin names fail with an error that passes, until the function that it returns is called.
+// lacks has every operation that begin names fail with an error that passes, until the function
+// that it returns is called.
 func (d *manyDirs) lacks(errno syscall.Errno, begin func(op vfs.Op, name string) bool) (again func()) {
 	hook := func(op vfs.Op, name string) error {
 		if begin(op, name) {
@@ -25,8 +26,9 @@ func (d *manyDirs) lacks(errno syscall.Errno, begin func(op vfs.Op, name string)
 	return func() { d.short.Store(nil) }
 }
 
-// A topic that is created while the disk is full, or without a descriptor left, serves when there is room again. Until then
-// its partitions refuse with an error that clients try again after, and the controller has the other replica lead.
+// A topic that is created while the disk is full, or without a descriptor left, serves when there
+// is room again. Until then its partitions refuse with an error that clients try again after, and
+// the controller has the other replica lead.
 func TestTopicCreatedOnAFullDiskServesOnceThereIsSpace(t *testing.T) {
 	for _, errno := range []syscall.Errno{syscall.ENOSPC, syscall.EMFILE, syscall.ENOMEM} {
 		t.Run(errno.Error(), func(t *testing.T) {
@@ -66,7 +68,8 @@ func (d *manyDirs) toldOf(name string, index int32) metadata.UUID {
 	return d.told[d.partition(name, index).key()]
 }
 
-// A log that cannot go on by itself, here because a truncation stopped half way, is opened again with all that it has to have.
+// A log that cannot go on by itself, here because a truncation stopped half way, is opened again
+// with all that it has to have.
 func TestFailedLogIsOpenedAgain(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 2)

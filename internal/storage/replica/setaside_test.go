@@ -78,7 +78,8 @@ func TestReplicaThatWasMovedAwayGoesUnlessAnElectionWasUnclean(t *testing.T) {
 	}
 }
 
-// crashWithLoneRecord has the leader crash with a record that only it has, and return after an election.
+// crashWithLoneRecord has the leader crash with a record that only it has, and return after an
+// election.
 func crashWithLoneRecord(t *testing.T, election metadata.Record) *testBroker {
 	w := worldWithDirs(t, 1, 2)
 	w.produce(1, "t", AcksLeader, nil, "c")
@@ -117,7 +118,8 @@ func TestSetAsideRecordsExpireOnlyWithTheirTopicsRetention(t *testing.T) {
 	}
 }
 
-// strayAfterRestoredMetadata returns a broker whose replica the metadata has never had. Another replica was removed since.
+// strayAfterRestoredMetadata returns a broker whose replica the metadata has never had. Another
+// replica was removed since.
 func strayAfterRestoredMetadata(t *testing.T) *testBroker {
 	w := worldWithDirs(t, 1, 2)
 	b := w.stop(1)

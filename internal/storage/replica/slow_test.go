@@ -6,9 +6,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// KAFKA-18723: a leader is deposed and follows its successor while it still sends a response, whose end is read from the
-// rewritten log. The follower, which has not heard of the new epoch, must not take over a record of it: behind a record that
-// the successor does not have, nothing would ever show that the logs differ.
+// KAFKA-18723: a leader is deposed and follows its successor while it still sends a response, whose
+// end is read from the rewritten log. The follower, which has not heard of the new epoch, must not
+// take over a record of it: behind a record that the successor does not have, nothing would ever
+// show that the logs differ.
 func TestFollowerTakesNoRecordOfALaterEpochFromALateResponse(t *testing.T) {
 	w := newWorld(t, 1, 2, 3)
 	w.topic("t", 1, 2, 3)

@@ -10,14 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// This file runs an Inline Manager without goroutines and connections. A simulation takes the requests of its followers, passes
-// them to other Managers, and returns the answers. ISR changes use Options.Alter, and Tick sends them.
+// This file runs an Inline Manager without goroutines and connections. A simulation takes the
+// requests of its followers, passes them to other Managers, and returns the answers. ISR changes
+// use Options.Alter, and Tick sends them.
 
 // Remotes lists the brokers that this one fetches from, or has fetched from.
 func (m *Manager) Remotes() []int32 { return m.fetchers.Leaders() }
 
-// NextFetch returns the next request to a broker, or nil if there is none now. The answers must come in the order of the
-// requests.
+// NextFetch returns the next request to a broker, or nil if there is none now. The answers must
+// come in the order of the requests.
 func (m *Manager) NextFetch(broker int32) kmsg.Request {
 	machine := m.fetchers.Machine(broker)
 	if machine == nil || !machine.HasWork() {
@@ -26,7 +27,8 @@ func (m *Manager) NextFetch(broker int32) kmsg.Request {
 	return machine.Next(m.now())
 }
 
-// TakeFetched handles the answer to the oldest open request to a broker. After an error the caller must call FetchBroken.
+// TakeFetched handles the answer to the oldest open request to a broker. After an error the caller
+// must call FetchBroken.
 func (m *Manager) TakeFetched(broker int32, resp kmsg.Response) error {
 	machine := m.fetchers.Machine(broker)
 	if machine == nil {
@@ -42,8 +44,8 @@ func (m *Manager) FetchBroken(broker int32) {
 	}
 }
 
-// Serve answers the requests of followers: Fetch, without sessions and long polls, ListOffsets and OffsetForLeaderEpoch. It copies
-// the records.
+// Serve answers the requests of followers: Fetch, without sessions and long polls, ListOffsets and
+// OffsetForLeaderEpoch. It copies the records.
 func (m *Manager) Serve(req kmsg.Request) kmsg.Response {
 	switch r := req.(type) {
 	case *kmsg.FetchRequest:
@@ -81,7 +83,10 @@ func (m *Manager) serveFetch(req *kmsg.FetchRequest, take func(log.Slice) ([]byt
 	return resp
 }
 
-func (m *Manager) servePartition(req *kmsg.FetchRequest, topic metadata.UUID, in *kmsg.FetchRequestTopicPartition, out *kmsg.FetchResponseTopicPartition, left int, take func(log.Slice) ([]byte, error)) error {
+func (m *Manager) servePartition(
+	req *kmsg.FetchRequest, topic metadata.UUID, in *kmsg.FetchRequestTopicPartition,
+	out *kmsg.FetchResponseTopicPartition, left int, take func(log.Slice) ([]byte, error),
+) error {
 	p, err := m.PartitionByID(topic, in.Partition)
 	if err != nil {
 		return err
@@ -89,7 +94,12 @@ func (m *Manager) servePartition(req *kmsg.FetchRequest, topic metadata.UUID, in
 	res, err := p.Read(ReadOptions{
 		Offset: in.FetchOffset, MaxBytes: min(int(in.PartitionMaxBytes), left), AtLeastOne: left > 0,
 		LeaderEpoch: in.CurrentLeaderEpoch, LastFetchedEpoch: in.LastFetchedEpoch,
-		Replica: &ReplicaRead{ID: req.ReplicaState.ID, BrokerEpoch: req.ReplicaState.Epoch, LogStartOffset: in.LogStartOffset, Dir: in.ReplicaDirectoryID},
+		Replica: &ReplicaRead{
+			ID:             req.ReplicaState.ID,
+			BrokerEpoch:    req.ReplicaState.Epoch,
+			LogStartOffset: in.LogStartOffset,
+			Dir:            in.ReplicaDirectoryID,
+		},
 	})
 	if err != nil {
 		return err

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// Throttled lists the replicas of a topic whose replication is throttled on this broker (KIP-73): the values of
-// leader.replication.throttled.replicas or follower.replication.throttled.replicas for this broker.
+// Throttled lists the replicas of a topic whose replication is throttled on this broker (KIP-73):
+// the values of leader.replication.throttled.replicas or follower.replication.throttled.replicas
+// for this broker.
 type Throttled struct {
 	All        bool
 	Partitions []int32 // Partitions is sorted.
@@ -122,8 +123,9 @@ func (t *throttle) exceeded(now time.Time) bool {
 	return t.q.set && t.q.exceeded(now)
 }
 
-// throttlesRead reports whether a follower's read must wait: its replica is throttled, the limit is reached, and it is not in
-// sync. A follower that is in sync never waits, so that a low limit does not shrink the ISR; but its bytes count.
+// throttlesRead reports whether a follower's read must wait: its replica is throttled, the limit is
+// reached, and it is not in sync. A follower that is in sync never waits, so that a low limit does
+// not shrink the ISR; but its bytes count.
 func (ld *leader) throttlesRead(follower int32) bool {
 	p := ld.p
 	if c := p.config.Load(); c == nil || !c.LeaderThrottled.has(p.index) {

@@ -30,7 +30,8 @@ func TestQuotaAgreesWithANaiveModel(t *testing.T) {
 			bytes := rapid.IntRange(0, 2000).Draw(t, "bytes")
 			q.record(bytes, now)
 			all = append(all, event{now, bytes})
-			// What counts lies within the window, and everything of the last n-1 samples' time does.
+			// What counts lies within the window, and everything of the last n-1 samples' time
+			// does.
 			window, most, least := time.Duration(n)*time.Second, 0, 0
 			for _, e := range all {
 				if now.Sub(e.at) < window+time.Second {
@@ -74,7 +75,8 @@ func TestParseThrottledSelectsThisBrokersPartitions(t *testing.T) {
 	}
 }
 
-// throttle makes topics that begin with t throttled on all brokers, with the same limit for leaders or followers.
+// throttle makes topics that begin with t throttled on all brokers, with the same limit for leaders
+// or followers.
 func (w *world) throttle(leader, follower int64) {
 	for _, id := range w.ids() {
 		m := w.brokers[id].manager
@@ -91,8 +93,8 @@ func (w *world) throttle(leader, follower int64) {
 	}
 }
 
-// A throttled replica that is out of sync gets no more than its rate, on either side; one in sync and other topics are not
-// held back; in the end it has everything.
+// A throttled replica that is out of sync gets no more than its rate, on either side; one in sync
+// and other topics are not held back; in the end it has everything.
 func TestThrottleLimitsOnlyReplicasOutsideTheISR(t *testing.T) {
 	const rate = 1000
 	for _, side := range []string{"leader", "follower"} {

@@ -71,8 +71,8 @@ func (t *ticker) run(do func()) bool {
 // wake makes the ticker's goroutine run Tick.
 func (m *Manager) wake() { wake.Up(m.ticker.woken) }
 
-// Close stops the fetchers and the other goroutines. The partitions keep their state, but followers no longer fetch, and ISRs
-// no longer change.
+// Close stops the fetchers and the other goroutines. The partitions keep their state, but followers
+// no longer fetch, and ISRs no longer change.
 func (m *Manager) Close() {
 	m.ticker.mu.Lock()
 	m.ticker.closed = true

@@ -45,8 +45,9 @@ func (p *Partition) tier() (Tier, error) {
 	return p.manager.o.Tier, nil
 }
 
-// isRemote reports whether only the remote tier has an offset. The local start is loaded first: the other order would let retention
-// pass between the two loads, and make an offset of a log without tiering look remote.
+// isRemote reports whether only the remote tier has an offset. The local start is loaded first: the
+// other order would let retention pass between the two loads, and make an offset of a log without
+// tiering look remote.
 func isRemote(l *log.Log, offset int64) bool {
 	return offset < l.LocalStartOffset() && offset >= l.StartOffset()
 }

@@ -38,8 +38,8 @@ func (p *Partition) readRemote(l *log.Log, o *ReadOptions, limit int64, res *Rea
 	return p.tierFailed(err)
 }
 
-// tierFailed wraps an error of the remote tier. The cause is kept as text only: it may wrap errors of package log or of Kafka's
-// protocol, which callers would take for facts about the partition.
+// tierFailed wraps an error of the remote tier. The cause is kept as text only: it may wrap errors
+// of package log or of Kafka's protocol, which callers would take for facts about the partition.
 func (p *Partition) tierFailed(cause error) error {
 	return fmt.Errorf("%w: %s: %s", ErrTierUnavailable, p.subject(), cause.Error())
 }

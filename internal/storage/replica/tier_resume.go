@@ -170,7 +170,8 @@ func (ld *leader) endTransactions(l *log.Log, how log.Resumption) (cut []produce
 		}
 		// Log before writing the marker. After a crash between the two steps, the transaction would
 		// otherwise be cut without any warning.
-		ld.p.manager.logger.Warn("a transaction was cut, because the end of its log is lost; if it is committed, consumers may get only a part of it",
+		ld.p.manager.logger.Warn(
+			"a transaction was cut, because the end of its log is lost; if it is committed, consumers may get only a part of it",
 			"topic", ld.p.topic, "partition", ld.p.index, "producer_id", producer.ProducerID, "producer_epoch", producer.ProducerEpoch,
 			"first_offset", producer.CurrentTxnStartOffset, "lost_from", end, "committed", marker.Commit)
 		if _, err := l.AppendMarker(marker, ld.epoch); err != nil {
@@ -221,8 +222,9 @@ func (p *Partition) startInDoubt() error {
 	return fmt.Errorf("%w: %s: the start of the log has not been compared with the remote tier yet", ErrTierUnavailable, p.subject())
 }
 
-// NewestCopy returns the newest record in the remote tier, as far as this broker knows. The replica need have neither a log nor a
-// leader. The error is ErrNotLeader without tiered storage, as in Apache Kafka.
+// NewestCopy returns the newest record in the remote tier, as far as this broker knows. The replica
+// need have neither a log nor a leader. The error is ErrNotLeader without tiered storage, as in
+// Apache Kafka.
 func (p *Partition) NewestCopy() (OffsetInfo, error) {
 	if !p.hasTier() {
 		return noOffset, p.errorf(ErrNotLeader)

@@ -145,7 +145,8 @@ func (t *fakeTier) StateAt(ctx context.Context, _ *log.Log, offset int64, epoch 
 
 func (t *fakeTier) Newest(string, metadata.UUID, int32) (int64, int32, error) { return -1, -1, t.err }
 
-// configureTiering applies the settings of tiered storage. Local retention deletes all that is copied.
+// configureTiering applies the settings of tiered storage. Local retention deletes all that is
+// copied.
 func configureTiering(c *TopicConfig, overrides map[string]string) {
 	c.Restoring = overrides["remote.log.restore"] != ""
 	c.Log.Tiering.DeleteOnDisable = overrides["remote.log.delete.on.disable"] == "true"
@@ -158,7 +159,8 @@ func configureTiering(c *TopicConfig, overrides map[string]string) {
 	}
 }
 
-// tieredWorld has the topic t with tiering, whose segments have two records. Only broker 1 runs, and leads. Broker 2 has a replica.
+// tieredWorld has the topic t with tiering, whose segments have two records. Only broker 1 runs,
+// and leads. Broker 2 has a replica.
 func tieredWorld(t *testing.T) *world {
 	w := newWorld(t)
 	w.tier = &fakeTier{}
@@ -174,7 +176,8 @@ func tieredWorld(t *testing.T) *world {
 // tieredProducer writes the first record of t.
 const tieredProducer = 7
 
-// fillTo appends to t up to an offset. Each record is a batch, and has its offset as its value and as its time in milliseconds.
+// fillTo appends to t up to an offset. Each record is a batch, and has its offset as its value and
+// as its time in milliseconds.
 func (w *world) fillTo(leader int32, end int64) {
 	w.t.Helper()
 	p := w.partition(leader, "t")
@@ -238,7 +241,8 @@ func (w *world) wantOffsets(broker int32, start, localStart, end int64) {
 	}
 }
 
-// wantSameHistory demands that broker 2 has the leader epochs of broker 1, and knows the producer of the first record.
+// wantSameHistory demands that broker 2 has the leader epochs of broker 1, and knows the producer
+// of the first record.
 func (w *world) wantSameHistory() {
 	w.t.Helper()
 	leader := w.partition(1, "t").Log()
@@ -257,7 +261,9 @@ func (w *world) wantProducer(l *log.Log) {
 }
 
 func clientRead(offset int64) ReadOptions {
-	return ReadOptions{Offset: offset, MaxBytes: 1, AtLeastOne: true, LeaderEpoch: NoEpoch, LastFetchedEpoch: NoEpoch, Client: &ClientRead{}}
+	return ReadOptions{
+		Offset: offset, MaxBytes: 1, AtLeastOne: true, LeaderEpoch: NoEpoch, LastFetchedEpoch: NoEpoch, Client: &ClientRead{},
+	}
 }
 
 // wantRecords reads each offset of a range of t as a client.

@@ -126,7 +126,13 @@ func (t *trash) keep(image *metadata.Image, removed []*step) {
 	t.moveIn(namesOf(removed)...)
 	for _, r := range reports {
 		if r.State == logreport.Present && r.HoleEnd == 0 && m.o.Dirs.HasStray(r.TopicID, r.Partition) {
-			t.report(image, logreport.TrashedLog{TopicID: r.TopicID, Partition: r.Partition, Fate: logreport.Kept, LastEpoch: r.LastEpoch, EndOffset: r.EndOffset})
+			t.report(image, logreport.TrashedLog{
+				TopicID:   r.TopicID,
+				Partition: r.Partition,
+				Fate:      logreport.Kept,
+				LastEpoch: r.LastEpoch,
+				EndOffset: r.EndOffset,
+			})
 		}
 	}
 	if m.current.Load() != image {
@@ -157,7 +163,8 @@ func (t *trash) giveUp(names []ident.TopicPartition) error {
 			continue
 		}
 		if _, _, mayDelete := t.Deleted(l.TopicID()); mayDelete {
-			m.logger.Warn("disk full: the log of a deleted topic does not go into the trash", "topic", name.Topic, "partition", name.Partition)
+			m.logger.Warn("disk full: the log of a deleted topic does not go into the trash",
+				"topic", name.Topic, "partition", name.Partition)
 			toDelete = append(toDelete, name)
 			t.GaveUp(l.TopicID(), name.Partition)
 		}

@@ -17,13 +17,19 @@ func (w *world) deleteIntoTrash() {
 
 func (w *world) restoreAs(name string) {
 	old := w.truth.Trashed(id("t"))
-	topic := metadata.Topic{Name: name, ID: old.ID, Comeback: &metadata.Comeback{FormerName: "t", RestoredMs: w.clock.UnixMilli(), PauseMs: w.clock.UnixMilli() - old.DeletedMs}}
+	topic := metadata.Topic{
+		Name: name, ID: old.ID, Comeback: &metadata.Comeback{
+			FormerName: "t", RestoredMs: w.clock.UnixMilli(), PauseMs: w.clock.UnixMilli() - old.DeletedMs,
+		},
+	}
 	w.change(topic.Record(), old.Partitions[0].Record(old.ID, 0))
 }
 
 func (w *world) storeEnd(end metadata.TxnEnd) {
 	epoch := w.truth.KeptPartition(id("t"), 0).LeaderEpoch
-	w.change(&metadata.NoOpRecord{TrashChanges: []metadata.TrashChange{{TopicID: id("t"), ComebackEpoch: epoch, TxnEnds: []metadata.TxnEnd{end}}}})
+	w.change(&metadata.NoOpRecord{
+		TrashChanges: []metadata.TrashChange{{TopicID: id("t"), ComebackEpoch: epoch, TxnEnds: []metadata.TxnEnd{end}}},
+	})
 }
 
 func (w *world) electFirst() {

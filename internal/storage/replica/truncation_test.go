@@ -7,11 +7,12 @@ import (
 	"gregor/internal/metadata"
 )
 
-// The counterexamples that the KIPs about truncation open with. Each of them lost or rewrote records before.
+// The counterexamples that the KIPs about truncation open with. Each of them lost or rewrote
+// records before.
 
-// KIP-101, scenario 1: high watermark truncation followed by an immediate leader election. The follower B has m2 and
-// has not learned that it is committed. It restarts, and before it can fetch, the leader A fails and B leads. With
-// truncation to the high watermark m2 would be lost.
+// KIP-101, scenario 1: high watermark truncation followed by an immediate leader election. The
+// follower B has m2 and has not learned that it is committed. It restarts, and before it can fetch,
+// the leader A fails and B leads. With truncation to the high watermark m2 would be lost.
 func TestKIP101NoRecordIsLostWhenAFollowerRestartsAndLeads(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -40,9 +41,9 @@ func TestKIP101NoRecordIsLostWhenAFollowerRestartsAndLeads(t *testing.T) {
 	w.same("t", []string{"m1@0", "m2@0"}, 1, 2)
 }
 
-// KIP-101, scenario 2: replica divergence on restart after multiple hard failures. Both lose what they had not synced;
-// B comes up first, leads, and writes another record at the offset that A has. With truncation to the high watermark A
-// would keep its own.
+// KIP-101, scenario 2: replica divergence on restart after multiple hard failures. Both lose what
+// they had not synced; B comes up first, leads, and writes another record at the offset that A has.
+// With truncation to the high watermark A would keep its own.
 func TestKIP101LogsConvergeAfterHardFailures(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -74,8 +75,9 @@ func TestKIP101LogsConvergeAfterHardFailures(t *testing.T) {
 	w.same("t", []string{"m1@0", "m3@2"}, 1, 2)
 }
 
-// KIP-279: log divergence when leaders change fast. A leads in epoch 0, B in 1, A in 2, each with records that the other
-// does not get. An answer to "where does your epoch 1 end" by A, which never had epoch 1, has to name epoch 0.
+// KIP-279: log divergence when leaders change fast. A leads in epoch 0, B in 1, A in 2, each with
+// records that the other does not get. An answer to "where does your epoch 1 end" by A, which never
+// had epoch 1, has to name epoch 0.
 func TestKIP279LogsConvergeAfterFastFailovers(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -93,7 +95,8 @@ func TestKIP279LogsConvergeAfterFastFailovers(t *testing.T) {
 	w.isr("t", 1, 2)
 }
 
-// KIP-279, with more epochs: the logs share nothing of the latest two epochs of either, so that one answer is not enough.
+// KIP-279, with more epochs: the logs share nothing of the latest two epochs of either, so that one
+// answer is not enough.
 func TestTruncationTakesSeveralSteps(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -118,9 +121,10 @@ func TestTruncationTakesSeveralSteps(t *testing.T) {
 	}
 }
 
-// KIP-320: a fetch of a follower that works in an older leader epoch is fenced, and one in a newer epoch waits: neither
-// moves what the leader believes of the follower. Else a leader that is deposed could commit, and a fetch under way across
-// a change of leaders could say that the follower has what it is about to cut off.
+// KIP-320: a fetch of a follower that works in an older leader epoch is fenced, and one in a newer
+// epoch waits: neither moves what the leader believes of the follower. Else a leader that is
+// deposed could commit, and a fetch under way across a change of leaders could say that the
+// follower has what it is about to cut off.
 func TestKIP320FetchOfAnotherEpochIsFenced(t *testing.T) {
 	w := newWorld(t, 1, 2, 3)
 	w.topic("t", 1, 2, 3)
@@ -146,8 +150,8 @@ func TestKIP320FetchOfAnotherEpochIsFenced(t *testing.T) {
 	w.isr("t", 1, 2, 3)
 }
 
-// A leader that never wrote in its epoch leaves an entry at the end of its log. Following another one it must lose it, or
-// it would be told for ever that it diverges.
+// A leader that never wrote in its epoch leaves an entry at the end of its log. Following another
+// one it must lose it, or it would be told for ever that it diverges.
 func TestEmptyEpochDoesNotDivergeForEver(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -187,7 +191,8 @@ func TestFollowerStartsAnewAtTheLeadersStart(t *testing.T) {
 	w.isr("t", 1, 2)
 }
 
-// The same over a connection that breaks at every point, or while the metadata takes the partition away and back.
+// The same over a connection that breaks at every point, or while the metadata takes the partition
+// away and back.
 func TestFollowerStartsAnewOverABadConnection(t *testing.T) {
 	for broken := range 6 {
 		for _, again := range []bool{false, true} {
@@ -221,7 +226,8 @@ func TestFollowerStartsAnewOverABadConnection(t *testing.T) {
 	}
 }
 
-// The leader's log ends before the follower's, and it knows no epoch that could tell where they part.
+// The leader's log ends before the follower's, and it knows no epoch that could tell where they
+// part.
 func TestFollowerBeyondTheLeadersEndIsTruncated(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -240,7 +246,8 @@ func TestFollowerBeyondTheLeadersEndIsTruncated(t *testing.T) {
 	w.isr("t", 1, 2)
 }
 
-// A wait for a commit in an epoch that is over is not answered by what took the place of the records.
+// A wait for a commit in an epoch that is over is not answered by what took the place of the
+// records.
 func TestAwaitedOffsetIsRewritten(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)
@@ -257,8 +264,8 @@ func TestAwaitedOffsetIsRewritten(t *testing.T) {
 	wantErr(t, "an offset of an older epoch that is committed now", got, ErrNotLeader)
 }
 
-// A leader has lost a record that its follower has, and has written a longer batch in its place, in the same epoch. The follower's
-// log then ends inside that batch.
+// A leader has lost a record that its follower has, and has written a longer batch in its place, in
+// the same epoch. The follower's log then ends inside that batch.
 func TestFollowerWhoseLogEndsInsideABatchOfTheLeader(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.topic("t", 1, 2)

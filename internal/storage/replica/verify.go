@@ -8,8 +8,9 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// Verification asks a transaction's coordinator whether partitions belong to the producer's ongoing transaction (KIP-890), with
-// one AddPartitionsToTxn. With Add the coordinator adds missing partitions (transactions version 2).
+// Verification asks a transaction's coordinator whether partitions belong to the producer's ongoing
+// transaction (KIP-890), with one AddPartitionsToTxn. With Add the coordinator adds missing
+// partitions (transactions version 2).
 type Verification struct {
 	TransactionalID string
 	ProducerID      int64
@@ -37,8 +38,9 @@ type Opening struct {
 	Append func(guard producer.Guard, err error)
 }
 
-// Verify calls Append for each batch when its transaction is known to be open. All batches belong to one producer epoch of
-// transactionalID. It sends one request to the coordinator, for the partitions without a verification in progress.
+// Verify calls Append for each batch when its transaction is known to be open. All batches belong
+// to one producer epoch of transactionalID. It sends one request to the coordinator, for the
+// partitions without a verification in progress.
 func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 	if m.o.Verify == nil || !add && m.o.Verified != nil && !m.o.Verified() {
 		for i := range batches {

@@ -34,7 +34,9 @@ func newTransactions(t *testing.T) *transactions {
 }
 
 func txnBatch(producer int64, epoch int16, sequence int32) record.Batch {
-	b := record.NewBuilder(record.BuilderOptions{Transactional: true, Producer: &record.Producer{ID: producer, Epoch: epoch, BaseSequence: sequence}})
+	b := record.NewBuilder(record.BuilderOptions{
+		Transactional: true, Producer: &record.Producer{ID: producer, Epoch: epoch, BaseSequence: sequence},
+	})
 	b.Append(1, nil, []byte("x"))
 	return b.Build()
 }
@@ -44,18 +46,20 @@ func (x *transactions) produce(epoch int16, sequence int32, topics ...string) {
 	var batches []Opening
 	for _, topic := range topics {
 		p := x.partition(topic, 0)
-		batches = append(batches, Opening{Partition: p, ProducerID: 1, ProducerEpoch: epoch, Sequence: sequence, Append: func(g producer.Guard, err error) {
-			if err == nil {
-				_, err = p.AppendGuarded(txnBatch(1, epoch, sequence), AcksLeader, NoEpoch, log.Client, g)
-			}
-			what := "written"
-			for _, e := range []error{log.ErrInvalidTxnState, log.ErrInvalidProducerEpoch, log.ErrOutOfOrderSequence, ErrNotVerified} {
-				if errors.Is(err, e) {
-					what = e.Error()
+		batches = append(batches, Opening{
+			Partition: p, ProducerID: 1, ProducerEpoch: epoch, Sequence: sequence, Append: func(g producer.Guard, err error) {
+				if err == nil {
+					_, err = p.AppendGuarded(txnBatch(1, epoch, sequence), AcksLeader, NoEpoch, log.Client, g)
 				}
-			}
-			x.appended = append(x.appended, fmt.Sprintf("%s %d: %s", topic, sequence, what))
-		}})
+				what := "written"
+				for _, e := range []error{log.ErrInvalidTxnState, log.ErrInvalidProducerEpoch, log.ErrOutOfOrderSequence, ErrNotVerified} {
+					if errors.Is(err, e) {
+						what = e.Error()
+					}
+				}
+				x.appended = append(x.appended, fmt.Sprintf("%s %d: %s", topic, sequence, what))
+			},
+		})
 	}
 	x.manager.Verify("tx", false, batches)
 }
@@ -107,8 +111,8 @@ func TestCoordinatorRefusesOnePartition(t *testing.T) {
 	x.want("a 0: written")
 }
 
-// TestLateProduceOpensNothing: the transaction is aborted between the coordinator's answer and the append, or before the
-// answer; the producer goes on in the same epoch.
+// TestLateProduceOpensNothing: the transaction is aborted between the coordinator's answer and the
+// append, or before the answer; the producer goes on in the same epoch.
 func TestLateProduceOpensNothing(t *testing.T) {
 	x := newTransactions(t)
 	x.produce(0, 0, "a")

@@ -14,8 +14,9 @@ import (
 // must not block, and must leave any reading to another goroutine.
 type Waiter interface{ Wake(p *Partition) }
 
-// Watch is the registration of a Waiter with one partition. The waiter provides its memory, so that waiting allocates nothing. It must
-// not be copied until it is stopped, and only one goroutine at a time may use it.
+// Watch is the registration of a Waiter with one partition. The waiter provides its memory, so that
+// waiting allocates nothing. It must not be copied until it is stopped, and only one goroutine at a
+// time may use it.
 type Watch struct {
 	partition *Partition // partition is nil while the Watch is not registered.
 	waiter    Waiter

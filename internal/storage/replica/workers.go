@@ -125,7 +125,9 @@ func (w *workers) start(r *round, skipLate bool) bool {
 
 // isLate reports whether a new job cannot be expected to end soon. mu is held.
 func (w *workers) isLate(j *job) bool {
-	followsOverdue := slices.ContainsFunc(j.names, func(name ident.TopicPartition) bool { return w.last[name] != nil && w.last[name].overdue })
+	followsOverdue := slices.ContainsFunc(j.names, func(name ident.TopicPartition) bool {
+		return w.last[name] != nil && w.last[name].overdue
+	})
 	return followsOverdue || w.laneOf(j).overdue > 0 || w.manager.o.Dirs.Watchdog(j.lane.dir).Hung()
 }
 

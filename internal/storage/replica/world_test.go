@@ -24,8 +24,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// world is a few brokers, each with a Manager without goroutines over a disk in memory, and a controller that is one
-// variable: the metadata. Steps of the metadata reach a broker when the test says so, and so do fetches.
+// world is a few brokers, each with a Manager without goroutines over a disk in memory, and a
+// controller that is one variable: the metadata. Steps of the metadata reach a broker when the test
+// says so, and so do fetches.
 type world struct {
 	t       testing.TB
 	cluster string
@@ -43,8 +44,10 @@ type world struct {
 	alterLost bool // answers are lost after the change was made
 	alterBy   func(broker int32) (fail, lost bool)
 
-	assignDirs    func(context.Context, *kmsg.AssignReplicasToDirsRequest, func(*kmsg.AssignReplicasToDirsResponse, error)) // nil: nobody is told
-	oldController bool                                                                                                      // it does not raise the leader epoch for a replica that is lost
+	// nil: nobody is told
+	assignDirs func(context.Context, *kmsg.AssignReplicasToDirsRequest, func(*kmsg.AssignReplicasToDirsResponse, error))
+	// It does not raise the leader epoch for a replica that is lost.
+	oldController bool
 
 	tier *fakeTier // for the next processes; nil: no tiered storage
 }
@@ -66,7 +69,10 @@ type testBroker struct {
 }
 
 func newWorld(t testing.TB, ids ...int32) *world {
-	w := &world{t: t, cluster: ident.NewUUID().String(), clock: time.UnixMilli(1_700_000_000_000), lag: 30 * time.Second, partitionMax: 1 << 20, brokers: make(map[int32]*testBroker)}
+	w := &world{
+		t: t, cluster: ident.NewUUID().String(), clock: time.UnixMilli(1_700_000_000_000),
+		lag: 30 * time.Second, partitionMax: 1 << 20, brokers: make(map[int32]*testBroker),
+	}
 	w.truth = metadata.NewImage(w.cluster)
 	for _, id := range ids {
 		w.addBroker(id, "/d")
@@ -189,7 +195,8 @@ func (b *testBroker) start() {
 	b.stepTogether()
 }
 
-// stepTogether delivers all steps that the broker has not seen as one, as to a broker that starts or was busy.
+// stepTogether delivers all steps that the broker has not seen as one, as to a broker that starts
+// or was busy.
 func (b *testBroker) stepTogether() {
 	d := metadata.NewDelta(b.image)
 	for ; b.seen < len(b.w.steps); b.seen++ {
@@ -228,7 +235,8 @@ func (b *testBroker) cut(rnd *rand.Rand) {
 	b.fs = b.fs.Crash(rnd)
 }
 
-// fence is what the controller does about a broker that is gone: it leaves the ISRs, and another one leads.
+// fence is what the controller does about a broker that is gone: it leaves the ISRs, and another
+// one leads.
 func (w *world) fence(id int32) {
 	w.t.Helper()
 	records := []metadata.Record{&metadata.BrokerRegistrationChangeRecord{BrokerID: id, BrokerEpoch: w.truth.Broker(id).Epoch, Fenced: 1}}

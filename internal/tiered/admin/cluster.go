@@ -147,7 +147,9 @@ func (c Client) atLeader(ctx context.Context, p tiered.Partition, attempt func(l
 // Offsets sends ListOffsets to the leaders of partitions. It retries transient errors until no
 // further partition has been answered for the given timeout. On an error it also returns the
 // offsets received so far.
-func (c Client) Offsets(ctx context.Context, partitions []tiered.Partition, timestamp int64, timeout time.Duration) (map[tiered.Partition]int64, error) {
+func (c Client) Offsets(
+	ctx context.Context, partitions []tiered.Partition, timestamp int64, timeout time.Duration,
+) (map[tiered.Partition]int64, error) {
 	offsets := map[tiered.Partition]int64{}
 	for {
 		before := len(offsets)
@@ -193,7 +195,9 @@ func (c Client) addOffsets(ctx context.Context, offsets map[tiered.Partition]int
 	return failure
 }
 
-func (c Client) listOffsets(ctx context.Context, leader int32, partitions []tiered.Partition, timestamp int64, offsets map[tiered.Partition]int64) error {
+func (c Client) listOffsets(
+	ctx context.Context, leader int32, partitions []tiered.Partition, timestamp int64, offsets map[tiered.Partition]int64,
+) error {
 	var names []ident.TopicPartition
 	for _, p := range partitions {
 		names = append(names, ident.TopicPartition{Topic: p.Topic, Partition: p.Index})

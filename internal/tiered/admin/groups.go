@@ -35,7 +35,9 @@ func (c Client) SetOffsets(ctx context.Context, group string, share bool, offset
 		}
 		return c.commit(ctx, coordinator, group, offsets)
 	})
-	for _, active := range []error{kerr.UnknownMemberID, kerr.IllegalGeneration, kerr.RebalanceInProgress, kerr.NonEmptyGroup, kerr.StaleMemberEpoch} {
+	for _, active := range []error{
+		kerr.UnknownMemberID, kerr.IllegalGeneration, kerr.RebalanceInProgress, kerr.NonEmptyGroup, kerr.StaleMemberEpoch,
+	} {
 		if errors.Is(err, active) {
 			return ErrGroupActive
 		}
@@ -97,7 +99,9 @@ func (c Client) alterShareOffsets(ctx context.Context, coordinator int32, group 
 			req.Topics = append(req.Topics, kmsg.AlterShareGroupOffsetsRequestTopic{Topic: o.Partition.Topic})
 		}
 		topic := &req.Topics[len(req.Topics)-1]
-		topic.Partitions = append(topic.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: o.Partition.Index, StartOffset: o.Offset})
+		topic.Partitions = append(topic.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{
+			Partition: o.Partition.Index, StartOffset: o.Offset,
+		})
 	}
 	resp, err := req.RequestWith(ctx, c.to(coordinator))
 	if err != nil {

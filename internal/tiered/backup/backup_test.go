@@ -35,7 +35,9 @@ func fileAt(at time.Time, epoch int32, offset int64) *File {
 }
 
 func observationOf(f *File) *Observation {
-	return &Observation{File: *f, LogLedElsewhere: func(ID, int32) bool { return false }, ShardLedElsewhere: func(int32) bool { return false }}
+	return &Observation{
+		File: *f, LogLedElsewhere: func(ID, int32) bool { return false }, ShardLedElsewhere: func(int32) bool { return false },
+	}
 }
 
 func wantOffset(t *testing.T, what string, b *Backup, want int64) {

@@ -71,7 +71,9 @@ func (c *Cluster) fileAt(ctx context.Context, store objstore.Store, prefix strin
 // VisitGenerations reads all stored versions (generations) of the brokers' backup files, and calls
 // visit with each decoded file or its decoding error. The calls are serialized, but unordered.
 // Generations that are deleted concurrently are skipped.
-func VisitGenerations(ctx context.Context, store objstore.Store, prefix string, clusters []*Cluster, visit func(Generation, *File, error)) error {
+func VisitGenerations(
+	ctx context.Context, store objstore.Store, prefix string, clusters []*Cluster, visit func(Generation, *File, error),
+) error {
 	var all []Generation
 	for _, c := range clusters {
 		for _, s := range c.series {

@@ -49,11 +49,13 @@ type File struct {
 	Logs           []Log   `json:"logs"`
 	Shards         []Shard `json:"group_shards"`
 
-	TopicDefaults map[string]string            `json:"topic_defaults,omitempty"` // this broker's defaults for topic settings
+	// This broker's defaults for topic settings.
+	TopicDefaults map[string]string            `json:"topic_defaults,omitempty"`
 	GroupSettings map[string]map[string]string `json:"group_settings,omitempty"` // keyed by group id
 
-	SchemasTopic string       `json:"schemas_topic,omitempty"` // value of schema.registry.topic; the topic may not exist
-	Schemas      *SchemasCopy `json:"schemas,omitempty"`       // this broker's last copy of SchemasTopic
+	// value of schema.registry.topic; the topic may not exist
+	SchemasTopic string       `json:"schemas_topic,omitempty"`
+	Schemas      *SchemasCopy `json:"schemas,omitempty"` // this broker's last copy of SchemasTopic
 	// SchemaIDs maps each schema context to the highest id that was assigned or skipped. A restore
 	// needs these ids even if the copy of the schemas is unreadable.
 	SchemaIDs map[string]int32 `json:"schema_ids,omitempty"`

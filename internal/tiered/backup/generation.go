@@ -64,7 +64,8 @@ func (g Generation) isLoss() bool { return g.label == lossLabel }
 // Key returns the object key under which the generation is stored.
 func (g Generation) Key(prefix string) string {
 	return fmt.Sprintf("%s%s%s/%s%d/%012d_%s_%s_%s%s",
-		prefix, generationsFolder, g.Cluster, namePrefix, g.Broker, g.Number, g.At.UTC().Format(keyTimeFormat), g.checksum, g.label, nameSuffix)
+		prefix, generationsFolder, g.Cluster, namePrefix, g.Broker, g.Number,
+		g.At.UTC().Format(keyTimeFormat), g.checksum, g.label, nameSuffix)
 }
 
 func parseGeneration(prefix, key string) (g Generation, ok bool) {
@@ -139,7 +140,9 @@ func (g Generation) Read(ctx context.Context, store objstore.Store, prefix strin
 	return readChecked(ctx, store, prefix, g, Decode)
 }
 
-func readChecked[T any](ctx context.Context, store objstore.Store, prefix string, g Generation, decode func([]byte) (*T, error)) (*T, error) {
+func readChecked[T any](
+	ctx context.Context, store objstore.Store, prefix string, g Generation, decode func([]byte) (*T, error),
+) (*T, error) {
 	return read(ctx, store, g.Key(prefix), func(content []byte) (*T, error) {
 		if checksumOf(content) != g.checksum {
 			return nil, fmt.Errorf("%w: it does not have the checksum that its key states", ErrUnreadable)

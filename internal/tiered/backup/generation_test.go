@@ -207,7 +207,9 @@ func TestALossOfTheShareStateAloneIsFound(t *testing.T) {
 	state := ID{1: 7}
 	saved := &File{Logs: []Log{{Topic: state, At: noon, End: 5}}}
 	for end, isLost := range map[int64]bool{4: true, 5: false} {
-		now := &Observation{ShareStateTopic: state, File: File{Logs: []Log{{Topic: state, LeaderEpoch: 1, Lineage: catalog.Lineage{End: end}}}}}
+		now := &Observation{
+			ShareStateTopic: state, File: File{Logs: []Log{{Topic: state, LeaderEpoch: 1, Lineage: catalog.Lineage{End: end}}}},
+		}
 		loss := findLoss([]*File{saved}, now, noon)
 		if (loss != nil && loss.ShareState) != isLost {
 			t.Errorf("a log that ends at %d gives the loss %+v", end, loss)

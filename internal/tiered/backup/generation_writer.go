@@ -155,7 +155,8 @@ func (w *Writer) putLoss(ctx context.Context, loss *Loss, others []*File) error 
 	if err == nil {
 		w.o.Log.Warn("this broker leads without records, committed offsets, settings or schemas that the backup in the remote store has; "+
 			"the generation before the loss is kept for gregor tiered restore --at", "at", TimeText(loss.Before),
-			"partitions", len(loss.Logs), "topics_with_lost_offsets", len(loss.Offsets), "share_state", loss.ShareState, "schemas", loss.Schemas,
+			"partitions", len(loss.Logs), "topics_with_lost_offsets", len(loss.Offsets),
+			"share_state", loss.ShareState, "schemas", loss.Schemas,
 			"settings", loss.Settings)
 	}
 	return err

@@ -19,7 +19,8 @@ import (
 const (
 	namePrefix = "broker-"
 	nameSuffix = ".json.gz"
-	// readTries is how often an object is read before it counts as damaged: the store may have returned wrong bytes.
+	// readTries is how often an object is read before it counts as damaged: the store may have
+	// returned wrong bytes.
 	readTries = 3
 )
 
@@ -134,8 +135,8 @@ func (c *Cluster) fileOf(broker int32) *File {
 	return nil
 }
 
-// isMissingOrDamaged reports whether err means that the object is missing or damaged, as opposed to a failed
-// request.
+// isMissingOrDamaged reports whether err means that the object is missing or damaged, as opposed to
+// a failed request.
 func isMissingOrDamaged(err error) bool {
 	return errors.Is(err, ErrUnreadable) || errors.Is(err, objstore.ErrNotFound)
 }

@@ -24,8 +24,8 @@ func (w *Writer) schemasFolders() []string {
 }
 
 // saveSchemas uploads the schemas topic if this broker leads it and it has changed, and sets
-// observed.Schemas. It never reuses a copy from an earlier process, which may be encrypted with a key
-// pair that is being retired.
+// observed.Schemas. It never reuses a copy from an earlier process, which may be encrypted with a
+// key pair that is being retired.
 func (w *Writer) saveSchemas(ctx context.Context, observed *Observation) error {
 	if observed.LedSchemas.End == 0 {
 		return nil

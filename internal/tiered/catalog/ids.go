@@ -16,7 +16,8 @@ type idIndex struct {
 	collided map[metadata.UUID]int64
 }
 
-// packedOffset is an offset that needs no alignment, so that a slot of the map has 12 bytes and not 16.
+// packedOffset is an offset that needs no alignment, so that a slot of the map has 12 bytes and
+// not 16.
 type packedOffset [8]byte
 
 func hashOf(id metadata.UUID) uint32 {

@@ -21,7 +21,8 @@ type Lineage struct {
 
 // LineageOf returns a snapshot of a log's offset range and leader epochs.
 func LineageOf(l tiered.Log) Lineage {
-	// The end is read first, so that the epochs cover all records below it, even if a new epoch begins meanwhile.
+	// The end is read first, so that the epochs cover all records below it, even if a new epoch
+	// begins meanwhile.
 	end := l.EndOffset()
 	epochs := l.Epochs()
 	return Lineage{Epochs: epochs, Start: l.StartOffset(), End: end}

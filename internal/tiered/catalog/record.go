@@ -15,7 +15,8 @@ import (
 // Kind is the type of a record. The numbers are Kafka's.
 type Kind int8
 
-// The kinds of records. Kafka defines a fourth one, for snapshots, and never writes it to the topic.
+// The kinds of records. Kafka defines a fourth one, for snapshots, and never writes it to the
+// topic.
 const (
 	AddSegment Kind = iota
 	UpdateSegment
@@ -35,13 +36,14 @@ const (
 // Record is the decoded value of a record in __remote_log_metadata.
 type Record struct {
 	Kind Kind
-	// Segment is complete in an AddSegment. An UpdateSegment has Partition, ID, State, Custom, Broker and EventMs.
-	// A DeletePartition has Partition, Broker and EventMs.
+	// Segment is complete in an AddSegment. An UpdateSegment has Partition, ID, State, Custom,
+	// Broker and EventMs. A DeletePartition has Partition, Broker and EventMs.
 	Segment  tiered.Segment
 	Deletion Deletion // set only if Kind is DeletePartition
 }
 
-// ErrNewerFormat is wrapped by the error for a record of a type or version that this program does not know.
+// ErrNewerFormat is wrapped by the error for a record of a type or version that this program does
+// not know.
 var ErrNewerFormat = errors.New("record of an unknown format")
 
 const (

@@ -15,7 +15,8 @@ import (
 	"gregor/internal/tiered"
 )
 
-// kafkaRow is a line of testdata/kafka.tsv, which Apache Kafka has written. See testdata/Histories.java.
+// kafkaRow is a line of testdata/kafka.tsv, which Apache Kafka has written. See
+// testdata/Histories.java.
 type kafkaRow struct {
 	value                  []byte
 	partition, text, state string

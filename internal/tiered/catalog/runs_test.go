@@ -21,7 +21,8 @@ func TestAWalkOverALongLogTakesFewSteps(t *testing.T) {
 	}
 }
 
-// TestRunsStandForTheirSegments compares with a walk over single segments, while gaps, overlaps, epochs and deletions are added.
+// TestRunsStandForTheirSegments compares with a walk over single segments, while gaps, overlaps,
+// epochs and deletions are added.
 func TestRunsStandForTheirSegments(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(5, 500)) {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -71,7 +72,8 @@ func checkRuns(t *testing.T, view View, l Lineage) {
 			sum.MaxTimestamp = max(sum.MaxTimestamp, singles[0].MaxTimestamp)
 			sum.TxnIndexEmpty = sum.TxnIndexEmpty && singles[0].TxnIndexEmpty
 		}
-		if run.First != sum.First || run.Last != sum.Last || run.Size != sum.Size || run.MaxTimestamp != sum.MaxTimestamp || run.TxnIndexEmpty != sum.TxnIndexEmpty {
+		if run.First != sum.First || run.Last != sum.Last || run.Size != sum.Size ||
+			run.MaxTimestamp != sum.MaxTimestamp || run.TxnIndexEmpty != sum.TxnIndexEmpty {
 			t.Errorf("the run is %+v, but its segments add up to %+v", run, sum)
 			return
 		}

@@ -10,8 +10,9 @@ import (
 	"gregor/internal/tiered"
 )
 
-// ErrIgnored is wrapped by the error for a record that changes nothing, because it does not fit the state of its segment.
-// Such records are normal: requests are repeated, and a former leader may still write.
+// ErrIgnored is wrapped by the error for a record that changes nothing, because it does not fit the
+// state of its segment. Such records are normal: requests are repeated, and a former leader may
+// still write.
 var ErrIgnored = errors.New("record ignored")
 
 // maxDeletedEpochs limits the leader epochs for which a partition remembers deletions. The lowest
@@ -108,7 +109,8 @@ func (s *State) keep(state *partitionState) {
 	s.partitions[state.partition.Unnamed()] = state
 }
 
-// mayFollow reports whether an update may move a segment from one state to another. A state may be repeated.
+// mayFollow reports whether an update may move a segment from one state to another. A state may be
+// repeated.
 func mayFollow(from, to tiered.State) bool {
 	switch to {
 	case tiered.CopyFinished:

@@ -115,12 +115,17 @@ func TestViewsKeepTheirSegmentsWhileTheStateChanges(t *testing.T) {
 		}
 		offset := random.Int64N(ids)
 		expect("All", slices.Collect(view.All()), func(tiered.Segment) bool { return true })
-		expect("Holding", slices.Collect(view.Holding(offset)), func(s tiered.Segment) bool { return s.First <= offset && offset <= s.Last })
+		expect("Holding", slices.Collect(view.Holding(offset)), func(s tiered.Segment) bool {
+			return s.First <= offset && offset <= s.Last
+		})
 		expect("Reaching", slices.Collect(view.Reaching(offset)), func(s tiered.Segment) bool { return offset <= s.Last })
-		unfinished := expect("Unfinished", slices.Collect(view.Unfinished()), func(s tiered.Segment) bool { return s.State != tiered.CopyFinished })
+		unfinished := expect("Unfinished", slices.Collect(view.Unfinished()), func(s tiered.Segment) bool {
+			return s.State != tiered.CopyFinished
+		})
 		count, size := view.Total(tiered.CopyFinished)
 		if view.Len() != len(want) || count != len(want)-unfinished || size != 100*int64(count) {
-			t.Fatalf("view %d: %d segments, %d finished with %d bytes; want %d with %d unfinished", i, view.Len(), count, size, len(want), unfinished)
+			t.Fatalf("view %d: %d segments, %d finished with %d bytes; want %d with %d unfinished",
+				i, view.Len(), count, size, len(want), unfinished)
 		}
 		for j, s := range want {
 			got, found := view.Get(s.First, s.ID)
@@ -169,7 +174,8 @@ func heap() runtime.MemStats {
 	return stats
 }
 
-// The garbage collector lets the heap grow to twice of what is live, so 300 MB for a million allow 150 bytes a segment.
+// The garbage collector lets the heap grow to twice of what is live, so 300 MB for a million allow
+// 150 bytes a segment.
 func TestSegmentsTakeLittleMemoryAndAChangeCopiesFew(t *testing.T) {
 	n := int64(kit.Size(50_000, 1_000_000))
 	before := heap()

@@ -27,7 +27,8 @@ func (r Record) String() string {
 		custom = fmt.Sprintf("Optional[CustomMetadata{%d bytes}]", len(s.Custom))
 	}
 	if r.Kind == UpdateSegment {
-		return fmt.Sprintf("RemoteLogSegmentMetadataUpdate{remoteLogSegmentId=%s, customMetadata=%s, state=%s, eventTimestampMs=%d, brokerId=%d}",
+		return fmt.Sprintf(
+			"RemoteLogSegmentMetadataUpdate{remoteLogSegmentId=%s, customMetadata=%s, state=%s, eventTimestampMs=%d, brokerId=%d}",
 			id, custom, StateName(s.State), s.EventMs, s.Broker)
 	}
 	var epochs []string
@@ -36,5 +37,6 @@ func (r Record) String() string {
 	}
 	return fmt.Sprintf("RemoteLogSegmentMetadata{remoteLogSegmentId=%s, startOffset=%d, endOffset=%d, brokerId=%d, maxTimestampMs=%d, "+
 		"eventTimestampMs=%d, segmentLeaderEpochs={%s}, segmentSizeInBytes=%d, customMetadata=%s, state=%s, txnIdxEmpty=%t}",
-		id, s.First, s.Last, s.Broker, s.MaxTimestamp, s.EventMs, strings.Join(epochs, ", "), s.Size, custom, StateName(s.State), s.TxnIndexEmpty)
+		id, s.First, s.Last, s.Broker, s.MaxTimestamp, s.EventMs,
+		strings.Join(epochs, ", "), s.Size, custom, StateName(s.State), s.TxnIndexEmpty)
 }

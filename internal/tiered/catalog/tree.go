@@ -127,10 +127,12 @@ func (e *entry) unfinished() int {
 // fills a size class of Go's allocator.
 const fanOut = 56
 
-// node is a node of a B+ tree whose versions share nodes. A node may be changed only in the generation that made it. Taking a view
-// begins a new generation, so the next change copies the path to its leaf: about 5 KiB, however many segments there are.
+// node is a node of a B+ tree whose versions share nodes. A node may be changed only in the
+// generation that made it. Taking a view begins a new generation, so the next change copies the
+// path to its leaf: about 5 KiB, however many segments there are.
 //
-// A node is removed when it is empty, and is never merged with another. Segments are deleted from the oldest on, so few stay sparse.
+// A node is removed when it is empty, and is never merged with another. Segments are deleted from
+// the oldest on, so few stay sparse.
 type node struct {
 	generation uint64
 	entries    []entry // set in leaves

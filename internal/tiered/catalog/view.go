@@ -33,7 +33,8 @@ type epochEnd struct {
 // Individual segments may have a different topic name.
 func (v View) Partition() tiered.Partition { return v.partition }
 
-// Same reports whether two views of a partition are certain to have the same content. It takes constant time.
+// Same reports whether two views of a partition are certain to have the same content. It takes
+// constant time.
 func (v View) Same(other View) bool {
 	return v.root == other.root && v.deleted == other.deleted && slices.Equal(v.deletedEnds, other.deletedEnds)
 }
@@ -80,7 +81,8 @@ func (v View) All() iter.Seq[tiered.Segment] {
 	}
 }
 
-// Unfinished yields the segments in the states CopyStarted and DeleteStarted, without visiting all others.
+// Unfinished yields the segments in the states CopyStarted and DeleteStarted, without visiting all
+// others.
 func (v View) Unfinished() iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {
 		allFinished := func(n *node) bool { return n.unfinished == 0 }
@@ -144,8 +146,8 @@ func (v View) FindInEpoch(offset int64, epoch int32) (tiered.Segment, bool) {
 	return v.Find(Lineage{Epochs: []logfile.EpochStart{{Epoch: epoch, Start: offset}}, Start: offset, End: offset + 1}, offset)
 }
 
-// From yields the finished segments that have a record of the lineage at or above offset. They may overlap and leave gaps, and
-// each belongs to the lineage only below [Lineage.ValidEnd].
+// From yields the finished segments that have a record of the lineage at or above offset. They may
+// overlap and leave gaps, and each belongs to the lineage only below [Lineage.ValidEnd].
 func (v View) From(l Lineage, offset int64) iter.Seq[tiered.Segment] {
 	return v.Skim(l, offset, nil)
 }

@@ -36,7 +36,8 @@ func TestASegmentIsValidAsFarAsItsEpochsAreThoseOfTheLog(t *testing.T) {
 	}
 }
 
-// Local segments are deleted below CopiedEnd, so it must stop at whatever is not in the store for this log.
+// Local segments are deleted below CopiedEnd, so it must stop at whatever is not in the store for
+// this log.
 func TestOnlyFinishedSegmentsOfTheLineageCountAsCopied(t *testing.T) {
 	l := Lineage{Epochs: epochs(0, 0, 2, 25), End: 100}
 	state := finished(t, segment(1, 0, 9, 0, 0), segment(2, 5, 7, 0, 5), segment(3, 10, 39, 0, 10), segment(4, 40, 49, 2, 40))

@@ -37,7 +37,9 @@ func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
 			kit.Must(t, c.catalog.Apply(catalog.Record{Kind: catalog.AddSegment, Segment: s}))
 		}},
 		{name: "a catalog that lacks records", writtenAt: "x", change: func(c *Check) { c.catalog.Incomplete = errors.New("deleted") }},
-		{name: "a partition with a gap", writtenAt: "x", change: func(c *Check) { c.logs.doubt = map[tiered.Partition]string{p.Unnamed(): "gap"} }},
+		{name: "a partition with a gap", writtenAt: "x", change: func(c *Check) {
+			c.logs.doubt = map[tiered.Partition]string{p.Unnamed(): "gap"}
+		}},
 		{name: "another owner", writtenAt: "x", change: func(c *Check) { c.NotOwner = "another one" }},
 	} {
 		store := storetest.NewMemory()
@@ -79,7 +81,8 @@ func TestNoOrphanIsDeletedUnlessAWriterAnswersOrAllBrokersAreOlder(t *testing.T)
 	for older, want := range []error{owner.ErrSilent, owner.ErrSilent, nil} {
 		kit.Bubble(t, func(t *testing.T) {
 			store := storetest.NewMemory()
-			_, err := owner.Replace(t.Context(), store, "", owner.Claim{}, owner.Cluster{MetadataTopic: metadata.UUID{1: 1}}, catalog.Token{})
+			_, err := owner.Replace(t.Context(), store, "", owner.Claim{},
+				owner.Cluster{MetadataTopic: metadata.UUID{1: 1}}, catalog.Token{})
 			kit.Must(t, err)
 			check := &Check{
 				Report:  Report{Orphans: []Orphan{{}}},

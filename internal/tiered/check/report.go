@@ -61,7 +61,8 @@ func faultOf(s tiered.Segment) Fault {
 	return Fault{Topic: s.Partition.Topic, Partition: s.Partition.Index, First: s.First, Last: s.Last}
 }
 
-// Gap is a range of offsets that belongs to a log, is not on its leader's disk, and is in no segment that the cluster knows.
+// Gap is a range of offsets that belongs to a log, is not on its leader's disk, and is in no
+// segment that the cluster knows.
 type Gap struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`

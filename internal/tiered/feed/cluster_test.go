@@ -69,7 +69,9 @@ type topicLog struct {
 }
 
 func newCluster(t testing.TB) *cluster {
-	c := &cluster{t: t, fs: vfstest.NewMem(time.Now), image: metadata.NewImage("c"), changed: make(chan struct{}), requests: map[kmsg.Key]int{}}
+	c := &cluster{
+		t: t, fs: vfstest.NewMem(time.Now), image: metadata.NewImage("c"), changed: make(chan struct{}), requests: map[kmsg.Key]int{},
+	}
 	c.must(c.fs.MkdirAll("/data"))
 	return c
 }
@@ -312,7 +314,9 @@ func (l leader) listOffsets(topic kmsg.ListOffsetsRequestTopic) kmsg.Response {
 	var answers []kmsg.ListOffsetsResponseTopicPartition
 	for _, in := range topic.Partitions {
 		records := &l.logs[in.Partition]
-		out := kmsg.ListOffsetsResponseTopicPartition{Partition: in.Partition, ErrorCode: l.refusal(in.Partition, in.CurrentLeaderEpoch), Offset: records.end}
+		out := kmsg.ListOffsetsResponseTopicPartition{
+			Partition: in.Partition, ErrorCode: l.refusal(in.Partition, in.CurrentLeaderEpoch), Offset: records.end,
+		}
 		if in.Timestamp == request.Earliest {
 			out.Offset = records.start
 		} else if records.hidden > 0 {

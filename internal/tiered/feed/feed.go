@@ -50,7 +50,8 @@ type Options struct {
 	ReplicationFactor int16
 	MinISR            int
 
-	// Timeout limits a write or a Sync, together with its retries and the wait for the records to be applied.
+	// Timeout limits a write or a Sync, together with its retries and the wait for the records to
+	// be applied.
 	Timeout time.Duration
 
 	FS vfs.FS
@@ -58,8 +59,9 @@ type Options struct {
 	// snapshot is used.
 	Dirs func() []string
 
-	// Changed is called when the view of a partition has changed. Loaded is called when View has stopped returning ErrNotLoaded for
-	// some partitions. Both may be nil. They are called without a lock, on several goroutines, and must not block.
+	// Changed is called when the view of a partition has changed. Loaded is called when View has
+	// stopped returning ErrNotLoaded for some partitions. Both may be nil. They are called without
+	// a lock, on several goroutines, and must not block.
 	Changed func(tiered.Partition)
 	Loaded  func()
 

@@ -252,7 +252,8 @@ func (r *fetcher) fail(ctx context.Context, c *cursor, err error) {
 	r.f.noteFailure(c.shard, fmt.Errorf("cannot read it from broker %d: %w", r.broker, err))
 	if errors.Is(err, kerr.TopicAuthorizationFailed) && !r.warned {
 		r.warned = true
-		r.f.o.Logger.Warn("this broker may not read the topic that lists the remote segments; allow the brokers' principal to read and write it",
+		r.f.o.Logger.Warn(
+			"this broker may not read the topic that lists the remote segments; allow the brokers' principal to read and write it",
 			"partition", c.shard.name(), "leader", r.broker)
 	}
 }

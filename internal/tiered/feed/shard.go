@@ -15,7 +15,8 @@ import (
 
 const (
 	noEpoch = -1
-	// maxBatchRecordBytes limits the records of a compressed batch. Brokers write batches of a few kilobytes.
+	// maxBatchRecordBytes limits the records of a compressed batch. Brokers write batches of a few
+	// kilobytes.
 	maxBatchRecordBytes = 16 << 20
 )
 
@@ -141,7 +142,8 @@ func (f *Feed) decode(s *shard, b record.Batch) (records []catalog.Record, skipp
 		p := decoded.Segment.Partition
 		home := catalog.PartitionFor(p, int32(len(f.shards)))
 		if home != s.index {
-			skip(r.Offset, fmt.Errorf("the records of %q belong in partition %d, so the number of partitions may have been changed", p, home))
+			skip(r.Offset, fmt.Errorf("the records of %q belong in partition %d, so the number of partitions may have been changed",
+				p, home))
 			continue
 		}
 		records = append(records, decoded)
@@ -223,7 +225,8 @@ func (f *Feed) settleMissed(s *shard) (again bool) {
 	case s.trimmed < missed.to:
 		// The records were lost. Keep the state, because the known segments still exist in the
 		// store.
-		f.o.Logger.Warn("records about remote segments were deleted before this broker read them; it does not know the segments that they added",
+		f.o.Logger.Warn(
+			"records about remote segments were deleted before this broker read them; it does not know the segments that they added",
 			"partition", s.name(), "from", missed.from, "to", missed.to)
 	case missed.from > 0:
 		// The trimmed records may include deletions of segments that are still in the state. The

@@ -128,7 +128,8 @@ func (f *Feed) save() {
 		return
 	}
 	if failures != nil {
-		f.o.Logger.Warn("cannot write the snapshot of the remote segments, so the next start reads more of their topic", "error", failures.Error())
+		f.o.Logger.Warn("cannot write the snapshot of the remote segments, so the next start reads more of their topic",
+			"error", failures.Error())
 	}
 }
 
@@ -195,7 +196,8 @@ func (f *Feed) loadShards(topic *metadata.Topic) []*shard {
 			return shards
 		}
 		if !errors.Is(err, fs.ErrNotExist) && f.ctx.Err() == nil {
-			f.o.Logger.Warn("cannot use the snapshot of the remote segments, so this broker reads their whole topic", "file", path, "error", err.Error())
+			f.o.Logger.Warn("cannot use the snapshot of the remote segments, so this broker reads their whole topic",
+				"file", path, "error", err.Error())
 		}
 	}
 	shards := make([]*shard, len(topic.Partitions))

@@ -13,8 +13,8 @@ import (
 	"gregor/internal/tiered"
 )
 
-// creationWarningDelay is how long the topic's creation may fail before a warning is logged. Failures
-// are normal until enough brokers have started.
+// creationWarningDelay is how long the topic's creation may fail before a warning is logged.
+// Failures are normal until enough brokers have started.
 const creationWarningDelay = 20 * time.Second
 
 var errNoLeader = errors.New("the partition has no leader")
@@ -122,7 +122,8 @@ func (f *Feed) create() {
 			f.problems.Set(health.RemoteMetadataUnavailable, ident.RemoteLogTopic, "cannot create it: "+err.Error())
 			if !warned && time.Since(began) >= creationWarningDelay {
 				warned = true
-				f.o.Logger.Warn("cannot create the topic that lists the remote segments, so nothing is copied; start more brokers, or lower its replication factor",
+				f.o.Logger.Warn(
+					"cannot create the topic that lists the remote segments, so nothing is copied; start more brokers, or lower its replication factor",
 					"topic", ident.RemoteLogTopic, "replication_factor", f.o.ReplicationFactor, "error", err.Error())
 			}
 		}

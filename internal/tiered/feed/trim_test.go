@@ -127,7 +127,8 @@ func TestATrimPassesTheLastDeletionOfAnIdleLogAndANewBrokerStillKnowsIt(t *testi
 		c.must(err)
 		end := view.DeletedEnd(catalog.Lineage{Epochs: last.Epochs, End: last.Last + 1})
 		if start := c.logs[home].start; start != 1200 || view.Len() > 0 || end != last.Last+1 {
-			t.Errorf("from offset %d on, the topic has %d segments and deletions up to %d; want 1200, 0 and %d", start, view.Len(), end, last.Last+1)
+			t.Errorf("from offset %d on, the topic has %d segments and deletions up to %d; want 1200, 0 and %d",
+				start, view.Len(), end, last.Last+1)
 		}
 	})
 }

@@ -81,8 +81,9 @@ func (f *Feed) Update(ctx context.Context, segments ...tiered.Segment) error {
 	return nil
 }
 
-// MarkDeleted records that the topic of a partition was deleted. It returns when the record is committed and View has it.
-// The mark is never removed, so a copy that a former leader finishes later is deleted too.
+// MarkDeleted records that the topic of a partition was deleted. It returns when the record is
+// committed and View has it. The mark is never removed, so a copy that a former leader finishes
+// later is deleted too.
 func (f *Feed) MarkDeleted(ctx context.Context, p tiered.Partition) error {
 	value, err := catalog.EncodeMarkDeleted(p, f.o.NodeID, time.Now().UnixMilli())
 	if err != nil {
@@ -100,7 +101,8 @@ func (f *Feed) stamped(s tiered.Segment) tiered.Segment {
 	return s
 }
 
-// checkState checks that a record has had its effect. Another broker may have changed the segment first.
+// checkState checks that a record has had its effect. Another broker may have changed the segment
+// first.
 func (f *Feed) checkState(want tiered.Segment) error {
 	view, err := f.View(want.Partition)
 	if err != nil {
@@ -172,8 +174,8 @@ func (f *Feed) retry(ctx context.Context, try func() error) error {
 	}
 }
 
-// isPermanent reports whether an immediate retry is pointless: the error is not retriable, or too few
-// replicas are in sync.
+// isPermanent reports whether an immediate retry is pointless: the error is not retriable, or too
+// few replicas are in sync.
 func isPermanent(err error) bool {
 	refusal, isAnswer := errors.AsType[*kerr.Error](err)
 	return isAnswer && (!refusal.Retriable || refusal == kerr.NotEnoughReplicas)
@@ -214,8 +216,8 @@ func (f *Feed) awaitLeader(ctx context.Context, p tiered.Partition) (destination
 	return to, nil
 }
 
-// awaitOffset waits until the records below an offset of a leader's log are applied. An offset means nothing in the log of
-// another leader, so the wait fails when the leader changes.
+// awaitOffset waits until the records below an offset of a leader's log are applied. An offset
+// means nothing in the log of another leader, so the wait fails when the leader changes.
 func (f *Feed) awaitOffset(ctx context.Context, at destination, offset int64) error {
 	s := at.shard
 	reached := false

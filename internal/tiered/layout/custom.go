@@ -29,7 +29,8 @@ func ParseCustomField(name string) (CustomField, error) {
 
 var errBadCustom = errors.New("the custom metadata is not a list of tagged fields")
 
-// encodeCustom writes the fields as the tagged fields of Kafka's protocol. It returns nil if there are none.
+// encodeCustom writes the fields as the tagged fields of Kafka's protocol. It returns nil if there
+// are none.
 func encodeCustom(fields []CustomField, size int64, prefix, path string) []byte {
 	fields = slices.Compact(slices.Sorted(slices.Values(fields)))
 	if len(fields) == 0 {

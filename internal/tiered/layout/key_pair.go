@@ -14,7 +14,8 @@ import (
 // minKeyBits is the smallest RSA key in which OAEP with SHA3-512 has room for a data key.
 const minKeyBits = 8 * (2*64 + 2 + dataKeyBytes)
 
-// KeyPair protects the data keys of segments. Each segment has a data key of its own, which its manifest holds in encrypted form.
+// KeyPair protects the data keys of segments. Each segment has a data key of its own, which its
+// manifest holds in encrypted form.
 type KeyPair struct {
 	private *rsa.PrivateKey
 }
@@ -25,8 +26,8 @@ func (k KeyPair) Fingerprint() string {
 	return fmt.Sprintf("%x", sum[:8])
 }
 
-// LoadKeyPair reads an RSA key pair from the contents of two PEM files. It refuses keys that do not belong together, because
-// nothing that was written with them could be read.
+// LoadKeyPair reads an RSA key pair from the contents of two PEM files. It refuses keys that do not
+// belong together, because nothing that was written with them could be read.
 func LoadKeyPair(publicPEM, privatePEM []byte) (KeyPair, error) {
 	public, err := parsePublicKey(publicPEM)
 	if err != nil {

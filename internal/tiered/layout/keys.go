@@ -35,7 +35,8 @@ func keysAt(stem string) Keys {
 	return Keys{Log: stem + string(LogObject), Indexes: stem + string(IndexesObject), Manifest: stem + string(ManifestObject)}
 }
 
-// Keys returns the keys from which a segment is read. Its custom metadata may name another prefix or path than the configured one.
+// Keys returns the keys from which a segment is read. Its custom metadata may name another prefix
+// or path than the configured one.
 func (b *Bucket) Keys(s tiered.Segment) Keys {
 	prefix := b.o.Prefix
 	path := segmentPath(s)

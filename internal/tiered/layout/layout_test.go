@@ -85,7 +85,8 @@ func golden(t testing.TB) source {
 	}
 }
 
-// large returns a segment of several blocks, whose offset index is empty and which has no transaction index.
+// large returns a segment of several blocks, whose offset index is empty and which has no
+// transaction index.
 func large(t testing.TB, codec record.Codec) source {
 	src := golden(t)
 	src.indexes.Offsets = nil
@@ -478,7 +479,8 @@ func TestNothingIsWrittenOrReadWithoutItsKeyPair(t *testing.T) {
 	store := storetest.NewMemory()
 	for _, id := range []string{"unknown", "a:b", " "} {
 		b := New(store, Options{Encrypt: true, KeyID: id, Keys: map[string]KeyPair{"a:b": pair, " ": pair}})
-		if _, err := b.Upload(t.Context(), src.segment, src.copyOf(bytes.NewReader(src.records))); !errors.Is(err, ErrNoKey) || store.Count() > 0 {
+		if _, err := b.Upload(t.Context(), src.segment, src.copyOf(bytes.NewReader(src.records))); !errors.Is(err, ErrNoKey) ||
+			store.Count() > 0 {
 			t.Errorf("an upload with the key id %q returns %v after %d requests", id, err, store.Count())
 		}
 	}
@@ -519,7 +521,9 @@ func TestOnlyKeysOfSegmentsAreParsed(t *testing.T) {
 	if !ok || kind != IndexesObject || got.Partition != want.Partition || got.ID != want.ID || got.First != want.First {
 		t.Errorf("%s is parsed as %+v, %q, %t", key, got, kind, ok)
 	}
-	for old, changed := range map[string]string{"p/": "p/q/", "p/g": "g", "/3/": "/03/", "/000": "/00", ".indexes": ".tmp", "golden-topic": ""} {
+	for old, changed := range map[string]string{
+		"p/": "p/q/", "p/g": "g", "/3/": "/03/", "/000": "/00", ".indexes": ".tmp", "golden-topic": "",
+	} {
 		if _, _, ok := b.ParseKey(strings.Replace(key, old, changed, 1)); ok {
 			t.Errorf("the key is accepted with %q for %q", changed, old)
 		}

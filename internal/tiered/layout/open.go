@@ -47,7 +47,8 @@ func (b *Bucket) readManifest(ctx context.Context, key string) ([]byte, error) {
 	return readRest(body, key, maxManifestBytes)
 }
 
-// Opened is a stored segment whose records can be read. It holds no connection, and may be used from any goroutine.
+// Opened is a stored segment whose records can be read. It holds no connection, and may be used
+// from any goroutine.
 type Opened struct {
 	*Manifest
 	bucket  *Bucket
@@ -56,8 +57,8 @@ type Opened struct {
 	trailer *trailer // gregor's checksums; nil if Aiven's plugin wrote the segment
 }
 
-// Open reads the manifest of a segment and the wanted indexes, with two requests. If gregor has written the segment, both are
-// compared with their checksums.
+// Open reads the manifest of a segment and the wanted indexes, with two requests. If gregor has
+// written the segment, both are compared with their checksums.
 func (b *Bucket) Open(ctx context.Context, s tiered.Segment, wanted ...Index) (*Opened, log.SegmentIndexes, error) {
 	m, err := b.Manifest(ctx, s)
 	if err != nil {
@@ -109,7 +110,8 @@ func (o *Opened) MemoryBytes() int64 {
 	return int64(size)
 }
 
-// readIndexes reads from the first wanted index to the end of the object, and sets the trailer if there is one.
+// readIndexes reads from the first wanted index to the end of the object, and sets the trailer if
+// there is one.
 func (o *Opened) readIndexes(ctx context.Context, wanted []Index) (log.SegmentIndexes, error) {
 	var indexes log.SegmentIndexes
 	key := o.keys.Indexes

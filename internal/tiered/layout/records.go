@@ -80,8 +80,9 @@ func (o *Opened) isBlockBoundary(position int64) bool {
 	return position%BlockSize == 0 || position == o.Segment.Size
 }
 
-// Fill reads the next len(p) bytes, which must be whole blocks, and compares them with their checksums if the segment has any.
-// It returns the number of good bytes. After an error the range can only be closed.
+// Fill reads the next len(p) bytes, which must be whole blocks, and compares them with their
+// checksums if the segment has any. It returns the number of good bytes. After an error the range
+// can only be closed.
 func (r *Range) Fill(p []byte) (int, error) {
 	start := r.position
 	end := start + int64(len(p))

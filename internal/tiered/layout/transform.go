@@ -38,7 +38,8 @@ func (z *zstdCodec) compress(dst, plain []byte) ([]byte, error) {
 	return encoder.EncodeAll(plain, dst), nil
 }
 
-// decompress appends the content of a frame to dst. It fails rather than go beyond the capacity of dst.
+// decompress appends the content of a frame to dst. It fails rather than go beyond the capacity of
+// dst.
 func (z *zstdCodec) decompress(dst, frame []byte) ([]byte, error) {
 	decoder, ok := z.decoders.Get().(*zstd.Decoder)
 	if !ok {
@@ -53,7 +54,8 @@ func (z *zstdCodec) decompress(dst, frame []byte) ([]byte, error) {
 	return decoder.DecodeAll(frame, dst)
 }
 
-// sealer encrypts and decrypts the chunks and indexes of one segment with AES-256-GCM. A nil sealer leaves them as they are.
+// sealer encrypts and decrypts the chunks and indexes of one segment with AES-256-GCM. A nil sealer
+// leaves them as they are.
 type sealer struct {
 	random cipher.AEAD // encrypts with a random IV, which it prepends
 	gcm    cipher.AEAD

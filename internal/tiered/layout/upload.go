@@ -58,7 +58,8 @@ func (b *Bucket) Upload(ctx context.Context, s tiered.Segment, c *log.SegmentCop
 	return encodeCustom(b.o.CustomFields, total, b.o.Prefix, segmentPath(s)), nil
 }
 
-// putRecords stores the records, completes the manifest's chunk index, and returns the checksums of the blocks.
+// putRecords stores the records, completes the manifest's chunk index, and returns the checksums of
+// the blocks.
 func (b *Bucket) putRecords(ctx context.Context, key string, m *Manifest, s *sealer, records io.Reader) ([]uint32, error) {
 	var summer blockSummer
 	source := bufio.NewReaderSize(io.TeeReader(records, &summer), record.HeaderSize)
@@ -161,7 +162,8 @@ func (e *chunkEncoder) encodeNext() error {
 	return nil
 }
 
-// joinIndexes returns the object with the indexes and the trailer, and notes in the manifest where each index is.
+// joinIndexes returns the object with the indexes and the trailer, and notes in the manifest where
+// each index is.
 func joinIndexes(m *Manifest, s *sealer, c *log.SegmentCopy, blocks []uint32) ([]byte, error) {
 	t := trailer{facts: factsChecksum(m), blocks: blocks, committed: c.Committed[:min(len(c.Committed), maxCommitted)]}
 	t.laterEpochs = c.LaterEpochs[:min(len(c.LaterEpochs), maxLaterEpochs)]

@@ -87,7 +87,8 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 			return claim, began, ErrWaiting // other starting brokers keep changing the claim
 		}
 		if changes == changesPerDecision {
-			return claim, began, fmt.Errorf("%w: %s in %s was written, but the store does not show that", ErrNotYet, g.Prefix+ClaimName, g.Store)
+			return claim, began, fmt.Errorf("%w: %s in %s was written, but the store does not show that",
+				ErrNotYet, g.Prefix+ClaimName, g.Store)
 		}
 		replaced = claim.Version
 		writeErr = g.writeClaim(ctx, claim, wanted)
@@ -149,7 +150,8 @@ func (g *Guard) readClaim(ctx context.Context) (Claim, error) {
 // than a lease ago need not wait, because no rival can complete its own waits in that time.
 func (g *Guard) mustOutwaitRival() bool {
 	last := g.last.Load()
-	return objstore.LacksConditions(g.Store) && (last == nil || last.err != nil || time.Since(last.expires) >= min(g.Lease, last.claim.Lease))
+	return objstore.LacksConditions(g.Store) &&
+		(last == nil || last.err != nil || time.Since(last.expires) >= min(g.Lease, last.claim.Lease))
 }
 
 func (g *Guard) mayWrite(claim Claim, cluster Cluster) bool {

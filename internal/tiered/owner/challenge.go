@@ -24,7 +24,8 @@ const (
 
 // These errors correspond to the answers Stuck and Silent.
 var (
-	ErrStuck  = fmt.Errorf("the brokers that own the prefix cannot write to their %s, so they cannot show that they are this cluster's", ident.RemoteLogTopic)
+	ErrStuck = fmt.Errorf("the brokers that own the prefix cannot write to their %s, so they cannot show that they are this cluster's",
+		ident.RemoteLogTopic)
 	ErrSilent = errors.New("no broker answers as a writer in the store, so this cluster may be a copy. " +
 		"If its brokers have just started, try again in a minute; otherwise see gregor doctor")
 )

@@ -44,14 +44,16 @@ func (g *Guard) checkUntilPassed(ctx context.Context) {
 			g.Board.Set(health.RemoteStoreUnusable, "", err.Error())
 			if logged.IsZero() || time.Since(logged) >= logging.LimitInterval {
 				logged = time.Now()
-				g.Log.Error("the remote store cannot be used, so all records stay on the local disks; check its address, bucket, credentials and free space",
+				g.Log.Error(
+					"the remote store cannot be used, so all records stay on the local disks; check its address, bucket, credentials and free space",
 					"error", err)
 			}
 		}
 		if err == nil {
 			g.Log.Info("the remote store works", "store", g.Store.String(), "prefix", g.Prefix)
 			if objstore.LacksConditions(g.Store) {
-				g.Log.Warn("the remote store ignores or refuses conditional writes, so brokers wait longer before they write there, and a takeover may have to be repeated")
+				g.Log.Warn(
+					"the remote store ignores or refuses conditional writes, so brokers wait longer before they write there, and a takeover may have to be repeated")
 			}
 			return
 		}
@@ -95,7 +97,8 @@ func (g *Guard) probe(ctx context.Context) error {
 		{"reading", func() error { return g.expect(ctx, key, content) }},
 		{"listing", func() error { return g.expectListed(ctx, key) }},
 		{"replacing", func() error { return g.replace(ctx, key, content[1:]) }},
-		{"deleting", func() error { return g.Store.Delete(ctx, key, key+"-missing") }}, // two keys, to test bulk deletion
+		// two keys, to test bulk deletion
+		{"deleting", func() error { return g.Store.Delete(ctx, key, key+"-missing") }},
 		{"reading the deleted object", func() error { return g.expectMissing(ctx, key) }},
 		{"creating", func() error { return g.Store.Swap(ctx, key, content, "") }},
 		{"deleting", func() error { return g.Store.Delete(ctx, key) }},

@@ -46,7 +46,9 @@ var (
 	ErrUnreadable = errors.New("the object that names the owner cannot be read")
 	// ErrBehind is a case of ErrNotOwner: the cluster has the owner's ids, but is a clone or has
 	// lost recent state.
-	ErrBehind error = &specialError{ErrNotOwner, "the store has gone on without this cluster, which is a copy, or has lost its newest state"}
+	ErrBehind error = &specialError{
+		ErrNotOwner, "the store has gone on without this cluster, which is a copy, or has lost its newest state",
+	}
 	// ErrWaiting is a case of ErrNotYet that resolves without an operator.
 	ErrWaiting error = &specialError{ErrNotYet, "this broker waits to see whether other brokers with the ids of its cluster use the store"}
 
@@ -236,7 +238,8 @@ func Replace(ctx context.Context, store objstore.Store, prefix string, old Claim
 
 // NotOwnedError returns the ErrNotOwner for a claim of another cluster.
 func NotOwnedError(store objstore.Store, prefix string, claim Claim) error {
-	return fmt.Errorf("%w: %s in %s names %s, since %s", ErrNotOwner, prefix+ClaimName, store, claim.Cluster, claim.Since.UTC().Format(time.RFC3339))
+	return fmt.Errorf("%w: %s in %s names %s, since %s",
+		ErrNotOwner, prefix+ClaimName, store, claim.Cluster, claim.Since.UTC().Format(time.RFC3339))
 }
 
 // BehindError returns the ErrBehind for a claim whose token the cluster lacks.

@@ -147,7 +147,8 @@ func TestManyBrokersJoinAndRestartAndAnIdleClusterWritesNothing(t *testing.T) {
 		before := original.store.Count()
 		time.Sleep(20 * DefaultLease)
 		if requests := original.store.Count() - before; len(original.tokens.All()) > tokens || requests > 20*30 {
-			t.Errorf("20 idle leases add %d tokens and %d requests, want only one reading each", len(original.tokens.All())-tokens, requests)
+			t.Errorf("20 idle leases add %d tokens and %d requests, want only one reading each",
+				len(original.tokens.All())-tokens, requests)
 		}
 	})
 }

@@ -46,7 +46,8 @@ type Evidence struct {
 	Catalog Catalog
 	Image   func() *metadata.Image
 	Self    Process
-	// AwaitMetadata returns when Image is current. It fails on a broker that is cut off from the controllers.
+	// AwaitMetadata returns when Image is current. It fails on a broker that is cut off from the
+	// controllers.
 	AwaitMetadata func(context.Context) error
 	// Registered is the same function as [Options.Registered].
 	Registered func(Process) bool
@@ -265,7 +266,8 @@ func (e *Evidence) checkLastWriter(ctx context.Context, cluster Cluster) error {
 	return nil
 }
 
-// checkUnused returns an error if the prefix has segments, and the cluster knows none of their topics.
+// checkUnused returns an error if the prefix has segments, and the cluster knows none of their
+// topics.
 func (e *Evidence) checkUnused(ctx context.Context) error {
 	known := map[metadata.UUID]bool{}
 	for _, p := range e.Catalog.Partitions() {
@@ -293,7 +295,8 @@ func (e *Evidence) checkUnused(ctx context.Context) error {
 		}
 	}
 	if foreign != "" {
-		return fmt.Errorf("%w: %s has segments of topics that this cluster does not know, such as %s", ErrNotOwner, e.Bucket.Store(), foreign)
+		return fmt.Errorf("%w: %s has segments of topics that this cluster does not know, such as %s",
+			ErrNotOwner, e.Bucket.Store(), foreign)
 	}
 	return nil
 }

@@ -119,7 +119,8 @@ func TestAFreePrefixIsClaimedOnlyOnEvidence(t *testing.T) {
 		{name: "a drill, after the claim was removed", inCatalog: 1, inStore: 1, writers: []Cluster{second}, want: ErrNotOwner},
 		{name: "a drill, after the folder was removed", inCatalog: 1, inStore: 1, copiedBy: -1, want: ErrNotOwner},
 		{name: "an old copy, after the folder was removed", inCatalog: 1, inStore: 2, want: ErrBehind},
-		{name: "a former owner, after the claim was removed", inCatalog: 1, inStore: 1, writers: []Cluster{first, second}, want: ErrNotOwner},
+		{name: "a former owner, after the claim was removed", inCatalog: 1,
+			inStore: 1, writers: []Cluster{first, second}, want: ErrNotOwner},
 		{name: "the owner, after the claim was removed", inCatalog: 1, inStore: 1, writers: []Cluster{second, first}},
 		{name: "a new cluster, and it is the turn of another broker", want: ErrNotYet},
 	} {

@@ -24,8 +24,12 @@ const AnyDirectoriesName = Folder + "any-directories"
 
 // These cases of ErrBehind also occur if the original cluster has merely moved.
 var (
-	ErrCopiedFiles error = &specialError{ErrBehind, "the log directories of this broker are copies or new, and no broker of the owner admits it"}
-	ErrElsewhere   error = &specialError{ErrBehind, "this broker has a new address, and another machine or mount, so it may run on a snapshot of its volumes"}
+	ErrCopiedFiles error = &specialError{
+		ErrBehind, "the log directories of this broker are copies or new, and no broker of the owner admits it",
+	}
+	ErrElsewhere error = &specialError{
+		ErrBehind, "this broker has a new address, and another machine or mount, so it may run on a snapshot of its volumes",
+	}
 )
 
 // Files identifies some files in a process's log directories by inode and creation time, encoded as

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Observation summarizes the claim that a broker last read. It shows whether two brokers use the same
-// store, even under different addresses. All fields are zero if the store does not respond.
+// Observation summarizes the claim that a broker last read. It shows whether two brokers use the
+// same store, even under different addresses. All fields are zero if the store does not respond.
 type Observation struct {
 	// Witness is the incarnation id of the first running writer in the claim that is still
 	// registered. It is set only if this broker is a writer. A broker that restarts with a copy of

@@ -229,7 +229,8 @@ func CheckNewestSegments(ctx context.Context, bucket *layout.Bucket, views []cat
 	return nil
 }
 
-// newestSegment returns the segment whose manifest was written last below a prefix, or the zero value.
+// newestSegment returns the segment whose manifest was written last below a prefix, or the zero
+// value.
 func newestSegment(ctx context.Context, bucket *layout.Bucket, prefix string) (newest tiered.Segment, err error) {
 	var written time.Time
 	for object, err := range objstore.List(ctx, bucket.Store(), prefix) {

@@ -27,7 +27,9 @@ var (
 )
 
 func guardOf(store objstore.Store, c Cluster, lease time.Duration) *Guard {
-	return New(Options{Store: store, Prefix: "p/", Cluster: func() Cluster { return c }, Lease: lease, Tokens: &ownertest.Tokens{}, Board: &health.Board{}})
+	return New(Options{
+		Store: store, Prefix: "p/", Cluster: func() Cluster { return c }, Lease: lease, Tokens: &ownertest.Tokens{}, Board: &health.Board{},
+	})
 }
 
 func wantProblem(t *testing.T, g *Guard, kind health.Kind, detail string) {
@@ -129,13 +131,16 @@ func TestTheCheckAtTheStartNamesTheCauseUntilItPasses(t *testing.T) {
 		requests := store.Count()
 		time.Sleep(time.Hour)
 		if len(g.Board.Problems()) > 0 || time.Duration(store.Count()-requests) > time.Hour/DefaultLease || len(store.Keys("")) != 2 {
-			t.Errorf("afterwards there are the problems %v, %d requests and the keys %q", g.Board.Problems(), store.Count()-requests, store.Keys(""))
+			t.Errorf("afterwards there are the problems %v, %d requests and the keys %q",
+				g.Board.Problems(), store.Count()-requests, store.Keys(""))
 		}
 	})
 }
 
 func TestTheCheckAtTheStartTriesWhatATakeoverNeeds(t *testing.T) {
-	for op, want := range map[storetest.Op]string{storetest.OpSwap: "replacing", storetest.OpLoad: "replacing", storetest.OpList: "listing"} {
+	for op, want := range map[storetest.Op]string{
+		storetest.OpSwap: "replacing", storetest.OpLoad: "replacing", storetest.OpList: "listing",
+	} {
 		store := storetest.NewMemory()
 		store.SetFaults(func(r storetest.Request) storetest.Fault {
 			if r.Op == op && strings.Contains(r.Key, "probe") {

@@ -36,7 +36,8 @@ func refusalOf(err error) refusal {
 
 func isForeign(err error) bool { return refusalOf(err) != refusal{} }
 
-// IsRefusal reports whether an error of Allow means that the cluster is not the owner, rather than that the store has failed.
+// IsRefusal reports whether an error of Allow means that the cluster is not the owner, rather than
+// that the store has failed.
 func IsRefusal(err error) bool {
 	return isForeign(err) || errors.Is(err, ErrNotYet) || errors.Is(err, ErrClusterUnknown)
 }

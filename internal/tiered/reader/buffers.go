@@ -11,7 +11,8 @@ const (
 	maxPooledBytes = 16 << 20
 )
 
-// bufferPool reuses buffers, so that fast reads make no garbage. It has four sizes for each power of two.
+// bufferPool reuses buffers, so that fast reads make no garbage. It has four sizes for each power
+// of two.
 type bufferPool struct {
 	bySize [4 * 25]sync.Pool
 }

@@ -26,7 +26,8 @@ type download struct {
 	held        []*page // pages that must not be evicted until the download ends
 }
 
-// startNeededDownload begins a download that a read needs, if there is memory for it. The caller holds mu.
+// startNeededDownload begins a download that a read needs, if there is memory for it. The caller
+// holds mu.
 func (r *Reader) startNeededDownload(j *job, now time.Time) bool {
 	lease := aheadLease
 	if j.isWanted(now) {
@@ -122,7 +123,8 @@ func (r *Reader) runOf(j *job) (first, after int64) {
 	return first, after
 }
 
-// load reads the remaining pages of a download. Each can be read from the cache as soon as it has arrived.
+// load reads the remaining pages of a download. Each can be read from the cache as soon as it has
+// arrived.
 func (r *Reader) load(ctx context.Context, d *download, progress func()) error {
 	s := d.job.segment
 	records, err := d.contents.Records(ctx, d.next*pageSize, min(d.after*pageSize, s.Size))

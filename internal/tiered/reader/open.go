@@ -26,7 +26,8 @@ const (
 
 func openingBytes(s *segment) int64 { return s.Size / recordBytesPerIndexByte }
 
-// startNeededOpen begins to open a segment that a read needs, if there is memory for it. The caller holds mu.
+// startNeededOpen begins to open a segment that a read needs, if there is memory for it. The caller
+// holds mu.
 func (r *Reader) startNeededOpen(j *job, now time.Time) bool {
 	if j.isWanted(now) {
 		return r.startOpen(j, now, 0)

@@ -127,7 +127,8 @@ func TestAnAbortInAnotherHistoryIsForgotten(t *testing.T) {
 	})
 }
 
-// expectCommitted reads from every offset, and compares the aborted transactions with those of the whole log.
+// expectCommitted reads from every offset, and compares the aborted transactions with those of the
+// whole log.
 func (l *testLog) expectCommitted(maxBytes int) {
 	l.w.t.Helper()
 	for offset := l.start; offset < l.localEnd; offset++ {
@@ -145,7 +146,8 @@ func (l *testLog) expectCommitted(maxBytes int) {
 		}
 		for _, txn := range all {
 			hasRecords := slices.ContainsFunc(batches, func(b record.Batch) bool {
-				return !b.IsControl() && b.ProducerID() == txn.ProducerID && b.BaseOffset() >= txn.FirstOffset && b.BaseOffset() < txn.LastOffset
+				return !b.IsControl() && b.ProducerID() == txn.ProducerID &&
+					b.BaseOffset() >= txn.FirstOffset && b.BaseOffset() < txn.LastOffset
 			})
 			if hasRecords && !slices.Contains(got, txn) {
 				l.w.t.Fatalf("offset %d: the aborted transactions %+v lack %+v", offset, got, txn)
@@ -246,7 +248,8 @@ func TestAFollowerGetsTheStateAfterASegment(t *testing.T) {
 		for at := range object {
 			w.failOnce(indexes, storetest.Fault{Corrupt: true, CorruptAt: at})
 			state, err := w.reader.StateAt(w.t.Context(), l, 3, 2)
-			if err != nil || state.End != 6 || !slices.Equal(state.Epochs, l.epochs[:2]) || !slices.Equal(state.Producers, emptySnapshot()) {
+			if err != nil || state.End != 6 || !slices.Equal(state.Epochs, l.epochs[:2]) ||
+				!slices.Equal(state.Producers, emptySnapshot()) {
 				w.t.Fatalf("with a wrong byte at %d the state is %+v, %v", at, state, err)
 			}
 		}

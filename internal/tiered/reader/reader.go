@@ -35,7 +35,8 @@ const (
 // They never mean that an offset is out of range.
 var (
 	ErrClosed = errors.New("the reader of remote records is closed")
-	// ErrNoSegment means that the catalog has no finished segment with records that the log expects in the store.
+	// ErrNoSegment means that the catalog has no finished segment with records that the log expects
+	// in the store.
 	ErrNoSegment = errors.New("no remote segment has the records")
 )
 
@@ -55,8 +56,8 @@ type Options struct {
 	// CacheBytes limits the cache of downloaded records; 0 means DefaultCacheBytes. Unsent
 	// responses may use another half of this size.
 	CacheBytes int64
-	// IndexCacheBytes bounds the manifests and indexes of opened segments; 0 is DefaultIndexCacheBytes. Segments that are
-	// being read may take three times as much.
+	// IndexCacheBytes bounds the manifests and indexes of opened segments; 0 is
+	// DefaultIndexCacheBytes. Segments that are being read may take three times as much.
 	IndexCacheBytes int64
 	// ReadAheadBytes limits the read-ahead for one consumer of one partition. With 0 only the
 	// consumer's share of the cache limits it. A negative value disables read-ahead.
@@ -66,7 +67,8 @@ type Options struct {
 	// under a lock, and must not block.
 	Threads func() int
 
-	// MaxBytesPerSecond returns the quota of all remote reads of the broker. nil, or a value that is not positive, is no limit.
+	// MaxBytesPerSecond returns the quota of all remote reads of the broker. nil, or a value that
+	// is not positive, is no limit.
 	MaxBytesPerSecond func() int64
 	QuotaWindow       quota.Window // the zero value is 11 samples of a second
 
@@ -77,7 +79,8 @@ type Options struct {
 	Log      *slog.Logger
 }
 
-// Reader reads remote records. Its methods may be called from any goroutine. An unused Reader has no goroutine and no timer.
+// Reader reads remote records. Its methods may be called from any goroutine. An unused Reader has
+// no goroutine and no timer.
 type Reader struct {
 	o          Options
 	ctx        context.Context // ends with Close
@@ -147,7 +150,8 @@ func (r *Reader) Close() {
 	}
 }
 
-// concurrency returns how many downloads may run at once. Twice as many segments may be opened, since that takes two requests.
+// concurrency returns how many downloads may run at once. Twice as many segments may be opened,
+// since that takes two requests.
 func (r *Reader) concurrency() int {
 	if r.o.Threads == nil {
 		return 2 * DefaultThreads

@@ -65,9 +65,10 @@ func (r *Reader) searchLog(ctx context.Context, l tiered.Log, search *timeSearch
 		}
 		search.end = lineage.ValidEnd(s)
 		if search.end > search.from && s.MaxTimestamp >= search.timestamp {
-			_, err := r.useAnyCopy(s, search.from, copiesOf(view, lineage, search.from, search.end), func(s tiered.Segment) (log.Pending, error) {
-				return nil, r.searchSegment(ctx, s, search)
-			})
+			_, err := r.useAnyCopy(s, search.from, copiesOf(view, lineage, search.from, search.end),
+				func(s tiered.Segment) (log.Pending, error) {
+					return nil, r.searchSegment(ctx, s, search)
+				})
 			if err != nil {
 				return err
 			}

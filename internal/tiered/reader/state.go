@@ -14,7 +14,8 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// concurrentStates is how many calls of StateAt read from the store at once. They do not wait behind the jobs of consumers.
+// concurrentStates is how many calls of StateAt read from the store at once. They do not wait
+// behind the jobs of consumers.
 const concurrentStates = 16
 
 // StateAt returns the leader epochs and the producer state that a replica needs to continue after a

@@ -77,7 +77,8 @@ func (c *contents) offsetAfter(s tiered.Segment, position int64) int64 {
 
 func (w *walk) atEnd() bool { return w.position >= w.segment.Size }
 
-// header returns the header of the current batch, which is not checked yet. It is valid until the next call.
+// header returns the header of the current batch, which is not checked yet. It is valid until the
+// next call.
 func (w *walk) header() (record.Batch, error) {
 	head := w.head[:min(record.HeaderSize, w.segment.Size-w.position)]
 	if !w.use(w.position + int64(len(head))) {

@@ -306,7 +306,8 @@ func (l *testLog) batchesOf(slice log.Slice) []record.Batch {
 	return batches
 }
 
-// expectNext compares batches with those of the log from an offset on, and returns the offset after them.
+// expectNext compares batches with those of the log from an offset on, and returns the offset after
+// them.
 func (l *testLog) expectNext(offset int64, got []record.Batch) int64 {
 	l.w.t.Helper()
 	i, _ := slices.BinarySearchFunc(l.batches, offset, func(b record.Batch, offset int64) int { return int(b.LastOffset() - offset) })
@@ -317,7 +318,8 @@ func (l *testLog) expectNext(offset int64, got []record.Batch) int64 {
 	return got[len(got)-1].NextOffset()
 }
 
-// consume reads from an offset to the local start, or to the first error, and returns how far it came.
+// consume reads from an offset to the local start, or to the first error, and returns how far it
+// came.
 func (l *testLog) consume(offset int64, maxBytes int) (int64, error) {
 	l.w.t.Helper()
 	for offset < l.localEnd {

@@ -28,7 +28,13 @@ type candidate struct {
 func candidatesOf(b *backup.Backup, listed *inventory.Inventory) []*candidate {
 	byID := map[metadata.UUID]*candidate{}
 	for id, saved := range b.Topics {
-		byID[id] = &candidate{name: saved.Name, keyName: metadata.RemoteName(saved.Name, saved.Settings), id: id, saved: saved, stored: map[int32][]*inventory.Stored{}}
+		byID[id] = &candidate{
+			name:    saved.Name,
+			keyName: metadata.RemoteName(saved.Name, saved.Settings),
+			id:      id,
+			saved:   saved,
+			stored:  map[int32][]*inventory.Stored{},
+		}
 	}
 	for _, stored := range listed.Segments {
 		p := stored.Partition

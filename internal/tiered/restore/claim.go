@@ -27,7 +27,8 @@ type ClaimOptions struct {
 	Say func(line string) // receives a progress message for each step
 }
 
-// Claim makes a cluster the owner of its prefix, and restores nothing. It returns who owned the prefix before.
+// Claim makes a cluster the owner of its prefix, and restores nothing. It returns who owned the
+// prefix before.
 func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o ClaimOptions) (Ownership, error) {
 	r, err := newRestorer(ctx, client, bucket, Options{Say: o.Say})
 	if err != nil {
@@ -81,7 +82,8 @@ func (r *restorer) awaitWriter(ctx context.Context) {
 		}
 		clock.Sleep(ctx, 100*time.Millisecond)
 	}
-	r.Say("No broker has taken the claim up yet; see gregor doctor. Until one has, a copy of this cluster could become the owner, so start none.")
+	r.Say(
+		"No broker has taken the claim up yet; see gregor doctor. Until one has, a copy of this cluster could become the owner, so start none.")
 }
 
 // confirm double-checks a cluster that appears to own the prefix, because its catalog contains the

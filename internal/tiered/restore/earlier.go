@@ -17,12 +17,13 @@ import (
 	"gregor/internal/tiered/resume"
 )
 
-// loadEarlierBackup sets r.backup to the backup at Options.At, and returns the topics that existed at that
-// time.
+// loadEarlierBackup sets r.backup to the backup at Options.At, and returns the topics that existed
+// at that time.
 func (r *restorer) loadEarlierBackup(ctx context.Context, plan *Plan, listed *inventory.Inventory) ([]*candidate, error) {
 	earlier, err := backup.ReadAt(ctx, r.bucket.Store(), r.bucket.Prefix(), r.clusters, r.At)
 	if errors.Is(err, backup.ErrUnreadable) {
-		return nil, fmt.Errorf("%w. Choose another time from gregor tiered generations, or move that object away to use the one before it", err)
+		return nil, fmt.Errorf("%w. Choose another time from gregor tiered generations, or move that object away to use the one before it",
+			err)
 	}
 	if err != nil {
 		return nil, err
@@ -142,9 +143,11 @@ func segmentsAt(all []tiered.Segment, at time.Time, saved *backup.Log) (earlier,
 	return earlier, continuing
 }
 
-// isSameCopy reports whether one local segment was copied twice, as happens when the first copy seems to have failed or to be lost.
+// isSameCopy reports whether one local segment was copied twice, as happens when the first copy
+// seems to have failed or to be lost.
 func isSameCopy(a, b tiered.Segment) bool {
-	return a.First == b.First && a.Last == b.Last && a.Size == b.Size && a.MaxTimestamp == b.MaxTimestamp && slices.Equal(a.Epochs, b.Epochs)
+	return a.First == b.First && a.Last == b.Last && a.Size == b.Size &&
+		a.MaxTimestamp == b.MaxTimestamp && slices.Equal(a.Epochs, b.Epochs)
 }
 
 // fillsHole reports whether s contains an offset that no segment in others contains, as the
@@ -173,7 +176,8 @@ func continues(s tiered.Segment, last *tiered.Segment, saved *backup.Log) bool {
 	// Segments of different brokers may overlap, because replicas roll at different offsets. The
 	// same broker copies an offset twice only if it has lost track of the first copy.
 	joins := s.First == last.Last+1 || s.First <= last.Last && s.Broker != last.Broker
-	return joins && s.Last >= last.Last && resume.LastEpoch(s) >= resume.LastEpoch(*last) && !replaces(s, last.Last+1, resume.LastEpoch(*last))
+	return joins && s.Last >= last.Last && resume.LastEpoch(s) >= resume.LastEpoch(*last) &&
+		!replaces(s, last.Last+1, resume.LastEpoch(*last))
 }
 
 // replaces reports whether s has records of a leader epoch above epoch at offsets below end, which

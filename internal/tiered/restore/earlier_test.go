@@ -28,8 +28,10 @@ func TestATimeChoosesOneHistoryAsFarAsItGoes(t *testing.T) {
 		later []tiered.Segment
 		want  string
 	}{
-		"clean elections":                 {[]tiered.Segment{copiedAt(6, 10, 19, 1), copiedAt(7, 20, 29, 2)}, "[1 6 7]"},
-		"an emptied log has overtaken":    {[]tiered.Segment{copiedAt(6, 10, 19, 1), copiedAt(7, 0, 19, 2), copiedAt(8, 20, 29, 2)}, "[1 6]"},
+		"clean elections": {[]tiered.Segment{copiedAt(6, 10, 19, 1), copiedAt(7, 20, 29, 2)}, "[1 6 7]"},
+		"an emptied log has overtaken": {
+			[]tiered.Segment{copiedAt(6, 10, 19, 1), copiedAt(7, 0, 19, 2), copiedAt(8, 20, 29, 2)}, "[1 6]",
+		},
 		"its clock is behind":             {[]tiered.Segment{copiedAt(2, 0, 19, 2)}, "[1]"},
 		"the uncopied end was replaced":   {[]tiered.Segment{copiedAt(6, 10, 19, 2)}, "[1 6]"},
 		"older directories repeat epochs": {[]tiered.Segment{copiedAt(6, 0, 9, 1), copiedAt(7, 10, 19, 1)}, "[1]"},

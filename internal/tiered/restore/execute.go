@@ -76,7 +76,8 @@ func (r *restorer) carryOut(ctx context.Context, plan *Plan) error {
 	if plan.Schemas != nil {
 		err := r.restoreSchemas(ctx, plan.Schemas)
 		if err != nil {
-			return fmt.Errorf("cannot restore the schemas in topic %s: %w. Run the command again while no client runs", plan.Schemas.Topic, err)
+			return fmt.Errorf("cannot restore the schemas in topic %s: %w. Run the command again while no client runs",
+				plan.Schemas.Topic, err)
 		}
 	}
 	if len(plan.Topics) == 0 {
@@ -178,7 +179,8 @@ func (r *restorer) commitOffsets(ctx context.Context, topics []*Topic) (failures
 		g := byID[ids[i]]
 		results[i] = r.client.SetOffsets(ctx, g.ID, g.Share, g.offsets)
 		if request.IsTransient(results[i]) {
-			return fmt.Errorf("cannot set the offsets of group %q: %w", g.ID, results[i]) // all other groups would time out too
+			// All other groups would time out too.
+			return fmt.Errorf("cannot set the offsets of group %q: %w", g.ID, results[i])
 		}
 		return nil
 	})
@@ -204,8 +206,9 @@ func (r *restorer) awaitLeaders(ctx context.Context, partitions []*Partition) er
 	}
 	ends, err := r.client.Offsets(ctx, names, request.Latest, admin.RetryTimeout)
 	if err != nil {
-		return fmt.Errorf("the brokers have not taken the remote segments: %w. They need the same store as this command, and the key pairs of "+
-			"encrypted segments; their logs have the reason. Run the command again when that is corrected", err)
+		return fmt.Errorf(
+			"the brokers have not taken the remote segments: %w. They need the same store as this command, and the key pairs of "+
+				"encrypted segments; their logs have the reason. Run the command again when that is corrected", err)
 	}
 	for _, p := range partitions {
 		if ends[p.name] < p.End && p.Segments > 0 {
@@ -277,7 +280,8 @@ func (r *restorer) awaitBackup(ctx context.Context, plan *Plan, topics []*Topic)
 		return err
 	})
 	if err != nil {
-		plan.note("The cluster has not completed its own backup: %v. If it loses its disks before that, the segments that were left out come back. "+
-			"gregor doctor shows the cause.", err)
+		plan.note(
+			"The cluster has not completed its own backup: %v. If it loses its disks before that, the segments that were left out come back. "+
+				"gregor doctor shows the cause.", err)
 	}
 }

@@ -52,7 +52,9 @@ func (h *history) add(batch record.Batch) {
 			return
 		}
 		if r.Key != nil && string(r.Key) != noopKey {
-			h.records = append(h.records, record.Record{Offset: r.Offset, Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)})
+			h.records = append(h.records, record.Record{
+				Offset: r.Offset, Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value),
+			})
 		}
 	}
 }

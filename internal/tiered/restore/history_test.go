@@ -11,7 +11,8 @@ import (
 	"gregor/internal/tiered/backup"
 )
 
-// historyFrom takes a word for each offset: key=value, only the key of a tombstone, "noop", or "-" for a gap.
+// historyFrom takes a word for each offset: key=value, only the key of a tombstone, "noop", or "-"
+// for a gap.
 func historyFrom(text string) *history {
 	h := &history{}
 	for offset, word := range strings.Fields(strings.ReplaceAll(text, "noop", noopKey)) {

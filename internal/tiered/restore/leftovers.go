@@ -18,7 +18,8 @@ import (
 // shownTopics is how many topics a message names.
 const shownTopics = 10
 
-// leftovers are the names of the topics in the store that a cluster has used without owning the prefix.
+// leftovers are the names of the topics in the store that a cluster has used without owning the
+// prefix.
 type leftovers struct {
 	used     []string // existing topics that are outdated or have been open to clients
 	outdated []string // the subset of used for which the store has newer segments
@@ -84,7 +85,8 @@ func (r *restorer) wouldDelete(c *candidate) bool {
 	return len(c.stored) > 0 && r.wasDeletedHere(c)
 }
 
-// hasNewerSegments reports whether the store has a segment of a topic that begins after all those in the catalog.
+// hasNewerSegments reports whether the store has a segment of a topic that begins after all those
+// in the catalog.
 func (r *restorer) hasNewerSegments(c *candidate) bool {
 	for index, segments := range c.stored {
 		lastKnown := int64(-1)
@@ -123,7 +125,8 @@ func (l leftovers) obstacles() []string {
 			", and would delete the objects if it owned the prefix.")
 	}
 	if len(l.outdated)+len(l.deleted) > 0 {
-		reasons = append(reasons, "A restore into a new cluster keeps those segments. gregor tiered claim loses them, so it needs --give-up-segments.")
+		reasons = append(reasons,
+			"A restore into a new cluster keeps those segments. gregor tiered claim loses them, so it needs --give-up-segments.")
 	}
 	return reasons
 }

@@ -78,9 +78,10 @@ func (r *restorer) checkLosses(plan *Plan, due []*candidate) {
 		}
 	}
 	if mustChoose {
-		plan.obstacle("Choose such a time, or the state at the end with --at latest. With a time, groups read again what they have processed since, " +
-			"and newer topics, newer settings and the segments that do not continue its history are left out. Without --execute the command shows that. " +
-			"With --topic, each topic can have a time of its own.")
+		plan.obstacle(
+			"Choose such a time, or the state at the end with --at latest. With a time, groups read again what they have processed since, " +
+				"and newer topics, newer settings and the segments that do not continue its history are left out. Without --execute the command shows that. " +
+				"With --topic, each topic can have a time of its own.")
 	}
 }
 

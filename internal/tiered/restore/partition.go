@@ -39,7 +39,8 @@ func (s partitionSource) isRecorded(segment tiered.Segment) bool {
 // wasShorterAfter reports whether, according to the backup, a later leader's log lacked the end of
 // the given segment after that segment had been uploaded.
 func (s partitionSource) wasShorterAfter(last tiered.Segment) bool {
-	return s.saved != nil && s.saved.LeaderEpoch > resume.LastEpoch(last) && s.saved.At.UnixMilli() > last.EventMs && s.saved.End <= last.Last
+	return s.saved != nil && s.saved.LeaderEpoch > resume.LastEpoch(last) &&
+		s.saved.At.UnixMilli() > last.EventMs && s.saved.End <= last.Last
 }
 
 // replacingIn returns how many offsets at the end of the restored history may contain other records
@@ -90,7 +91,8 @@ func (r *restorer) planHistory(ctx context.Context, source partitionSource) (p *
 	if leftOut := len(all) - len(source.segments); leftOut > 0 {
 		p.leavesOut = true
 		notes = append(notes, fmt.Sprintf("The restore of %s leaves out %s of another history, or from after a gap or a deletion. "+
-			"They stay in the store, and a restore with another --at into another cluster reads them.", p.name, words.Count(leftOut, "segment")))
+			"They stay in the store, and a restore with another --at into another cluster reads them.",
+			p.name, words.Count(leftOut, "segment")))
 	}
 	// The new leader epochs must exceed the epochs of all histories, including omitted segments.
 	// Otherwise an omitted segment could later be mistaken for part of the new log.

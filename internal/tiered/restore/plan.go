@@ -47,7 +47,8 @@ const Unknown = -1
 type Plan struct {
 	Store  string `json:"store"`
 	Prefix string `json:"prefix"`
-	// BackupAt is when the settings and offsets of the topics were last saved. It is zero if they never were.
+	// BackupAt is when the settings and offsets of the topics were last saved. It is zero if they
+	// never were.
 	BackupAt time.Time `json:"backupAt,omitzero"`
 
 	Topics  []*Topic `json:"topics"`
@@ -130,8 +131,8 @@ type Partition struct {
 	Bytes    int64     `json:"bytes"`
 	Newest   time.Time `json:"newestRecord,omitzero"`
 
-	// Missing is the number of offsets after End that the partition had at the last backup, or Unknown. What was produced after that
-	// backup is missing too.
+	// Missing is the number of offsets after End that the partition had at the last backup, or
+	// Unknown. What was produced after that backup is missing too.
 	Missing int64 `json:"missingOffsets"`
 	// MissingBefore is the number of offsets before Start that the partition had at the last
 	// backup. Retention may have deleted them since.

@@ -37,8 +37,10 @@ func TestChainCoversTheLineage(t *testing.T) {
 		others []tiered.Segment
 		want   string
 	}{
-		{"an election has cut a segment", 0, []tiered.Segment{segment(0, 19, 0), segment(20, 29, 0), segment(30, 49, 0)}, "[0 20 25] [] 25"},
-		{"a range was copied twice", 0, []tiered.Segment{segment(0, 9, 0), segment(0, 9, 0), segment(10, 24, 0), segment(5, 24, 0)}, "[0 5 25] [] 0"},
+		{"an election has cut a segment",
+			0, []tiered.Segment{segment(0, 19, 0), segment(20, 29, 0), segment(30, 49, 0)}, "[0 20 25] [] 25"},
+		{"a range was copied twice", 0,
+			[]tiered.Segment{segment(0, 9, 0), segment(0, 9, 0), segment(10, 24, 0), segment(5, 24, 0)}, "[0 5 25] [] 0"},
 		{"segments are below the start", 12, []tiered.Segment{segment(0, 9, 0), segment(10, 24, 0)}, "[10 25] [] 0"},
 		{"two segments are missing", 0, []tiered.Segment{segment(0, 4, 0), segment(10, 14, 0)}, "[0 10 25] [5 to 9 15 to 24] 0"},
 		{"only a loser has a range", 0, []tiered.Segment{segment(0, 9, 0), segment(10, 24, 1)}, "[0 25] [10 to 24] 15"},
@@ -59,7 +61,9 @@ func TestChooseLeavesDeletedTopicsOut(t *testing.T) {
 	b := &backup.Backup{CompleteAt: noon}
 	var all []*candidate
 	add := func(name string, age time.Duration, saved *backup.Topic) *candidate {
-		c := &candidate{name: name, id: metadata.UUID{1: byte(len(all) + 1)}, modified: noon.Add(-age), stored: map[int32][]*inventory.Stored{0: nil}}
+		c := &candidate{
+			name: name, id: metadata.UUID{1: byte(len(all) + 1)}, modified: noon.Add(-age), stored: map[int32][]*inventory.Stored{0: nil},
+		}
 		if saved != nil {
 			c.saved = &backup.Saved{Topic: *saved, At: noon}
 		}
@@ -126,7 +130,8 @@ func TestTheStartsOfManyPartitionsFitIntoTheSetting(t *testing.T) {
 	text := topic.restore.String()
 	parsed, err := metadata.ParseRestore(text)
 	if err != nil || len(text) > 32767 || len(plan.Notes) != 1 || parsed.Starts[4999] != 1<<40 {
-		t.Errorf("the setting has %d bytes and the start %d for deleted records, %v; notes: %q", len(text), parsed.Starts[4999], err, plan.Notes)
+		t.Errorf("the setting has %d bytes and the start %d for deleted records, %v; notes: %q",
+			len(text), parsed.Starts[4999], err, plan.Notes)
 	}
 }
 
@@ -214,7 +219,8 @@ func TestRecordsThatAnUncleanElectionHadLostAreNotRestoredSilently(t *testing.T)
 	}
 }
 
-// Brokers delete what the catalog has below the log start, and a drill may have put only the oldest segments there.
+// Brokers delete what the catalog has below the log start, and a drill may have put only the oldest
+// segments there.
 func TestSegmentsOfTheCatalogBeforeAGapStayInTheLog(t *testing.T) {
 	oldest := segment(0, 9, 0)
 	oldest.Partition = tiered.Partition{Topic: "events", TopicID: metadata.UUID{1: 1}}

@@ -53,7 +53,8 @@ func (r *restorer) planContinuation(plan *Plan, t *Topic, id metadata.UUID) {
 	t.restore.ProducerID = min(lastProducer, metadata.MaxRestoreProducerID-producerMargin) + producerMargin
 
 	if lacking := t.fitStarts(); lacking > 0 {
-		plan.note("Topic %s has too many partitions for all their log starts. %d of them start with their first segment, or at 0.", t.Name, lacking)
+		plan.note("Topic %s has too many partitions for all their log starts. %d of them start with their first segment, or at 0.",
+			t.Name, lacking)
 	}
 }
 
@@ -93,7 +94,8 @@ func (t *Topic) newTopic() admin.NewTopic {
 	return admin.NewTopic{Name: t.Name, Partitions: int32(len(t.Partitions)), Replicas: t.Replicas, Settings: settings}
 }
 
-// chooseSettings gives a topic its settings and its number of replicas, and asks the cluster whether it accepts them.
+// chooseSettings gives a topic its settings and its number of replicas, and asks the cluster
+// whether it accepts them.
 func (r *restorer) chooseSettings(ctx context.Context, plan *Plan, t *Topic, saved *backup.Saved, brokers int) error {
 	t.Settings = ownSettings(t, saved)
 	maps.Copy(t.Settings, r.Settings)

@@ -54,7 +54,8 @@ func (o Ownership) Sentence() string {
 	case o.Claim.Free():
 		return "No cluster has claimed the prefix. Apache Kafka never does, so make sure that none uses it any longer."
 	}
-	sentence := fmt.Sprintf("Cluster %s owns the prefix, and last wrote to it at %s.", o.Claim.Cluster.ID, o.LastSign.UTC().Format(time.RFC3339))
+	sentence := fmt.Sprintf("Cluster %s owns the prefix, and last wrote to it at %s.",
+		o.Claim.Cluster.ID, o.LastSign.UTC().Format(time.RFC3339))
 	if o.Behind {
 		sentence += " This cluster has the same ids, but is behind it: it is a copy, or has lost its newest state."
 	}
@@ -158,7 +159,9 @@ func (p place) awaitStop(ctx context.Context, o Ownership) error {
 	}
 	answer, err := p.challenge(ctx)
 	if err == nil && answer != owner.Silent {
-		return fmt.Errorf("%w: its brokers answer in the store. Stop it first. With --force it loses the prefix, and can no longer copy or delete", ErrOwnerRuns)
+		return fmt.Errorf(
+			"%w: its brokers answer in the store. Stop it first. With --force it loses the prefix, and can no longer copy or delete",
+			ErrOwnerRuns)
 	}
 	return err
 }
@@ -187,8 +190,9 @@ func (p place) awaitSilence(ctx context.Context, before Ownership) error {
 			return err
 		}
 		if now.LastSign.After(before.LastSign) {
-			return fmt.Errorf("%w: cluster %s has just written its backup. Stop it first. For a drill beside it, restore with --read-only. "+
-				"With --force it loses the prefix, and can no longer copy or delete", ErrOwnerRuns, now.Claim.Cluster.ID)
+			return fmt.Errorf(
+				"%w: cluster %s has just written its backup. Stop it first. For a drill beside it, restore with --read-only. "+
+					"With --force it loses the prefix, and can no longer copy or delete", ErrOwnerRuns, now.Claim.Cluster.ID)
 		}
 	}
 	return nil

@@ -31,8 +31,9 @@ func (a *attempt) settleEnd(ctx context.Context) error {
 	}
 	givenUp, err := a.continueAfterNewest(ctx, c)
 	if err == nil && givenUp != nil {
-		a.o.Log.Warn("a leader has given up remote segments that are missing or damaged, because remote.log.recovery.timeout.ms has passed; "+
-			"new records may get the offsets of copied ones", "partition", a.name.String(), "error", givenUp)
+		a.o.Log.Warn(
+			"a leader has given up remote segments that are missing or damaged, because remote.log.recovery.timeout.ms has passed; "+
+				"new records may get the offsets of copied ones", "partition", a.name.String(), "error", givenUp)
 	}
 	return err
 }

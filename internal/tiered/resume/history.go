@@ -9,7 +9,8 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// CompareNewest orders segments by their last records. A record of a later leader is newer, even at a lower offset.
+// CompareNewest orders segments by their last records. A record of a later leader is newer, even at
+// a lower offset.
 func CompareNewest(a, b tiered.Segment) int {
 	return cmp.Or(cmp.Compare(LastEpoch(a), LastEpoch(b)), cmp.Compare(a.Last, b.Last))
 }

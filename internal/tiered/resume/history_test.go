@@ -25,7 +25,9 @@ func lineage(start, end int64, pairs ...int64) catalog.Lineage {
 }
 
 func segment(first, end int64, pairs ...int64) tiered.Segment {
-	return tiered.Segment{Partition: orders, ID: ident.NewUUID(), First: first, Last: end - 1, Size: 1, Epochs: lineage(0, 0, pairs...).Epochs}
+	return tiered.Segment{
+		Partition: orders, ID: ident.NewUUID(), First: first, Last: end - 1, Size: 1, Epochs: lineage(0, 0, pairs...).Epochs,
+	}
 }
 
 func viewOf(t *testing.T, segments ...tiered.Segment) catalog.View {

@@ -77,7 +77,9 @@ func (r *Resumer) Run(ctx context.Context) {
 
 // updateJobs starts a goroutine for each newly requested comparison with the store, and cancels the
 // comparisons that are no longer requested.
-func (r *Resumer) updateJobs(ctx context.Context, running *sync.WaitGroup, old map[Question]context.CancelFunc) map[Question]context.CancelFunc {
+func (r *Resumer) updateJobs(
+	ctx context.Context, running *sync.WaitGroup, old map[Question]context.CancelFunc,
+) map[Question]context.CancelFunc {
 	jobs := map[Question]context.CancelFunc{}
 	for _, q := range r.o.Questions() {
 		jobs[q] = old[q]

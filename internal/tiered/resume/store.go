@@ -84,7 +84,8 @@ func (a *attempt) laterEpochs(ctx context.Context, s tiered.Segment) (epochs []i
 }
 
 func (a *attempt) unreadableError(s *inventory.Stored) error {
-	return fmt.Errorf("a segment in the store cannot be read; put back %s and the other objects of that name", a.o.Bucket.Keys(s.Segment()).Manifest)
+	return fmt.Errorf("a segment in the store cannot be read; put back %s and the other objects of that name",
+		a.o.Bucket.Keys(s.Segment()).Manifest)
 }
 
 // describe reads the manifests of segments, and leaves out those that cannot be used.
@@ -207,7 +208,9 @@ func (a *attempt) record(ctx context.Context, segments ...tiered.Segment) error 
 // recordMissing adds the found segments to the catalog that fill gaps in history, and returns the
 // new view. It omits segments of other histories, because retention would delete them once they are
 // in the catalog.
-func (a *attempt) recordMissing(ctx context.Context, view catalog.View, history catalog.Lineage, found []tiered.Segment) (catalog.View, error) {
+func (a *attempt) recordMissing(
+	ctx context.Context, view catalog.View, history catalog.Lineage, found []tiered.Segment,
+) (catalog.View, error) {
 	missing := slices.DeleteFunc(slices.Clone(found), func(s tiered.Segment) bool {
 		end, _ := view.CopiedEnd(history, max(s.First, history.Start))
 		return end >= history.ValidEnd(s)

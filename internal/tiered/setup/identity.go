@@ -51,9 +51,11 @@ func (id *Identity) Lacks(other *Identity) string {
 	case differ(id.RealPlace, other.RealPlace) && id.Place == other.Place && filepath.IsLocal(strings.ReplaceAll(id.Place, "../", "")):
 		return fmt.Sprintf("the store %s instead of %s (%s is relative to the working directory)", id.RealPlace, other.RealPlace, id.Place)
 	case differ(id.Place, other.Place) && differ(cmp.Or(id.RealPlace, id.Place), cmp.Or(other.RealPlace, other.Place)):
-		return fmt.Sprintf("the store %s instead of %s (%s, or rsm.config.storage.* and %s)", id.Place, other.Place, config.StoreURLKey, prefixKey)
+		return fmt.Sprintf("the store %s instead of %s (%s, or rsm.config.storage.* and %s)",
+			id.Place, other.Place, config.StoreURLKey, prefixKey)
 	case differ(id.Server, other.Server):
-		return fmt.Sprintf("its store at %s instead of %s (the endpoint of %s, or %s)", id.Server, other.Server, config.StoreURLKey, endpointKey)
+		return fmt.Sprintf("its store at %s instead of %s (the endpoint of %s, or %s)",
+			id.Server, other.Server, config.StoreURLKey, endpointKey)
 	case other.Witness != "" && id.MissedMs > other.ClaimedMs+claimingMs:
 		return fmt.Sprintf("a store without the claim of this cluster (%s, which may not be mounted)", id.Place)
 	}

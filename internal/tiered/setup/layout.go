@@ -19,7 +19,8 @@ const (
 	maxKeyFileBytes = 1 << 20
 )
 
-// layoutOptions returns how segments are written. The key pairs are loaded even with encryption off: older segments may need them.
+// layoutOptions returns how segments are written. The key pairs are loaded even with encryption
+// off: older segments may need them.
 func layoutOptions(plugins *config.Values, prefix string) (layout.Options, error) {
 	o := layout.Options{
 		Prefix:            prefix,

@@ -102,7 +102,8 @@ func pluginLocation(plugins texts) (location, error) {
 	case "":
 		return location{}, fmt.Errorf("tiered storage needs a store: set %s, or %s", config.StoreURLKey, backendKey)
 	default:
-		return location{}, fmt.Errorf("%s=%s is not supported: the store must speak S3 (%s), or be a directory (%s)", backendKey, backend, s3Backend, directoryBackend)
+		return location{}, fmt.Errorf("%s=%s is not supported: the store must speak S3 (%s), or be a directory (%s)",
+			backendKey, backend, s3Backend, directoryBackend)
 	}
 	if !plugins.Has(needed) {
 		return location{}, fmt.Errorf("%s=%s needs %s", backendKey, plugins.String(backendKey), needed)
@@ -148,7 +149,8 @@ func parseFileURL(u *url.URL) (location, error) {
 
 func parseS3URL(u *url.URL) (location, error) {
 	if u.Host == "" || u.Port() != "" {
-		return location{}, errors.New("the name of a bucket must follow s3://; the address of the store goes into ?endpoint=https://HOST:PORT")
+		return location{},
+			errors.New("the name of a bucket must follow s3://; the address of the store goes into ?endpoint=https://HOST:PORT")
 	}
 	at := location{bucket: u.Host}
 	if folder := strings.Trim(u.Path, "/"); folder != "" {
@@ -162,7 +164,8 @@ func parseS3URL(u *url.URL) (location, error) {
 	at.endpoint = query.Get("endpoint")
 	for name, values := range query {
 		if name != "region" && name != "endpoint" || len(values) > 1 {
-			return location{}, errors.New("only region and endpoint may follow '?', each once; all else has a setting below rsm.config.storage")
+			return location{},
+				errors.New("only region and endpoint may follow '?', each once; all else has a setting below rsm.config.storage")
 		}
 	}
 	if strings.Contains(at.endpoint, "@") {

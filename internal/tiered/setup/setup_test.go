@@ -38,8 +38,10 @@ func TestSettingsSelectTheStoreAndItsPrefix(t *testing.T) {
 		storeURL + "S3://b/x/y/":   {bucket: "b", prefix: "x/y/"},
 		storeURL + "file:///a%20b": {directory: filepath.FromSlash("/a b")},
 
-		storeURL + "s3://b/x?region=r&endpoint=http://127.0.0.1:1": {bucket: "b", prefix: "x/", region: "r", endpoint: "http://127.0.0.1:1"},
-		storeURL + "s3://b/x " + regionKey + "=r":                  {bucket: "b", prefix: "x/", region: "r"},
+		storeURL + "s3://b/x?region=r&endpoint=http://127.0.0.1:1": {
+			bucket: "b", prefix: "x/", region: "r", endpoint: "http://127.0.0.1:1",
+		},
+		storeURL + "s3://b/x " + regionKey + "=r": {bucket: "b", prefix: "x/", region: "r"},
 
 		aivenOnS3 + bucketKey + "=b " + prefixKey + "=x-":                   {bucket: "b", prefix: "x-"},
 		aiven + backendKey + "=" + directoryBackend + " " + rootKey + "=/r": {directory: "/r"},

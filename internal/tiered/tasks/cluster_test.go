@@ -32,7 +32,8 @@ const (
 	interval       = 30 * time.Second
 )
 
-// cluster has brokers with real logs and a real bucket in memory. Its catalog is one state that all brokers see at once.
+// cluster has brokers with real logs and a real bucket in memory. Its catalog is one state that all
+// brokers see at once.
 type cluster struct {
 	t     *testing.T
 	store *storetest.Memory
@@ -44,7 +45,8 @@ type cluster struct {
 	brokers []*broker
 }
 
-// broker is the Catalog, the Bucket and the Guard of its Tasks, so that a test can step in at each call.
+// broker is the Catalog, the Bucket and the Guard of its Tasks, so that a test can step in at each
+// call.
 type broker struct {
 	c      *cluster
 	id     int32
@@ -57,7 +59,8 @@ type broker struct {
 	tasks        *Tasks
 	replicas     []*testReplica
 	leadsCatalog bool
-	// hook is called before and after each call that waits, with a name such as "before Add". Its error is that of the call.
+	// hook is called before and after each call that waits, with a name such as "before Add". Its
+	// error is that of the call.
 	hook func(ctx context.Context, point string) error
 }
 
@@ -80,7 +83,9 @@ func (c *cluster) addBroker(change ...func(*Options)) *broker {
 }
 
 func (c *cluster) addBrokerOn(store *storetest.Memory, change ...func(*Options)) *broker {
-	b := &broker{c: c, store: store, bucket: layout.New(store, layout.Options{Prefix: "p/"}), board: &health.Board{}, fs: vfstest.NewMem(time.Now)}
+	b := &broker{
+		c: c, store: store, bucket: layout.New(store, layout.Options{Prefix: "p/"}), board: &health.Board{}, fs: vfstest.NewMem(time.Now),
+	}
 	c.mu.Lock()
 	b.id = int32(len(c.brokers) + 1)
 	b.leadsCatalog = b.id == 1
@@ -307,7 +312,8 @@ func (b *broker) Delete(ctx context.Context, segments ...tiered.Segment) error {
 	})
 }
 
-// tieredConfig copies at once, keeps remote records for ever, and keeps no local segment that is copied.
+// tieredConfig copies at once, keeps remote records for ever, and keeps no local segment that is
+// copied.
 func tieredConfig() *log.Config {
 	config := log.DefaultConfig()
 	config.RetentionMs = -1
@@ -383,7 +389,8 @@ func (r *testReplica) append(epoch int32, records int) {
 	}
 }
 
-// seal seals the active segment. Only an append can do that, so it makes one that does not fit, and takes it back.
+// seal seals the active segment. Only an append can do that, so it makes one that does not fit, and
+// takes it back.
 func (r *testReplica) seal() {
 	config := r.log.Config()
 	full := *config
@@ -427,7 +434,8 @@ func pass(d time.Duration) {
 // soon is enough for all work that needs no retry and no interval.
 const soon = 3 * pollInterval
 
-// segments returns the segments of a partition in the form "0-9", with the state unless it is CopyFinished.
+// segments returns the segments of a partition in the form "0-9", with the state unless it is
+// CopyFinished.
 func (c *cluster) segments(id tiered.Partition) (all []string) {
 	for s := range c.view(id).All() {
 		all = append(all, fmt.Sprintf("%d-%d%s", s.First, s.Last, [...]string{" started", "", " deleting"}[s.State]))

@@ -31,7 +31,8 @@ func (t *Tasks) closeGap(ctx context.Context, p *partition, l *log.Log, f facts,
 	if changed || err != nil || f.role.Leads {
 		return err
 	}
-	return fmt.Errorf("later records are copied, but no copy has offset %d in this replica's leader epoch %d; as the leader it would make one",
+	return fmt.Errorf(
+		"later records are copied, but no copy has offset %d in this replica's leader epoch %d; as the leader it would make one",
 		copied, f.lineage.EpochAt(copied))
 }
 

@@ -330,7 +330,8 @@ func TestQuotaHoldsForSegmentsLargerThanItsWindow(t *testing.T) {
 		pass(100 * time.Second)
 		c.wantSegments("0-9", "10-19")
 		stats := r.b.tasks.Stats()
-		if lag := stats.Partitions[0]; stats.ThrottleMax < 30*time.Second || lag.CopyLagSegments != 3 || lag.CopyLagBytes != 3*r.segmentBytes() {
+		if lag := stats.Partitions[0]; stats.ThrottleMax < 30*time.Second ||
+			lag.CopyLagSegments != 3 || lag.CopyLagBytes != 3*r.segmentBytes() {
 			t.Errorf("the figures are %+v, want a long wait and a lag of three segments", stats)
 		}
 		r.b.wantProblems(health.RemoteCopyBehind)
@@ -384,7 +385,8 @@ func TestClusterThatLosesItsPrefixDuringAnUploadWritesNoObject(t *testing.T) {
 		produce(1, 2, leader)
 		pass(5 * time.Minute)
 		if keys := c.store.Keys(""); len(keys) > 0 || c.records != 1 || c.store.Count(storetest.OpDelete) > 0 {
-			t.Errorf("the store has %q, and the catalog %d records; want no object, no deletion, and the first record alone", keys, c.records)
+			t.Errorf("the store has %q, and the catalog %d records; want no object, no deletion, and the first record alone",
+				keys, c.records)
 		}
 	})
 }

@@ -111,8 +111,8 @@ func (t *Tasks) raiseStart(ctx context.Context, p *partition) error {
 	return nil
 }
 
-// unconfirmedPlan plans deletions with this broker's possibly stale metadata. It returns zero values if
-// the replica has no log.
+// unconfirmedPlan plans deletions with this broker's possibly stale metadata. It returns zero
+// values if the replica has no log.
 func (t *Tasks) unconfirmedPlan(p *partition, view catalog.View) (facts, deletionPlan) {
 	f, l := t.readFacts(p.currentReplica(), view)
 	if l == nil {
@@ -121,8 +121,8 @@ func (t *Tasks) unconfirmedPlan(p *partition, view catalog.View) (facts, deletio
 	return f, planDeletion(f)
 }
 
-// confirmedPlan is like unconfirmedPlan, but first waits for current metadata. On an error it returns
-// an empty plan.
+// confirmedPlan is like unconfirmedPlan, but first waits for current metadata. On an error it
+// returns an empty plan.
 //
 // A broker that is cut off from the controllers may still believe that it leads, and may have
 // outdated settings, such as a short retention or disabled tiering. It would delete segments that

@@ -15,7 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A backup of the directories brings back a catalog that lists segments which the store has deleted since.
+// A backup of the directories brings back a catalog that lists segments which the store has deleted
+// since.
 func TestRestoredBrokerCopiesAgainWhatTheStoreHasDeletedSince(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c := newCluster(t)

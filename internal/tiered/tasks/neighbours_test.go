@@ -10,7 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// newTwentyOne returns a broker that leads 21 partitions. The last is orders, and the others have an index above 0.
+// newTwentyOne returns a broker that leads 21 partitions. The last is orders, and the others have
+// an index above 0.
 func newTwentyOne(t *testing.T, change ...func(*Options)) (*cluster, *broker) {
 	c := newCluster(t)
 	b := c.addBroker(change...)
@@ -55,7 +56,8 @@ func TestPartitionOfTheCatalogWithoutALeaderHoldsUpNoOther(t *testing.T) {
 	})
 }
 
-// partlyReadOnly is a catalog that has too few replicas in sync for the partitions with an index above 0.
+// partlyReadOnly is a catalog that has too few replicas in sync for the partitions with an index
+// above 0.
 type partlyReadOnly struct{ *broker }
 
 func (c partlyReadOnly) Add(ctx context.Context, s tiered.Segment) error {

@@ -15,12 +15,12 @@ import (
 
 // The catalog proves that a segment was copied once, but not that this broker's store contains it
 // now. The bucket may be wrong or emptied, a lifecycle rule may have archived an object, or the
-// catalog may have been restored from a backup. So each replica probes the copies of a local segment
-// immediately before it deletes that segment, and never reuses the result of a probe.
+// catalog may have been restored from a backup. So each replica probes the copies of a local
+// segment immediately before it deletes that segment, and never reuses the result of a probe.
 //
 // An offload step handles one segment, and sends all its other requests before the probe. So no
-// request lies between the probe and the deletion, and ProbeValidity can be met however slow the store
-// and the catalog are.
+// request lies between the probe and the deletion, and ProbeValidity can be met however slow the
+// store and the catalog are.
 
 const (
 	// probeTimeout limits the probe of one remote segment.
@@ -30,7 +30,8 @@ const (
 	ProbeValidity = 5 * time.Second
 )
 
-var errStaleProbe = fmt.Errorf("the local disk has not deleted a segment within %v of the look at its copy, so that look is repeated", ProbeValidity)
+var errStaleProbe = fmt.Errorf("the local disk has not deleted a segment within %v of the look at its copy, so that look is repeated",
+	ProbeValidity)
 
 // hasOffloadWork reports whether offloadStep should run for a replica. Besides deleting local
 // segments, that step test-reads one remote segment per replica after the broker starts, so that

@@ -193,7 +193,8 @@ func TestCopyThatReplacesALostOneIsNotTakenForNeedless(t *testing.T) {
 		leader.wantLocalStart(30)
 		due, err := leader.b.tasks.unneededSegments(t.Context(), orders, during)
 		if during.Len() != 4 || len(due) > 0 || err != nil {
-			t.Errorf("a late plan from a view of %d copies deletes %v with the error %v, want 4 copies and no deletion", during.Len(), due, err)
+			t.Errorf("a late plan from a view of %d copies deletes %v with the error %v, want 4 copies and no deletion",
+				during.Len(), due, err)
 		}
 	})
 }
@@ -311,7 +312,8 @@ func TestEndOfAnIdlePartitionIsCopiedAfterSegmentMs(t *testing.T) {
 	})
 }
 
-// The follower has fetched a compacted log, so it has not seen epoch 2, and has seen the others begin late.
+// The follower has fetched a compacted log, so it has not seen epoch 2, and has seen the others
+// begin late.
 func TestFollowerOfAOnceCompactedLogCountsOnTheCopies(t *testing.T) {
 	for name, offsets := range map[string][]int64{"a record of the first epoch is left": {9, 35, 39}, "none is left": {35, 39}} {
 		inBubble(t, name, func(t *testing.T) {

@@ -115,7 +115,8 @@ type Options struct {
 	Followers func() int // number of replicas that are compared with the catalog concurrently
 
 	CopyBytesPerSecond func() int64 // quota for the whole broker; 0 or less means no limit
-	CopyWindow         quota.Window // after an idle period, uploads may burst by the quota of this window minus one sample
+	// after an idle period, uploads may burst by the quota of this window minus one sample
+	CopyWindow quota.Window
 	// UploadBytesPerSecond limits the combined transfer rate of all uploads, whereas
 	// CopyBytesPerSecond only delays their starts. 0 or less means no limit.
 	UploadBytesPerSecond int64

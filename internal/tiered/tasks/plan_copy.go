@@ -19,7 +19,8 @@ func copiedEnd(f facts) int64 {
 	return end
 }
 
-// copyIsDue reports whether a leader must copy a segment now. newerBytes is the size of the local segments after it.
+// copyIsDue reports whether a leader must copy a segment now. newerBytes is the size of the local
+// segments after it.
 func copyIsDue(f facts, next log.SealedSegment, newerBytes int64) bool {
 	// Copy only below the last stable offset. An open transaction may still be aborted, and a
 	// remote segment cannot be updated.
@@ -31,7 +32,8 @@ func copyIsDue(f facts, next log.SealedSegment, newerBytes int64) bool {
 	lagMs := orLocalRetention(settings.CopyLagMs, settings.LocalRetentionMs)
 	lagBytes := orLocalRetention(settings.CopyLagBytes, settings.LocalRetentionBytes)
 	ageMs := f.nowMs - next.MaxTimestamp
-	// A timestamp in the future says nothing about the age, and must not hold up the segments after it.
+	// A timestamp in the future says nothing about the age, and must not hold up the segments after
+	// it.
 	oldEnough := lagMs >= 0 && (ageMs >= lagMs || ageMs < 0)
 	return oldEnough || lagBytes >= 0 && newerBytes >= lagBytes
 }

@@ -97,7 +97,8 @@ type piece struct {
 	segment tiered.Segment
 }
 
-// bytesBelow estimates the size of the records of a piece below an offset. It is exact for a whole segment.
+// bytesBelow estimates the size of the records of a piece below an offset. It is exact for a whole
+// segment.
 func (p piece) bytesBelow(offset int64) int64 {
 	records := max(min(p.end, offset)-p.first, 0)
 	all := p.segment.Last - p.segment.First + 1

@@ -17,7 +17,8 @@ import (
 
 const planNowMs = 1_000_000
 
-// remote returns a finished segment of one epoch. Each record has one byte, and its offset as its timestamp.
+// remote returns a finished segment of one epoch. Each record has one byte, and its offset as its
+// timestamp.
 func remote(first, last int64, epoch int32) tiered.Segment {
 	return tiered.Segment{
 		Partition: orders, ID: ident.NewUUID(), First: first, Last: last, MaxTimestamp: last, Size: last - first + 1,
@@ -45,7 +46,8 @@ func viewOf(t testing.TB, segments ...tiered.Segment) catalog.View {
 	return state.View(orders)
 }
 
-// leaderFacts describes a leader in epoch 5 whose log has the offsets 0 to 99 of epoch 1, and those from 50 on locally.
+// leaderFacts describes a leader in epoch 5 whose log has the offsets 0 to 99 of epoch 1, and those
+// from 50 on locally.
 func leaderFacts(view catalog.View) facts {
 	return facts{
 		view: view, role: Role{Leads: true, Epoch: 5}, mode: copying, config: tieredConfig(), nowMs: planNowMs,
@@ -122,8 +124,11 @@ func TestThePlanDeletesOnlyExpiredAndUnneededSegments(t *testing.T) {
 		{"what remains is at least the limit", whole, changes{keepBytes(61)}, "start 20"},
 		{"what remains is the limit", whole, changes{keepBytes(60)}, "start 40"},
 		{"overlaps count once", and(remote(20, 39, 1), remote(30, 49, 1)), changes{keepBytes(81)}, "start 0"},
-		{"an empty cleanup policy keeps all", whole, changes{expireBelow(1000), func(f *facts) { f.config.CleanupDelete = false }}, "start 0"},
-		{"the start stays below the high watermark", whole, changes{expireBelow(1000), func(f *facts) { f.highWatermark = 55 }}, "start 40"},
+		{"an empty cleanup policy keeps all", whole, changes{expireBelow(1000), func(f *facts) {
+			f.config.CleanupDelete = false
+		}}, "start 0"},
+		{"the start stays below the high watermark",
+			whole, changes{expireBelow(1000), func(f *facts) { f.highWatermark = 55 }}, "start 40"},
 		{"below the start", whole, changes{history(39, 1, 39)}, "start 39, delete 0-19"},
 		{"a deletion that has begun", and(withState(remote(70, 79, 1), tiered.DeleteStarted)), nil, "start 0, delete 70-79"},
 
@@ -147,7 +152,8 @@ func TestThePlanDeletesOnlyExpiredAndUnneededSegments(t *testing.T) {
 		{"no epochs at all", whole, changes{history(10)}, "start 10, gap 10-49, foreign 3"},
 		{"another lineage has expired", whole, changes{history(0, 5, 0), allLocal, expireBelow(20)}, "start 0, delete 0-19, foreign 2"},
 		{"the log has left another lineage behind", segments{c}, changes{history(10, 5, 10), allLocal}, "start 10, delete 40-59"},
-		{"another lineage is longer than the log", segments{remote(90, 109, 1)}, changes{history(10, 5, 10), allLocal}, "start 10, foreign 1"},
+		{"another lineage is longer than the log",
+			segments{remote(90, 109, 1)}, changes{history(10, 5, 10), allLocal}, "start 10, foreign 1"},
 		{"a segment that is ours in part", whole, changes{history(0, 1, 0, 5, 50), expireBelow(40)}, "start 40"},
 		{"its part expires alone", whole, changes{history(0, 1, 0, 5, 50), expireBelow(60)}, "start 50"},
 		{"a later leader has copied", and(remote(60, 69, 6)), changes{history(70, 1, 70), allLocal}, "start 70, later epoch 6"},
@@ -210,7 +216,8 @@ func TestACopyIsDueWhenItsSegmentIsStableAndItsLagHasPassed(t *testing.T) {
 	}
 }
 
-// randomWorld has the epoch of each offset in two histories that share their beginning. The replica has the first.
+// randomWorld has the epoch of each offset in two histories that share their beginning. The replica
+// has the first.
 type randomWorld struct {
 	facts
 	epochs   [2][]int32
@@ -278,7 +285,8 @@ func epochStartsOf(epochs []int32, first, end int64) (starts []logfile.EpochStar
 	return starts
 }
 
-// holders returns the finished segments that have the replica's record at an offset. It looks at single records, not at ranges.
+// holders returns the finished segments that have the replica's record at an offset. It looks at
+// single records, not at ranges.
 func (w randomWorld) holders(offset int64) (all []tiered.Segment) {
 	for _, s := range w.segments {
 		inRange := s.First <= offset && offset <= s.Last && offset < w.lineage.End

@@ -10,8 +10,9 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// pool runs the steps of jobs, a limited number at a time. There is one job for each key at most. A job with more to do goes to the
-// end of the queue after each step, so that a partition with a long backlog holds up no other. An idle pool has no goroutine.
+// pool runs the steps of jobs, a limited number at a time. There is one job for each key at most. A
+// job with more to do goes to the end of the queue after each step, so that a partition with a long
+// backlog holds up no other. An idle pool has no goroutine.
 type pool[K comparable] struct {
 	ctx     context.Context
 	size    func() int
@@ -44,7 +45,9 @@ type failure struct {
 }
 
 // newPool returns a pool that runs until ctx ends.
-func newPool[K comparable](ctx context.Context, size func() int, pauses backoff.Backoff, step func(context.Context, K) (bool, error)) *pool[K] {
+func newPool[K comparable](
+	ctx context.Context, size func() int, pauses backoff.Backoff, step func(context.Context, K) (bool, error),
+) *pool[K] {
 	noDisk := func(K) *vfs.Watchdog { return nil }
 	return &pool[K]{ctx: ctx, size: size, pauses: pauses, step: step, disk: noDisk, jobs: map[K]*job[K]{}}
 }

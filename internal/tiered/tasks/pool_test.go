@@ -20,11 +20,12 @@ func TestPoolLeavesAHungDiskBehind(t *testing.T) {
 		watchdog := vfs.NewWatchdog(&vfs.Fault{FS: vfstest.NewMem(nil), Hook: freezer.Hook}, "/hung", time.Second)
 		go watchdog.Run(t.Context().Done(), func() {})
 		ended := make(chan string, 4)
-		p := newPool(t.Context(), func() int { return 1 }, backoff.Backoff{First: time.Second, Max: time.Second}, func(_ context.Context, path string) (bool, error) {
-			err := freezer.Hook(vfs.OpWrite, path)
-			ended <- path
-			return false, err
-		})
+		p := newPool(t.Context(), func() int { return 1 }, backoff.Backoff{First: time.Second, Max: time.Second},
+			func(_ context.Context, path string) (bool, error) {
+				err := freezer.Hook(vfs.OpWrite, path)
+				ended <- path
+				return false, err
+			})
 		p.disk = func(path string) *vfs.Watchdog {
 			return map[string]*vfs.Watchdog{"/hung/1": watchdog, "/hung/2": watchdog}[path]
 		}

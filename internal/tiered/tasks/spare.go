@@ -120,7 +120,8 @@ func (t *Tasks) outlivesFinishedCopy(ctx context.Context, view catalog.View, due
 			return false, lost
 		}
 		if t.mayLog("kept copies", s.Partition) {
-			t.o.Log.Warn("a copy that was being deleted is kept, because the remote store has lost the finished copy of its records; see gregor tiered check",
+			t.o.Log.Warn(
+				"a copy that was being deleted is kept, because the remote store has lost the finished copy of its records; see gregor tiered check",
 				"topic", s.Partition.Topic, "partition", s.Partition.Index, "segment_id", s.ID.String(), "error", lost)
 		}
 		return true, nil

@@ -12,7 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// withInterruptedDeletion returns a leader without local records, and a second copy of its first segment whose deletion has begun.
+// withInterruptedDeletion returns a leader without local records, and a second copy of its first
+// segment whose deletion has begun.
 func withInterruptedDeletion(t *testing.T, before func(c *cluster, leader *testReplica)) (*cluster, *testReplica, tiered.Segment) {
 	c, leader, _ := newCopiedPair(t)
 	source, err := leader.log.OpenSegment(0)
@@ -84,7 +85,9 @@ func TestCopiesThatCannotBeDecryptedStillExpire(t *testing.T) {
 // The deletion of another broker may have come before the end of the upload.
 func TestAbandonedCopyIsNotForgottenAfterAFailedProbe(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		c, leader, spare := withInterruptedDeletion(t, func(_ *cluster, leader *testReplica) { leader.b.failAt("before Probe", storetest.ErrDown) })
+		c, leader, spare := withInterruptedDeletion(t, func(_ *cluster, leader *testReplica) {
+			leader.b.failAt("before Probe", storetest.ErrDown)
+		})
 		leader.b.tasks.abandon(spare)
 		pass(soon)
 		leader.check(c.apply(catalog.UpdateSegment, withState(spare, tiered.DeleteFinished)))
@@ -95,7 +98,8 @@ func TestAbandonedCopyIsNotForgottenAfterAFailedProbe(t *testing.T) {
 	})
 }
 
-// withUnfinishedRenewal returns a leader that has lost the copy of its first segment, and waits to commit the new one.
+// withUnfinishedRenewal returns a leader that has lost the copy of its first segment, and waits to
+// commit the new one.
 func withUnfinishedRenewal(t *testing.T) (leader, follower *testReplica, putBack, finish func()) {
 	c, leader, follower := newCopiedPair(t)
 	key := leader.b.bucket.Keys(c.view(orders).At(0)).Log

@@ -45,7 +45,8 @@ type PartitionStats struct {
 	RemoteBytes    int64         // size of the remote segments, without unfinished uploads
 	PlanTime       time.Duration // duration of the last computation of sizes and deletions
 
-	// The size of the whole log and of its local part, in percent of their limits; 0 without a limit.
+	// The size of the whole log and of its local part, in percent of their limits; 0 without a
+	// limit.
 	RetentionPercent, LocalRetentionPercent int64
 }
 

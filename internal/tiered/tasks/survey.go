@@ -91,7 +91,8 @@ func (t *Tasks) surveyCopies(p *partition, l *log.Log, f facts, copied int64) er
 	if next.End > f.stable {
 		p.awaited.CompareAndSwap(0, next.End)
 	}
-	if err == nil && f.mode == copying && lag.segments == 0 { // rolling during a backlog would only create small segments
+	// rolling during a backlog would only create small segments
+	if err == nil && f.mode == copying && lag.segments == 0 {
 		err = l.RollIfOld()
 	}
 	if due {
@@ -112,8 +113,8 @@ func (t *Tasks) surveyCopies(p *partition, l *log.Log, f facts, copied int64) er
 	return err
 }
 
-// nextSegment returns the first sealed segment that is not copied, and whether it must be copied now. The segment is zero if there
-// is none, or if the topic copies nothing.
+// nextSegment returns the first sealed segment that is not copied, and whether it must be copied
+// now. The segment is zero if there is none, or if the topic copies nothing.
 func nextSegment(l *log.Log, f facts, copied int64) (next log.SealedSegment, due bool, err error) {
 	if f.mode != copying {
 		return log.SealedSegment{}, false, nil

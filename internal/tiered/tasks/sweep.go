@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// maxDeletedTopics bounds the deleted topics that are remembered. Each is needed only until the catalog has recorded it.
+	// maxDeletedTopics bounds the deleted topics that are remembered. Each is needed only until the
+	// catalog has recorded it.
 	maxDeletedTopics = 100_000
 	// forgottenAfter is how long a deletion may stay unfinished before a broker other than the
 	// partition's leader completes it.

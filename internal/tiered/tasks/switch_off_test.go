@@ -11,8 +11,9 @@ import (
 	"gregor/test/kit"
 )
 
-// switchOffAndOnInVain leaves the segments 0-9 and 10-19 both local and remote, after a write of their deletion has timed out.
-// That write reaches the catalog when arrive is called. The follower never sees tiering off.
+// switchOffAndOnInVain leaves the segments 0-9 and 10-19 both local and remote, after a write of
+// their deletion has timed out. That write reaches the catalog when arrive is called. The follower
+// never sees tiering off.
 func switchOffAndOnInVain(t *testing.T) (leader, follower *testReplica, arrive func()) {
 	c, leader, follower := newPair(t)
 	produce(1, 2, leader, follower)

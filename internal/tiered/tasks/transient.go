@@ -13,7 +13,8 @@ import (
 // cluster needs to replace a killed broker.
 const transientPeriod = 30 * time.Second
 
-// clusterError is a failure of the catalog, the controllers or the leadership, and not of the store or the disk.
+// clusterError is a failure of the catalog, the controllers or the leadership, and not of the store
+// or the disk.
 type clusterError struct{ error }
 
 func (e clusterError) Unwrap() error { return e.error }

@@ -63,8 +63,9 @@ const (
 	reconnectPause = time.Second
 )
 
-// Client is one session with a ZooKeeper server. It reconnects when the connection breaks, and keeps its watches and its
-// authentication. Requests are answered in their order; watch events come between the replies as the server orders them.
+// Client is one session with a ZooKeeper server. It reconnects when the connection breaks, and
+// keeps its watches and its authentication. Requests are answered in their order; watch events come
+// between the replies as the server orders them.
 type Client struct {
 	servers []string
 	chroot  string // prefix of all paths; "" if there is no chroot
@@ -137,7 +138,17 @@ func Dial(ctx context.Context, connect string, timeout time.Duration, dial Diale
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	c := &Client{servers: servers, chroot: chroot, timeout: timeout, dial: dial, event: event, password: make([]byte, 16), watches: watches{}, cancel: cancel, done: make(chan struct{})}
+	c := &Client{
+		servers:  servers,
+		chroot:   chroot,
+		timeout:  timeout,
+		dial:     dial,
+		event:    event,
+		password: make([]byte, 16),
+		watches:  watches{},
+		cancel:   cancel,
+		done:     make(chan struct{}),
+	}
 	go c.run(ctx)
 	return c, nil
 }
@@ -302,7 +313,13 @@ func (c *Client) connect(ctx context.Context, server string) (net.Conn, error) {
 
 func (c *Client) handshake(conn net.Conn) error {
 	_ = conn.SetDeadline(time.Now().Add(min(c.timeout, 10*time.Second)))
-	hello := proto.ConnectRequest{LastZxidSeen: c.lastZxid, TimeoutMs: int32(c.timeout.Milliseconds()), SessionID: c.session, Password: c.password, HasReadOnly: true}
+	hello := proto.ConnectRequest{
+		LastZxidSeen: c.lastZxid,
+		TimeoutMs:    int32(c.timeout.Milliseconds()),
+		SessionID:    c.session,
+		Password:     c.password,
+		HasReadOnly:  true,
+	}
 	frame := hello.Append(make([]byte, 4))
 	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
 	if _, err := conn.Write(frame); err != nil {

@@ -148,10 +148,14 @@ func TestCheckPathUsesZooKeepersMessages(t *testing.T) {
 	for path, want := range map[string]string{
 		"/": "", "/a/b": "", "/a.b": "", "/..a": "", "/a..": "", "/...": "", "/ä/€": "",
 		"": "Path length must be > 0", "a": "Path must start with / character", "/a/": "Path must not end with / character",
-		"//a": `Invalid path string "//a" caused by empty node name specified @1`, "/a//b": `Invalid path string "/a//b" caused by empty node name specified @3`,
-		"/.": `Invalid path string "/." caused by relative paths not allowed @1`, "/a/../b": `Invalid path string "/a/../b" caused by relative paths not allowed @4`,
-		"/a/./b": `Invalid path string "/a/./b" caused by relative paths not allowed @3`, "/a\x00": "Invalid path string \"/a\x00\" caused by null character not allowed @2",
-		"/a\x1f": "Invalid path string \"/a\x1f\" caused by invalid character @2", "/😀": `Invalid path string "/😀" caused by invalid character @1`,
+		"//a":     `Invalid path string "//a" caused by empty node name specified @1`,
+		"/a//b":   `Invalid path string "/a//b" caused by empty node name specified @3`,
+		"/.":      `Invalid path string "/." caused by relative paths not allowed @1`,
+		"/a/../b": `Invalid path string "/a/../b" caused by relative paths not allowed @4`,
+		"/a/./b":  `Invalid path string "/a/./b" caused by relative paths not allowed @3`,
+		"/a\x00":  "Invalid path string \"/a\x00\" caused by null character not allowed @2",
+		"/a\x1f":  "Invalid path string \"/a\x1f\" caused by invalid character @2",
+		"/😀":      `Invalid path string "/😀" caused by invalid character @1`,
 	} {
 		got := ""
 		if err := CheckPath(path); err != nil {

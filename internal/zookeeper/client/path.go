@@ -35,7 +35,8 @@ func CheckPath(path string) error {
 			reason = "invalid character"
 		}
 		if reason != "" {
-			return fmt.Errorf("Invalid path string \"%s\" caused by %s @%d", path, reason, i) //nolint:staticcheck // the same text as in ZooKeeper
+			//nolint:staticcheck // the same text as in ZooKeeper
+			return fmt.Errorf("Invalid path string \"%s\" caused by %s @%d", path, reason, i)
 		}
 	}
 	return nil

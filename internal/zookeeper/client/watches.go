@@ -70,7 +70,8 @@ func (w watches) request(lastZxid int64) *proto.SetWatchesRequest {
 	r := &proto.SetWatchesRequest{Type: proto.OpSetWatches2, RelativeZxid: lastZxid}
 	n := 0
 	for kind, list := range map[WatchKind]*[]string{
-		DataWatch: &r.Data, ExistWatch: &r.Exist, ChildWatch: &r.Child, PersistentWatch: &r.Persistent, RecursiveWatch: &r.PersistentRecursive,
+		DataWatch: &r.Data, ExistWatch: &r.Exist, ChildWatch: &r.Child,
+		PersistentWatch: &r.Persistent, RecursiveWatch: &r.PersistentRecursive,
 	} {
 		for path := range w[kind] {
 			*list = append(*list, path)

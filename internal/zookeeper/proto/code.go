@@ -2,8 +2,8 @@ package proto
 
 import "strconv"
 
-// Code is an error code of ZooKeeper (ZooKeeper's KeeperException.Code). It implements error, but OK is not an error: compare
-// with OK, or use Err.
+// Code is an error code of ZooKeeper (ZooKeeper's KeeperException.Code). It implements error, but
+// OK is not an error: compare with OK, or use Err.
 type Code int32
 
 const (

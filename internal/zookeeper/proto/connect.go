@@ -1,6 +1,7 @@
 package proto
 
-// ConnectRequest is the first frame of a connection, without a header. SessionID 0 asks for a new session.
+// ConnectRequest is the first frame of a connection, without a header. SessionID 0 asks for a new
+// session.
 type ConnectRequest struct {
 	ProtocolVersion int32
 	LastZxidSeen    int64
@@ -36,8 +37,8 @@ func (r *ConnectRequest) Append(b []byte) []byte {
 	return b
 }
 
-// ConnectResponse is the answer to a ConnectRequest. SessionID 0 means that the session has ended: the client must
-// create a new one.
+// ConnectResponse is the answer to a ConnectRequest. SessionID 0 means that the session has ended:
+// the client must create a new one.
 type ConnectResponse struct {
 	ProtocolVersion int32
 	TimeoutMs       int32

@@ -20,7 +20,8 @@ type ACL struct {
 	ID    ID
 }
 
-// OpenACL allows everything to everybody (ZooKeeper's ZooDefs.Ids.OPEN_ACL_UNSAFE). The caller owns the result.
+// OpenACL allows everything to everybody (ZooKeeper's ZooDefs.Ids.OPEN_ACL_UNSAFE). The caller owns
+// the result.
 func OpenACL() []ACL { return []ACL{{Perms: PermAll, ID: ID{"world", "anyone"}}} }
 
 // AppendACLs appends a vector of ACLs. nil is encoded as an empty one.
@@ -48,8 +49,8 @@ func (d *Decoder) ACLs() []ACL {
 	return acls
 }
 
-// Stat contains the metadata of a node for clients. Times are milliseconds since 1970. Cversion counts creations and
-// deletions of children. EphemeralOwner is 0 except for ephemeral nodes.
+// Stat contains the metadata of a node for clients. Times are milliseconds since 1970. Cversion
+// counts creations and deletions of children. EphemeralOwner is 0 except for ephemeral nodes.
 type Stat struct {
 	Czxid, Mzxid                int64
 	CtimeMs, MtimeMs            int64
@@ -79,8 +80,8 @@ func (d *Decoder) Stat() Stat {
 	}
 }
 
-// StatPersisted contains the metadata of a node in a snapshot. Cversion only counts creations of children. EphemeralOwner
-// also marks container and TTL nodes.
+// StatPersisted contains the metadata of a node in a snapshot. Cversion only counts creations of
+// children. EphemeralOwner also marks container and TTL nodes.
 type StatPersisted struct {
 	Czxid, Mzxid                int64
 	CtimeMs, MtimeMs            int64

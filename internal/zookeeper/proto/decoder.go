@@ -6,7 +6,8 @@ import (
 	"fmt"
 )
 
-// ErrMalformed is wrapped by all decoding errors. The server answers such a request with MarshallingError.
+// ErrMalformed is wrapped by all decoding errors. The server answers such a request with
+// MarshallingError.
 var ErrMalformed = errors.New("zookeeper: malformed record")
 
 // Decoder decodes values in jute, ZooKeeper's serialization format, from a byte slice. After the
@@ -109,8 +110,8 @@ func (d *Decoder) Path() string {
 	return d.String()
 }
 
-// count decodes the length of a vector whose elements have at least minSize bytes. As in Java, null and all
-// negative lengths mean an empty vector.
+// count decodes the length of a vector whose elements have at least minSize bytes. As in Java, null
+// and all negative lengths mean an empty vector.
 func (d *Decoder) count(minSize int) int {
 	n := d.Int32()
 	if d.err != nil || n <= 0 {

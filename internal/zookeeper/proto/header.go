@@ -19,8 +19,8 @@ func (d *Decoder) RequestHeader() RequestHeader {
 	return RequestHeader{Xid: d.Int32(), Op: Op(d.Int32())}
 }
 
-// ReplyHeader precedes all replies and events. Zxid is the last transaction that the server has applied. If Err is
-// not OK, the reply has no body.
+// ReplyHeader precedes all replies and events. Zxid is the last transaction that the server has
+// applied. If Err is not OK, the reply has no body.
 type ReplyHeader struct {
 	Xid  int32
 	Zxid int64
@@ -64,7 +64,8 @@ var eventNames = map[EventType]string{
 // String returns ZooKeeper's name of the event.
 func (t EventType) String() string { return eventNames[t] }
 
-// StateSyncConnected is the only state that a server sends in an event (ZooKeeper's Watcher.Event.KeeperState).
+// StateSyncConnected is the only state that a server sends in an event (ZooKeeper's
+// Watcher.Event.KeeperState).
 const StateSyncConnected int32 = 3
 
 // WatcherEvent notifies a client that a watch has fired. It follows a ReplyHeader with xid

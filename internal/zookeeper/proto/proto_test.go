@@ -10,7 +10,10 @@ import (
 
 var (
 	someACL  = []ACL{{Perms: PermAll, ID: ID{"world", "anyone"}}, {Perms: PermRead, ID: ID{"digest", "a:b"}}}
-	someStat = Stat{Czxid: 1, Mzxid: 2, CtimeMs: 3, MtimeMs: 4, Version: 5, Cversion: 6, Aversion: 7, EphemeralOwner: 8, DataLength: 9, NumChildren: 10, Pzxid: 11}
+	someStat = Stat{
+		Czxid: 1, Mzxid: 2, CtimeMs: 3, MtimeMs: 4, Version: 5, Cversion: 6,
+		Aversion: 7, EphemeralOwner: 8, DataLength: 9, NumChildren: 10, Pzxid: 11,
+	}
 )
 
 // requests are one of each that a client may send.
@@ -45,7 +48,9 @@ func requests() []Request {
 		&WatchesRequest{Type: OpCheckWatches, Path: "/a", Watcher: 1},
 		&WatchesRequest{Type: OpRemoveWatches, Path: "/a", Watcher: 3},
 		&SetWatchesRequest{Type: OpSetWatches, RelativeZxid: 9, Data: []string{"/a", "/b"}, Exist: []string{"/c"}},
-		&SetWatchesRequest{Type: OpSetWatches2, RelativeZxid: 9, Child: []string{"/a", ""}, Persistent: []string{"/c"}, PersistentRecursive: []string{"/"}},
+		&SetWatchesRequest{
+			Type: OpSetWatches2, RelativeZxid: 9, Child: []string{"/a", ""}, Persistent: []string{"/c"}, PersistentRecursive: []string{"/"},
+		},
 		&AuthRequest{Type: 1, Scheme: "digest", Auth: []byte("a:b")},
 		&SASLRequest{Token: []byte("t")},
 		&WhoAmIRequest{}, &PingRequest{}, &CloseSessionRequest{},
@@ -104,11 +109,13 @@ func TestHostileLengthsAreRefused(t *testing.T) {
 		}
 	}
 	// A null or negative vector is an empty one to Java, and so it is here.
-	if r, err := DecodeRequest(OpSetACL, append(append(append([]byte{}, path...), negative...), 0, 0, 0, 1)); err != nil || len(r.(*SetACLRequest).ACL) != 0 {
+	if r, err := DecodeRequest(OpSetACL, append(append(append([]byte{}, path...), negative...), 0, 0, 0, 1)); err != nil ||
+		len(r.(*SetACLRequest).ACL) != 0 {
 		t.Errorf("%+v, %v", r, err)
 	}
 	_, err := DecodeRequest(OpSetData, append(path, long...))
-	if want := "setData: zookeeper: malformed record: buffer of 2147483647 bytes with 0 left at byte 10 of 10"; err == nil || err.Error() != want {
+	if want := "setData: zookeeper: malformed record: buffer of 2147483647 bytes with 0 left at byte 10 of 10"; err == nil ||
+		err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}
 }
@@ -120,7 +127,8 @@ func TestModeDeterminesTheTypeOfACreateInAMulti(t *testing.T) {
 		want  Op // 0: malformed
 	}{
 		{OpCreate, 0, OpCreate}, {OpCreate2, 2, OpCreate2}, {OpCreate, 4, OpCreateContainer}, {OpCreate2, 4, OpCreateContainer},
-		{OpCreateContainer, 0, OpCreate}, {OpCreateTTL, 0, OpCreate}, {OpCreateTTL, 5, OpCreateTTL}, {OpCreate, 5, 0}, {OpCreate2, 7, 0}, {OpCreate, -1, 0},
+		{OpCreateContainer, 0, OpCreate}, {OpCreateTTL, 0, OpCreate},
+		{OpCreateTTL, 5, OpCreateTTL}, {OpCreate, 5, 0}, {OpCreate2, 7, 0}, {OpCreate, -1, 0},
 	} {
 		m := &MultiRequest{Type: OpMulti, Ops: []Request{&CreateRequest{Type: c.typ, Path: "/a", Flags: c.flags}}}
 		r, err := DecodeRequest(OpMulti, m.Append(nil))
@@ -136,20 +144,31 @@ func TestModeDeterminesTheTypeOfACreateInAMulti(t *testing.T) {
 
 func replies() map[Op][]Reply {
 	return map[Op][]Reply{
-		OpCreate:               {&CreateReply{Path: "/a"}},
-		OpCreate2:              {&Create2Reply{Path: "/a", Stat: someStat}},
-		OpSetACL:               {&StatReply{Stat: someStat}},
-		OpGetData:              {&GetDataReply{Data: []byte("x"), Stat: someStat}, &GetDataReply{Stat: someStat}, &GetDataReply{Data: []byte{}}},
+		OpCreate:  {&CreateReply{Path: "/a"}},
+		OpCreate2: {&Create2Reply{Path: "/a", Stat: someStat}},
+		OpSetACL:  {&StatReply{Stat: someStat}},
+		OpGetData: {
+			&GetDataReply{Data: []byte("x"), Stat: someStat}, &GetDataReply{Stat: someStat}, &GetDataReply{Data: []byte{}},
+		},
 		OpGetACL:               {&GetACLReply{ACL: someACL, Stat: someStat}},
 		OpGetChildren:          {&ChildrenReply{Children: []string{"a", "b"}}, &ChildrenReply{}},
 		OpGetChildren2:         {&Children2Reply{Children: []string{"a"}, Stat: someStat}},
 		OpGetAllChildrenNumber: {&NumberReply{Number: 7}},
 		OpSync:                 {&SyncReply{Path: "/a"}},
 		OpWhoAmI:               {&WhoAmIReply{IDs: []ID{{"ip", "::1"}}}},
-		OpMulti: {&MultiReply{}, &MultiReply{Parts: []MultiPart{{Op: OpCreate, Reply: &CreateReply{Path: "/a"}}, {Op: OpDelete}, {Op: OpCheck},
-			{Op: OpSetData, Reply: &StatReply{Stat: someStat}}, {Op: OpError, Err: NoNode}, {Op: OpError, Err: OK}}}},
-		OpMultiRead: {&MultiReply{Parts: []MultiPart{{Op: OpGetData, Reply: &GetDataReply{Data: []byte("x"), Stat: someStat}}, {Op: OpGetChildren, Reply: &ChildrenReply{Children: []string{"a"}}}}}},
-		OpDelete:    {nil},
+		OpMulti: {
+			&MultiReply{}, &MultiReply{Parts: []MultiPart{{Op: OpCreate, Reply: &CreateReply{Path: "/a"}}, {Op: OpDelete}, {Op: OpCheck},
+				{Op: OpSetData, Reply: &StatReply{Stat: someStat}}, {Op: OpError, Err: NoNode}, {Op: OpError, Err: OK}}},
+		},
+		OpMultiRead: {
+			&MultiReply{
+				Parts: []MultiPart{
+					{Op: OpGetData, Reply: &GetDataReply{Data: []byte("x"), Stat: someStat}},
+					{Op: OpGetChildren, Reply: &ChildrenReply{Children: []string{"a"}}},
+				},
+			},
+		},
+		OpDelete: {nil},
 	}
 }
 
@@ -224,7 +243,9 @@ func TestTxnsRoundTrip(t *testing.T) {
 
 func TestConnectMessagesRoundTrip(t *testing.T) {
 	for _, has := range []bool{false, true} {
-		req := ConnectRequest{LastZxidSeen: 1, TimeoutMs: 2, SessionID: 3, Password: []byte("0123456789abcdef"), ReadOnly: has, HasReadOnly: has}
+		req := ConnectRequest{
+			LastZxidSeen: 1, TimeoutMs: 2, SessionID: 3, Password: []byte("0123456789abcdef"), ReadOnly: has, HasReadOnly: has,
+		}
 		b := req.Append(nil)
 		if got, err := DecodeConnectRequest(b); err != nil || !reflect.DeepEqual(got, req) {
 			t.Errorf("%+v became %+v, %v", req, got, err)
@@ -272,7 +293,8 @@ func TestNamesMatchZooKeepers(t *testing.T) {
 	if s := OpSetWatches2.String() + " " + Op(23).String() + " " + EventNodeCreated.String(); s != "setWatches2 op23 NodeCreated" {
 		t.Error(s)
 	}
-	if OK.Err() != nil || NoNode.Err() != NoNode || NoNode.Error() != "KeeperErrorCode = NoNode" || !strings.HasSuffix(Code(-99).Error(), "-99") {
+	if OK.Err() != nil || NoNode.Err() != NoNode || NoNode.Error() != "KeeperErrorCode = NoNode" ||
+		!strings.HasSuffix(Code(-99).Error(), "-99") {
 		t.Error(OK.Err(), NoNode, Code(-99))
 	}
 	for _, op := range []Op{OpCreate, OpMulti, OpCloseSession, OpReconfig} {

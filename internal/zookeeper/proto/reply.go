@@ -65,8 +65,8 @@ func (r *WhoAmIReply) Append(b []byte) []byte {
 	return b
 }
 
-// DecodeReply decodes the body of a reply to a request of the given type. It returns nil for operations whose reply
-// has no body.
+// DecodeReply decodes the body of a reply to a request of the given type. It returns nil for
+// operations whose reply has no body.
 func DecodeReply(op Op, body []byte) (Reply, error) {
 	d := NewDecoder(body)
 	r := d.reply(op)

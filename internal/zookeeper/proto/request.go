@@ -122,7 +122,8 @@ type (
 	CloseSessionRequest struct{}
 	// CreateSessionRequest is created by the server for a handshake.
 	CreateSessionRequest struct{ TimeoutMs int32 }
-	// DeleteContainerRequest is created by the server to delete an empty container or an expired node.
+	// DeleteContainerRequest is created by the server to delete an empty container or an expired
+	// node.
 	DeleteContainerRequest struct{ Path string }
 )
 

@@ -153,8 +153,8 @@ func AppendTxn(b []byte, h TxnHeader, t Txn, digest *TxnDigest) []byte {
 	return b
 }
 
-// DecodeTxn decodes an entry of a log. Decoded buffers refer to the memory of b. The digest is nil if there is none.
-// Errors wrap ErrMalformed.
+// DecodeTxn decodes an entry of a log. Decoded buffers refer to the memory of b. The digest is nil
+// if there is none. Errors wrap ErrMalformed.
 func DecodeTxn(b []byte) (TxnHeader, Txn, *TxnDigest, error) {
 	d := NewDecoder(b)
 	h := d.TxnHeader()

@@ -97,15 +97,18 @@ func NewToolDialer(file map[string]string, options jvm.Options) (*Dialer, error)
 }
 
 func (d *Dialer) readTLS(p clientProperties, log *slog.Logger) error {
-	// If Kafka's setting is false, ZooKeeper's client still reads its own property. So either of them turns TLS on.
+	// If Kafka's setting is false, ZooKeeper's client still reads its own property. So either of
+	// them turns TLS on.
 	byKafka, kafkaErr := p.flag(enableKey, false)
 	byJava, javaErr := p.flag("zookeeper.client.secure", false)
 	if err := errors.Join(kafkaErr, javaErr); err != nil {
 		return err
 	}
 	if !byKafka && !byJava {
-		if ssl := p.ssl(); ssl["ssl.keyStore.location"]+ssl["ssl.trustStore.location"]+ssl.revocationSources() != "" && p.text(enableKey) == "" {
-			const warning = "the connection to ZooKeeper is not encrypted, and the settings zookeeper.ssl.* have no effect; set " + enableKey + "=true"
+		if ssl := p.ssl(); ssl["ssl.keyStore.location"]+ssl["ssl.trustStore.location"]+ssl.revocationSources() != "" &&
+			p.text(enableKey) == "" {
+			const warning = "the connection to ZooKeeper is not encrypted, and the settings zookeeper.ssl.* have no effect; set " +
+				enableKey + "=true"
 			d.Warnings = append(d.Warnings, warning)
 			log.Warn(warning)
 		}
@@ -161,7 +164,8 @@ func (p clientProperties) login() (*sasl.Credentials, error) {
 		return nil, err
 	}
 	if fips, _ := p.flag("zookeeper.fips-mode", false); fips {
-		return nil, errors.New("zookeeper.fips-mode=true forbids the login at ZooKeeper, which uses DIGEST-MD5; remove one of them; a certificate can own the znodes too")
+		return nil, errors.New(
+			"zookeeper.fips-mode=true forbids the login at ZooKeeper, which uses DIGEST-MD5; remove one of them; a certificate can own the znodes too")
 	}
 	return c, nil
 }

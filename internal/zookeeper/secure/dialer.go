@@ -13,7 +13,8 @@ import (
 	"gregor/internal/base/neterr"
 )
 
-// Dialer connects a client to ZooKeeper servers. The zero value connects without TLS and without a login.
+// Dialer connects a client to ZooKeeper servers. The zero value connects without TLS and without a
+// login.
 type Dialer struct {
 	TLS   *tls.Client                                              // nil: no TLS
 	Login *sasl.Credentials                                        // nil: no login
@@ -56,7 +57,9 @@ func (d *Dialer) Connect(ctx context.Context, addr string) (net.Conn, error) {
 		_ = raw.Close()
 		var noTLS cryptotls.RecordHeaderError
 		if errors.As(err, &noTLS) || errors.Is(err, io.EOF) || neterr.IsReset(err) {
-			err = fmt.Errorf("%w; if the server does not use TLS at this port, connect to its secureClientPort, or set zookeeper.ssl.client.enable=false", errors.Unwrap(err))
+			err = fmt.Errorf(
+				"%w; if the server does not use TLS at this port, connect to its secureClientPort, or set zookeeper.ssl.client.enable=false",
+				errors.Unwrap(err))
 		}
 		return nil, fmt.Errorf("TLS to ZooKeeper at %s: %w", addr, err)
 	}

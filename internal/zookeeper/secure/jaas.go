@@ -51,7 +51,8 @@ func IsAbsent(err error) bool {
 	return errors.Is(err, loginconfig.ErrNoFile) || errors.Is(err, loginconfig.ErrNoSection)
 }
 
-// Users reads the passwords of a server's users from a section of the login configuration: the options user_NAME="password".
+// Users reads the passwords of a server's users from a section of the login configuration: the
+// options user_NAME="password".
 func Users(props map[string]string, name string) (map[string]string, error) {
 	modules, _, err := section(props, name)
 	if err != nil {
@@ -77,7 +78,8 @@ func (p clientProperties) credentials() (*sasl.Credentials, error) {
 	named := p.text("zookeeper.sasl.clientconfig")
 	modules, where, err := section(p, cmp.Or(named, ClientSection))
 	switch {
-	case errors.Is(err, loginconfig.ErrNoFile) && (named == "" || named == ClientSection), errors.Is(err, loginconfig.ErrNoSection) && named == "":
+	case errors.Is(err, loginconfig.ErrNoFile) && (named == "" || named == ClientSection),
+		errors.Is(err, loginconfig.ErrNoSection) && named == "":
 		return nil, nil
 	case IsAbsent(err):
 		return nil, fmt.Errorf("zookeeper.sasl.clientconfig=%s: %w", named, err)

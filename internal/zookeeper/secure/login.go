@@ -44,7 +44,8 @@ func (c *conn) Read(b []byte) (int, error) {
 // maxAnswerBytes limits how many bytes are accepted from a server before the login is complete.
 const maxAnswerBytes = 64 << 10
 
-var errNoZooKeeper = errors.New("the server does not speak ZooKeeper's protocol; if this is its port for TLS, set zookeeper.ssl.client.enable=true")
+var errNoZooKeeper = errors.New(
+	"the server does not speak ZooKeeper's protocol; if this is its port for TLS, set zookeeper.ssl.client.enable=true")
 
 // frame reads one message, and returns it including its length prefix.
 func (c *conn) frame() ([]byte, error) {
@@ -64,8 +65,10 @@ func (c *conn) frame() ([]byte, error) {
 // begin reads the connect response, and logs in if the server has granted a session.
 func (c *conn) begin() error {
 	first, err := c.frame()
-	if alert := neterr.TLSAlert(err); alert != nil { // with TLS 1.3, a refused certificate shows only after the handshake
-		return fmt.Errorf("the ZooKeeper server refuses the client's certificate: %w; it wants one in zookeeper.ssl.keystore that it trusts", alert)
+	// with TLS 1.3, a refused certificate shows only after the handshake
+	if alert := neterr.TLSAlert(err); alert != nil {
+		return fmt.Errorf(
+			"the ZooKeeper server refuses the client's certificate: %w; it wants one in zookeeper.ssl.keystore that it trusts", alert)
 	}
 	if errors.Is(err, io.EOF) {
 		return fmt.Errorf("the server closed the connection; if this is its port for TLS, set zookeeper.ssl.client.enable=true: %w", err)

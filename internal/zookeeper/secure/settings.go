@@ -93,7 +93,8 @@ func (s SSL) kafkaValue(key string) string {
 		}
 		return s["ssl.enabledProtocols"]
 	case "ssl.client.auth":
-		return map[string]string{"": "required", "need": "required", "want": "requested", "none": "none"}[strings.ToLower(s["ssl.clientAuth"])]
+		return map[string]string{"": "required", "need": "required",
+			"want": "requested", "none": "none"}[strings.ToLower(s["ssl.clientAuth"])]
 	case "ssl.revocation.fetch":
 		return s.revocationSources()
 	case "ssl.allow.dn.changes", "ssl.allow.san.changes":

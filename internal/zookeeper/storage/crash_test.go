@@ -39,8 +39,8 @@ func powerOff(disk *vfstest.Mem, n int) (*vfs.Fault, func() int) {
 		}
 }
 
-// scenario writes, takes snapshots, purges and restarts until the power fails. acked is the last transaction that was
-// acknowledged.
+// scenario writes, takes snapshots, purges and restarts until the power fails. acked is the last
+// transaction that was acknowledged.
 func scenario(f *fixture) (acked, appended int64) {
 	put := func(s *Store, n int64) error {
 		from := appended + 1
@@ -116,7 +116,8 @@ func TestCrash(t *testing.T) {
 	}
 }
 
-// TestDiskErrorStopsAcknowledgements ends the storage at the first error: nothing is acknowledged afterwards, and whoever waits is told.
+// TestDiskErrorStopsAcknowledgements ends the storage at the first error: nothing is acknowledged
+// afterwards, and whoever waits is told.
 func TestDiskErrorStopsAcknowledgements(t *testing.T) {
 	for _, op := range []vfs.Op{vfs.OpWrite, vfs.OpSync, vfs.OpCreate, vfs.OpTruncate, vfs.OpSyncDir} {
 		t.Run(string(op), func(t *testing.T) {

@@ -21,8 +21,8 @@ const (
 	// type 4.
 	txnHeaderBytes = 32
 
-	// maxTxnBytes limits the length field of a transaction. A transaction is hardly larger than its request, which is
-	// smaller than jute.maxbuffer.
+	// maxTxnBytes limits the length field of a transaction. A transaction is hardly larger than its
+	// request, which is smaller than jute.maxbuffer.
 	maxTxnBytes = 1 << 30
 )
 
@@ -55,8 +55,8 @@ type entryReader struct {
 	bare bool  // the file has no header, so nothing can be read from the start
 }
 
-// errTail is wrapped if there is no valid transaction at the current position: at the end of the log, or because of
-// damage.
+// errTail is wrapped if there is no valid transaction at the current position: at the end of the
+// log, or because of damage.
 var errTail = errors.New("no transaction")
 
 func newEntryReader(r io.ReaderAt, size int64) (*entryReader, error) {
@@ -79,7 +79,8 @@ func newEntryReader(r io.ReaderAt, size int64) (*entryReader, error) {
 	return e, nil
 }
 
-// next returns the next transaction, which is valid until the next call. If there is none, the error wraps errTail.
+// next returns the next transaction, which is valid until the next call. If there is none, the
+// error wraps errTail.
 func (e *entryReader) next() ([]byte, error) {
 	if e.bare {
 		return nil, fmt.Errorf("%w: the file has no header", errTail)
@@ -205,7 +206,8 @@ type bufferedAt struct {
 
 const readAheadBytes = 1 << 18
 
-// bytes returns n bytes from a position, or fewer at the end of the file. They are valid until the next call.
+// bytes returns n bytes from a position, or fewer at the end of the file. They are valid until the
+// next call.
 func (b *bufferedAt) bytes(pos, n int64) ([]byte, error) {
 	n = max(min(n, b.size-pos), 0)
 	if pos < b.start || pos+n > b.start+int64(len(b.buf)) {

@@ -9,7 +9,8 @@ var (
 	// ErrDamaged is wrapped if a part of a log is invalid but valid transactions follow.
 	ErrDamaged = errors.New("transaction log is damaged")
 
-	// ErrMissing is wrapped if transactions are missing between the snapshot and the log, or between two logs.
+	// ErrMissing is wrapped if transactions are missing between the snapshot and the log, or
+	// between two logs.
 	ErrMissing = errors.New("transactions are missing")
 
 	// ErrSnapshot is wrapped if a snapshot is invalid.

@@ -24,8 +24,8 @@ func (*discard) Node(*Node) error             { return nil }
 func (*discard) Digest(Digest)                {}
 func (d *discard) Txn(b []byte) error         { d.txns = append(d.txns, txnZxid(b)); return nil }
 
-// FuzzOpen opens a directory with any bytes for a snapshot and a log: it never panics, takes no more memory than there
-// are bytes, and if it opens, it opens again with the same transactions.
+// FuzzOpen opens a directory with any bytes for a snapshot and a log: it never panics, takes no
+// more memory than there are bytes, and if it opens, it opens again with the same transactions.
 func FuzzOpen(f *testing.F) {
 	log := appendFileHeader(nil, logMagic, logDatabase)
 	for z := int64(1); z < 4; z++ {
@@ -84,7 +84,8 @@ func FuzzOpen(f *testing.F) {
 		if (err == nil) != (err2 == nil) || err == nil && len(first) != len(again) {
 			t.Fatalf("%v, %v; then %v, %v", first, err, again, err2)
 		}
-		if err != nil && !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrMissing) && !errors.Is(err, ErrNoSnapshot) && !errors.Is(err, ErrSnapshot) {
+		if err != nil && !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrMissing) &&
+			!errors.Is(err, ErrNoSnapshot) && !errors.Is(err, ErrSnapshot) {
 			t.Fatal(err)
 		}
 	})

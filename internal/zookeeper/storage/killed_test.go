@@ -9,9 +9,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestLoadedTransactionsSurviveAPowerFailure ends the process between the write and the sync of a transaction, or lets the sync fail. The next
-// process finds the transaction and goes on behind it; then the power fails. Clients have seen the transaction, so it must be
-// there.
+// TestLoadedTransactionsSurviveAPowerFailure ends the process between the write and the sync of a
+// transaction, or lets the sync fail. The next process finds the transaction and goes on behind it;
+// then the power fails. Clients have seen the transaction, so it must be there.
 func TestLoadedTransactionsSurviveAPowerFailure(t *testing.T) {
 	for _, prealloc := range []int64{4096, 0} {
 		for name, end := range map[string]error{"killed": errPower, "sync failed": &vfs.LostSync{Err: errPower}} {

@@ -31,7 +31,8 @@ type Loader interface {
 	Txn(txn []byte) error
 }
 
-// maxStringBytes limits the length field of a path or name. A path is smaller than the request that created it.
+// maxStringBytes limits the length field of a path or name. A path is smaller than the request that
+// created it.
 const maxStringBytes = maxTxnBytes
 
 // snapReader reads a snapshot as a stream.
@@ -67,7 +68,8 @@ func readSnapshot(fsys vfs.FS, path string, load Loader) (err error) {
 		}
 		src = zip
 	case strings.HasSuffix(path, ".snappy"):
-		return errors.New("snapshots compressed with snappy are not supported; let ZooKeeper write one with another snapshot.compression.method")
+		return errors.New(
+			"snapshots compressed with snappy are not supported; let ZooKeeper write one with another snapshot.compression.method")
 	}
 	r := &snapReader{r: bufio.NewReaderSize(src, snapshotBufferBytes), sums: adler32.New()}
 	if err := r.read(load); err != nil {
@@ -246,8 +248,8 @@ func (r *snapReader) string(what string) (string, error) {
 	return string(b), err
 }
 
-// bytes reads n bytes, which are valid until the next call. Memory is allocated as data arrives, not according to a
-// length field.
+// bytes reads n bytes, which are valid until the next call. Memory is allocated as data arrives,
+// not according to a length field.
 func (r *snapReader) bytes(n int) ([]byte, error) {
 	const step = 1 << 20
 	r.buf = r.buf[:0]

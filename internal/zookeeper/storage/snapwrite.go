@@ -60,7 +60,8 @@ type SnapshotWriter struct {
 
 const snapshotBufferBytes = 1 << 16
 
-// newSnapshot starts a snapshot of the tree after a zxid. It may include effects of later transactions.
+// newSnapshot starts a snapshot of the tree after a zxid. It may include effects of later
+// transactions.
 func newSnapshot(fsys vfs.FS, dir string, zxid int64, zip bool, wait func(int64) error) (*SnapshotWriter, error) {
 	file, err := vfs.CreateAtomic(fsys, filepath.Join(dir, snapshotName(zxid, zip)), vfs.AtomicOptions{Prefix: tmpPrefix})
 	if err != nil {

@@ -41,7 +41,8 @@ type Store struct {
 	txnLoaded int
 }
 
-// Open creates missing directories and locks them. A *vfs.LockedError names the process that has locked them.
+// Open creates missing directories and locks them. A *vfs.LockedError names the process that has
+// locked them.
 func Open(o Options) (_ *Store, err error) {
 	if o.FS == nil {
 		o.FS = vfs.OS{}
@@ -158,7 +159,8 @@ func (s *Store) Load(ctx context.Context, load Loader) (last int64, replayed int
 		}
 		if err := s.loadLog(ctx, f.path, i+1 == len(logs), load); err != nil {
 			if !found && errors.Is(err, ErrMissing) {
-				err = fmt.Errorf("%w in %s, but there are logs that do not start with the first transaction; restore a snapshot: %w", ErrNoSnapshot, s.snapDir, err)
+				err = fmt.Errorf("%w in %s, but there are logs that do not start with the first transaction; restore a snapshot: %w",
+					ErrNoSnapshot, s.snapDir, err)
 			}
 			return 0, 0, false, err
 		}
@@ -194,7 +196,8 @@ func (s *Store) loadSnapshot(snapshots []zxidFile, load Loader) (from int64, fou
 			return 0, false, err
 		}
 		if len(logs) == 0 || logs[0].zxid > 1 {
-			return 0, false, fmt.Errorf("%w in %s, and no log starts with the first transaction; restore a snapshot from a backup: %w", ErrNoSnapshot, s.snapDir, errors.Join(bad...))
+			return 0, false, fmt.Errorf("%w in %s, and no log starts with the first transaction; restore a snapshot from a backup: %w",
+				ErrNoSnapshot, s.snapDir, errors.Join(bad...))
 		}
 	}
 	return 0, false, nil
@@ -236,7 +239,8 @@ func (s *Store) loadLog(ctx context.Context, path string, last bool, load Loader
 			continue
 		}
 		if !follows(zxid, s.last) {
-			return fmt.Errorf("%w: 0x%x follows 0x%x in %s; restore the log with the missing transactions, or a snapshot of 0x%x or later", ErrMissing, zxid, s.last, path, zxid-1)
+			return fmt.Errorf("%w: 0x%x follows 0x%x in %s; restore the log with the missing transactions, or a snapshot of 0x%x or later",
+				ErrMissing, zxid, s.last, path, zxid-1)
 		}
 		if err := load.Txn(txn); err != nil {
 			return fmt.Errorf("%s: transaction 0x%x: %w", path, zxid, err)
@@ -249,9 +253,9 @@ func (s *Store) loadLog(ctx context.Context, path string, last bool, load Loader
 	}
 }
 
-// follows reports whether a transaction may come directly after another. Each write request gets the next zxid,
-// including failed ones. In an ensemble a new leader starts a new epoch, the upper half of the zxid, and counts from
-// 1.
+// follows reports whether a transaction may come directly after another. Each write request gets
+// the next zxid, including failed ones. In an ensemble a new leader starts a new epoch, the upper
+// half of the zxid, and counts from 1.
 func follows(zxid, last int64) bool {
 	return zxid == last+1 || zxid>>32 > last>>32 && zxid&0xffffffff == 1
 }
@@ -289,7 +293,8 @@ func (s *Store) gapIsDamage(path string, r *entryReader, at int64) (damage bool,
 	}
 	_, _, farther, err := r.findValidEntry(r.pos + batchBytes)
 	if err == nil && !farther {
-		s.o.Logger.Warn("dropped transactions that were partly written before a power failure; none of them was acknowledged", "file", path, "byte", r.pos)
+		s.o.Logger.Warn("dropped transactions that were partly written before a power failure; none of them was acknowledged",
+			"file", path, "byte", r.pos)
 	}
 	return farther, err
 }
@@ -298,15 +303,16 @@ func (s *Store) gapIsDamage(path string, r *entryReader, at int64) (damage bool,
 // is on disk. After an error, all further calls fail.
 func (s *Store) Append(zxid int64, txn []byte) error { return s.w.append(zxid, txn) }
 
-// BeginSnapshot starts a snapshot of the tree after a zxid. The next transaction starts a new log. Transactions can
-// be appended while the nodes are written, and the nodes may include their effects.
+// BeginSnapshot starts a snapshot of the tree after a zxid. The next transaction starts a new log.
+// Transactions can be appended while the nodes are written, and the nodes may include their
+// effects.
 func (s *Store) BeginSnapshot(zxid int64) (*SnapshotWriter, error) {
 	s.w.roll()
 	return newSnapshot(s.o.FS, s.snapDir, zxid, s.o.Gzip, s.w.wait)
 }
 
-// Close writes everything that was appended, truncates the log after its last transaction, and unlocks the
-// directories.
+// Close writes everything that was appended, truncates the log after its last transaction, and
+// unlocks the directories.
 func (s *Store) Close() error {
 	var err error
 	if s.w != nil {
@@ -324,7 +330,8 @@ func (s *Store) unlock() error {
 	return errors.Join(errs...)
 }
 
-// Sizes returns the total size of the snapshot directory and of the log directory, which may be the same.
+// Sizes returns the total size of the snapshot directory and of the log directory, which may be the
+// same.
 func (s *Store) Sizes() (snapshots, log int64) {
 	snapshots = dirSize(s.o.FS, s.snapDir)
 	if s.logDir == s.snapDir {

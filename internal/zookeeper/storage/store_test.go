@@ -30,12 +30,14 @@ func TestReopenLoadsWhatWasWritten(t *testing.T) {
 		t.Error(got)
 	}
 	want := []Node{{ACL: -1}, {Path: "/at0", Data: []byte{}, ACL: 1, Stat: proto.StatPersisted{Pzxid: 5}}}
-	if !reflect.DeepEqual(r.nodes, want) || r.sessions[77] != 6000 || !reflect.DeepEqual(r.acls[1], proto.OpenACL()) || *r.digest != (Digest{0, 2, 99}) {
+	if !reflect.DeepEqual(r.nodes, want) || r.sessions[77] != 6000 ||
+		!reflect.DeepEqual(r.acls[1], proto.OpenACL()) || *r.digest != (Digest{0, 2, 99}) {
 		t.Errorf("%+v", r)
 	}
 }
 
-// TestLogFormatIsStable spells out the bytes of a log, so that a change of the format cannot go unseen.
+// TestLogFormatIsStable spells out the bytes of a log, so that a change of the format cannot go
+// unseen.
 func TestLogFormatIsStable(t *testing.T) {
 	f := newFixture(t)
 	s, _ := f.open()
@@ -50,7 +52,8 @@ func TestLogFormatIsStable(t *testing.T) {
 		return b
 	})
 	f.patch("snapshot.0", func(b []byte) []byte {
-		if !bytes.HasPrefix(b, []byte("ZKSN\x00\x00\x00\x02\xff\xff\xff\xff\xff\xff\xff\xff\x00\x00\x00\x01")) || !bytes.HasSuffix(b, []byte("\x00\x00\x00\x01/")) {
+		if !bytes.HasPrefix(b, []byte("ZKSN\x00\x00\x00\x02\xff\xff\xff\xff\xff\xff\xff\xff\x00\x00\x00\x01")) ||
+			!bytes.HasSuffix(b, []byte("\x00\x00\x00\x01/")) {
 			t.Errorf("%q", b)
 		}
 		return b
@@ -134,7 +137,8 @@ func TestMissingLogIsRefused(t *testing.T) {
 	}
 }
 
-// TestZxidsOfANewEpochAreAccepted takes the logs of a server that was in an ensemble: each new leader counts from 1 again.
+// TestZxidsOfANewEpochAreAccepted takes the logs of a server that was in an ensemble: each new
+// leader counts from 1 again.
 func TestZxidsOfANewEpochAreAccepted(t *testing.T) {
 	f := newFixture(t)
 	s, _ := f.open()
@@ -152,7 +156,8 @@ func TestZxidsOfANewEpochAreAccepted(t *testing.T) {
 	}
 }
 
-// TestBadSnapshotIsSkipped goes back to the snapshot before, and to the first transaction when there is none.
+// TestBadSnapshotIsSkipped goes back to the snapshot before, and to the first transaction when
+// there is none.
 func TestBadSnapshotIsSkipped(t *testing.T) {
 	for name, damage := range map[string]func(b []byte) []byte{
 		"empty":   func([]byte) []byte { return nil },

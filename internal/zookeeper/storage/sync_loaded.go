@@ -6,9 +6,9 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// Data that Load reads may only be in the page cache: the previous process may have been killed before it synced the
-// data, or its sync may have failed. From now on clients see this data, and the next log continues after it, so it
-// must be on disk first.
+// Data that Load reads may only be in the page cache: the previous process may have been killed
+// before it synced the data, or its sync may have failed. From now on clients see this data, and
+// the next log continues after it, so it must be on disk first.
 
 // logEnd describes where the valid transactions of a log file end.
 type logEnd struct {

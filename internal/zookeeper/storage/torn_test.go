@@ -11,7 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestTornBatchIsDropped cuts the power while a batch is synced: each of its sectors is there or not.
+// TestTornBatchIsDropped cuts the power while a batch is synced: each of its sectors is there or
+// not.
 func TestTornBatchIsDropped(t *testing.T) {
 	gaps := 0
 	for seed := range kit.Seeds(200) {
@@ -60,10 +61,13 @@ func TestTornBatchIsDropped(t *testing.T) {
 	}
 }
 
-// TestTornFirstBatchIsDropped loses pages of a log whose first sync did not end, also the one with the file's header.
+// TestTornFirstBatchIsDropped loses pages of a log whose first sync did not end, also the one with
+// the file's header.
 func TestTornFirstBatchIsDropped(t *testing.T) {
 	const page = 4096
-	for name, lost := range map[string][]int{"the first": {0}, "one in the middle": {2}, "several": {1, 3}, "all but the first": {1, 2, 3, 4, 5}} {
+	for name, lost := range map[string][]int{
+		"the first": {0}, "one in the middle": {2}, "several": {1, 3}, "all but the first": {1, 2, 3, 4, 5},
+	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
 			s, _ := f.open()
@@ -117,8 +121,8 @@ func TestTornHeadIsDropped(t *testing.T) {
 	}
 }
 
-// TestMissingSectorInSyncedDataIsDamage refuses what no power failure leaves: a sector that is missing in a log which another one follows, or
-// farther from the end than a batch is long.
+// TestMissingSectorInSyncedDataIsDamage refuses what no power failure leaves: a sector that is
+// missing in a log which another one follows, or farther from the end than a batch is long.
 func TestMissingSectorInSyncedDataIsDamage(t *testing.T) {
 	sector := func(b []byte) []byte { clear(b[sectorBytes : 2*sectorBytes]); return b }
 	t.Run("of an older log", func(t *testing.T) {

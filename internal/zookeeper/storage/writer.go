@@ -28,8 +28,8 @@ type batch struct {
 	data []byte
 }
 
-// writer appends transactions to the log. One goroutine writes and syncs. Transactions that arrive meanwhile form the
-// next batch.
+// writer appends transactions to the log. One goroutine writes and syncs. Transactions that arrive
+// meanwhile form the next batch.
 type writer struct {
 	fs       vfs.FS
 	dir      string
@@ -178,8 +178,8 @@ func (w *writer) fail(err error) {
 	w.failed(err)
 }
 
-// commit makes a batch durable. The previous file must be completely on disk before a new one starts, so that a crash
-// never leaves a gap between them.
+// commit makes a batch durable. The previous file must be completely on disk before a new one
+// starts, so that a crash never leaves a gap between them.
 func (w *writer) commit(b batch, roll bool) error {
 	if roll || w.file == nil {
 		if err := w.finish(true); err != nil {

@@ -12,8 +12,9 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// apacheDid are the requests of two sessions that Apache ZooKeeper 3.8.4 wrote testdata/apache-3.8.4.log.1 for, as in
-// the scenarios; the zeros after the last entry are cut off. extendedTypesEnabled was set.
+// apacheDid are the requests of two sessions that Apache ZooKeeper 3.8.4 wrote
+// testdata/apache-3.8.4.log.1 for, as in the scenarios; the zeros after the last entry are cut off.
+// extendedTypesEnabled was set.
 const apacheDid = `
 1 connect
 2 connect
@@ -100,7 +101,10 @@ func TestApachesLogIsReproduced(t *testing.T) {
 func TestDigestOfLargeDataEqualsThePlainChecksum(t *testing.T) {
 	for _, size := range []int{0, 1, 4096, 4097, 1 << 20} {
 		tree := New(Options{})
-		n := &node{data: bytes.Repeat([]byte("data"), size)[:size], czxid: 1, mzxid: 2, pzxid: 3, ctimeMs: 4, mtimeMs: 5, version: 6, cversion: 7, aversion: 8, owner: 9}
+		n := &node{
+			data: bytes.Repeat([]byte("data"), size)[:size], czxid: 1, mzxid: 2, pzxid: 3,
+			ctimeMs: 4, mtimeMs: 5, version: 6, cversion: 7, aversion: 8, owner: 9,
+		}
 		s := n.persisted()
 		stat := s.Append(nil) // with the two last fields the other way round
 		order := append(append(append([]byte{}, stat[:16]...), stat[52:]...), stat[16:52]...)

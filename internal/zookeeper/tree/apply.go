@@ -16,8 +16,8 @@ type Result struct {
 	// Parts are the results of the operations of a multi. If any operation failed, all have the
 	// type OpError, and the tree is unchanged.
 	Parts []Result
-	// Events are the changes that watches may wait for, in order, including those of a multi's parts. They must be
-	// passed to Watches.Fire before the next Apply, which reuses their memory.
+	// Events are the changes that watches may wait for, in order, including those of a multi's
+	// parts. They must be passed to Watches.Fire before the next Apply, which reuses their memory.
 	Events []Event
 }
 
@@ -26,8 +26,8 @@ type Result struct {
 type Event struct {
 	Type proto.EventType
 	Path string
-	// ACL is the ACL of the node, to be checked for PermRead with Options.Allowed. It is nil for an event that
-	// everybody may see.
+	// ACL is the ACL of the node, to be checked for PermRead with Options.Allowed. It is nil for an
+	// event that everybody may see.
 	ACL []proto.ACL
 }
 
@@ -42,8 +42,9 @@ func (t *Tree) Apply(h proto.TxnHeader, txn proto.Txn) Result {
 	return r
 }
 
-// Replay applies a transaction from the log after loading a snapshot. The snapshot may already include effects of
-// this and later transactions, so errors are ignored: after the last transaction the tree is correct.
+// Replay applies a transaction from the log after loading a snapshot. The snapshot may already
+// include effects of this and later transactions, so errors are ignored: after the last transaction
+// the tree is correct.
 func (t *Tree) Replay(h proto.TxnHeader, txn proto.Txn) {
 	t.quiet = true
 	t.Apply(h, txn)
@@ -118,8 +119,8 @@ func (t *Tree) create(r *Result, h proto.TxnHeader, path string, data []byte, ac
 		r.Err = proto.NoNode
 		return
 	}
-	// When a creation is replayed, the parent may already include later changes of its children: its versions must
-	// only grow.
+	// When a creation is replayed, the parent may already include later changes of its children:
+	// its versions must only grow.
 	if cversion == -1 {
 		cversion = parent.cversion + 1
 	}

@@ -83,8 +83,8 @@ func users(ids []proto.ID) []proto.ID {
 	return out
 }
 
-// Allowed reports whether an ACL gives any of the permissions in perm to one of the ids. An empty ACL and SkipACL
-// allow everything.
+// Allowed reports whether an ACL gives any of the permissions in perm to one of the ids. An empty
+// ACL and SkipACL allow everything.
 func (o *Options) Allowed(acl []proto.ACL, perm int32, ids []proto.ID) bool {
 	if o.SkipACL || len(acl) == 0 {
 		return true

@@ -87,8 +87,10 @@ func TestLoginsGrantTheirACLs(t *testing.T) {
 		}
 	}
 	for id, want := range map[proto.ID]proto.Code{
-		{Scheme: "sasl", ID: "ann"}: proto.OK, {Scheme: "sasl", ID: "ann/host@REALM"}: proto.OK, {Scheme: "sasl", ID: "a@b@c"}: proto.InvalidACL,
-		{Scheme: "x509", ID: "CN=app, O=Example"}: proto.OK, {Scheme: "x509", ID: `CN=a\,b+UID=1,O="x,y"`}: proto.OK, {Scheme: "x509", ID: "app"}: proto.InvalidACL,
+		{Scheme: "sasl", ID: "ann"}: proto.OK, {Scheme: "sasl", ID: "ann/host@REALM"}: proto.OK,
+		{Scheme: "sasl", ID: "a@b@c"}:                 proto.InvalidACL,
+		{Scheme: "x509", ID: "CN=app, O=Example"}:     proto.OK,
+		{Scheme: "x509", ID: `CN=a\,b+UID=1,O="x,y"`}: proto.OK, {Scheme: "x509", ID: "app"}: proto.InvalidACL,
 		{Scheme: "x509", ID: `CN=a\`}: proto.OK, {Scheme: "x509", ID: "CN=a,b"}: proto.InvalidACL,
 	} {
 		if _, code := o.resolveACL(acl(id.Scheme, id.ID), nil); code != want {
@@ -113,7 +115,8 @@ func TestMultiReadIsBounded(t *testing.T) {
 	for range 60 {
 		req.Ops = append(req.Ops, &proto.GetDataRequest{Path: "/large"})
 	}
-	if reply, _, code := w.tree.Read(NewWatches(), req, Reader{Session: 1}); code != proto.OK || len(reply.(*proto.MultiReply).Parts) != 60 {
+	if reply, _, code := w.tree.Read(NewWatches(), req, Reader{Session: 1}); code != proto.OK ||
+		len(reply.(*proto.MultiReply).Parts) != 60 {
 		t.Error(code)
 	}
 	for range 40_000 {

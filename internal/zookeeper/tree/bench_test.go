@@ -108,7 +108,9 @@ func BenchmarkLoad(b *testing.B) {
 func BenchmarkReplay(b *testing.B) {
 	w := newWorld()
 	for i := range 100_000 {
-		w.write(&proto.CreateRequest{Type: proto.OpCreate, Path: fmt.Sprintf("/n%07d", i), Data: make([]byte, 100), ACL: proto.OpenACL()}, 1)
+		w.write(&proto.CreateRequest{
+			Type: proto.OpCreate, Path: fmt.Sprintf("/n%07d", i), Data: make([]byte, 100), ACL: proto.OpenACL(),
+		}, 1)
 	}
 	for b.Loop() {
 		replay(b, New(Options{}), w.log, false)

@@ -52,7 +52,8 @@ func (c *children) add(n *node) {
 	switch {
 	case len(chunk) < maxChunk:
 		c.chunks[i] = slices.Insert(chunk, j, n)
-	case j == len(chunk) && i == len(c.chunks)-1: // append without splitting, so that sequential names leave full chunks
+	case j == len(chunk) && i == len(c.chunks)-1:
+		// append without splitting, so that sequential names leave full chunks
 		c.chunks = append(c.chunks, []*node{n})
 	default:
 		right := slices.Clone(chunk[maxChunk/2:])

@@ -16,12 +16,13 @@ type Origin struct {
 	Auth []proto.ID
 }
 
-// Decide returns the transaction for a write request (proto.Op.Writes). It does not change the tree. A failed request
-// becomes an error transaction or, for a multi, a transaction with an error for each part. The transaction may refer
-// to the memory of the request. The caller must Apply it before the next Decide.
+// Decide returns the transaction for a write request (proto.Op.Writes). It does not change the
+// tree. A failed request becomes an error transaction or, for a multi, a transaction with an error
+// for each part. The transaction may refer to the memory of the request. The caller must Apply it
+// before the next Decide.
 //
-// Requests of the server itself are also decided here: CreateSession with the new id in Origin, CloseSession for an
-// expired session, and DeleteContainer for the results of Expired.
+// Requests of the server itself are also decided here: CreateSession with the new id in Origin,
+// CloseSession for an expired session, and DeleteContainer for the results of Expired.
 func (t *Tree) Decide(req proto.Request, o Origin) (proto.TxnHeader, proto.Txn) {
 	v := view{t: t, o: o}
 	op := req.Op()

@@ -6,13 +6,16 @@ import (
 	"strings"
 )
 
-// digestVersion is the version of the following algorithm (ZooKeeper's DigestCalculator.DIGEST_VERSION).
+// digestVersion is the version of the following algorithm (ZooKeeper's
+// DigestCalculator.DIGEST_VERSION).
 const digestVersion = 2
 
-// procSubtree is not included in the digest, because ZooKeeper used to change quota nodes without a transaction.
+// procSubtree is not included in the digest, because ZooKeeper used to change quota nodes without a
+// transaction.
 const procSubtree = "/zookeeper/"
 
-// digestOf returns a node's part of the digest: a CRC-32 of path, data and stat. The path of the root is empty.
+// digestOf returns a node's part of the digest: a CRC-32 of path, data and stat. The path of the
+// root is empty.
 func (t *Tree) digestOf(path string, n *node) uint32 {
 	if strings.HasPrefix(path, procSubtree) {
 		return 0

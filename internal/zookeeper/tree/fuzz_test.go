@@ -7,8 +7,9 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// FuzzTree sends a client's bytes through the whole machine: requests as sessions 1 and 2 send them, each as its type,
-// its length and its body. Nothing panics, every write takes one zxid, and the log makes the same tree.
+// FuzzTree sends a client's bytes through the whole machine: requests as sessions 1 and 2 send
+// them, each as its type, its length and its body. Nothing panics, every write takes one zxid, and
+// the log makes the same tree.
 func FuzzTree(f *testing.F) {
 	acl := proto.OpenACL()
 	stories := [][]proto.Request{
@@ -17,17 +18,23 @@ func FuzzTree(f *testing.F) {
 			&proto.GetChildrenRequest{Type: proto.OpGetChildren, Path: "/", Watch: true},
 			&proto.CreateRequest{Type: proto.OpCreateTTL, Path: "/t", ACL: acl, Flags: 6, TTLMs: 5},
 			&proto.SetACLRequest{Path: "/a", ACL: []proto.ACL{{Perms: 31, ID: proto.ID{Scheme: "auth"}}}, Version: -1},
-			&proto.GetACLRequest{Path: "/a"}, &proto.WhoAmIRequest{}, &proto.GetEphemeralsRequest{Prefix: "/"}, &proto.CloseSessionRequest{},
+			&proto.GetACLRequest{Path: "/a"}, &proto.WhoAmIRequest{},
+			&proto.GetEphemeralsRequest{Prefix: "/"}, &proto.CloseSessionRequest{},
 		},
 		{
 			&proto.MultiRequest{Type: proto.OpMulti, Ops: []proto.Request{
-				&proto.CreateRequest{Type: proto.OpCreate2, Path: "/a", ACL: acl, Flags: 2}, &proto.DeleteRequest{Path: "/a0000000001", Version: -1},
+				&proto.CreateRequest{Type: proto.OpCreate2, Path: "/a", ACL: acl, Flags: 2},
+				&proto.DeleteRequest{Path: "/a0000000001", Version: -1},
 				&proto.SetDataRequest{Path: "/", Version: -1}, &proto.CheckRequest{Path: "/zookeeper", Version: 0},
 			}},
 			&proto.MultiRequest{Type: proto.OpMultiRead, Ops: []proto.Request{&proto.GetDataRequest{Path: "/"}}},
-			&proto.SetWatchesRequest{Type: proto.OpSetWatches2, Data: []string{"/"}, Exist: []string{"/x"}, Child: []string{"/"}, Persistent: []string{"/"}, PersistentRecursive: []string{"/"}},
+			&proto.SetWatchesRequest{
+				Type: proto.OpSetWatches2, Data: []string{"/"}, Exist: []string{"/x"},
+				Child: []string{"/"}, Persistent: []string{"/"}, PersistentRecursive: []string{"/"},
+			},
 			&proto.AddWatchRequest{Path: "/", Mode: 1}, &proto.WatchesRequest{Type: proto.OpRemoveWatches, Path: "/", Watcher: 3},
-			&proto.CreateRequest{Type: proto.OpCreateContainer, Path: "/c", ACL: acl, Flags: 4}, &proto.GetAllChildrenNumberRequest{Path: "/"},
+			&proto.CreateRequest{Type: proto.OpCreateContainer, Path: "/c", ACL: acl, Flags: 4},
+			&proto.GetAllChildrenNumberRequest{Path: "/"},
 		},
 	}
 	for _, story := range stories {
@@ -85,11 +92,13 @@ func FuzzTree(f *testing.F) {
 	})
 }
 
-// FuzzReplay is a log whose checksums are right and whose transactions are not: they change what they can.
+// FuzzReplay is a log whose checksums are right and whose transactions are not: they change what
+// they can.
 func FuzzReplay(f *testing.F) {
 	f.Add([]byte("\x01\x00\x05/a\x00/b"))
 	for _, txn := range []proto.Txn{
-		&proto.DeleteTxn{Path: "/"}, &proto.DeleteTxn{Path: "/zookeeper"}, &proto.CloseSessionTxn{Paths: []string{"a", "/zookeeper/config"}},
+		&proto.DeleteTxn{Path: "/"}, &proto.DeleteTxn{Path: "/zookeeper"},
+		&proto.CloseSessionTxn{Paths: []string{"a", "/zookeeper/config"}},
 		&proto.CreateTxn{Path: "/a/", Ephemeral: true, ParentCversion: -1}, &proto.SetDataTxn{}, &proto.SetACLTxn{Path: "/"},
 	} {
 		op := proto.OpDelete

@@ -7,7 +7,8 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// Loader builds a tree from the parts of a snapshot in the order of the file: sessions, ACLs, nodes.
+// Loader builds a tree from the parts of a snapshot in the order of the file: sessions, ACLs,
+// nodes.
 type Loader struct {
 	t    *Tree
 	acls map[int64][]proto.ACL
@@ -71,8 +72,8 @@ func (l *Loader) Node(n NodeImage) error {
 	return nil
 }
 
-// Finish returns the tree at the zxid of the snapshot, for replaying transactions. It returns an error if the
-// snapshot has no nodes.
+// Finish returns the tree at the zxid of the snapshot, for replaying transactions. It returns an
+// error if the snapshot has no nodes.
 func (l *Loader) Finish(zxid int64) (*Tree, error) {
 	if l.t.root == nil {
 		return nil, fmt.Errorf("zookeeper: snapshot 0x%x has no root", zxid)

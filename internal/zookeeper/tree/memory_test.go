@@ -38,7 +38,8 @@ func TestMemoryOfNodesIsBounded(t *testing.T) {
 			before := heap()
 			w := newWorld()
 			create := func(path string, data []byte) {
-				h, txn := w.tree.Decide(&proto.CreateRequest{Type: proto.OpCreate, Path: path, Data: data, ACL: proto.OpenACL()}, Origin{Session: 1})
+				h, txn := w.tree.Decide(&proto.CreateRequest{Type: proto.OpCreate, Path: path, Data: data, ACL: proto.OpenACL()},
+					Origin{Session: 1})
 				if r := w.tree.Apply(h, txn); r.Err != proto.OK && r.Err != proto.NodeExists {
 					t.Fatal(path, r.Err)
 				}

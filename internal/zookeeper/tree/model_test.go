@@ -9,8 +9,8 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// model is the tree told naively: a map of paths, copied whole before a multi and put back if it fails. It knows no
-// ACLs; those have scenarios.
+// model is the tree told naively: a map of paths, copied whole before a multi and put back if it
+// fails. It knows no ACLs; those have scenarios.
 type model struct {
 	nodes    map[string]modelNode
 	sessions map[int64]bool

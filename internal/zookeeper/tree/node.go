@@ -2,8 +2,8 @@ package tree
 
 import "gregor/internal/zookeeper/proto"
 
-// node is a znode. There may be millions of them, so the fields are arranged to fit into 128 bytes. A test checks the
-// size.
+// node is a znode. There may be millions of them, so the fields are arranged to fit into 128 bytes.
+// A test checks the size.
 type node struct {
 	name   string
 	parent *node // nil for the root and for deleted nodes

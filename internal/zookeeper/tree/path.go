@@ -2,8 +2,9 @@ package tree
 
 import "strings"
 
-// ValidPath reports whether a path is valid (ZooKeeper's PathUtils.validatePath): absolute, without empty names, "." and "..",
-// without a slash at the end, and without null, control and some other characters. The root is valid.
+// ValidPath reports whether a path is valid (ZooKeeper's PathUtils.validatePath): absolute, without
+// empty names, "." and "..", without a slash at the end, and without null, control and some other
+// characters. The root is valid.
 func ValidPath(path string) bool {
 	if path == "" || path[0] != '/' {
 		return false

@@ -37,11 +37,15 @@ func drawOne(t *rapid.T) proto.Request {
 	switch rapid.IntRange(0, 9).Draw(t, "op") {
 	case 0, 1, 2:
 		typ := rapid.SampledFrom([]proto.Op{proto.OpCreate, proto.OpCreate2}).Draw(t, "type")
-		return &proto.CreateRequest{Type: typ, Path: path, Data: drawData(t), ACL: proto.OpenACL(), Flags: int32(rapid.IntRange(0, 3).Draw(t, "flags"))}
+		return &proto.CreateRequest{
+			Type: typ, Path: path, Data: drawData(t), ACL: proto.OpenACL(), Flags: int32(rapid.IntRange(0, 3).Draw(t, "flags")),
+		}
 	case 3:
 		return &proto.CreateRequest{Type: proto.OpCreateContainer, Path: path, ACL: proto.OpenACL(), Flags: 4}
 	case 4:
-		return &proto.CreateRequest{Type: proto.OpCreateTTL, Path: path, ACL: proto.OpenACL(), Flags: 5, TTLMs: rapid.Int64Range(1, 9).Draw(t, "ttl")}
+		return &proto.CreateRequest{
+			Type: proto.OpCreateTTL, Path: path, ACL: proto.OpenACL(), Flags: 5, TTLMs: rapid.Int64Range(1, 9).Draw(t, "ttl"),
+		}
 	case 5, 6:
 		return &proto.DeleteRequest{Path: path, Version: version}
 	case 7:
@@ -57,7 +61,10 @@ func drawRequest(t *rapid.T) proto.Request {
 	case 1:
 		return &proto.CloseSessionRequest{}
 	case 2:
-		acl := []proto.ACL{{Perms: proto.PermAll, ID: proto.ID{Scheme: "world", ID: "anyone"}}, {ID: proto.ID{Scheme: "ip", ID: fmt.Sprintf("1.2.3.%d", rapid.IntRange(0, 2).Draw(t, "acl"))}}}
+		acl := []proto.ACL{
+			{Perms: proto.PermAll, ID: proto.ID{Scheme: "world", ID: "anyone"}},
+			{ID: proto.ID{Scheme: "ip", ID: fmt.Sprintf("1.2.3.%d", rapid.IntRange(0, 2).Draw(t, "acl"))}},
+		}
 		return &proto.SetACLRequest{Path: drawPath(t), ACL: acl, Version: int32(rapid.IntRange(-1, 1).Draw(t, "aversion"))}
 	case 3, 4:
 		m := &proto.MultiRequest{Type: proto.OpMulti}
@@ -200,7 +207,9 @@ func (c churn) step() {
 	}
 	session := int64(1 + c.IntN(2))
 	create := func() proto.Request {
-		return &proto.CreateRequest{Type: proto.OpCreate, Path: path, Data: []byte(fmt.Sprint(c.now)), ACL: acl, Flags: int32(c.IntN(4) / 3)}
+		return &proto.CreateRequest{
+			Type: proto.OpCreate, Path: path, Data: []byte(fmt.Sprint(c.now)), ACL: acl, Flags: int32(c.IntN(4) / 3),
+		}
 	}
 	switch c.IntN(20) {
 	case 0:
@@ -211,7 +220,8 @@ func (c churn) step() {
 	case 2:
 		c.write(&proto.SetDataRequest{Path: path, Data: []byte(fmt.Sprint(c.now)), Version: -1}, session)
 	case 3:
-		c.write(&proto.MultiRequest{Type: proto.OpMulti, Ops: []proto.Request{&proto.DeleteRequest{Path: path, Version: -1}, create()}}, session)
+		c.write(&proto.MultiRequest{Type: proto.OpMulti, Ops: []proto.Request{&proto.DeleteRequest{Path: path, Version: -1}, create()}},
+			session)
 	case 4, 5, 6, 7, 8, 9, 10, 11:
 		c.write(&proto.DeleteRequest{Path: path, Version: -1}, session)
 	case 12: // all of it
@@ -223,7 +233,8 @@ func (c churn) step() {
 	}
 }
 
-// TestFuzzySnapshotAndReplayRestoreTheTree takes a snapshot in steps while transactions go on, and replays over it what came after its begin.
+// TestFuzzySnapshotAndReplayRestoreTheTree takes a snapshot in steps while transactions go on, and
+// replays over it what came after its begin.
 func TestFuzzySnapshotAndReplayRestoreTheTree(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(300, 3000)) {
 		c := churn{rand.New(rand.NewPCG(seed, 0)), newWorld()}

@@ -127,7 +127,8 @@ func (t *Tree) exists(ws *Watches, req *proto.ExistsRequest, c Reader) (proto.Re
 	return &proto.StatReply{Stat: n.stat()}, proto.OK
 }
 
-// getACL returns the ACL of a node. It hides password hashes from clients that may read a node but not change its ACL.
+// getACL returns the ACL of a node. It hides password hashes from clients that may read a node but
+// not change its ACL.
 func (t *Tree) getACL(req *proto.GetACLRequest, c Reader) (proto.Reply, proto.Code) {
 	n, code := t.readable(req.Path, proto.PermRead|proto.PermAdmin, c)
 	if code != proto.OK {
@@ -148,8 +149,8 @@ func (t *Tree) getACL(req *proto.GetACLRequest, c Reader) (proto.Reply, proto.Co
 	return &proto.GetACLReply{ACL: acl, Stat: n.stat()}, proto.OK
 }
 
-// maxMultiReadBytes limits the answer to a multiRead: a request of a megabyte can name a large node tens of thousands
-// of times. ZooKeeper has no limit here, but its clients only accept a megabyte.
+// maxMultiReadBytes limits the answer to a multiRead: a request of a megabyte can name a large node
+// tens of thousands of times. ZooKeeper has no limit here, but its clients only accept a megabyte.
 const maxMultiReadBytes = 64 << 20
 
 func (t *Tree) multiRead(ws *Watches, req *proto.MultiRequest, c Reader) (proto.Reply, proto.Code) {
@@ -199,8 +200,8 @@ func (n *node) below() int {
 	return sum
 }
 
-// setWatches sets the watches of a client that has seen everything up to RelativeZxid. For watches that would have
-// fired since then, it returns the events instead.
+// setWatches sets the watches of a client that has seen everything up to RelativeZxid. For watches
+// that would have fired since then, it returns the events instead.
 func (t *Tree) setWatches(ws *Watches, req *proto.SetWatchesRequest, w Watcher) []Event {
 	var events []Event
 	for _, path := range req.Data {

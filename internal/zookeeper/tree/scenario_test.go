@@ -253,8 +253,9 @@ func words(t *testing.T, line string) []string {
 	return all
 }
 
-// request reads OP PATH [DATA] [name=value ...] [-w]. Names: acl=scheme:id:perms,..., mode=N, ttl=N, version=N,
-// type=N, since=N, data=, exist=, child=, persistent=, recursive= (paths with commas between them).
+// request reads OP PATH [DATA] [name=value ...] [-w]. Names: acl=scheme:id:perms,..., mode=N,
+// ttl=N, version=N, type=N, since=N, data=, exist=, child=, persistent=, recursive= (paths with
+// commas between them).
 func (s *scenario) request(fields []string) proto.Request {
 	op, fields := fields[0], fields[1:]
 	var typ proto.Op

@@ -14,8 +14,8 @@ type Session struct {
 	TimeoutMs int32
 }
 
-// NumberedACL is a list of ACLs in a snapshot, with the number that nodes refer to. The number -1 is never listed: it
-// is world:anyone:cdrwa.
+// NumberedACL is a list of ACLs in a snapshot, with the number that nodes refer to. The number -1
+// is never listed: it is world:anyone:cdrwa.
 type NumberedACL struct {
 	ID  int64
 	ACL []proto.ACL
@@ -76,8 +76,8 @@ func (s *Snapshot) Next(limit int, yield func(NodeImage)) (more bool) {
 	return !s.done
 }
 
-// End returns the zxid and digest that the tree must have after the snapshot is loaded and all transactions up to
-// that zxid are replayed. Call it when Next has returned all nodes.
+// End returns the zxid and digest that the tree must have after the snapshot is loaded and all
+// transactions up to that zxid are replayed. Call it when Next has returned all nodes.
 func (s *Snapshot) End() (zxid int64, digest proto.TxnDigest) { return s.t.zxid, *s.t.Digest() }
 
 // advance moves to the next node in depth-first order, and returns false at the end of the tree. If

@@ -15,18 +15,21 @@ type Options struct {
 	SuperDigest string
 	// SkipACL allows everything to everybody (skipACL).
 	SkipACL bool
-	// TTLNodes allows createTTL, which otherwise gets Unimplemented (extendedTypesEnabled). Existing nodes with a TTL
-	// expire in any case.
+	// TTLNodes allows createTTL, which otherwise gets Unimplemented (extendedTypesEnabled).
+	// Existing nodes with a TTL expire in any case.
 	TTLNodes bool
-	// ReconfigEnabled only affects the error of a reconfig, because a standalone server has nothing to reconfigure.
+	// ReconfigEnabled only affects the error of a reconfig, because a standalone server has nothing
+	// to reconfigure.
 	ReconfigEnabled bool
 	// SASL and X509 allow ACLs with these schemes (authProvider.*).
 	SASL, X509 bool
 	// SuperUsers are the users of SASL that may do everything (superUser, superUser.*).
 	SuperUsers []string
-	// SuperSubject is the subject of a certificate whose owner may do everything (X509AuthenticationProvider.superUser).
+	// SuperSubject is the subject of a certificate whose owner may do everything
+	// (X509AuthenticationProvider.superUser).
 	SuperSubject string
-	// AnySASLUser is a user of SASL whose ACLs count for all other users of SASL, too (letAnySaslUserDoX).
+	// AnySASLUser is a user of SASL whose ACLs count for all other users of SASL, too
+	// (letAnySaslUserDoX).
 	AnySASLUser string
 }
 

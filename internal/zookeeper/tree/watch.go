@@ -7,15 +7,16 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// Watcher is the number that the caller assigned to a connection. Numbers are never reused while the process is
-// running, and are below 1<<60.
+// Watcher is the number that the caller assigned to a connection. Numbers are never reused while
+// the process is running, and are below 1<<60.
 type Watcher uint64
 
-// Watches contains all watches. They are soft state and not in the log. If a connection breaks or the server restarts,
-// they are lost. The client then sets them again with setWatches and gets the missed events.
+// Watches contains all watches. They are soft state and not in the log. If a connection breaks or
+// the server restarts, they are lost. The client then sets them again with setWatches and gets the
+// missed events.
 //
-// Unlike in ZooKeeper 3.8, a persistent and a one-shot watch of the same connection on the same path do not replace
-// each other (ZOOKEEPER-4466).
+// Unlike in ZooKeeper 3.8, a persistent and a one-shot watch of the same connection on the same
+// path do not replace each other (ZOOKEEPER-4466).
 //
 // A watch needs 16 bytes if its path is already watched, and about a hundred more for a new path.
 type Watches struct {
@@ -227,8 +228,8 @@ func (p *watched) of(w Watcher) (from, to int) {
 	return from, to
 }
 
-// request handles checkWatches and removeWatches. It returns NoWatcher if the watcher has no watch of the type on the
-// path.
+// request handles checkWatches and removeWatches. It returns NoWatcher if the watcher has no watch
+// of the type on the path.
 func (ws *Watches) request(w Watcher, req *proto.WatchesRequest) proto.Code {
 	if req.Watcher < proto.WatcherChildren || req.Watcher > proto.WatcherAny {
 		return proto.MarshallingError

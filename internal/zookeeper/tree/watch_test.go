@@ -137,8 +137,8 @@ func TestWatchesAreTheModel(t *testing.T) {
 	}
 }
 
-// TestWatcherForgetsWhatFired holds that a connection that lives long does not gather the paths of watches that are
-// gone.
+// TestWatcherForgetsWhatFired holds that a connection that lives long does not gather the paths of
+// watches that are gone.
 func TestWatcherForgetsWhatFired(t *testing.T) {
 	ws := NewWatches()
 	ws.add(1, dataOnce, "/stays")

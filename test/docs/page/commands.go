@@ -10,7 +10,8 @@ import (
 type Command struct {
 	Line int
 	Text string // without its comment, and with continued lines joined
-	// Fragment is set if a sentence only names a tool or some of its options, as in `gregor balance --cancel`.
+	// Fragment is set if a sentence only names a tool or some of its options, as in `gregor balance
+	// --cancel`.
 	Fragment bool
 
 	inline bool
@@ -32,8 +33,9 @@ var (
 	// option.
 	callsUnknown = regexp.MustCompile(beforeProgram + `[a-z][\w-]* (?:[a-z]+ )?--?[a-zA-Z]`)
 	// hasTarget matches a call of one of our tools that says which cluster or files it is for.
-	hasTarget = regexp.MustCompile(`--(?:bootstrap-server|bootstrap-controller|zookeeper|config|dir|data|url|files)[ =][^- ]|\.properties\b|localhost:|` +
-		`bin/(?:gregor \S+|\S+-\S+) \S`)
+	hasTarget = regexp.MustCompile(
+		`--(?:bootstrap-server|bootstrap-controller|zookeeper|config|dir|data|url|files)[ =][^- ]|\.properties\b|localhost:|` +
+			`bin/(?:gregor \S+|\S+-\S+) \S`)
 	hasArguments = regexp.MustCompile(`^(?:make|curl) \S|\S \S+ \S`)
 
 	comment      = regexp.MustCompile(`(?:^| +)#(?: .*)?$`)
@@ -92,7 +94,8 @@ func (c code) isShell() bool {
 
 func hasPrompt(line string) bool { return strings.HasPrefix(line, "$ ") }
 
-// blockCommands splits a block into its commands. In a block with prompts, the lines without one are output.
+// blockCommands splits a block into its commands. In a block with prompts, the lines without one
+// are output.
 func (c code) blockCommands() (all []Command) {
 	prompts := slices.ContainsFunc(c.lines, hasPrompt)
 	for first, end := 0, 0; first < len(c.lines); first = end {

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestCommands: each way to write a command is found, and settings, output and fragments are not taken for commands.
+// TestCommands: each way to write a command is found, and settings, output and fragments are not
+// taken for commands.
 func TestCommands(t *testing.T) {
 	for name, c := range map[string]struct {
 		markdown string

@@ -1,6 +1,7 @@
 // Package page runs the commands of a page of the manual with a shell, as a reader would.
 //
-// A test opens a page, prepares what the page assumes, and goes through its commands in their order:
+// A test opens a page, prepares what the page assumes, and goes through its commands in their
+// order:
 //
 //	p := page.Open(t, "docs/groups.md")
 //	p.Broker()
@@ -9,8 +10,9 @@
 //	consumer.Interrupt()
 //	p.Rest()
 //
-// The test fails if it leaves out a command that test/docs/exceptions.txt does not list. Each page has an installation of its own
-// in a temporary directory, so its kafka-server-stop.sh stops only its own servers.
+// The test fails if it leaves out a command that test/docs/exceptions.txt does not list. Each page
+// has an installation of its own in a temporary directory, so its kafka-server-stop.sh stops only
+// its own servers.
 //
 // [Commands] finds the code in a page, and separates commands from settings, sample output and
 // fragments. Before a command runs, the installation, called a [Site], replaces the ports, hosts

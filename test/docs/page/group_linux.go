@@ -2,7 +2,8 @@ package page
 
 import "syscall"
 
-// ownGroup makes a command the leader of a process group, as a terminal's shell does. It is killed if the test program dies.
+// ownGroup makes a command the leader of a process group, as a terminal's shell does. It is killed
+// if the test program dies.
 func ownGroup() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

@@ -13,8 +13,9 @@ import (
 	"gregor/test/kit"
 )
 
-// A site adds one offset to all ports of the examples, because tools such as `gregor up` derive their ports from each other.
-// The results stay below the ports of test/kit, and below those that the system gives to clients.
+// A site adds one offset to all ports of the examples, because tools such as `gregor up` derive
+// their ports from each other. The results stay below the ports of test/kit, and below those that
+// the system gives to clients.
 const (
 	firstOffset = 220
 	lastOffset  = 880
@@ -71,8 +72,8 @@ func (s *Site) Addr(example int) string { return fmt.Sprint("localhost:", s.Port
 
 type replacement struct{ placeholder, value string }
 
-// Replace fills in a placeholder of the following commands, such as an id that the reader takes from earlier output.
-// The latest replacement is applied first.
+// Replace fills in a placeholder of the following commands, such as an id that the reader takes
+// from earlier output. The latest replacement is applied first.
 func (s *Site) Replace(placeholder, value string) {
 	s.replacements = slices.Insert(s.replacements, 0, replacement{placeholder, value})
 }
@@ -80,7 +81,8 @@ func (s *Site) Replace(placeholder, value string) {
 var (
 	number      = regexp.MustCompile(`\b\d{4,5}\b`)
 	exampleHost = regexp.MustCompile(`\b(?:kafka|zk)\d(?:\.example\.(?:com|org))?([:,;)\s]|$)`)
-	examplePath = regexp.MustCompile(`(^|[\s='"@,:<>(]|file://)(/(?:tmp|etc|var|run|opt|srv|mnt|home|data|backup|disk\d*|usr/local)\b[\w./-]*)`)
+	examplePath = regexp.MustCompile(
+		`(^|[\s='"@,:<>(]|file://)(/(?:tmp|etc|var|run|opt|srv|mnt|home|data|backup|disk\d*|usr/local)\b[\w./-]*)`)
 )
 
 // Localize replaces the ports, hosts and absolute paths of the examples with those of the site.
@@ -108,7 +110,8 @@ var defaultPorts = []struct{ tool, unless, option string }{
 	{`gregor up\b`, `--port`, "--port 9092"},
 	{`gregor secure\b`, `--port|--add-client|--add-node|--renew`, "--port 9092"},
 	{`gregor schemas [a-z][a-z-]*`, `--url`, "--url http://localhost:8081"},
-	{`(avro|protobuf|json-schema)-console-(producer|consumer)`, `schema\.registry\.url`, "--property schema.registry.url=http://localhost:8081"},
+	{`(avro|protobuf|json-schema)-console-(producer|consumer)`,
+		`schema\.registry\.url`, "--property schema.registry.url=http://localhost:8081"},
 	{`zookeeper-security-migration(\.sh)?`, `--zookeeper\.connect`, "--zookeeper.connect localhost:2181"},
 }
 

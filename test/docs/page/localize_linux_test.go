@@ -2,7 +2,8 @@ package page
 
 import "testing"
 
-// TestLocalCommand: a command gets the site's ports, hosts and paths, or is refused. The test only compares texts.
+// TestLocalCommand: a command gets the site's ports, hosts and paths, or is refused. The test only
+// compares texts.
 func TestLocalCommand(t *testing.T) {
 	const refused = ""
 	s := &Site{Dir: "/tmp/test/site", portOffset: 300}

@@ -15,7 +15,8 @@ type code struct {
 
 var span = regexp.MustCompile("`[^`]+`")
 
-// codeIn returns the code of a page in the order in which it is read. An empty line ends an indented block.
+// codeIn returns the code of a page in the order in which it is read. An empty line ends an
+// indented block.
 func codeIn(markdown string) (found []code) {
 	lines := strings.Split(markdown, "\n")
 	for first := 0; first < len(lines); {

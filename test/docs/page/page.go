@@ -91,13 +91,15 @@ func (p *Page) Run(part string, prints ...string) *Job {
 	return p.Start(part).Exits(0).Prints(prints...)
 }
 
-// Await repeats a command until it succeeds and prints each of the texts. It is for commands that look at a changing state.
+// Await repeats a command until it succeeds and prints each of the texts. It is for commands that
+// look at a changing state.
 func (p *Page) Await(part string, prints ...string) *Job {
 	p.t.Helper()
 	return p.Start(part).Until(prints...)
 }
 
-// Block returns the first block of code that contains part, such as the settings that the page tells its reader to add.
+// Block returns the first block of code that contains part, such as the settings that the page
+// tells its reader to add.
 func (p *Page) Block(part string) string {
 	p.t.Helper()
 	return Block(p.t, p.name, part)

@@ -49,7 +49,8 @@ func (s *Site) start(origin, text string) *Job {
 	return j
 }
 
-// launch gives each command a shell of its own. Variables and the directory reach the later commands through a file.
+// launch gives each command a shell of its own. Variables and the directory reach the later
+// commands through a file.
 func (s *Site) launch(origin, text string) *Job {
 	s.t.Helper()
 	script, err := s.localCommand(text)

@@ -14,8 +14,8 @@ import (
 	"gregor/test/kit"
 )
 
-// Site is an installation of gregor with its own ports and directories. Its methods take commands, files and addresses as the manual
-// writes them.
+// Site is an installation of gregor with its own ports and directories. Its methods take commands,
+// files and addresses as the manual writes them.
 type Site struct {
 	Dir string   // where commands run; it has bin/ and config/
 	Env []string // the whole environment of the commands
@@ -103,13 +103,15 @@ func (s *Site) Node(file string, settings ...string) *Job {
 	return s.Background("bin/kafka-server-start.sh " + file)
 }
 
-// Broker starts config/server.properties, which is node 1 on localhost:9092, and waits until it serves.
+// Broker starts config/server.properties, which is node 1 on localhost:9092, and waits until it
+// serves.
 func (s *Site) Broker(settings ...string) *Job {
 	s.t.Helper()
 	return s.Node("config/server.properties", settings...).Serves()
 }
 
-// Cluster starts the nodes 1 to 3 of config/kraft, on localhost:9092 to 9094, and waits until they serve.
+// Cluster starts the nodes 1 to 3 of config/kraft, on localhost:9092 to 9094, and waits until they
+// serve.
 func (s *Site) Cluster(settings ...string) (nodes []*Job) {
 	s.t.Helper()
 	for id := 1; id <= 3; id++ {
@@ -134,7 +136,8 @@ func (s *Site) AwaitBrokers(ports ...int) {
 	}
 }
 
-// Topic creates a topic on localhost:9092 with the default replication factor, and writes the records to it.
+// Topic creates a topic on localhost:9092 with the default replication factor, and writes the
+// records to it.
 func (s *Site) Topic(name string, partitions int, records ...string) {
 	s.t.Helper()
 	target := " --bootstrap-server localhost:9092 --topic " + name
@@ -145,7 +148,8 @@ func (s *Site) Topic(name string, partitions int, records ...string) {
 	}
 }
 
-// KillAll kills the processes that run this installation's program, also those started with -daemon, and waits for their end.
+// KillAll kills the processes that run this installation's program, also those started with
+// -daemon, and waits for their end.
 func (s *Site) KillAll() {
 	s.t.Helper()
 	program, err := filepath.EvalSymlinks(s.Path("bin/gregor"))

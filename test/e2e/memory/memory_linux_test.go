@@ -18,8 +18,8 @@ import (
 
 func TestMain(m *testing.M) { kit.Main(m) }
 
-// anonymous is the memory of a process that is its own: heap, stacks and the runtime's, without the pages of files (its
-// binary, which all processes share).
+// anonymous is the memory of a process that is its own: heap, stacks and the runtime's, without the
+// pages of files (its binary, which all processes share).
 func anonymous(t *testing.T, pid int) int64 {
 	t.Helper()
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
@@ -38,7 +38,8 @@ func anonymous(t *testing.T, pid int) int64 {
 	return kB << 10
 }
 
-// highest samples the memory of a process until the function it returns is called, which gives the largest.
+// highest samples the memory of a process until the function it returns is called, which gives the
+// largest.
 func highest(t *testing.T, pid int) (stop func() int64) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
@@ -65,7 +66,8 @@ func highest(t *testing.T, pid int) (stop func() int64) {
 func TestMemory(t *testing.T) {
 	const idleLimit, loadLimit = 40 << 20, 100 << 20
 	s := kit.Start(t, kit.Options{Ours: true, Extra: []string{
-		"log.segment.bytes=16777216", "log.retention.bytes=134217728", "log.retention.check.interval.ms=100", "log.segment.delete.delay.ms=0"}})
+		"log.segment.bytes=16777216", "log.retention.bytes=134217728",
+		"log.retention.check.interval.ms=100", "log.segment.delete.delay.ms=0"}})
 	kit.CreateTopic(t, s.Addr, "t", 3)
 	if got := anonymous(t, s.Pid()); got > idleLimit {
 		t.Errorf("idle: %d MB, the limit is %d MB", got>>20, idleLimit>>20)
@@ -89,8 +91,10 @@ func TestMemory(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			stop, cpu := highest(t, s.Pid()), kit.CPU(s.Pid())
-			p := load.Produce{Addrs: addrs, Topic: "t", Acks: -1, Batch: load.Batch(c.records, c.recordLen, time.Now().UnixMilli()), PerBatch: c.records,
-				Conns: c.conns, InFlight: c.inFlight, Count: c.count, Time: kit.Patience}
+			p := load.Produce{
+				Addrs: addrs, Topic: "t", Acks: -1, Batch: load.Batch(c.records, c.recordLen, time.Now().UnixMilli()), PerBatch: c.records,
+				Conns: c.conns, InFlight: c.inFlight, Count: c.count, Time: kit.Patience,
+			}
 			if kit.Soak() {
 				p.Count, p.Time = 0, time.Second
 			}
@@ -110,7 +114,8 @@ func TestMemory(t *testing.T) {
 				t.Fatal(err)
 			}
 			most := stop()
-			t.Logf("%.0f MB/s, %.0f requests/s, %.1f µs of CPU each: at most %.1f MB", float64(made.Bytes)/1e6/made.Elapsed.Seconds(), made.PerSecond(),
+			t.Logf("%.0f MB/s, %.0f requests/s, %.1f µs of CPU each: at most %.1f MB",
+				float64(made.Bytes)/1e6/made.Elapsed.Seconds(), made.PerSecond(),
 				(kit.CPU(s.Pid())-cpu).Seconds()*1e6/float64(made.Requests), float64(most)/(1<<20))
 			if most > loadLimit {
 				t.Errorf("%d MB, the limit is %d MB", most>>20, loadLimit>>20)

@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// consumeOrders commits only at its end, and stays a member unless it leaves. The name of a group must follow.
+// consumeOrders commits only at its end, and stays a member unless it leaves. The name of a group
+// must follow.
 const consumeOrders = "console-consumer" + toBroker + " --topic orders --from-beginning" +
 	" --command-property auto.commit.interval.ms=600000 --command-property session.timeout.ms=600000 --group "
 
@@ -54,7 +55,8 @@ func TestToolsCleanUpOrSayWhatIsLeft(t *testing.T) {
 	all.Wait()
 }
 
-// A tool has only a few seconds after an interrupt. So this test does not run beside the others, which start many tools at once.
+// A tool has only a few seconds after an interrupt. So this test does not run beside the others,
+// which start many tools at once.
 func TestToolsCleanUpAtAHealthyBroker(t *testing.T) {
 	broker := startBroker(t)
 	run := func(name string, test func(*testing.T, *peer)) {
@@ -81,7 +83,8 @@ func commitsAndLeaves(t *testing.T, p *peer) {
 }
 
 func leavesDuringRebalance(t *testing.T, p *peer) {
-	slow := kit.Client(t, p.broker, kgo.ConsumerGroup("slow"), kgo.ConsumeTopics("orders"), kgo.Balancers(kgo.RangeBalancer()), kgo.BlockRebalanceOnPoll())
+	slow := kit.Client(t, p.broker, kgo.ConsumerGroup("slow"), kgo.ConsumeTopics("orders"),
+		kgo.Balancers(kgo.RangeBalancer()), kgo.BlockRebalanceOnPoll())
 	slow.PollFetches(kit.Context(t))
 	defer slow.AllowRebalance()
 	consumer := start(t, p, longTimeout, nil, consumeOrders+"slow")

@@ -1,4 +1,5 @@
-// Package signals tests that every tool ends at the first Ctrl-C or SIGTERM, and keeps its timeout, whatever its server does.
+// Package signals tests that every tool ends at the first Ctrl-C or SIGTERM, and keeps its timeout,
+// whatever its server does.
 //
 // A table contains a command line for each tool. The tests run each one against servers that refuse
 // connections, freeze or die. They also check what a tool cleans up or reports when it ends, and

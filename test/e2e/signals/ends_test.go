@@ -21,7 +21,8 @@ const saslSettings = `security.protocol=SASL_PLAINTEXT
 sasl.mechanism=PLAIN
 sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="u" password="p";`
 
-// faultsOf returns the ways in which the server of a row can fail. The late ones begin after some answers.
+// faultsOf returns the ways in which the server of a row can fail. The late ones begin after some
+// answers.
 func faultsOf(r row, late bool) map[string]fault {
 	faults := map[string]fault{"refuses": {refuses: true}, "is silent": {}}
 	if !strings.Contains(r.line, "$DIR/client") {
@@ -39,7 +40,8 @@ func faultsOf(r row, late bool) map[string]fault {
 	return faults
 }
 
-// forEachFault runs a test for each row with each of its faults. They mostly wait, so more run at once than -parallel allows.
+// forEachFault runs a test for each row with each of its faults. They mostly wait, so more run at
+// once than -parallel allows.
 func forEachFault(t *testing.T, rows []row, late func(row) bool, test func(*testing.T, row, *peer)) {
 	broker := startBroker(t)
 	slots := make(chan struct{}, 120)
@@ -60,8 +62,8 @@ func forEachFault(t *testing.T, rows []row, late func(row) bool, test func(*test
 func TestEveryToolEndsWhenInterrupted(t *testing.T) {
 	t.Parallel()
 	forEachFault(t, rows, func(row) bool { return true }, func(t *testing.T, r row, p *peer) {
-		// A silent server must see the tool, which proves that the row is valid. The other faults may never be noticed or reached,
-		// and an interruption must work at any time.
+		// A silent server must see the tool, which proves that the row is valid. The other faults
+		// may never be noticed or reached, and an interruption must work at any time.
 		isSilent := !p.refuses && p.at == nil
 		latest := time.Second
 		if isSilent {
@@ -77,7 +79,8 @@ func TestEveryToolEndsWhenInterrupted(t *testing.T) {
 			return tool
 		}
 		tool := run()
-		// Some tools have a fixed timeout, which can pass before they connect if the machine stalls.
+		// Some tools have a fixed timeout, which can pass before they connect if the machine
+		// stalls.
 		if isSilent && p.failed.Err() == nil && strings.Contains(tool.out.String(), context.DeadlineExceeded.Error()) {
 			tool.wait(t, endsWithin)
 			tool = run()

@@ -18,7 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// startBroker starts a broker with the empty topic "out", and the topic "orders", which has the record "first".
+// startBroker starts a broker with the empty topic "out", and the topic "orders", which has the
+// record "first".
 func startBroker(t *testing.T) (addr string) {
 	b, err := gregor.Start(t.Context(), gregor.Config{Dir: t.TempDir(), Properties: map[string]string{
 		"group.initial.rebalance.delay.ms":             "0",
@@ -52,7 +53,8 @@ func atKey(want kmsg.Key) func(int, kmsg.Key) bool {
 	return func(_ int, key kmsg.Key) bool { return key == want }
 }
 
-// peer passes requests on to a broker until its fault begins. So one broker can fail in another way for each tool.
+// peer passes requests on to a broker until its fault begins. So one broker can fail in another way
+// for each tool.
 type peer struct {
 	fault
 	addr, broker string
@@ -116,7 +118,8 @@ func (p *peer) serve(alive context.Context, client net.Conn) {
 	})
 }
 
-// copyFrames copies Kafka's frames until the fault begins. Another protocol, such as HTTP, begins it.
+// copyFrames copies Kafka's frames until the fault begins. Another protocol, such as HTTP, begins
+// it.
 func (p *peer) copyFrames(to io.Writer, from io.Reader, inspect func([]byte) []byte) {
 	for {
 		var size uint32

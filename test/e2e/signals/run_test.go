@@ -15,13 +15,15 @@ import (
 	"gregor/test/kit"
 )
 
-// The values of $TIMEOUT. The long one is beyond kit.Patience, so a tool that waits for it fails the test.
+// The values of $TIMEOUT. The long one is beyond kit.Patience, so a tool that waits for it fails
+// the test.
 const (
 	shortTimeout = "1000"
 	longTimeout  = "600000"
 )
 
-// running is a tool that runs beside the test. It does not run under cli.Execute, which would hide a tool that hangs.
+// running is a tool that runs beside the test. It does not run under cli.Execute, which would hide
+// a tool that hangs.
 type running struct {
 	out       kit.Buffer // both streams
 	interrupt func()
@@ -31,7 +33,8 @@ type running struct {
 
 func start(t *testing.T, p *peer, timeout string, stdin io.Reader, line string) *running {
 	dir := t.TempDir()
-	values := strings.NewReplacer("$PEER", p.addr, "$DIR", filepath.ToSlash(dir), "$NAME", rand.Text(), "$TIMEOUT", timeout, "$SECURITY", p.security)
+	values := strings.NewReplacer("$PEER", p.addr, "$DIR", filepath.ToSlash(dir),
+		"$NAME", rand.Text(), "$TIMEOUT", timeout, "$SECURITY", p.security)
 	for name, text := range inputFiles {
 		if !strings.Contains(line, "$DIR/"+name) {
 			continue

@@ -11,12 +11,13 @@ import (
 	"gregor/internal/cli/tooltest"
 )
 
-// row is a command line that talks to a server. In it, $PEER is that server, $DIR has the files of inputFiles, and $NAME is a name
-// that no other run has.
+// row is a command line that talks to a server. In it, $PEER is that server, $DIR has the files of
+// inputFiles, and $NAME is a name that no other run has.
 type row struct {
 	line    string
 	timeout string // the options that limit the wait to a second, if the settings in $DIR/client do not
-	// outlastsOutages is set for a tool that must go on when brokers restart, once it has had an answer.
+	// outlastsOutages is set for a tool that must go on when brokers restart, once it has had an
+	// answer.
 	outlastsOutages bool
 	hasNoTimeout    bool   // as in Kafka
 	failure         string // what the tool prints in place of a failing exit code, as in Kafka
@@ -104,7 +105,8 @@ var rows = []row{
 	{line: "zookeeper-shell $PEER -timeout $TIMEOUT ls /"},
 }
 
-// withoutServer are the tools that only work on files. TestBlockedToolEnds in internal/cli covers a file that blocks.
+// withoutServer are the tools that only work on files. TestBlockedToolEnds in internal/cli covers a
+// file that blocks.
 var withoutServer = []string{"check", "dump-log", "links", "metadata-shell", "storage", "version"}
 
 // inputFiles are the files that the rows name.

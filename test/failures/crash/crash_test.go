@@ -24,8 +24,9 @@ func TestMain(m *testing.M) { kit.Main(m) }
 
 const partitions = 3
 
-// TestKill kills the broker with SIGKILL while idempotent producers write with acks=all, again and again. After each
-// restart every acknowledged record is there, in order, once; and so are committed offsets and created topics.
+// TestKill kills the broker with SIGKILL while idempotent producers write with acks=all, again and
+// again. After each restart every acknowledged record is there, in order, once; and so are
+// committed offsets and created topics.
 func TestKill(t *testing.T) {
 	random := newRandom(t, 0)
 	s := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=2", "log.flush.offset.checkpoint.interval.ms=200"}})
@@ -58,7 +59,8 @@ func TestKill(t *testing.T) {
 		s.Restart(t)
 		downtime += time.Since(down)
 
-		// What was acknowledged before the kill must come now, before the writers' repeats could make up for it.
+		// What was acknowledged before the kill must come now, before the writers' repeats could
+		// make up for it.
 		checkEnds(t, admin, round, places, acknowledged)
 		r.waitFor(t, acknowledged)
 		var offsets kadm.OffsetResponses
@@ -71,7 +73,8 @@ func TestKill(t *testing.T) {
 		}
 	}
 	written := w.stop(t)
-	t.Logf("%d kills, %v records acknowledged, %v from a start to serving", *crashes, written, (downtime / time.Duration(*crashes)).Round(time.Millisecond))
+	t.Logf("%d kills, %v records acknowledged, %v from a start to serving",
+		*crashes, written, (downtime / time.Duration(*crashes)).Round(time.Millisecond))
 
 	// The whole once more, from the first record, after an orderly end.
 	if err := s.Stop(); err != nil {
@@ -91,7 +94,8 @@ func newRandom(t *testing.T, stream uint64) *rand.Rand {
 	return rand.New(rand.NewPCG(kit.Seed(), stream))
 }
 
-// tear leaves behind the last record of a partition what a write that did not finish would: zeros, or half a batch.
+// tear leaves behind the last record of a partition what a write that did not finish would: zeros,
+// or half a batch.
 func tear(t *testing.T, random *rand.Rand, places []place, dirs ...string) {
 	t.Helper()
 	segments := segmentsOf(t, places[random.IntN(len(places))], dirs...)
@@ -166,7 +170,8 @@ func checkEnds(t *testing.T, admin *kadm.Client, round int, places []place, ackn
 	}
 }
 
-// checkAll reads every partition from its first record: what was acknowledged, in order, once, and nothing else.
+// checkAll reads every partition from its first record: what was acknowledged, in order, once, and
+// nothing else.
 func checkAll(t *testing.T, addr string, places []place, written []int) {
 	t.Helper()
 	for i, p := range places {

@@ -33,7 +33,8 @@ func newGroup(places []place) *group {
 
 func (g *group) index(p place) int { return slices.Index(g.places, p) }
 
-// commit commits and notes what was acknowledged. A commit that failed is of no promise: the next one holds more.
+// commit commits and notes what was acknowledged. A commit that failed is of no promise: the next
+// one holds more.
 func (g *group) commit(c *kgo.Client, next map[place]int64, records []*kgo.Record) {
 	if len(records) == 0 || c.CommitRecords(g.ctx, records...) != nil {
 		return

@@ -14,7 +14,8 @@ import (
 	"gregor/test/kit"
 )
 
-// reader follows every partition through all crashes and checks that numbers come without a gap and without a repeat.
+// reader follows every partition through all crashes and checks that numbers come without a gap and
+// without a repeat.
 type reader struct {
 	mu     sync.Mutex
 	next   []int // by place

@@ -12,16 +12,18 @@ import (
 	"gregor/test/kit"
 )
 
-// TestKillSmallSegments kills the broker while everything that a log does happens all the time: segments that
-// roll after five batches, because their indexes are full, in several directories; a topic that is flushed before each acknowledgement and one after every seventh record; and a
-// group of consumers that commits what it read. Nothing acknowledged is lost, and no committed
-// offset goes back.
+// TestKillSmallSegments kills the broker while everything that a log does happens all the time:
+// segments that roll after five batches, because their indexes are full, in several directories; a
+// topic that is flushed before each acknowledgement and one after every seventh record; and a group
+// of consumers that commits what it read. Nothing acknowledged is lost, and no committed offset
+// goes back.
 func TestKillSmallSegments(t *testing.T) {
 	random := newRandom(t, 1)
 	dir := t.TempDir()
 	dirs := []string{dir + ".a", dir + ".b", dir + ".c"}
 	s := kit.Start(t, kit.Options{Dir: dir, Extra: []string{
-		"log.dirs=" + strings.Join(dirs, ","), "offsets.topic.num.partitions=3", "log.index.size.max.bytes=40", "log.index.interval.bytes=200",
+		"log.dirs=" + strings.Join(dirs, ","), "offsets.topic.num.partitions=3",
+		"log.index.size.max.bytes=40", "log.index.interval.bytes=200",
 		"log.flush.offset.checkpoint.interval.ms=50", "log.segment.delete.delay.ms=0",
 	}})
 	topics := []string{"rolled", "flushed", "flushed-sometimes"}
@@ -81,7 +83,8 @@ func startGroup(t *testing.T, addr string, places []place, members int) *group {
 	g := newGroup(places)
 	for range members {
 		c := kit.Client(t, addr, kgo.ConsumerGroup(groupName), kgo.ConsumeTopics(topicsOf(places)...), kgo.DisableAutoCommit(),
-			kgo.BlockRebalanceOnPoll(), kgo.HeartbeatInterval(50*time.Millisecond), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxBytes(20_000))
+			kgo.BlockRebalanceOnPoll(), kgo.HeartbeatInterval(50*time.Millisecond),
+			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxBytes(20_000))
 		g.done.Go(func() { g.follow(c) })
 	}
 	t.Cleanup(g.end)

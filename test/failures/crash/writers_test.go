@@ -32,7 +32,8 @@ func number(r *kgo.Record) int {
 	return n
 }
 
-// writers is one idempotent producer a partition, each with its own codec, that numbers its records.
+// writers is one idempotent producer a partition, each with its own codec, that numbers its
+// records.
 type writers struct {
 	mu     sync.Mutex
 	acked  []int // by place
@@ -63,7 +64,9 @@ func (w *writers) write(ctx context.Context, c *kgo.Client, at int, p place) {
 		payload[i] = byte(i * 7)
 	}
 	for i := 0; w.mayWrite(ctx); i++ {
-		record := &kgo.Record{Topic: p.topic, Partition: p.partition, Key: strconv.AppendInt(nil, int64(i), 10), Value: payload[:i*31%len(payload)]}
+		record := &kgo.Record{
+			Topic: p.topic, Partition: p.partition, Key: strconv.AppendInt(nil, int64(i), 10), Value: payload[:i*31%len(payload)],
+		}
 		// The producer's context is not the loop's: what was begun is to be finished.
 		c.Produce(context.Background(), record, func(r *kgo.Record, err error) {
 			w.mu.Lock()
@@ -91,8 +94,9 @@ func (w *writers) write(ctx context.Context, c *kgo.Client, at int, p place) {
 	}
 }
 
-// pause has the writers begin no new record until the next waitFor; those that they have begun are still sent, and repeated. So the
-// number of records in the gate does not grow with the time that a restart and its checks take. The soak does not pause.
+// pause has the writers begin no new record until the next waitFor; those that they have begun are
+// still sent, and repeated. So the number of records in the gate does not grow with the time that a
+// restart and its checks take. The soak does not pause.
 func (w *writers) pause() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -137,7 +141,8 @@ func (w *writers) total() (n int) {
 	return n
 }
 
-// waitFor waits until so many records are acknowledged. It does not poll, so that the seed decides after which record the kill comes.
+// waitFor waits until so many records are acknowledged. It does not poll, so that the seed decides
+// after which record the kill comes.
 func (w *writers) waitFor(t *testing.T, total int) {
 	t.Helper()
 	w.resume()

@@ -15,7 +15,8 @@ import (
 // inFlight is how many requests of a client wait for their answers.
 const inFlight = 20
 
-// zkWriter makes the nodes 0, 1, 2, ... below its own, and counts them in it, in one session for ever.
+// zkWriter makes the nodes 0, 1, 2, ... below its own, and counts them in it, in one session for
+// ever.
 type zkWriter struct {
 	root     string
 	session  int64
@@ -25,17 +26,23 @@ type zkWriter struct {
 	acked    atomic.Int64 // nodes 0 to acked-1 were acknowledged
 }
 
-// TestKillZooKeeper kills our ZooKeeper server with SIGKILL while clients write, again and again. After each restart all
-// that was acknowledged is there, what is there has no gaps, and every client has its session and its ephemeral node.
+// TestKillZooKeeper kills our ZooKeeper server with SIGKILL while clients write, again and again.
+// After each restart all that was acknowledged is there, what is there has no gaps, and every
+// client has its session and its ephemeral node.
 func TestKillZooKeeper(t *testing.T) {
 	random := newRandom(t, 0)
-	s := zookeeper.Start(t, zookeeper.Options{Extra: []string{"snapCount=1000", "preAllocSize=1024", "autopurge.snapRetainCount=3", "maxSessionTimeout=3600000"}})
+	s := zookeeper.Start(t, zookeeper.Options{
+		Extra: []string{"snapCount=1000", "preAllocSize=1024", "autopurge.snapRetainCount=3", "maxSessionTimeout=3600000"},
+	})
 	writers := make([]*zkWriter, 4)
 	for i := range writers {
 		w := &zkWriter{root: fmt.Sprintf("/w%d", i)}
 		writers[i] = w
 		w.connect(t, s)
-		for _, r := range []zookeeper.Request{zookeeper.Create(zookeeper.OpCreate, w.root, nil, zookeeper.Open, 0, 0), zookeeper.Create(zookeeper.OpCreate, w.root+"-alive", nil, zookeeper.Open, zookeeper.Ephemeral, 0)} {
+		for _, r := range []zookeeper.Request{
+			zookeeper.Create(zookeeper.OpCreate, w.root, nil, zookeeper.Open, 0, 0),
+			zookeeper.Create(zookeeper.OpCreate, w.root+"-alive", nil, zookeeper.Open, zookeeper.Ephemeral, 0),
+		} {
 			if m, err := w.conn.Do(r); err != nil || m.Err != 0 {
 				t.Fatal(m, err)
 			}
@@ -65,7 +72,8 @@ func TestKillZooKeeper(t *testing.T) {
 			w.check(t)
 		}
 	}
-	t.Logf("%d kills, %d nodes acknowledged, %v from a start to serving", *crashes, total(), (downtime / time.Duration(*crashes)).Round(time.Millisecond))
+	t.Logf("%d kills, %d nodes acknowledged, %v from a start to serving",
+		*crashes, total(), (downtime / time.Duration(*crashes)).Round(time.Millisecond))
 }
 
 // connect takes up the session, or begins it.
@@ -82,7 +90,8 @@ func (w *zkWriter) connect(t *testing.T, s *zookeeper.Server) {
 	t.Cleanup(func() { _ = c.Close() })
 }
 
-// write goes on until the connection ends. Each step is a multi: the node, and its number in the parent.
+// write goes on until the connection ends. Each step is a multi: the node, and its number in the
+// parent.
 func (w *zkWriter) write(t *testing.T) {
 	waiting := make(chan int, inFlight)
 	var answers sync.WaitGroup
@@ -132,14 +141,16 @@ func (w *zkWriter) check(t *testing.T) {
 	acked := int(w.acked.Load())
 	for n := range len(there) {
 		if !there[fmt.Sprint(n)] {
-			t.Fatalf("%s has %d nodes, but not %d: of the %d acknowledged one is lost, or what is there is not a beginning", w.root, len(there), n, acked)
+			t.Fatalf("%s has %d nodes, but not %d: of the %d acknowledged one is lost, or what is there is not a beginning",
+				w.root, len(there), n, acked)
 		}
 	}
 	if len(there) < acked {
 		t.Fatalf("%s has %d nodes of %d that were acknowledged", w.root, len(there), acked)
 	}
 	data, err := w.conn.Do(zookeeper.Read(zookeeper.OpGetData, w.root, false))
-	if want := fmt.Append(nil, len(there)-1); len(there) > 0 && (err != nil || data.Err != 0 || string(zookeeper.Data(data.Body)) != string(want)) {
+	if want := fmt.Append(nil, len(there)-1); len(there) > 0 &&
+		(err != nil || data.Err != 0 || string(zookeeper.Data(data.Body)) != string(want)) {
 		t.Fatalf("%s has %d nodes and says %q: half a multi is there", w.root, len(there), zookeeper.Data(data.Body))
 	}
 	alive, err := w.conn.Do(zookeeper.Read(zookeeper.OpExists, w.root+"-alive", false))

@@ -85,8 +85,12 @@ func startClusterOnZooKeeper(t testing.TB) *cluster {
 	t.Helper()
 	c := &cluster{t: t, net: newNetwork(t, zooKeeperHost)}
 	dir := t.TempDir()
-	z := &node{id: zooKeeperHost, host: c.net.hosts[zooKeeperHost], command: "zookeeper-server-start", config: filepath.Join(dir, "zookeeper.properties")}
-	if err := os.WriteFile(z.config, []byte("tickTime=500\nclientPort=2181\nmaxClientCnxns=0\ndataDir="+filepath.Join(dir, "data")+"\n"), 0o644); err != nil {
+	z := &node{
+		id: zooKeeperHost, host: c.net.hosts[zooKeeperHost],
+		command: "zookeeper-server-start", config: filepath.Join(dir, "zookeeper.properties"),
+	}
+	if err := os.WriteFile(z.config,
+		[]byte("tickTime=500\nclientPort=2181\nmaxClientCnxns=0\ndataDir="+filepath.Join(dir, "data")+"\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	c.zooKeeper = z
@@ -114,10 +118,13 @@ func (c *cluster) configure(lines func(id int) []string) {
 	t.Helper()
 	dir := t.TempDir()
 	for id := 1; id <= brokers; id++ {
-		n := &node{id: id, host: c.net.hosts[id], command: "server-start", config: filepath.Join(dir, fmt.Sprintf("server%d.properties", id))}
+		n := &node{
+			id: id, host: c.net.hosts[id], command: "server-start", config: filepath.Join(dir, fmt.Sprintf("server%d.properties", id)),
+		}
 		all := append(lines(id),
 			"log.dirs="+filepath.Join(dir, fmt.Sprintf("data%d", id)),
-			// Short, so that a round is: what is paused or cut off must be found out by its silence.
+			// Short, so that a round is: what is paused or cut off must be found out by its
+			// silence.
 			"broker.session.timeout.ms=3000",
 			"broker.heartbeat.interval.ms=500",
 			"replica.lag.time.max.ms=3000",
@@ -238,7 +245,8 @@ func (n *node) start(t testing.TB) {
 	})
 }
 
-// explain says how the process has ended, or else ends it and returns its goroutines. A node that hangs logs nothing.
+// explain says how the process has ended, or else ends it and returns its goroutines. A node that
+// hangs logs nothing.
 func (n *node) explain() string {
 	select {
 	case <-n.process.Done():

@@ -9,7 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// fault is something that happens to a cluster. It returns when it is over, or, with heal, when it has begun.
+// fault is something that happens to a cluster. It returns when it is over, or, with heal, when it
+// has begun.
 type fault struct {
 	name string
 	play func(*scene)
@@ -106,7 +107,9 @@ var faults = []fault{
 func TestFaults(t *testing.T) {
 	playRounds(t, plan{
 		faults: faults, rounds: *rounds, soakRounds: 26,
-		gate: []string{"kill a leader", "pause the controller", "cut off a leader", "kill everybody", "cut one direction", "rolling restart"},
+		gate: []string{
+			"kill a leader", "pause the controller", "cut off a leader", "kill everybody", "cut one direction", "rolling restart",
+		},
 	}, startCluster, func(t testing.TB, c *cluster) workload { return startLoad(t, c) })
 }
 
@@ -125,7 +128,8 @@ func playRounds(t *testing.T, p plan, start func(testing.TB) *cluster, work func
 		next := s.load.progress(100)
 		whole := s.awaitWhole()
 		s.load.groupMoves()
-		t.Logf("%3d %-34s %5d acknowledged in %5.1fs; after it the next 100 in %v, whole in %v", round+1, f.name, during, took.Seconds(), next.Round(time.Millisecond), whole.Round(time.Millisecond))
+		t.Logf("%3d %-34s %5d acknowledged in %5.1fs; after it the next 100 in %v, whole in %v",
+			round+1, f.name, during, took.Seconds(), next.Round(time.Millisecond), whole.Round(time.Millisecond))
 		if round%10 == 9 {
 			s.load.check()
 		}

@@ -7,12 +7,13 @@ import (
 	"gregor/test/kit"
 )
 
-// resumesWithin bounds how long writes rest after the network is whole again. TCP by itself sends what was lost again only when
-// as much time has passed as before the last try, which failed: after two faults in a row more than ten seconds later.
+// resumesWithin bounds how long writes rest after the network is whole again. TCP by itself sends
+// what was lost again only when as much time has passed as before the last try, which failed: after
+// two faults in a row more than ten seconds later.
 const resumesWithin = 5 * time.Second
 
-// inARow are faults of the network that follow each other so soon that some of what the first one stopped is still silent when
-// the second begins. Clients reach every node all the time.
+// inARow are faults of the network that follow each other so soon that some of what the first one
+// stopped is still silent when the second begins. Clients reach every node all the time.
 var inARow = []fault{
 	{"all nodes apart, twice", func(s *scene) {
 		for _, d := range []time.Duration{7 * time.Second, 6 * time.Second} {

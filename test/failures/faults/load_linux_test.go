@@ -31,7 +31,8 @@ type load struct {
 	total atomic.Int64 // acknowledged records
 }
 
-// writer is an idempotent producer with acks=all that writes numbers, each once, in order, to every partition in turn.
+// writer is an idempotent producer with acks=all that writes numbers, each once, in order, to every
+// partition in turn.
 type writer struct {
 	id     int
 	client *kgo.Client
@@ -57,21 +58,24 @@ const (
 // pause is the time between two records of a writer.
 var pause = kit.Size(10*time.Millisecond, 3*time.Millisecond)
 
-// startLoad starts the clients. The caller must stop them while the brokers run, because the members leave their group.
+// startLoad starts the clients. The caller must stop them while the brokers run, because the
+// members leave their group.
 func startLoad(t testing.TB, c *cluster) *load {
 	t.Helper()
 	l := &load{t: t, c: c}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	for id := range writersCount {
 		w := &writer{id: id, client: kit.Client(t, "", c.options(kgo.RecordPartitioner(kgo.ManualPartitioner()),
-			kgo.MaxBufferedRecords(inFlight), kgo.ProducerLinger(0), kgo.RetryTimeout(10*time.Minute), kgo.RequestTimeoutOverhead(3*time.Second),
+			kgo.MaxBufferedRecords(inFlight), kgo.ProducerLinger(0),
+			kgo.RetryTimeout(10*time.Minute), kgo.RequestTimeoutOverhead(3*time.Second),
 			kgo.ConnIdleTimeout(time.Minute), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF())...)}
 		l.writers = append(l.writers, w)
 		l.work.Go(func() { l.write(w) })
 	}
 	for range membersCount {
 		m := &member{seen: map[string]int{}, client: kit.Client(t, "", c.options(kgo.ConsumerGroup(groupName), kgo.ConsumeTopics(topic),
-			kgo.DisableAutoCommit(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(time.Second),
+			kgo.DisableAutoCommit(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+			kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(time.Second),
 			kgo.FetchMaxWait(500*time.Millisecond), kgo.RequestTimeoutOverhead(3*time.Second))...)}
 		l.members = append(l.members, m)
 		l.work.Go(func() { l.read(m) })
@@ -153,7 +157,8 @@ func (l *load) finish() {
 
 func (l *load) check() { l.readBack() }
 
-// readBack reads every partition and holds it against what was acknowledged. It returns every acknowledged value.
+// readBack reads every partition and holds it against what was acknowledged. It returns every
+// acknowledged value.
 func (l *load) readBack() (acknowledged []string) {
 	t := l.t
 	t.Helper()

@@ -11,11 +11,13 @@ import (
 	"gregor/test/kit"
 )
 
-// Without one of these flags a cluster goes through the faults of the gate, or of the soak. With it, through random ones.
+// Without one of these flags a cluster goes through the faults of the gate, or of the soak. With
+// it, through random ones.
 var (
-	rounds       = flag.Int("rounds", -1, "how many faults a cluster with controllers goes through")
-	zkRounds     = flag.Int("zookeeper-rounds", -1, "how many a cluster on ZooKeeper goes through")
-	txRounds     = flag.Int("transaction-rounds", -1, "how many clusters under transactions go through, half with a quorum and half on ZooKeeper")
+	rounds   = flag.Int("rounds", -1, "how many faults a cluster with controllers goes through")
+	zkRounds = flag.Int("zookeeper-rounds", -1, "how many a cluster on ZooKeeper goes through")
+	txRounds = flag.Int("transaction-rounds", -1,
+		"how many clusters under transactions go through, half with a quorum and half on ZooKeeper")
 	secureRounds = flag.Int("secure-rounds", -1, "how many a cluster with TLS, logins, ACLs and quotas goes through")
 	groupRounds  = flag.Int("group-rounds", -1, "how many a cluster with consumer, share and streams groups goes through")
 	only         = flag.String("only", "", "play the fault of this name alone, on the clusters that have it")

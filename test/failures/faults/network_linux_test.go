@@ -21,8 +21,9 @@ import (
 // privateEnv is set in the process that runs in a network namespace of its own.
 const privateEnv = "GREGOR_FAULTS_PRIVATE"
 
-// enterNamespace runs this test binary again in a network namespace of its own, so that nothing the tests send can
-// leave it, and returns the exit code; ok is false if that is not allowed here, or done already.
+// enterNamespace runs this test binary again in a network namespace of its own, so that nothing the
+// tests send can leave it, and returns the exit code; ok is false if that is not allowed here, or
+// done already.
 func enterNamespace() (code int, ok bool) {
 	if os.Getenv(privateEnv) != "" {
 		return 0, false
@@ -43,8 +44,8 @@ func enterNamespace() (code int, ok bool) {
 	return 0, true
 }
 
-// network joins hosts, each a network namespace, by links that can be cut and slowed in each direction. Host 0 is the
-// test's own process.
+// network joins hosts, each a network namespace, by links that can be cut and slowed in each
+// direction. Host 0 is the test's own process.
 type network struct {
 	t     testing.TB
 	hosts []*host
@@ -225,7 +226,8 @@ func destination(b []byte) (int, bool) {
 	return i, i >= 0
 }
 
-// deliver hands packets over when they are due, in order. One that was under way when the link was cut is lost.
+// deliver hands packets over when they are due, in order. One that was under way when the link was
+// cut is lost.
 func (w *network) deliver(l link, queue chan packet) {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()

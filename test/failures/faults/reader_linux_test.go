@@ -22,8 +22,8 @@ const (
 	isolated       // its requests fail
 )
 
-// reader is a member of a consumer, streams or share group. It sends the requests itself, because client libraries hide epochs and
-// repeat acknowledgements.
+// reader is a member of a consumer, streams or share group. It sends the requests itself, because
+// client libraries hide epochs and repeat acknowledgements.
 type reader struct {
 	*groups
 	group, id string
@@ -94,7 +94,8 @@ func ask[R kmsg.Response](r *reader, id int32, req kmsg.Request) (resp R) {
 	return answer.(R)
 }
 
-// locate believes any broker, also one that is cut off. So requests also go to former coordinators and leaders.
+// locate believes any broker, also one that is cut off. So requests also go to former coordinators
+// and leaders.
 func (r *reader) locate() {
 	id := 1 + r.random.Int32N(brokers)
 	found := ask[*kmsg.FindCoordinatorResponse](r, id, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: r.group})
@@ -102,7 +103,8 @@ func (r *reader) locate() {
 		return
 	}
 	r.coordinator = found.NodeID
-	if m := ask[*kmsg.MetadataResponse](r, id, &kmsg.MetadataRequest{Version: 9, Topics: []kmsg.MetadataRequestTopic{{Topic: new(topic)}}}); m != nil {
+	if m := ask[*kmsg.MetadataResponse](r, id,
+		&kmsg.MetadataRequest{Version: 9, Topics: []kmsg.MetadataRequestTopic{{Topic: new(topic)}}}); m != nil {
 		for _, p := range m.Topics[0].Partitions {
 			r.leaders[p.Partition] = p.Leader
 		}
@@ -110,7 +112,8 @@ func (r *reader) locate() {
 }
 
 func (r *reader) heartbeat() {
-	code, epoch, owned := map[string]func() (int16, int32, []int32){consumerGroup: r.asConsumer, streamsGroup: r.asStreams, shareGroup: r.asSharer}[r.group]()
+	code, epoch, owned := map[string]func() (int16, int32, []int32){consumerGroup: r.asConsumer,
+		streamsGroup: r.asStreams, shareGroup: r.asSharer}[r.group]()
 	switch err := kerr.ErrorForCode(code); {
 	case err == nil:
 		r.epoch, r.owned = epoch, owned
@@ -132,7 +135,8 @@ func (r *reader) heartbeat() {
 
 func (r *reader) asConsumer() (code int16, epoch int32, owned []int32) {
 	req := &kmsg.ConsumerGroupHeartbeatRequest{
-		Version: 1, Group: r.group, MemberID: r.id, MemberEpoch: r.epoch, RebalanceTimeoutMillis: 10_000, SubscribedTopicNames: []string{topic},
+		Version: 1, Group: r.group, MemberID: r.id, MemberEpoch: r.epoch,
+		RebalanceTimeoutMillis: 10_000, SubscribedTopicNames: []string{topic},
 		Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{{TopicID: r.topicID, Partitions: r.owned}}[:min(len(r.owned), 1)],
 	}
 	resp := ask[*kmsg.ConsumerGroupHeartbeatResponse](r, r.coordinator, req)
@@ -148,7 +152,8 @@ func (r *reader) asConsumer() (code int16, epoch int32, owned []int32) {
 func (r *reader) asStreams() (code int16, epoch int32, owned []int32) {
 	req := &kmsg.StreamsGroupHeartbeatRequest{
 		Group: r.group, MemberID: r.id, MemberEpoch: r.epoch, RebalanceTimeoutMillis: 10_000, ProcessID: &r.id,
-		ActiveTasks: []kmsg.TaskIDs{{SubtopologyID: "0", Partitions: r.owned}}[:min(len(r.owned), 1)], StandbyTasks: []kmsg.TaskIDs{}, WarmupTasks: []kmsg.TaskIDs{},
+		ActiveTasks:  []kmsg.TaskIDs{{SubtopologyID: "0", Partitions: r.owned}}[:min(len(r.owned), 1)],
+		StandbyTasks: []kmsg.TaskIDs{}, WarmupTasks: []kmsg.TaskIDs{},
 	}
 	if r.epoch == 0 {
 		req.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{
@@ -182,16 +187,20 @@ func (r *reader) asSharer() (code int16, epoch int32, owned []int32) {
 
 // consume reads a partition from its committed offset, and commits.
 func (r *reader) consume(p int32) {
-	offsets := ask[*kmsg.OffsetFetchResponse](r, r.coordinator, &kmsg.OffsetFetchRequest{Version: 9, Groups: []kmsg.OffsetFetchRequestGroup{{
-		Group: r.group, MemberID: &r.id, MemberEpoch: r.epoch, Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: topic, Partitions: []int32{p}}},
-	}}})
+	offsets := ask[*kmsg.OffsetFetchResponse](r, r.coordinator,
+		&kmsg.OffsetFetchRequest{Version: 9, Groups: []kmsg.OffsetFetchRequestGroup{{
+			Group: r.group, MemberID: &r.id, MemberEpoch: r.epoch,
+			Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: topic, Partitions: []int32{p}}},
+		}}})
 	if offsets == nil || offsets.Groups[0].ErrorCode != 0 {
 		return
 	}
 	next := max(offsets.Groups[0].Topics[0].Partitions[0].Offset, 0)
-	fetched := ask[*kmsg.FetchResponse](r, r.leaders[p], &kmsg.FetchRequest{Version: 4, ReplicaID: -1, MaxBytes: 1 << 20, Topics: []kmsg.FetchRequestTopic{{
-		Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{{Partition: p, FetchOffset: next, PartitionMaxBytes: 1 << 20}},
-	}}})
+	fetched := ask[*kmsg.FetchResponse](r, r.leaders[p], &kmsg.FetchRequest{
+		Version: 4, ReplicaID: -1, MaxBytes: 1 << 20, Topics: []kmsg.FetchRequestTopic{{
+			Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{{Partition: p, FetchOffset: next, PartitionMaxBytes: 1 << 20}},
+		}},
+	})
 	if fetched == nil {
 		return
 	}
@@ -202,18 +211,23 @@ func (r *reader) consume(p int32) {
 			}
 		}
 	})
-	resp := ask[*kmsg.OffsetCommitResponse](r, r.coordinator, &kmsg.OffsetCommitRequest{Version: 9, Group: r.group, MemberID: r.id, Generation: r.epoch,
-		Topics: []kmsg.OffsetCommitRequestTopic{{Topic: topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: p, Offset: next}}}}})
+	resp := ask[*kmsg.OffsetCommitResponse](r, r.coordinator,
+		&kmsg.OffsetCommitRequest{Version: 9, Group: r.group, MemberID: r.id, Generation: r.epoch,
+			Topics: []kmsg.OffsetCommitRequestTopic{
+				{Topic: topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: p, Offset: next}}},
+			}})
 	if resp != nil && resp.Topics[0].Partitions[0].ErrorCode == 0 {
 		r.locked(func() { r.commits[r.group]++ })
 	}
 }
 
-// share adds a partition to the session with its leader, fetches, and acknowledges. Sessions forget nothing, so members compete.
+// share adds a partition to the session with its leader, fetches, and acknowledges. Sessions forget
+// nothing, so members compete.
 func (r *reader) share(p int32) {
 	id := max(r.leaders[p], 0)
 	resp := ask[*kmsg.ShareFetchResponse](r, id, &kmsg.ShareFetchRequest{
-		Version: 2, GroupID: &r.group, MemberID: &r.id, ShareSessionEpoch: r.sessions[id], MaxBytes: 1 << 20, MaxRecords: 500, BatchSize: 500,
+		Version: 2, GroupID: &r.group, MemberID: &r.id, ShareSessionEpoch: r.sessions[id],
+		MaxBytes: 1 << 20, MaxRecords: 500, BatchSize: 500,
 		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: r.topicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: p}}}},
 	})
 	r.sessions[id]++
@@ -230,16 +244,19 @@ func (r *reader) share(p int32) {
 	}
 }
 
-// acknowledge rejects some records, releases some once, and accepts the others. It also repeats an earlier acceptance, which must not
-// make the others fail, and must not succeed without them. The records of one fetch lose their locks together, so a success proves
-// that the member held them all.
+// acknowledge rejects some records, releases some once, and accepts the others. It also repeats an
+// earlier acceptance, which must not make the others fail, and must not succeed without them. The
+// records of one fetch lose their locks together, so a success proves that the member held them
+// all.
 func (r *reader) acknowledge(id int32, got *kmsg.ShareFetchResponseTopicPartition) {
 	const accept, release, reject = 1, 2, 3
 	var accepted []place
 	p := kmsg.ShareAcknowledgeRequestTopicPartition{Partition: got.Partition}
 	for _, offset := range r.finished[got.Partition] {
 		if offset < got.AcquiredRecords[0].FirstOffset {
-			again := kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{FirstOffset: offset, LastOffset: offset, AcknowledgeTypes: []int8{accept}}
+			again := kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{
+				FirstOffset: offset, LastOffset: offset, AcknowledgeTypes: []int8{accept},
+			}
 			p.AcknowledgementBatches = append(p.AcknowledgementBatches, again)
 		}
 	}
@@ -259,8 +276,10 @@ func (r *reader) acknowledge(id int32, got *kmsg.ShareFetchResponseTopicPartitio
 		}
 		p.AcknowledgementBatches = append(p.AcknowledgementBatches, batch)
 	}
-	resp := ask[*kmsg.ShareAcknowledgeResponse](r, id, &kmsg.ShareAcknowledgeRequest{Version: 2, GroupID: &r.group, MemberID: &r.id, ShareSessionEpoch: r.sessions[id],
-		Topics: []kmsg.ShareAcknowledgeRequestTopic{{TopicID: r.topicID, Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{p}}}})
+	resp := ask[*kmsg.ShareAcknowledgeResponse](r, id, &kmsg.ShareAcknowledgeRequest{
+		Version: 2, GroupID: &r.group, MemberID: &r.id, ShareSessionEpoch: r.sessions[id],
+		Topics: []kmsg.ShareAcknowledgeRequestTopic{{TopicID: r.topicID, Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{p}}},
+	})
 	confirmed := 0
 	r.sessions[id]++
 	switch {

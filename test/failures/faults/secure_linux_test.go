@@ -19,8 +19,8 @@ func TestFaultsWhenSecured(t *testing.T) {
 	}, startSecureCluster, func(t testing.TB, c *cluster) workload { return startLoad(t, c) })
 }
 
-// startSecureCluster starts the cluster of gregor secure. Its nodes also log in at each other, and their sessions expire within each
-// round. The load is a user with ACLs and quotas.
+// startSecureCluster starts the cluster of gregor secure. Its nodes also log in at each other, and
+// their sessions expire within each round. The load is a user with ACLs and quotas.
 func startSecureCluster(t testing.TB) *cluster {
 	t.Helper()
 	c := &cluster{t: t, net: newNetwork(t, brokers)}
@@ -37,15 +37,18 @@ func startSecureCluster(t testing.TB) *cluster {
 	})
 	for _, n := range c.nodes[1:] {
 		kit.MustTool(t, "storage", "format", "--config", n.config, "@"+filepath.Join(dir, "format.args"),
-			"--add-scram", "SCRAM-SHA-512=[name=node,password=node-secret]", "--add-scram", "SCRAM-SHA-512=[name=load,password=load-secret]")
+			"--add-scram", "SCRAM-SHA-512=[name=node,password=node-secret]",
+			"--add-scram", "SCRAM-SHA-512=[name=load,password=load-secret]")
 	}
 	c.login = kit.Secured(t, dir, "admin", kit.AdminPassword(t, dir))
 	c.start()
 	asAdmin := func(tool, args string) {
-		kit.MustTool(t, tool, append(strings.Fields(args), "--bootstrap-server", c.seeds()[0], "--command-config", filepath.Join(dir, "clients", "admin.properties"))...)
+		kit.MustTool(t, tool, append(strings.Fields(args), "--bootstrap-server", c.seeds()[0],
+			"--command-config", filepath.Join(dir, "clients", "admin.properties"))...)
 	}
 	asAdmin("acls", "--add --allow-principal User:load --producer --consumer --topic "+topic+" --group "+groupName)
-	asAdmin("configs", "--alter --entity-type users --entity-name load --add-config producer_byte_rate=1000000,consumer_byte_rate=10000000,request_percentage=50")
+	asAdmin("configs",
+		"--alter --entity-type users --entity-name load --add-config producer_byte_rate=1000000,consumer_byte_rate=10000000,request_percentage=50")
 	c.login = kit.Secured(t, dir, "load", "load-secret")
 	load := kit.Client(t, "", c.options()...)
 	for _, broker := range load.SeedBrokers() {

@@ -38,13 +38,16 @@ var betweenTransfers = kit.Size(25*time.Millisecond, 0)
 
 // transactions is a workload of two parts.
 //
-// Copiers consume a topic that an idempotent producer writes, and produce each record again, to the same partition of another,
-// with the group's offsets in the transaction. Every copy is marked with the attempt it belongs to.
+// Copiers consume a topic that an idempotent producer writes, and produce each record again, to the
+// same partition of another, with the group's offsets in the transaction. Every copy is marked with
+// the attempt it belongs to.
 //
-// Tellers move money: a transaction takes from one account and gives to another, in different partitions.
+// Tellers move money: a transaction takes from one account and gives to another, in different
+// partitions.
 //
-// Both abort now and then on purpose, or die, that is, leave a transaction open to the next client with their transactional id. What came of each attempt is kept: committed, aborted, or unknown, if the client could
-// not tell. A reader with read_committed watches all the time.
+// Both abort now and then on purpose, or die, that is, leave a transaction open to the next client
+// with their transactional id. What came of each attempt is kept: committed, aborted, or unknown,
+// if the client could not tell. A reader with read_committed watches all the time.
 type transactions struct {
 	t      testing.TB
 	c      *cluster
@@ -92,7 +95,8 @@ func startTransactions(t testing.TB, c *cluster) *transactions {
 	x.ctx, x.cancel = context.WithCancel(context.Background())
 	var ctx context.Context
 	ctx, x.stopWriter = context.WithCancel(x.ctx)
-	x.writer = kit.Client(t, "", x.options(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MaxBufferedRecords(inFlight), kgo.ProducerLinger(0))...)
+	x.writer = kit.Client(t, "",
+		x.options(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MaxBufferedRecords(inFlight), kgo.ProducerLinger(0))...)
 	x.writing.Go(func() { x.write(ctx) })
 	for id := range copiersCount {
 		x.work.Go(func() { x.copier(fmt.Sprint("copier", id)) })
@@ -130,13 +134,15 @@ func (x *transactions) write(ctx context.Context) {
 	}
 }
 
-// copier copies in sessions: one that has failed is closed, and the next has the same transactional id, so that it ends what
-// was left of the one before.
+// copier copies in sessions: one that has failed is closed, and the next has the same transactional
+// id, so that it ends what was left of the one before.
 func (x *transactions) copier(id string) {
 	for attempt := 0; x.ctx.Err() == nil; {
 		x.sessions.Add(1)
-		s, err := kgo.NewGroupTransactSession(x.options(kgo.TransactionalID(id), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
-			kgo.ConsumerGroup(copyGroup), kgo.ConsumeTopics(inputTopic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		s, err := kgo.NewGroupTransactSession(x.options(kgo.TransactionalID(id),
+			kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
+			kgo.ConsumerGroup(copyGroup), kgo.ConsumeTopics(inputTopic),
+			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 			kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(time.Second), kgo.FetchMaxWait(500*time.Millisecond))...)
 		if err != nil {
 			x.t.Errorf("%s: %v", id, err)
@@ -162,11 +168,12 @@ func (x *transactions) copy(s *kgo.GroupTransactSession, records []*kgo.Record, 
 	x.outcome(name, unknown)
 	var failed atomic.Bool
 	for _, r := range records {
-		s.Produce(x.ctx, &kgo.Record{Topic: outputTopic, Partition: r.Partition, Key: []byte(name), Value: r.Value}, func(_ *kgo.Record, err error) {
-			if err != nil {
-				failed.Store(true)
-			}
-		})
+		s.Produce(x.ctx, &kgo.Record{Topic: outputTopic, Partition: r.Partition, Key: []byte(name), Value: r.Value},
+			func(_ *kgo.Record, err error) {
+				if err != nil {
+					failed.Store(true)
+				}
+			})
 	}
 	ctx, cancel := context.WithTimeout(x.ctx, outcomeWithin)
 	defer cancel()
@@ -190,7 +197,8 @@ func (x *transactions) copy(s *kgo.GroupTransactSession, records []*kgo.Record, 
 	return nil
 }
 
-// commitPending commits offsets in a transaction that nobody will end: whoever takes the group's offsets must not see them.
+// commitPending commits offsets in a transaction that nobody will end: whoever takes the group's
+// offsets must not see them.
 func (x *transactions) commitPending(ctx context.Context, cl *kgo.Client, id string, records []*kgo.Record) {
 	producer, epoch, err := cl.ProducerID(ctx)
 	if err != nil {
@@ -231,7 +239,8 @@ func (x *transactions) teller(id string, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 1))
 	for attempt := 0; x.ctx.Err() == nil; {
 		x.sessions.Add(1)
-		p, err := kgo.NewClient(x.options(kgo.TransactionalID(id), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))...)
+		p, err := kgo.NewClient(x.options(kgo.TransactionalID(id),
+			kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))...)
 		if err != nil {
 			x.t.Errorf("%s: %v", id, err)
 			return
@@ -319,7 +328,8 @@ func (x *transactions) stop() {
 	x.work.Wait()
 }
 
-// check waits until the reader has seen whatever is committed by now, and looks at what it has seen.
+// check waits until the reader has seen whatever is committed by now, and looks at what it has
+// seen.
 func (x *transactions) check() {
 	t := x.t
 	t.Helper()
@@ -365,7 +375,8 @@ func (x *transactions) finish() {
 	visible, data := 0, 0
 	for _, topic := range []string{outputTopic, accountsTopic} {
 		for p := range int32(partitions) {
-			for _, r := range kit.ReadPartition(t, "", topic, p, -1, x.c.options(kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...) {
+			for _, r := range kit.ReadPartition(t, "", topic, p, -1,
+				x.c.options(kgo.KeepControlRecords(), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...) {
 				if r.Attrs.IsControl() {
 					continue
 				}
@@ -395,11 +406,13 @@ func (x *transactions) finish() {
 	if data == visible || counts[aborted] == 0 {
 		t.Errorf("%d records, all of them visible, and %d transactions aborted: the test shows nothing", data, counts[aborted])
 	}
-	t.Logf("%d records copied, %d transactions committed, %d aborted, %d of unknown outcome, in %d sessions, %d offsets left pending; %d of %d records in the log are visible",
+	t.Logf(
+		"%d records copied, %d transactions committed, %d aborted, %d of unknown outcome, in %d sessions, %d offsets left pending; %d of %d records in the log are visible",
 		x.copied.Load(), counts[committed], counts[aborted], counts[unknown], x.sessions.Load(), x.pending.Load(), visible, data)
 }
 
-// endAll ends what the clients left open when they were stopped, as their next ones would, rather than wait for the timeout.
+// endAll ends what the clients left open when they were stopped, as their next ones would, rather
+// than wait for the timeout.
 func (x *transactions) endAll() {
 	end := func(id string) {
 		cl := kit.Client(x.t, "", x.options(kgo.TransactionalID(id))...)
@@ -429,7 +442,8 @@ func (x *transactions) lag() error {
 	return nil
 }
 
-// open says where a transaction is still open: by the coordinators, or by a last stable offset below the high watermark.
+// open says where a transaction is still open: by the coordinators, or by a last stable offset
+// below the high watermark.
 func (x *transactions) open() error {
 	ctx := kit.Context(x.t)
 	listed, err := x.c.admin.ListTransactions(ctx, nil, []string{"Ongoing", "PrepareCommit", "PrepareAbort"})
@@ -456,7 +470,8 @@ func (x *transactions) open() error {
 	}
 	ends.Each(func(e kadm.ListedOffset) {
 		if s, _ := stable.Lookup(e.Topic, e.Partition); s.Offset != e.Offset {
-			err = errors.Join(err, fmt.Errorf("%s-%d: the last stable offset is %d, the high watermark %d", e.Topic, e.Partition, s.Offset, e.Offset))
+			err = errors.Join(err, fmt.Errorf("%s-%d: the last stable offset is %d, the high watermark %d",
+				e.Topic, e.Partition, s.Offset, e.Offset))
 		}
 	})
 	return err

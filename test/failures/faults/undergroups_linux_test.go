@@ -15,7 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// underGroups is what happens to consumer, share and streams groups. Their coordinators share one partition, and so one broker.
+// underGroups is what happens to consumer, share and streams groups. Their coordinators share one
+// partition, and so one broker.
 var underGroups = []fault{
 	{"kill the group coordinator", func(s *scene) { s.killed(s.coordinator(0, shareGroup)) }},
 	{"pause the group coordinator", func(s *scene) { s.paused(s.coordinator(0, shareGroup)) }},
@@ -43,19 +44,22 @@ func (s *scene) members(fate int32) {
 	host.Store(healthy)
 }
 
-// TestFaultsUnderGroups checks that no partition has two owners in one epoch, that each group gets each record, and that each shared
-// record is accepted once or reaches the dead-letter queue.
+// TestFaultsUnderGroups checks that no partition has two owners in one epoch, that each group gets
+// each record, and that each shared record is accepted once or reaches the dead-letter queue.
 func TestFaultsUnderGroups(t *testing.T) {
 	playRounds(t, plan{
 		faults: underGroups, rounds: *groupRounds, soakRounds: len(underGroups),
 		gate: []string{"kill the group coordinator", "cut off a share coordinator", "kill a leader", "pause members"},
 	}, func(t testing.TB) *cluster {
 		extra := []string{
-			"offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=3", "share.coordinator.state.topic.prune.interval.ms=3000",
-			"group.streams.initial.rebalance.delay.ms=0", "errors.deadletterqueue.auto.create.topics.enable=true", "group.share.record.lock.duration.ms=2000",
+			"offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=3",
+			"share.coordinator.state.topic.prune.interval.ms=3000",
+			"group.streams.initial.rebalance.delay.ms=0",
+			"errors.deadletterqueue.auto.create.topics.enable=true", "group.share.record.lock.duration.ms=2000",
 		}
 		for _, kind := range []string{"group.consumer.", "group.share.", "group.streams."} {
-			extra = append(extra, kind+"min.session.timeout.ms=1", kind+"session.timeout.ms=2500", kind+"min.heartbeat.interval.ms=1", kind+"heartbeat.interval.ms=100")
+			extra = append(extra, kind+"min.session.timeout.ms=1", kind+"session.timeout.ms=2500",
+				kind+"min.heartbeat.interval.ms=1", kind+"heartbeat.interval.ms=100")
 		}
 		return startClusterWith(t, extra)
 	}, startGroups)
@@ -157,7 +161,8 @@ func (g *groups) finish() {
 	for p, end := range ends[topic] {
 		for at := (place{p, 0}); at.offset < end.Offset; at.offset++ {
 			confirmed, sent := g.accepted[at]
-			if !g.read[consumerGroup][at] || !g.read[streamsGroup][at] || confirmed > 1 || !sent && !dead[at] || confirmed == 1 && dead[at] {
+			if !g.read[consumerGroup][at] || !g.read[streamsGroup][at] ||
+				confirmed > 1 || !sent && !dead[at] || confirmed == 1 && dead[at] {
 				g.t.Fatalf("%+v: read by consumers %t, by streams %t; accepted %t, confirmed %d times, dead letter %t",
 					at, g.read[consumerGroup][at], g.read[streamsGroup][at], sent, confirmed, dead[at])
 			}

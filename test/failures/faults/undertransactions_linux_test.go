@@ -9,7 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// underTransactions is what happens to a cluster under transactions, beside what happens to any. Short runs begin with these.
+// underTransactions is what happens to a cluster under transactions, beside what happens to any.
+// Short runs begin with these.
 var underTransactions = []fault{
 	{"kill a transaction coordinator", func(s *scene) { s.killed(s.coordinator(1, "copier0")) }},
 	{"kill the group's coordinator", func(s *scene) { s.killed(s.coordinator(0, copyGroup)) }},
@@ -17,7 +18,8 @@ var underTransactions = []fault{
 	{"cut off a transaction coordinator", func(s *scene) { s.cutOff(s.coordinator(1, "copier1")) }},
 }
 
-// coordinator is where a group (kind 0) or a transactional id (1) has its coordinator; 0 if nobody knows.
+// coordinator is where a group (kind 0) or a transactional id (1) has its coordinator; 0 if nobody
+// knows.
 func (s *scene) coordinator(kind int8, key string) int {
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorType, req.CoordinatorKey, req.CoordinatorKeys = kind, key, []string{key}
@@ -40,7 +42,8 @@ func transactionRounds() (quorum, zooKeeper int) {
 	return n - n/2, n / 2
 }
 
-// TestFaultsUnderTransactions plays faults while records are copied and money is moved in transactions.
+// TestFaultsUnderTransactions plays faults while records are copied and money is moved in
+// transactions.
 func TestFaultsUnderTransactions(t *testing.T) {
 	n, _ := transactionRounds()
 	all := slices.Concat(underTransactions, faults)
@@ -53,7 +56,8 @@ func TestFaultsUnderTransactions(t *testing.T) {
 	}, startCluster, func(t testing.TB, c *cluster) workload { return startTransactions(t, c) })
 }
 
-// TestFaultsOnZooKeeperUnderTransactions is the same with the metadata in ZooKeeper, and takes that away, too.
+// TestFaultsOnZooKeeperUnderTransactions is the same with the metadata in ZooKeeper, and takes that
+// away, too.
 func TestFaultsOnZooKeeperUnderTransactions(t *testing.T) {
 	_, n := transactionRounds()
 	playRounds(t, plan{

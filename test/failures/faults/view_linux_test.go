@@ -27,7 +27,8 @@ func newView() view {
 	return view{copies: map[string]int{}, moves: map[string][]int{}, offsets: map[string]int64{}, pending: map[string]move{}}
 }
 
-// add takes the next record. The output must be the input, in its order, without a gap and without a repetition.
+// add takes the next record. The output must be the input, in its order, without a gap and without
+// a repetition.
 func (v *view) add(r *kgo.Record) error {
 	n, err := strconv.ParseInt(string(r.Value), 10, 64)
 	if err != nil {
@@ -71,7 +72,8 @@ func (v *view) sum() (n int) {
 	return n
 }
 
-// missing is one of the attempts that was not seen, or not whole; empty if there is none. Copies are whole if the output is.
+// missing is one of the attempts that was not seen, or not whole; empty if there is none. Copies
+// are whole if the output is.
 func (v *view) missing(names []string) string {
 	for _, name := range names {
 		if v.copies[name] == 0 && len(v.moves[name]) < 2 {
@@ -81,8 +83,8 @@ func (v *view) missing(names []string) string {
 	return ""
 }
 
-// holdAgainst wants no record of an attempt that was aborted or never begun. It does not ask for those that were committed: while the
-// workload runs, the reader may be yet to see the last ones.
+// holdAgainst wants no record of an attempt that was aborted or never begun. It does not ask for
+// those that were committed: while the workload runs, the reader may be yet to see the last ones.
 func (v *view) holdAgainst(t testing.TB, outcomes map[string]outcome) {
 	t.Helper()
 	for name, o := range outcomes {
@@ -100,7 +102,8 @@ func (v *view) holdAgainst(t testing.TB, outcomes map[string]outcome) {
 	}
 }
 
-// holdWhole is for the end. It wants all that was committed, no half of a transfer, and nobody richer than all were before.
+// holdWhole is for the end. It wants all that was committed, no half of a transfer, and nobody
+// richer than all were before.
 func (v *view) holdWhole(t testing.TB, outcomes map[string]outcome) {
 	t.Helper()
 	for name, o := range outcomes {

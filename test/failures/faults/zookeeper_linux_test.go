@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// onZooKeeper is what happens to a cluster whose metadata is in ZooKeeper, beside what happens to any.
+// onZooKeeper is what happens to a cluster whose metadata is in ZooKeeper, beside what happens to
+// any.
 var onZooKeeper = []fault{
 	{"kill ZooKeeper", func(s *scene) {
 		s.zooKeeper.process.Kill()
@@ -103,7 +104,8 @@ func (s *scene) cutFromZooKeeper(id int) {
 	s.net.heal()
 }
 
-// cutFromBrokers takes the other brokers away from one, while it reaches ZooKeeper and clients reach it.
+// cutFromBrokers takes the other brokers away from one, while it reaches ZooKeeper and clients
+// reach it.
 func (s *scene) cutFromBrokers(id int) {
 	if id == 0 {
 		id = s.any()
@@ -115,10 +117,14 @@ func (s *scene) cutFromBrokers(id int) {
 	s.net.heal()
 }
 
-// TestFaultsOnZooKeeper plays a cluster on a ZooKeeper server of ours, and takes away the server, brokers, and links.
+// TestFaultsOnZooKeeper plays a cluster on a ZooKeeper server of ours, and takes away the server,
+// brokers, and links.
 func TestFaultsOnZooKeeper(t *testing.T) {
 	playRounds(t, plan{
 		faults: onZooKeeper, rounds: *zkRounds, soakRounds: len(onZooKeeper),
-		gate: []string{"kill ZooKeeper and the controller", "pause the controller", "cut everybody off from ZooKeeper", "cut a leader off from brokers", "kill everybody"},
+		gate: []string{
+			"kill ZooKeeper and the controller", "pause the controller", "cut everybody off from ZooKeeper",
+			"cut a leader off from brokers", "kill everybody",
+		},
 	}, startClusterOnZooKeeper, func(t testing.TB, c *cluster) workload { return startLoad(t, c) })
 }

@@ -9,13 +9,15 @@ import (
 	"gregor/test/kit"
 )
 
-// awaitAdviceToBeginAnew waits until the node says how to begin anew, with a pattern and then its directory.
+// awaitAdviceToBeginAnew waits until the node says how to begin anew, with a pattern and then its
+// directory.
 func (n *node) awaitAdviceToBeginAnew(pattern string) {
 	n.t.Helper()
 	n.await(`to begin anew .*` + pattern + `.*\(this node has ` + regexp.QuoteMeta(n.dataDir()) + `\)`)
 }
 
-// After ZooKeeper's directory is deleted, a broker says how to begin anew: while it runs, at its start, and beside a new cluster.
+// After ZooKeeper's directory is deleted, a broker says how to begin anew: while it runs, at its
+// start, and beside a new cluster.
 func TestBeginAnewWithoutZooKeepersDirectory(t *testing.T) {
 	t.Parallel()
 	zooKeeper, brokers := onZooKeeper(t, 2)
@@ -86,7 +88,8 @@ func TestBeginAnewWithControllers(t *testing.T) {
 	}
 }
 
-// The emptied controller starts first, and begins a new cluster. It stays up beside its old broker, which says how to join.
+// The emptied controller starts first, and begins a new cluster. It stays up beside its old broker,
+// which says how to join.
 func TestBeginAnewWithoutTheControllersDirectory(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 1)

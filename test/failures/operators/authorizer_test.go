@@ -11,14 +11,16 @@ import (
 
 const standardAuthorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
-// secureControllerListener gives the node an authorizer, and the certificate CN=nodeN for the connections of the controllers.
+// secureControllerListener gives the node an authorizer, and the certificate CN=nodeN for the
+// connections of the controllers.
 func (n *node) secureControllerListener(authority *kit.Authority) {
 	n.set(standardAuthorizer, "listener.security.protocol.map=CONTROLLER:SSL,PLAINTEXT:PLAINTEXT", "ssl.client.auth=required",
 		"ssl.keystore.type=PEM", "ssl.keystore.location="+authority.Issue(fmt.Sprint("node", n.id), time.Now().Add(time.Hour)),
 		"ssl.truststore.type=PEM", "ssl.truststore.location="+authority.File)
 }
 
-// A client that claims to be a node of an old cluster keeps an empty voter from its start only if it is a super user.
+// A client that claims to be a node of an old cluster keeps an empty voter from its start only if
+// it is a super user.
 func TestOnlySuperUsersCanStopAFirstStart(t *testing.T) {
 	t.Parallel()
 	for superUser, want := range map[string]string{"admin": ` started `, "ANONYMOUS": `node 9 has been part of a cluster`} {

@@ -50,7 +50,8 @@ func autoJoined(t *testing.T, roles string) []*node {
 	return nodes
 }
 
-// A voter with an empty disk replaces its old self. It does so again when the disk proves to have been unmounted, and is back.
+// A voter with an empty disk replaces its old self. It does so again when the disk proves to have
+// been unmounted, and is back.
 func TestVoterWithANewDiskJoinsByItself(t *testing.T) {
 	t.Parallel()
 	nodes := autoJoined(t, combined)
@@ -85,7 +86,8 @@ func TestAutoJoinDoesNotReplaceARunningVoter(t *testing.T) {
 	awaitVoters(t, nodes[0], nodes[1], twin)
 }
 
-// A voter that is removed stays out while it runs. After a restart it joins again, as in Apache Kafka.
+// A voter that is removed stays out while it runs. After a restart it joins again, as in Apache
+// Kafka.
 func TestRemovedVoterJoinsOnlyAfterARestart(t *testing.T) {
 	t.Parallel()
 	nodes := autoJoined(t, controller)
@@ -106,7 +108,8 @@ func TestRemovedVoterJoinsOnlyAfterARestart(t *testing.T) {
 	awaitVoters(t, append(nodes, later)...)
 }
 
-// Nobody joins a static quorum. After its upgrade the setting works, also for a voter that still has controller.quorum.voters.
+// Nobody joins a static quorum. After its upgrade the setting works, also for a voter that still
+// has controller.quorum.voters.
 func TestAutoJoinWaitsForADynamicQuorum(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t, autoJoin)
@@ -115,7 +118,8 @@ func TestAutoJoinWaitsForADynamicQuorum(t *testing.T) {
 	up(added)
 	added.await(`cannot add itself .* kraft.version=1`)
 	kit.Until(t, "the quorum is dynamic", func() bool {
-		return kit.Tool(kit.Context(t), t, "", "features", "--bootstrap-server", nodes[0].addr, "upgrade", "--feature", "kraft.version=1").Code == 0
+		return kit.Tool(kit.Context(t), t, "", "features", "--bootstrap-server", nodes[0].addr,
+			"upgrade", "--feature", "kraft.version=1").Code == 0
 	})
 	nodes = append(nodes, added)
 	awaitVoters(t, nodes...)
@@ -136,7 +140,8 @@ func TestAutoJoinNeedsAPermission(t *testing.T) {
 		n.secureControllerListener(authority)
 	}
 	allow := func(operation string) {
-		kit.MustTool(t, "acls", "--bootstrap-server", first.addr, "--add", "--allow-principal", "User:CN=node2,O=Example", "--cluster", "--operation", operation)
+		kit.MustTool(t, "acls", "--bootstrap-server", first.addr,
+			"--add", "--allow-principal", "User:CN=node2,O=Example", "--cluster", "--operation", operation)
 	}
 	up(first)
 	allow("ClusterAction")

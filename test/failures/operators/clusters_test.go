@@ -31,7 +31,8 @@ func controllerAndBrokers(t *testing.T, brokers int) (*node, []*node) {
 	return nodes[0], nodes[1:]
 }
 
-// singleWithTwoDisks starts a node that is the whole cluster. The first of its two log directories has the metadata log.
+// singleWithTwoDisks starts a node that is the whole cluster. The first of its two log directories
+// has the metadata log.
 func singleWithTwoDisks(t *testing.T) (n *node, first, second string) {
 	t.Helper()
 	n = newNodes(t, 1)[0]
@@ -41,7 +42,8 @@ func singleWithTwoDisks(t *testing.T) (n *node, first, second string) {
 	return n, first, second
 }
 
-// onZooKeeper starts a ZooKeeper server, and brokers with the ids from 1 on that have their metadata below /kafka in it.
+// onZooKeeper starts a ZooKeeper server, and brokers with the ids from 1 on that have their
+// metadata below /kafka in it.
 func onZooKeeper(t *testing.T, brokers int, extra ...string) (zooKeeper *node, nodes []*node) {
 	t.Helper()
 	nodes = newNodes(t, brokers+1)
@@ -51,7 +53,8 @@ func onZooKeeper(t *testing.T, brokers int, extra ...string) (zooKeeper *node, n
 	zooKeeper.set("dataDir="+zooKeeper.dataDir(), "clientPortAddress="+host, "clientPort="+port, "admin.enableServer=false")
 	up(zooKeeper)
 	for _, n := range nodes {
-		n.set(fmt.Sprint("broker.id=", n.id), "listeners=PLAINTEXT://"+n.addr, logDirs(n.dataDir()), "zookeeper.connect="+zooKeeper.addr+"/kafka")
+		n.set(fmt.Sprint("broker.id=", n.id), "listeners=PLAINTEXT://"+n.addr,
+			logDirs(n.dataDir()), "zookeeper.connect="+zooKeeper.addr+"/kafka")
 		n.set(extra...)
 	}
 	up(nodes...)
@@ -68,7 +71,8 @@ func bootstrapServers(nodes ...*node) string {
 	return "controller.quorum.bootstrap.servers=" + strings.Join(list, ",")
 }
 
-// quorumStatus returns what kafka-metadata-quorum describe --status prints when it asks the controller via.
+// quorumStatus returns what kafka-metadata-quorum describe --status prints when it asks the
+// controller via.
 func quorumStatus(t *testing.T, via *node) string {
 	t.Helper()
 	return kit.Tool(kit.Context(t), t, "", "metadata-quorum", "--bootstrap-controller", via.controllerAddr, "describe", "--status").Stdout
@@ -78,7 +82,8 @@ func quorumStatus(t *testing.T, via *node) string {
 func addController(t *testing.T, n, via *node) {
 	t.Helper()
 	kit.Eventually(t, func() error {
-		added := kit.Tool(kit.Context(t), t, "", "metadata-quorum", "--bootstrap-controller", via.controllerAddr, "--command-config", n.file(), "add-controller")
+		added := kit.Tool(kit.Context(t), t, "", "metadata-quorum",
+			"--bootstrap-controller", via.controllerAddr, "--command-config", n.file(), "add-controller")
 		_, current, _ := strings.Cut(quorumStatus(t, via), "CurrentVoters:")
 		current, _, _ = strings.Cut(current, "\n")
 		if !strings.Contains(current, fmt.Sprintf(`"id": %d,`, n.id)) {

@@ -13,7 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// decommission runs gregor decommission for a node, and checks its exit code and that its output matches each pattern.
+// decommission runs gregor decommission for a node, and checks its exit code and that its output
+// matches each pattern.
 func decommission(via, n *node, flags string, code int, patterns ...string) {
 	t := n.t
 	t.Helper()
@@ -29,21 +30,25 @@ func decommission(via, n *node, flags string, code int, patterns ...string) {
 	}
 }
 
-// awaitDynamicSettings waits until the dynamic settings of a running broker, one on each line, match a pattern.
+// awaitDynamicSettings waits until the dynamic settings of a running broker, one on each line,
+// match a pattern.
 func awaitDynamicSettings(n *node, pattern string) {
 	n.t.Helper()
 	kit.AwaitMatch(n.t, func() string {
-		out := kit.MustTool(n.t, "configs", "--bootstrap-server", n.addr, "--describe", "--entity-type", "brokers", "--entity-name", fmt.Sprint(n.id))
+		out := kit.MustTool(n.t, "configs", "--bootstrap-server", n.addr,
+			"--describe", "--entity-type", "brokers", "--entity-name", fmt.Sprint(n.id))
 		return strings.Join(regexp.MustCompile(`(?m)^  \S+`).FindAllString(out, -1), "\n")
 	}, pattern)
 }
 
 func setDynamic(n *node, setting string) {
 	n.t.Helper()
-	kit.MustTool(n.t, "configs", "--bootstrap-server", n.addr, "--alter", "--entity-type", "brokers", "--entity-name", fmt.Sprint(n.id), "--add-config", setting)
+	kit.MustTool(n.t, "configs", "--bootstrap-server", n.addr,
+		"--alter", "--entity-type", "brokers", "--entity-name", fmt.Sprint(n.id), "--add-config", setting)
 }
 
-// reassignStuck gives the partition stuck-0 other replicas, which may be down. Without replicas it cancels that.
+// reassignStuck gives the partition stuck-0 other replicas, which may be down. Without replicas it
+// cancels that.
 func reassignStuck(t *testing.T, via *node, replicas ...int32) {
 	t.Helper()
 	var req kadm.AlterPartitionAssignmentsReq
@@ -53,8 +58,8 @@ func reassignStuck(t *testing.T, via *node, replicas ...int32) {
 	kit.Must(t, resp.Error())
 }
 
-// A broker on ZooKeeper is emptied, and unregistered after its stop. With its old disk it comes back with its own settings but
-// without the cordon, and takes replicas.
+// A broker on ZooKeeper is emptied, and unregistered after its stop. With its old disk it comes
+// back with its own settings but without the cordon, and takes replicas.
 func TestBrokerOnZooKeeperIsDecommissioned(t *testing.T) {
 	t.Parallel()
 	_, nodes := onZooKeeper(t, 2)
@@ -75,8 +80,9 @@ func TestBrokerOnZooKeeperIsDecommissioned(t *testing.T) {
 	createTopic(t, stays, "fresh", "2")
 }
 
-// The replicas of a dead broker are copied from the others, but a partition that only it has is not given up, and a reassignment to it
-// is not waited for. Unregistering it by hand gives a warning, and does not keep the command from its work.
+// The replicas of a dead broker are copied from the others, but a partition that only it has is not
+// given up, and a reassignment to it is not waited for. Unregistering it by hand gives a warning,
+// and does not keep the command from its work.
 func TestDeadBrokerIsDecommissioned(t *testing.T) {
 	t.Parallel()
 	only, brokers := controllerAndBrokers(t, 3)
@@ -104,7 +110,8 @@ func TestDeadBrokerIsDecommissioned(t *testing.T) {
 	orders.expectWorking(via)
 }
 
-// A voter of a static quorum that has died before the active controller was elected is removed in one run. Before that, no other one can leave.
+// A voter of a static quorum that has died before the active controller was elected is removed in
+// one run. Before that, no other one can leave.
 func TestDeadVoterIsDecommissioned(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)
@@ -121,7 +128,8 @@ func TestDeadVoterIsDecommissioned(t *testing.T) {
 	}
 }
 
-// A node that is only a controller is removed from the voters, and with --wait unregistered when it has stopped.
+// A node that is only a controller is removed from the voters, and with --wait unregistered when it
+// has stopped.
 func TestControllerIsDecommissioned(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)
@@ -129,7 +137,8 @@ func TestControllerIsDecommissioned(t *testing.T) {
 	via.configure(combined, voters(nodes...))
 	leaves.configure(controller, voters(nodes...))
 	up(nodes...)
-	tool := kit.StartProcess(t, exec.Command(kit.Binary(t), "decommission", "--bootstrap-server", via.addr, "--id", "2", "--execute", "--wait"))
+	tool := kit.StartProcess(t,
+		exec.Command(kit.Binary(t), "decommission", "--bootstrap-server", via.addr, "--id", "2", "--execute", "--wait"))
 	kit.AwaitText(t, tool.Out.String, "You may stop node 2 now")
 	stop(leaves)
 	if code := tool.Wait(t); code != 0 || !strings.Contains(tool.Out.String(), "Node 2 has been removed") {
@@ -138,7 +147,8 @@ func TestControllerIsDecommissioned(t *testing.T) {
 	createTopic(t, via, "orders", "1")
 }
 
-// Without a cordon a broker can get a replica while --wait waits for its stop. That is moved before the broker may be stopped again.
+// Without a cordon a broker can get a replica while --wait waits for its stop. That is moved before
+// the broker may be stopped again.
 func TestReplicaThatArrivesBeforeTheStopIsMoved(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)
@@ -147,7 +157,8 @@ func TestReplicaThatArrivesBeforeTheStopIsMoved(t *testing.T) {
 	via.format(ownID, "--release-version", "4.0")
 	leaves.configure(broker, voters(via))
 	up(nodes...)
-	tool := kit.StartProcess(t, exec.Command(kit.Binary(t), "decommission", "--bootstrap-server", via.addr, "--id", "2", "--execute", "--wait"))
+	tool := kit.StartProcess(t,
+		exec.Command(kit.Binary(t), "decommission", "--bootstrap-server", via.addr, "--id", "2", "--execute", "--wait"))
 	kit.AwaitText(t, tool.Out.String, "You may stop node 2 now")
 	kit.MustTool(t, "topics", "--bootstrap-server", via.addr, "--create", "--topic", "fresh", "--replica-assignment", "2")
 	kit.AwaitMatch(t, tool.Out.String, `(?s)Do not stop node 2 now.*You may stop node 2 now`)
@@ -156,7 +167,8 @@ func TestReplicaThatArrivesBeforeTheStopIsMoved(t *testing.T) {
 	}, "Replicas: 1\t")
 }
 
-// The disk with the metadata log of a single node is emptied. After the advice has been followed the node starts, and has no cordon left.
+// The disk with the metadata log of a single node is emptied. After the advice has been followed
+// the node starts, and has no cordon left.
 func TestLogDirectoryIsDecommissioned(t *testing.T) {
 	t.Parallel()
 	n, first, second := singleWithTwoDisks(t)

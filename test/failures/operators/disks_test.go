@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A single node whose disk with the metadata log is not mounted refuses to start, and has all records when the disk is back.
+// A single node whose disk with the metadata log is not mounted refuses to start, and has all
+// records when the disk is back.
 func TestMetadataDiskIsNotMounted(t *testing.T) {
 	t.Parallel()
 	n, first, second := singleWithTwoDisks(t)
@@ -28,8 +29,9 @@ func TestMetadataDiskIsNotMounted(t *testing.T) {
 	orders.expectWorking(n)
 }
 
-// The partitions of a data disk that is missing stay offline, while the other disk is served. They do not begin again at offset
-// 0, also not after another restart, and they are whole when the disk is back.
+// The partitions of a data disk that is missing stay offline, while the other disk is served. They
+// do not begin again at offset 0, also not after another restart, and they are whole when the disk
+// is back.
 func TestDataDiskIsMissing(t *testing.T) {
 	t.Parallel()
 	for name, takeAway := range map[string]func(n *node, first, second string) (putBack func()){
@@ -73,7 +75,8 @@ func TestDataDiskIsMissing(t *testing.T) {
 	}
 }
 
-// A broker whose disk is mounted while it waits for the controller does not go on with what it has decided without that disk.
+// A broker whose disk is mounted while it waits for the controller does not go on with what it has
+// decided without that disk.
 func TestDiskIsMountedWhileBrokerWaits(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)
@@ -98,8 +101,8 @@ func TestDiskIsMountedWhileBrokerWaits(t *testing.T) {
 	orders.expectWorking(b)
 }
 
-// A node whose log.dirs were reordered, so that its metadata log is not in the first, refuses to start and names the setting
-// that helps.
+// A node whose log.dirs were reordered, so that its metadata log is not in the first, refuses to
+// start and names the setting that helps.
 func TestLogDirsAreReordered(t *testing.T) {
 	t.Parallel()
 	n, first, second := singleWithTwoDisks(t)

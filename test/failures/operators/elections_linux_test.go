@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A last leader whose process was killed has lost nothing, so it leads again while the other replica is down.
+// A last leader whose process was killed has lost nothing, so it leads again while the other
+// replica is down.
 func TestKilledLastLeaderLeadsWithoutTheOthers(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 2)
@@ -21,7 +22,8 @@ func TestKilledLastLeaderLeadsWithoutTheOthers(t *testing.T) {
 	orders.expectWorking(brokers[1])
 }
 
-// All brokers end at once. Two return with all their bytes, and serve, although the machine of the third never answers again.
+// All brokers end at once. Two return with all their bytes, and serve, although the machine of the
+// third never answers again.
 func TestTwoKilledBrokersServeWhileTheThirdIsSilent(t *testing.T) {
 	t.Parallel()
 	for name, cluster := range map[string]func(*testing.T) []*node{

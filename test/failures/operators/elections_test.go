@@ -13,7 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// outliveFollower leaves the second broker as the only one with the last records of a topic, and then kills it too.
+// outliveFollower leaves the second broker as the only one with the last records of a topic, and
+// then kills it too.
 func outliveFollower(t *testing.T, brokers []*node) *topic {
 	t.Helper()
 	orders := createTopic(t, brokers[1], "orders", "3:2")
@@ -23,8 +24,8 @@ func outliveFollower(t *testing.T, brokers []*node) *topic {
 	return orders
 }
 
-// A last leader whose directory was restored lacks records that the other replica has. Its partition waits, also under a new
-// controller, until the operator decides.
+// A last leader whose directory was restored lacks records that the other replica has. Its
+// partition waits, also under a new controller, until the operator decides.
 func TestRestoredLastLeaderWaitsForTheOperator(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 2)
@@ -47,8 +48,8 @@ func TestRestoredLastLeaderWaitsForTheOperator(t *testing.T) {
 	orders.expectWorking(last)
 }
 
-// If the disks of all replicas are missing after a power failure, no empty log takes their place. The records are there when the
-// disks are back.
+// If the disks of all replicas are missing after a power failure, no empty log takes their place.
+// The records are there when the disks are back.
 func TestAllDisksUnmountedAfterAPowerFailure(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 2)
@@ -84,7 +85,8 @@ func TestUncleanElectionGivesUpALostPartition(t *testing.T) {
 	orders.expectWorking(only)
 }
 
-// shortSessions also shorten the time for which an election waits for brokers that it does not need.
+// shortSessions also shorten the time for which an election waits for brokers that it does not
+// need.
 var shortSessions = []string{"broker.session.timeout.ms=4000", "broker.heartbeat.interval.ms=500"}
 
 // A leader that may have lost records does not wait for a replica that had fewer when it left.
@@ -112,7 +114,8 @@ func TestLeaderDoesNotWaitForAStaleReplica(t *testing.T) {
 	}
 }
 
-// The only broker with the latest records starts once without its disk. The other replica does not go on without them.
+// The only broker with the latest records starts once without its disk. The other replica does not
+// go on without them.
 func TestOneStartWithoutTheDiskHidesNoRecords(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 2)
@@ -127,7 +130,8 @@ func TestOneStartWithoutTheDiskHidesNoRecords(t *testing.T) {
 	orders.expectWorking(last)
 }
 
-// With unclean.leader.election.enable a partition whose only log was deleted begins again, wherever and whenever that is set.
+// With unclean.leader.election.enable a partition whose only log was deleted begins again, wherever
+// and whenever that is set.
 func TestUncleanSettingServesWithoutTheLogs(t *testing.T) {
 	t.Parallel()
 	const setting = "unclean.leader.election.enable=true"
@@ -153,7 +157,8 @@ func TestUncleanSettingServesWithoutTheLogs(t *testing.T) {
 			up(only)
 			if c.entity != nil {
 				orders.awaitOffline(only)
-				kit.MustTool(t, "configs", append([]string{"--bootstrap-server", only.addr, "--alter", "--add-config", setting}, c.entity...)...)
+				kit.MustTool(t,
+					"configs", append([]string{"--bootstrap-server", only.addr, "--alter", "--add-config", setting}, c.entity...)...)
 			}
 			orders.records[0] = nil
 			orders.expectWorking(only)
@@ -161,7 +166,8 @@ func TestUncleanSettingServesWithoutTheLogs(t *testing.T) {
 	}
 }
 
-// A learner deletes the log folders of all brokers, and keeps ZooKeeper. The command in the message gives a working cluster.
+// A learner deletes the log folders of all brokers, and keeps ZooKeeper. The command in the message
+// gives a working cluster.
 func TestMessageSaysHowToBeginAnewWithoutTheLogFolders(t *testing.T) {
 	t.Parallel()
 	_, brokers := onZooKeeper(t, 3)
@@ -178,7 +184,8 @@ func TestMessageSaysHowToBeginAnewWithoutTheLogFolders(t *testing.T) {
 	orders.expectWorking(brokers[0])
 }
 
-// The operator retires one disk of each broker, and moves its partitions by hand. Those without records are served like the others.
+// The operator retires one disk of each broker, and moves its partitions by hand. Those without
+// records are served like the others.
 func TestPartitionsAreMovedToAnotherDisk(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(...*node){"stop": stop, "crash": crash} {
@@ -194,7 +201,8 @@ func TestPartitionsAreMovedToAnotherDisk(t *testing.T) {
 			var topics []*topic
 			for i, assignment := range []string{"2", "2:3"} {
 				quiet := &topic{t: t, name: fmt.Sprint("quiet", i), records: make([][]*kgo.Record, 1)}
-				kit.MustTool(t, "topics", "--bootstrap-server", brokers[0].addr, "--create", "--topic", quiet.name, "--replica-assignment", assignment)
+				kit.MustTool(t, "topics", "--bootstrap-server", brokers[0].addr,
+					"--create", "--topic", quiet.name, "--replica-assignment", assignment)
 				topics = append(topics, quiet)
 			}
 			topics = append(topics, createTopic(t, brokers[0], "orders", "2:3"))
@@ -223,7 +231,9 @@ func TestPartitionsAreMovedToAnotherDisk(t *testing.T) {
 
 func electUncleanly(t *testing.T, via *node) {
 	t.Helper()
-	req := &kmsg.ElectLeadersRequest{ElectionType: 1, TimeoutMillis: 30_000, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0}}}}
+	req := &kmsg.ElectLeadersRequest{
+		ElectionType: 1, TimeoutMillis: 30_000, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0}}},
+	}
 	resp, err := req.RequestWith(kit.Context(t), clientOf(t, via).SeedBrokers()[0])
 	kit.Must(t, err)
 	kit.Must(t, kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode))

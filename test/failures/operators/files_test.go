@@ -12,8 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// contentOf returns a checksum for each file and directory below dirs. It leaves out lock files, which name the last process that
-// has tried to start.
+// contentOf returns a checksum for each file and directory below dirs. It leaves out lock files,
+// which name the last process that has tried to start.
 func contentOf(t *testing.T, dirs ...string) map[string]string {
 	t.Helper()
 	content := map[string]string{}
@@ -71,14 +71,16 @@ func putInPlace(t *testing.T, dir, replacement string) (old string) {
 	return old
 }
 
-// unmount leaves an empty directory in the place of dir. mount brings it back, and hides what was written meanwhile.
+// unmount leaves an empty directory in the place of dir. mount brings it back, and hides what was
+// written meanwhile.
 func unmount(t *testing.T, dir string) (mount func()) {
 	t.Helper()
 	disk := putInPlace(t, dir, t.TempDir())
 	return func() { putInPlace(t, dir, disk) }
 }
 
-// partitionsIn returns the partitions of a topic with up to ten that have a directory in a log directory.
+// partitionsIn returns the partitions of a topic with up to ten that have a directory in a log
+// directory.
 func partitionsIn(t *testing.T, dir, topic string) (partitions []int32) {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(dir, topic+"-[0-9]"))

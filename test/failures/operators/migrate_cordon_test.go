@@ -10,7 +10,8 @@ import (
 
 func startReplace(t *testing.T, via *node, pair string) *kit.Process {
 	t.Helper()
-	p := kit.StartProcess(t, exec.Command(kit.Binary(t), "migrate", "run", "--bootstrap-server", via.addr, "--replace", pair, "--interval-ms", "20", "--force"))
+	p := kit.StartProcess(t,
+		exec.Command(kit.Binary(t), "migrate", "run", "--bootstrap-server", via.addr, "--replace", pair, "--interval-ms", "20", "--force"))
 	kit.AwaitMatch(t, p.Out.String, `Step .*: Stop`)
 	return p
 }
@@ -21,7 +22,8 @@ func isCordoned(t *testing.T, via *node, id string) bool {
 	return strings.Contains(out, "cordoned.log.dirs=*")
 }
 
-// A rollback uncordons the broker that was to leave, and no cordon stays behind for the id of a broker that has left.
+// A rollback uncordons the broker that was to leave, and no cordon stays behind for the id of a
+// broker that has left.
 func TestReplacementIsTurnedBack(t *testing.T) {
 	t.Parallel()
 	_, brokers := controllerAndBrokers(t, 2)
@@ -45,7 +47,8 @@ func TestReplacementIsTurnedBack(t *testing.T) {
 	orders.expectWorking(old)
 }
 
-// A rollback from a broker that has died cancels the moves to it, also those that an earlier release has started without marks.
+// A rollback from a broker that has died cancels the moves to it, also those that an earlier
+// release has started without marks.
 func TestReplacementIsTurnedBackFromADeadBroker(t *testing.T) {
 	t.Parallel()
 	_, brokers := controllerAndBrokers(t, 2)
@@ -58,7 +61,8 @@ func TestReplacementIsTurnedBackFromADeadBroker(t *testing.T) {
 	stuck.expectWorking(old)
 }
 
-// If the metadata version is too old for a cordon, new partitions are moved away again before the broker is to stop.
+// If the metadata version is too old for a cordon, new partitions are moved away again before the
+// broker is to stop.
 func TestReplacementWithoutACordon(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 3)

@@ -20,7 +20,8 @@ func whilePaused(nodes []*node, do func()) {
 	}
 }
 
-// expectEndAndRefusal checks that a running node ends with a message, and that it refuses its next start with the same.
+// expectEndAndRefusal checks that a running node ends with a message, and that it refuses its next
+// start with the same.
 func (n *node) expectEndAndRefusal(pattern string) {
 	n.t.Helper()
 	if code := n.process.Wait(n.t); code != 1 {
@@ -30,7 +31,8 @@ func (n *node) expectEndAndRefusal(pattern string) {
 	n.expectRefusal([]string{n.dataDir()}, pattern)
 }
 
-// An only controller that has begun a cluster on an empty disk stops when a node of its old cluster calls too late.
+// An only controller that has begun a cluster on an empty disk stops when a node of its old cluster
+// calls too late.
 func TestSecondClusterEndsWhenTheOldOneCalls(t *testing.T) {
 	t.Parallel()
 	withBroker := func(extra ...string) func(*testing.T) []*node {
@@ -63,7 +65,8 @@ func TestSecondClusterEndsWhenTheOldOneCalls(t *testing.T) {
 	}
 }
 
-// Two recovered nodes that have missed each other at the start notice that later. One stops, and its advice loses no record.
+// Two recovered nodes that have missed each other at the start notice that later. One stops, and
+// its advice loses no record.
 func TestTwoRecoveredVotersMeetLate(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)

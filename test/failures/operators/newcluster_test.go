@@ -11,7 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The shell's rm -r DIR/* leaves the hidden files, among them the marker of a clean shutdown with the epoch of the old cluster.
+// The shell's rm -r DIR/* leaves the hidden files, among them the marker of a clean shutdown with
+// the epoch of the old cluster.
 func TestNewClusterBesideTheHiddenFilesOfAnOldOne(t *testing.T) {
 	t.Parallel()
 	n := newNodes(t, 1)[0]
@@ -33,7 +34,8 @@ func TestNewClusterBesideTheHiddenFilesOfAnOldOne(t *testing.T) {
 	createTopic(t, n, "orders", "1").expect(n)
 }
 
-// Empty voters wait because of a broker of their old cluster. When that broker was emptied too, they begin a new one.
+// Empty voters wait because of a broker of their old cluster. When that broker was emptied too,
+// they begin a new one.
 func TestNewClusterBeginsWhenTheLastNodeIsEmptied(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 3)

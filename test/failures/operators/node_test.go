@@ -25,7 +25,8 @@ func TestMain(m *testing.M) {
 	if order := os.Getenv(doomedMoveVariable); order != "" {
 		os.Exit(runDoomedMove(order))
 	}
-	// The tests mostly wait for elections and warnings, so more of them run at once than there are cores.
+	// The tests mostly wait for elections and warnings, so more of them run at once than there are
+	// cores.
 	if err := flag.Set("test.parallel", "6"); err != nil {
 		panic(err)
 	}
@@ -41,7 +42,8 @@ const (
 	otherID = "T3BlcmF0b3JDaGVja3MwMg"
 )
 
-// node is a node whose properties can differ from one start to the next. Unlike a kit.Server it need not serve after its start.
+// node is a node whose properties can differ from one start to the next. Unlike a kit.Server it
+// need not serve after its start.
 type node struct {
 	t              *testing.T
 	id             int
@@ -125,7 +127,8 @@ func (n *node) start(roles string, extra ...string) {
 	launch(n)
 }
 
-// launch starts the nodes' processes with the properties that they have, and does not wait for them.
+// launch starts the nodes' processes with the properties that they have, and does not wait for
+// them.
 func launch(nodes ...*node) {
 	for _, n := range nodes {
 		n.t.Helper()
@@ -166,8 +169,8 @@ func (n *node) expectRunning() {
 	}
 }
 
-// expectRefusal starts the node, and checks that it ends with an error that matches each of the regular expressions, and that
-// it has changed nothing in the given directories.
+// expectRefusal starts the node, and checks that it ends with an error that matches each of the
+// regular expressions, and that it has changed nothing in the given directories.
 func (n *node) expectRefusal(dirs []string, patterns ...string) {
 	n.t.Helper()
 	before := contentOf(n.t, dirs...)
@@ -183,9 +186,10 @@ func (n *node) expectRefusal(dirs []string, patterns ...string) {
 	expectContent(n.t, before, dirs...)
 }
 
-// expectRefusalOnEmptyDisk starts an only voter with an empty disk, after prepare, and checks that it refuses because other nodes call
-// it. It listens for them only for a moment, which a busy machine can make them miss. Then the test tries again. The simulation of whole
-// nodes checks that they are in time.
+// expectRefusalOnEmptyDisk starts an only voter with an empty disk, after prepare, and checks that
+// it refuses because other nodes call it. It listens for them only for a moment, which a busy
+// machine can make them miss. Then the test tries again. The simulation of whole nodes checks that
+// they are in time.
 func (n *node) expectRefusalOnEmptyDisk(prepare func()) {
 	n.t.Helper()
 	var before map[string]string
@@ -238,7 +242,8 @@ func awaitWhole(t *testing.T, brokers ...*node) {
 	kit.Eventually(t, func() error { return kit.Whole(kit.Context(t), admin, len(brokers)) })
 }
 
-// fill creates a topic with one partition on all brokers, and writes records with the given age and different keys.
+// fill creates a topic with one partition on all brokers, and writes records with the given age and
+// different keys.
 func fill(t *testing.T, brokers []*node, topic string, age time.Duration, config map[string]*string) []*kgo.Record {
 	t.Helper()
 	client := kit.Client(t, brokers[0].addr, kgo.MetadataMinAge(10*time.Millisecond))
@@ -247,7 +252,9 @@ func fill(t *testing.T, brokers []*node, topic string, age time.Duration, config
 	}
 	var records []*kgo.Record
 	for i := range 100 {
-		records = append(records, &kgo.Record{Topic: topic, Key: fmt.Append(nil, i), Value: fmt.Append(nil, "record ", i), Timestamp: time.Now().Add(-age)})
+		records = append(records, &kgo.Record{
+			Topic: topic, Key: fmt.Append(nil, i), Value: fmt.Append(nil, "record ", i), Timestamp: time.Now().Add(-age),
+		})
 	}
 	kit.Produce(t, client, records...)
 	return records

@@ -41,8 +41,8 @@ func (n *node) expectMetadataFiles(want map[string]string) {
 	}
 }
 
-// Static voters whose controller.quorum.voters was replaced by controller.quorum.bootstrap.servers refuse to start, and name the
-// old setting. With it the cluster has all its records.
+// Static voters whose controller.quorum.voters was replaced by controller.quorum.bootstrap.servers
+// refuse to start, and name the old setting. With it the cluster has all its records.
 func TestVotersAreReplacedByBootstrapServers(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)
@@ -57,8 +57,9 @@ func TestVotersAreReplacedByBootstrapServers(t *testing.T) {
 	orders.expectWorking(nodes[0])
 }
 
-// A single node that is made the broker of a new controller is refused, also if that controller was formatted with the same
-// cluster id. It keeps its metadata log, and has all its records with the old properties.
+// A single node that is made the broker of a new controller is refused, also if that controller was
+// formatted with the same cluster id. It keeps its metadata log, and has all its records with the
+// old properties.
 func TestSingleNodeBecomesBrokerOfNewController(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ clusterID, refusal string }{
@@ -91,7 +92,8 @@ func TestSingleNodeBecomesBrokerOfNewController(t *testing.T) {
 	}
 }
 
-// A controller that becomes a broker only, in a cluster whose other voters go on, follows them and serves its records.
+// A controller that becomes a broker only, in a cluster whose other voters go on, follows them and
+// serves its records.
 func TestVoterBecomesBrokerOfItsCluster(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 3)

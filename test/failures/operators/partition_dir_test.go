@@ -8,8 +8,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The only replica of a partition whose directory was removed stays offline, and says what to do. It is whole when the directory
-// is back, and begins again when the operator gives it up.
+// The only replica of a partition whose directory was removed stays offline, and says what to do.
+// It is whole when the directory is back, and begins again when the operator gives it up.
 func TestPartitionDirectoryIsRemoved(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(...*node){"after a stop": stop, "after a kill": crash} {

@@ -11,7 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// grownQuorum starts node 1 as the only voter of a quorum that has its voters in the log, and adds two nodes with the given roles.
+// grownQuorum starts node 1 as the only voter of a quorum that has its voters in the log, and adds
+// two nodes with the given roles.
 func grownQuorum(t *testing.T, roles string) []*node {
 	t.Helper()
 	nodes := newNodes(t, 3)
@@ -48,7 +49,8 @@ func (n *node) dumpMetadata() (text string) {
 	return text
 }
 
-// The first node of a quorum that has grown serves again with properties that name only itself as a voter.
+// The first node of a quorum that has grown serves again with properties that name only itself as a
+// voter.
 func TestGrownQuorumWithOldProperties(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 3)
@@ -64,7 +66,8 @@ func TestGrownQuorumWithOldProperties(t *testing.T) {
 	orders.expectWorking(first)
 }
 
-// When two of three voters come back empty, the survivor keeps its log and names the command. After it the cluster serves again.
+// When two of three voters come back empty, the survivor keeps its log and names the command. After
+// it the cluster serves again.
 func TestTwoVotersComeBackEmpty(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)
@@ -83,8 +86,8 @@ func TestTwoVotersComeBackEmpty(t *testing.T) {
 	orders.expectWorking(nodes[1])
 }
 
-// Two voters that were formatted again elect a leader among themselves. It does not overwrite the survivor's metadata log,
-// whether its epoch is the same or higher.
+// Two voters that were formatted again elect a leader among themselves. It does not overwrite the
+// survivor's metadata log, whether its epoch is the same or higher.
 func TestTwoVotersAreFormattedAgain(t *testing.T) {
 	t.Parallel()
 	for _, starts := range []int{1, 4} {
@@ -116,7 +119,8 @@ func TestTwoVotersAreFormattedAgain(t *testing.T) {
 	}
 }
 
-// The first voter's endpoint has the port of the listener with its name, wherever that stands in listeners.
+// The first voter's endpoint has the port of the listener with its name, wherever that stands in
+// listeners.
 func TestFirstVoterHasTwoListeners(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)
@@ -135,7 +139,8 @@ func TestFirstVoterHasTwoListeners(t *testing.T) {
 	}
 }
 
-// A voter reaches another one at the endpoint that has the name of its own listener, not at the first.
+// A voter reaches another one at the endpoint that has the name of its own listener, not at the
+// first.
 func TestVoterIsDialledByListenerName(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)
@@ -163,7 +168,9 @@ func TestControllerComesBackOnNewAddress(t *testing.T) {
 	moved.controllerAddr = freeAddr(t)
 	moved.set("listeners=CONTROLLER://" + moved.controllerAddr)
 	up(moved)
-	kit.Until(t, "the voters have the new address", func() bool { return strings.Contains(quorumStatus(t, nodes[0]), moved.controllerAddr) })
+	kit.Until(t, "the voters have the new address", func() bool {
+		return strings.Contains(quorumStatus(t, nodes[0]), moved.controllerAddr)
+	})
 	stop(nodes[1])
 	createTopic(t, nodes[0], "orders", "1")
 }

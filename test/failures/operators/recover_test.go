@@ -23,8 +23,8 @@ func expectOutput(t *testing.T, output string, patterns ...string) {
 	}
 }
 
-// recoverOn runs gregor recover with a node's properties: as a dry run, which must match the patterns and change no byte in the
-// directories of the stopped nodes, and then with --execute.
+// recoverOn runs gregor recover with a node's properties: as a dry run, which must match the
+// patterns and change no byte in the directories of the stopped nodes, and then with --execute.
 func recoverOn(n *node, stopped []*node, args []string, patterns ...string) {
 	t := n.t
 	t.Helper()
@@ -76,7 +76,8 @@ func loseDisks(nodes ...*node) {
 // expectTopicSetting checks a setting of a topic.
 func expectTopicSetting(t *testing.T, via *node, topic, setting string) {
 	t.Helper()
-	expectOutput(t, kit.MustTool(t, "configs", "--bootstrap-server", via.addr, "--describe", "--topic", topic), regexp.QuoteMeta(" "+setting+" "))
+	expectOutput(t, kit.MustTool(t, "configs", "--bootstrap-server", via.addr, "--describe", "--topic", topic),
+		regexp.QuoteMeta(" "+setting+" "))
 }
 
 func TestRecoverFromTheOneVoterOfThreeThatIsLeft(t *testing.T) {
@@ -105,7 +106,8 @@ func TestRecoverFromTheOneVoterOfThreeThatIsLeft(t *testing.T) {
 			crash(nodes[:2]...)
 			loseDisks(nodes[:2]...)
 
-			recoverOn(survivor, nodes, nil, `with node 3 as the only voter`, `add voters 1, 2 to the quorum again`, `Not seen: brokers 1, 2`)
+			recoverOn(survivor, nodes, nil, `with node 3 as the only voter`,
+				`add voters 1, 2 to the quorum again`, `Not seen: brokers 1, 2`)
 			expectNoRecovery(survivor, `nothing to recover`)
 			launch(survivor)
 			up(nodes[:2]...)
@@ -194,7 +196,8 @@ func TestRecoverALostControllerFromTheCopiesOfBrokers(t *testing.T) {
 	up(c)
 	stop(c)
 
-	recoverOn(c, append(brokers, c), fromExports(brokers...), `Take .* out of cluster`, `Take the metadata from .*__cluster_metadata-0 in `, `Nothing, as far as these sources show`)
+	recoverOn(c, append(brokers, c), fromExports(brokers...), `Take .* out of cluster`,
+		`Take the metadata from .*__cluster_metadata-0 in `, `Nothing, as far as these sources show`)
 	up(c)
 	up(brokers...)
 	orders.expectWorking(brokers[0])
@@ -217,7 +220,8 @@ func TestRecoverFromPartitionDirectoriesAlone(t *testing.T) {
 	kit.Must(t, os.RemoveAll(filepath.Join(n.dataDir(), "orders-1")))
 	n.set("log.retention.ms=1")
 
-	recoverOn(n, []*node{n}, nil, `ALL ACLS ARE LOST`, `Add topic orders .* with 3 partitions`, `__consumer_offsets .* with 5 partitions`, `no directory has partition 1 of topic orders`)
+	recoverOn(n, []*node{n}, nil, `ALL ACLS ARE LOST`, `Add topic orders .* with 3 partitions`,
+		`__consumer_offsets .* with 5 partitions`, `no directory has partition 1 of topic orders`)
 	up(n)
 	orders.write(n, 0, 2)
 	orders.expect(n, 0, 2)
@@ -260,7 +264,8 @@ func TestRecoverAControllerThatWasRestoredFromABackup(t *testing.T) {
 	orders.expectWorking(brokers[0])
 	newer.expectWorking(brokers[0])
 	expectTopicSetting(t, brokers[0], "newer", "retention.ms=123456789")
-	if topics := strings.Fields(kit.MustTool(t, "topics", "--bootstrap-server", brokers[0].addr, "--list")); slices.Contains(topics, "deleted") {
+	if topics := strings.Fields(kit.MustTool(t, "topics", "--bootstrap-server", brokers[0].addr, "--list")); slices.Contains(topics,
+		"deleted") {
 		t.Errorf("the topics are %v, but deleted was deleted", topics)
 	}
 
@@ -269,7 +274,8 @@ func TestRecoverAControllerThatWasRestoredFromABackup(t *testing.T) {
 	orders.expectWorking(brokers[0])
 }
 
-// Brokers go on serving their partitions without a controller, so an operator may not have stopped them.
+// Brokers go on serving their partitions without a controller, so an operator may not have stopped
+// them.
 func TestRecoverBesideRunningBrokers(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 2)
@@ -340,7 +346,8 @@ func TestRecoverZooKeeper(t *testing.T) {
 			}
 			recoverOn(brokers[0], brokers, fromExports(brokers[1]), `Take the metadata from .*gregor-metadata.checkpoint`)
 			expectNoRecovery(brokers[0], `nothing to recover`, fromDirs(brokers[1])...)
-			if aside, _ := filepath.Glob(filepath.Join(brokers[0].dataDir(), "__cluster_metadata-0.*-stray")); (len(aside) == 1) != restored {
+			if aside, _ := filepath.Glob(filepath.Join(brokers[0].dataDir(),
+				"__cluster_metadata-0.*-stray")); (len(aside) == 1) != restored {
 				t.Errorf("set aside: %v, want the old metadata if there was any", aside)
 			}
 			up(brokers...)
@@ -364,7 +371,8 @@ func TestRecoverGivesUpADisk(t *testing.T) {
 
 	first := fmt.Sprint(lost[0])
 	args := []string{"--bootstrap-server", n.addr, "--topic", "orders", "--partition", first}
-	expectOutput(t, kit.MustTool(t, "recover", args...), `broker 1 has lost its log`, `orders-`+first+`: ALL RECORDS`, `Nothing was changed`)
+	expectOutput(t, kit.MustTool(t, "recover", args...), `broker 1 has lost its log`,
+		`orders-`+first+`: ALL RECORDS`, `Nothing was changed`)
 	orders.awaitOffline(n, lost...)
 	expectOutput(t, kit.MustTool(t, "recover", append(args, "--execute")...), `orders-`+first+` has a leader now`)
 	orders.records[lost[0]] = nil

@@ -9,8 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// diskMistakes are what can happen to the disk of a stopped broker that has partition 0 of the topic orders. older is a copy of
-// the disk that lacks the newest records.
+// diskMistakes are what can happen to the disk of a stopped broker that has partition 0 of the
+// topic orders. older is a copy of the disk that lacks the newest records.
 func diskMistakes() map[string]func(n *node, older string) {
 	return map[string]func(*node, string){
 		"empty":    func(n *node, _ string) { kit.Must(n.t, os.RemoveAll(n.dataDir())) },
@@ -24,7 +24,8 @@ func diskMistakes() map[string]func(n *node, older string) {
 	}
 }
 
-// fillAfterBackup creates the topic orders, copies the disk of the broker n, and writes more records to all replicas.
+// fillAfterBackup creates the topic orders, copies the disk of the broker n, and writes more
+// records to all replicas.
 func fillAfterBackup(t *testing.T, n *node, assignment string, config ...string) (orders *topic, older string) {
 	t.Helper()
 	orders = createTopic(t, n, "orders", assignment, config...)
@@ -36,7 +37,8 @@ func fillAfterBackup(t *testing.T, n *node, assignment string, config ...string)
 	return orders, older
 }
 
-// The broker that stopped last is the only one in the ISR. If it comes back with fewer records, a fuller replica leads.
+// The broker that stopped last is the only one in the ISR. If it comes back with fewer records, a
+// fuller replica leads.
 func TestLastStoppedBrokerComesBackWithLess(t *testing.T) {
 	t.Parallel()
 	for name, mistake := range diskMistakes() {
@@ -65,7 +67,8 @@ func TestPowerFailsAndOneDiskIsLost(t *testing.T) {
 	orders := createTopic(t, nodes[0], "orders", "3:1:2", "min.insync.replicas=2")
 	crash(nodes...)
 	kit.Must(t, os.RemoveAll(nodes[2].dataDir()))
-	// While its port is open, the controller does not fence the third node. So that one stays in the ISR longest.
+	// While its port is open, the controller does not fence the third node. So that one stays in
+	// the ISR longest.
 	port, err := net.Listen("tcp", nodes[2].addr)
 	kit.Must(t, err)
 	up(nodes[:2]...)

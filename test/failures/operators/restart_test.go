@@ -4,7 +4,8 @@ import (
 	"testing"
 )
 
-// Each kind of cluster of these tests keeps its records when its nodes are stopped, or killed, and started again without a mistake.
+// Each kind of cluster of these tests keeps its records when its nodes are stopped, or killed, and
+// started again without a mistake.
 func TestRestartsWithoutAMistake(t *testing.T) {
 	t.Parallel()
 	for name, start := range map[string]func(*testing.T) (via *node, all []*node, assignment string){

@@ -6,8 +6,8 @@ import (
 	"gregor/test/kit"
 )
 
-// restoreBesideALaggingVoter leaves three stopped voters, of which only the first has what happens in between. The second is restored
-// from a backup, and the third has been down.
+// restoreBesideALaggingVoter leaves three stopped voters, of which only the first has what happens
+// in between. The second is restored from a backup, and the third has been down.
 func restoreBesideALaggingVoter(t *testing.T, voters []*node, between func()) {
 	t.Helper()
 	stop(voters...)
@@ -18,7 +18,8 @@ func restoreBesideALaggingVoter(t *testing.T, voters []*node, between func()) {
 	putInPlace(t, voters[1].dataDir(), backup)
 }
 
-// A broker has seen metadata that the restored and the lagging voter lack. They wait for the third voter, and nothing is lost.
+// A broker has seen metadata that the restored and the lagging voter lack. They wait for the third
+// voter, and nothing is lost.
 func TestRestoredVoterDoesNotElectALaggingOne(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 4)
@@ -43,7 +44,8 @@ func TestRestoredVoterDoesNotElectALaggingOne(t *testing.T) {
 	newer.expectWorking(b)
 }
 
-// No running node knows better, so the old history leads. It repeats no producer id, and a recovery brings the topics of both back.
+// No running node knows better, so the old history leads. It repeats no producer id, and a recovery
+// brings the topics of both back.
 func TestRestoredVoterWithoutAWitness(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)

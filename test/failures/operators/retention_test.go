@@ -13,11 +13,12 @@ import (
 // month is an age beyond the default retention of seven days.
 const month = 30 * 24 * time.Hour
 
-// hasWaited matches the log of a node that has waited for its controllers for as long as many retention checks take.
+// hasWaited matches the log of a node that has waited for its controllers for as long as many
+// retention checks take.
 const hasWaited = `WARN .*waiting for`
 
-// A broker that waits for its controller deletes no records that the settings of a topic or of the cluster keep. When the
-// controller is there, retention works again.
+// A broker that waits for its controller deletes no records that the settings of a topic or of the
+// cluster keep. When the controller is there, retention works again.
 func TestBrokerStartsBeforeItsController(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)
@@ -47,7 +48,8 @@ func TestBrokerStartsBeforeItsController(t *testing.T) {
 	expectRecords(t, b, byDefault)
 }
 
-// A node that starts long before the other two keeps the records of a topic with retention.ms=-1, and serves them when it leads.
+// A node that starts long before the other two keeps the records of a topic with retention.ms=-1,
+// and serves them when it leads.
 func TestOneNodeStartsBeforeTheOthers(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 3)

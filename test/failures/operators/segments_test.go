@@ -8,8 +8,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A segment that was removed from the last leader by hand is copied from the other replica. No consumer misses its records, also
-// when that broker leads again.
+// A segment that was removed from the last leader by hand is copied from the other replica. No
+// consumer misses its records, also when that broker leads again.
 func TestSegmentIsRemovedByHand(t *testing.T) {
 	t.Parallel()
 	for name, index := range map[string]int{"the oldest": 0, "a middle one": 1} {

@@ -44,7 +44,8 @@ func TestTopicIsDeletedWhileABrokerIsDown(t *testing.T) {
 			orders.records[0] = nil
 			orders.write(stays)
 			// So many records that a snapshot replaces those of the deletions.
-			kit.MustTool(t, "topics", "--bootstrap-server", stays.addr, "--create", "--topic", "wide", "--partitions", "100", "--replication-factor", "1")
+			kit.MustTool(t, "topics", "--bootstrap-server", stays.addr,
+				"--create", "--topic", "wide", "--partitions", "100", "--replication-factor", "1")
 			up(away)
 			orders.awaitInSync(stays)
 			away.awaitNoDirs("events-0*")

@@ -11,7 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A static quorum grows from one voter to three when all files are edited. The old voter may start long before the new ones.
+// A static quorum grows from one voter to three when all files are edited. The old voter may start
+// long before the new ones.
 func TestStaticQuorumGrowsByEditingAllFiles(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 3)
@@ -52,7 +53,8 @@ func TestVotersThatNeverStartedAreTakenBack(t *testing.T) {
 	orders.expectWorking(n)
 }
 
-// The only voter does not begin a new cluster on an empty disk while a broker of its old cluster runs, also if it was formatted.
+// The only voter does not begin a new cluster on an empty disk while a broker of its old cluster
+// runs, also if it was formatted.
 func TestOnlyVoterWithAnEmptyDiskHearsItsBroker(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)
@@ -69,7 +71,8 @@ func TestOnlyVoterWithAnEmptyDiskHearsItsBroker(t *testing.T) {
 	orders.expectWorking(b)
 }
 
-// A broker refuses an older copy of a directory with the only replica, at each attempt, until the operator accepts it.
+// A broker refuses an older copy of a directory with the only replica, at each attempt, until the
+// operator accepts it.
 func TestOlderCopyOfTheOnlyReplica(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(...*node){"copied after a stop": stop, "copied after a kill": crash} {
@@ -162,7 +165,8 @@ func TestCloneOnZooKeeperLeavesTheControllerAlone(t *testing.T) {
 	}
 }
 
-// A broker creates nothing in a wrong path. It refuses an older ZooKeeper that lacks a topic, and changes nothing in its directory.
+// A broker creates nothing in a wrong path. It refuses an older ZooKeeper that lacks a topic, and
+// changes nothing in its directory.
 func TestZooKeeperThatLacksATopicIsRefused(t *testing.T) {
 	t.Parallel()
 	zooKeeper, brokers := onZooKeeper(t, 1)
@@ -170,7 +174,8 @@ func TestZooKeeperThatLacksATopicIsRefused(t *testing.T) {
 	stop(b)
 	b.set("zookeeper.connect=" + zooKeeper.addr + "/typo")
 	b.expectRefusal([]string{b.dataDir()}, "has no cluster")
-	if root := kit.MustTool(t, "zookeeper-shell", zooKeeper.addr, "ls", "/"); strings.Contains(root, "typo") || !strings.Contains(root, "kafka") {
+	if root := kit.MustTool(t, "zookeeper-shell", zooKeeper.addr, "ls", "/"); strings.Contains(root, "typo") ||
+		!strings.Contains(root, "kafka") {
 		t.Errorf("ZooKeeper has %s, want only the right path", root)
 	}
 	b.set("zookeeper.connect=" + zooKeeper.addr + "/kafka")

@@ -13,7 +13,8 @@ import (
 
 const movedFile = "server-controllers.properties"
 
-// tutorialCluster is the cluster of the tutorial, on other ports and directories, with one thing of each kind that a move must keep.
+// tutorialCluster is the cluster of the tutorial, on other ports and directories, with one thing of
+// each kind that a move must keep.
 type tutorialCluster struct {
 	t         *testing.T
 	zooKeeper *node
@@ -44,7 +45,8 @@ func (c *tutorialCluster) tool(line string) string {
 	return kit.MustTool(c.t, words[0], append([]string{"--bootstrap-server", c.brokers[0].addr}, words[1:]...)...)
 }
 
-// add creates a topic with a setting and records, a group with offsets, a user with a quota, and an ACL.
+// add creates a topic with a setting and records, a group with offsets, a user with a quota, and an
+// ACL.
 func (c *tutorialCluster) add(name string) {
 	c.t.Helper()
 	c.topics = append(c.topics, createTopic(c.t, c.brokers[0], name, "0:1:2,1:2:0,2:0:1", "retention.ms=86400123"))
@@ -58,7 +60,8 @@ func (c *tutorialCluster) add(name string) {
 		c.tool(strings.ReplaceAll(line, "NAME", name))
 	}
 	c.described = c.describe()
-	expectOutput(c.t, c.described, "86400123", "86400456", name+"' are SCRAM-SHA-256", "producer_byte_rate=4096", "private-"+name, name+",2,7")
+	expectOutput(c.t, c.described, "86400123", "86400456", name+"' are SCRAM-SHA-256",
+		"producer_byte_rate=4096", "private-"+name, name+",2,7")
 }
 
 // describe returns what the tools say about the cluster, in sorted lines.
@@ -72,7 +75,8 @@ func (c *tutorialCluster) describe() string {
 	return strings.Join(slices.Sorted(strings.SplitSeq(text, "\n")), "\n")
 }
 
-// expectEverything starts the brokers with the files of a name, and checks that the cluster has all that was added.
+// expectEverything starts the brokers with the files of a name, and checks that the cluster has all
+// that was added.
 func (c *tutorialCluster) expectEverything(fileName string) {
 	c.t.Helper()
 	upWith(fileName, c.brokers...)
@@ -100,7 +104,8 @@ func votersOption(nodes ...*node) string {
 	return "--voters=" + strings.TrimPrefix(voters(nodes...), "controller.quorum.voters=")
 }
 
-// migrate runs gregor migrate to-controllers for some nodes, and checks its exit code and that its output matches each pattern.
+// migrate runs gregor migrate to-controllers for some nodes, and checks its exit code and that its
+// output matches each pattern.
 func migrate(nodes []*node, options string, code int, patterns ...string) {
 	t := nodes[0].t
 	t.Helper()
@@ -119,7 +124,8 @@ func migrateArgs(nodes []*node, options string) []string {
 	return args
 }
 
-// expectNoMove checks that the command refuses, although it is told to act, and changes no file of the stopped nodes.
+// expectNoMove checks that the command refuses, although it is told to act, and changes no file of
+// the stopped nodes.
 func expectNoMove(nodes []*node, options, pattern string) {
 	t := nodes[0].t
 	t.Helper()

@@ -23,8 +23,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestMoveToControllersKilledAtEachStep: wherever the command is killed, its next run gives the same result as one that was not killed.
-// That holds for the move, for a rollback of half a move, and for a rollback after the controllers have run.
+// TestMoveToControllersKilledAtEachStep: wherever the command is killed, its next run gives the
+// same result as one that was not killed. That holds for the move, for a rollback of half a move,
+// and for a rollback after the controllers have run.
 func TestMoveToControllersKilledAtEachStep(t *testing.T) {
 	t.Parallel()
 	c := startTutorialCluster(t)
@@ -41,9 +42,10 @@ func TestMoveToControllersKilledAtEachStep(t *testing.T) {
 	c.topics[1].expectWorking(c.brokers[1])
 }
 
-// killAtEachStep stops the cluster. From that state it kills the move at its first step, then at its second, and so on, and calls finish
-// each time. The directories must always be the same afterwards. The cluster is started with fileName and checked after the last time,
-// and after some others; in the soak after all.
+// killAtEachStep stops the cluster. From that state it kills the move at its first step, then at
+// its second, and so on, and calls finish each time. The directories must always be the same
+// afterwards. The cluster is started with fileName and checked after the last time, and after some
+// others; in the soak after all.
 func (c *tutorialCluster) killAtEachStep(move doomedMove, fileName string, finish func()) {
 	t := c.t
 	all := append(slices.Clone(c.brokers), c.zooKeeper)
@@ -93,7 +95,8 @@ func (c *tutorialCluster) killAtEachStep(move doomedMove, fileName string, finis
 	c.expectEverything(fileName)
 }
 
-// usedFiles returns the content of the brokers' directories, without what a start ignores or writes again.
+// usedFiles returns the content of the brokers' directories, without what a start ignores or writes
+// again.
 func (c *tutorialCluster) usedFiles() map[string]string {
 	ignored := regexp.MustCompile(`__cluster_metadata-0\.|\.tmp$|gregor-metadata.checkpoint$`)
 	content := map[string]string{}
@@ -110,8 +113,9 @@ func (c *tutorialCluster) usedFiles() map[string]string {
 // doomedMoveVariable makes the test program run a doomedMove instead of the tests.
 const doomedMoveVariable = "GREGOR_DOOMED_MOVE"
 
-// doomedMove is a process that does what the command does, and kills itself at one step. The steps are each rename and removal of a
-// file, and the moments before and after each write to ZooKeeper. In the soak, every change of a file is one.
+// doomedMove is a process that does what the command does, and kills itself at one step. The steps
+// are each rename and removal of a file, and the moments before and after each write to ZooKeeper.
+// In the soak, every change of a file is one.
 type doomedMove struct {
 	Files    []string
 	Voters   string

@@ -17,7 +17,8 @@ func appendTo(n *node, lines ...string) {
 	kit.Must(n.t, os.WriteFile(n.path(movedFile), append(text, strings.Join(lines, "\n")+"\n"...), 0o600))
 }
 
-// TestMoveChecksBeforeItClosesZooKeeper: the first machine finds what would stop the move after ZooKeeper is closed.
+// TestMoveChecksBeforeItClosesZooKeeper: the first machine finds what would stop the move after
+// ZooKeeper is closed.
 func TestMoveChecksBeforeItClosesZooKeeper(t *testing.T) {
 	t.Parallel()
 	zooKeeper, nodes := onZooKeeper(t, 2)
@@ -35,7 +36,8 @@ func TestMoveChecksBeforeItClosesZooKeeper(t *testing.T) {
 	migrate(first, quorum, 1, "reassign_partitions")
 }
 
-// TestRollbackChecksFirst: a rollback drops no protection, and its check tells of each disk that is missing.
+// TestRollbackChecksFirst: a rollback drops no protection, and its check tells of each disk that is
+// missing.
 func TestRollbackChecksFirst(t *testing.T) {
 	t.Parallel()
 	_, nodes := onZooKeeper(t, 1)
@@ -48,7 +50,8 @@ func TestRollbackChecksFirst(t *testing.T) {
 	appendTo(n, bothDisks)
 	upWith(movedFile, n)
 	kit.MustTool(t, "configs", "--bootstrap-server", n.addr, "--alter", "--broker", "1", "--add-config",
-		"listeners=[PLAINTEXT://"+n.addr+",CONTROLLER://"+n.controllerAddr+"],listener.security.protocol.map=[PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT]")
+		"listeners=[PLAINTEXT://"+n.addr+",CONTROLLER://"+n.controllerAddr+
+			"],listener.security.protocol.map=[PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT]")
 	stop(n)
 
 	migrate(nodes, "--rollback --output-dir "+t.TempDir(), 1, "copy the file with which node 1 runs")
@@ -66,7 +69,8 @@ func TestRollbackChecksFirst(t *testing.T) {
 	migrate(nodes, "--rollback --execute", 0, "ZooKeeper is open")
 }
 
-// TestRollbackWithRestoredVoter: a voter from a backup opens ZooKeeper with old metadata. The last voter says how to bring the rest back.
+// TestRollbackWithRestoredVoter: a voter from a backup opens ZooKeeper with old metadata. The last
+// voter says how to bring the rest back.
 func TestRollbackWithRestoredVoter(t *testing.T) {
 	t.Parallel()
 	_, nodes := onZooKeeper(t, 3, fastElections)
@@ -87,7 +91,8 @@ func TestRollbackWithRestoredVoter(t *testing.T) {
 	orders.expectWorking(nodes[0])
 }
 
-// TestBrokerMissesRollbackAndNextMove: a broker whose file has the voters of an earlier move is told how to join the new ones.
+// TestBrokerMissesRollbackAndNextMove: a broker whose file has the voters of an earlier move is
+// told how to join the new ones.
 func TestBrokerMissesRollbackAndNextMove(t *testing.T) {
 	t.Parallel()
 	_, nodes := onZooKeeper(t, 2, fastElections)

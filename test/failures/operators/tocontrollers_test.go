@@ -16,7 +16,8 @@ import (
 
 const fastElections = "controller.quorum.election.timeout.ms=300"
 
-// TestMoveMachineByMachine: each broker moves by itself, one of them late, and none can start on the side that it is not on.
+// TestMoveMachineByMachine: each broker moves by itself, one of them late, and none can start on
+// the side that it is not on.
 func TestMoveMachineByMachine(t *testing.T) {
 	t.Parallel()
 	zooKeeper, nodes := onZooKeeper(t, 4, fastElections)
@@ -84,7 +85,8 @@ func addUser(zooKeeper *node, name string) []string {
 	return []string{"--zookeeper", zooKeeper.addr + "/kafka", "--alter", "--user", name, "--add-config", "SCRAM-SHA-256=[password=secret]"}
 }
 
-// movedWithStaleVoter returns a stopped cluster on controllers. Its first voter lacks the topic, which is on the others.
+// movedWithStaleVoter returns a stopped cluster on controllers. Its first voter lacks the topic,
+// which is on the others.
 func movedWithStaleVoter(t *testing.T) ([]*node, *topic) {
 	_, nodes := onZooKeeper(t, 3, fastElections)
 	stop(nodes...)
@@ -97,7 +99,8 @@ func movedWithStaleVoter(t *testing.T) ([]*node, *topic) {
 	return nodes, orders
 }
 
-// TestRollbackWaitsForMostVoters: neither a stale voter nor one that has lost its log opens ZooKeeper.
+// TestRollbackWaitsForMostVoters: neither a stale voter nor one that has lost its log opens
+// ZooKeeper.
 func TestRollbackWaitsForMostVoters(t *testing.T) {
 	t.Parallel()
 	nodes, orders := movedWithStaleVoter(t)
@@ -112,7 +115,8 @@ func TestRollbackWaitsForMostVoters(t *testing.T) {
 	orders.expectWorking(nodes[0])
 }
 
-// TestRollbackWithoutMostVoters: if the voters that a rollback waits for have lost their logs, gregor recover ends it.
+// TestRollbackWithoutMostVoters: if the voters that a rollback waits for have lost their logs,
+// gregor recover ends it.
 func TestRollbackWithoutMostVoters(t *testing.T) {
 	t.Parallel()
 	nodes, orders := movedWithStaleVoter(t)
@@ -125,7 +129,8 @@ func TestRollbackWithoutMostVoters(t *testing.T) {
 	orders.expectWorking(nodes[0])
 }
 
-// TestMoveChecksFirst: each slip is refused before anything is changed, and the move of a single broker works afterwards.
+// TestMoveChecksFirst: each slip is refused before anything is changed, and the move of a single
+// broker works afterwards.
 func TestMoveChecksFirst(t *testing.T) {
 	t.Parallel()
 	zooKeeper, nodes := onZooKeeper(t, 1)
@@ -190,7 +195,8 @@ func TestMoveChecksFirst(t *testing.T) {
 	expectNoMove(nodes, "--rollback", "differ in authorizer.class.name;")
 }
 
-// TestMoveOfSecuredCluster: the controllers ask for the certificate, the login and the permissions that the brokers have asked for.
+// TestMoveOfSecuredCluster: the controllers ask for the certificate, the login and the permissions
+// that the brokers have asked for.
 func TestMoveOfSecuredCluster(t *testing.T) {
 	t.Parallel()
 	const login = `org.apache.kafka.common.security.scram.ScramLoginModule required username="%s" password="secret";`
@@ -204,8 +210,12 @@ func TestMoveOfSecuredCluster(t *testing.T) {
 	for _, n := range nodes {
 		n.set(fmt.Sprint("broker.id=", n.id), logDirs(n.dataDir()), "zookeeper.connect="+zooKeeper.addr+"/kafka", fastElections,
 			"listeners=NODES://"+n.addr, "listener.security.protocol.map=NODES:SASL_SSL", "inter.broker.listener.name=NODES",
-			"sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256", "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:node")
-		own := []string{"ssl.client.auth=required", "sasl.enabled.mechanisms=SCRAM-SHA-256", "scram-sha-256.sasl.jaas.config=" + fmt.Sprintf(login, "node")}
+			"sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256",
+			"authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:node")
+		own := []string{
+			"ssl.client.auth=required", "sasl.enabled.mechanisms=SCRAM-SHA-256",
+			"scram-sha-256.sasl.jaas.config=" + fmt.Sprintf(login, "node"),
+		}
 		for _, line := range slices.Concat(trust, key, own) {
 			n.set("listener.name.nodes." + line)
 		}
@@ -217,9 +227,12 @@ func TestMoveOfSecuredCluster(t *testing.T) {
 
 	askController := func(user string, more []string) string {
 		file := filepath.Join(t.TempDir(), "client.properties")
-		lines := slices.Concat(trust, more, []string{"security.protocol=SASL_SSL", "sasl.mechanism=SCRAM-SHA-256", "sasl.jaas.config=" + fmt.Sprintf(login, user)})
+		lines := slices.Concat(trust, more, []string{
+			"security.protocol=SASL_SSL", "sasl.mechanism=SCRAM-SHA-256", "sasl.jaas.config=" + fmt.Sprintf(login, user),
+		})
 		kit.Must(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600))
-		result := kit.Tool(kit.Context(t), t, "", "metadata-quorum", "--command-config", file, "--bootstrap-controller", nodes[0].controllerAddr, "describe", "--status")
+		result := kit.Tool(kit.Context(t), t, "", "metadata-quorum", "--command-config", file,
+			"--bootstrap-controller", nodes[0].controllerAddr, "describe", "--status")
 		return result.Stdout + result.Stderr
 	}
 	expectOutput(t, askController("node", key), "LeaderId")

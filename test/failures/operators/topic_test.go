@@ -24,8 +24,8 @@ type topic struct {
 	records [][]*kgo.Record // by partition
 }
 
-// createTopic creates a topic and writes records to it. assignment is written as for kafka-topics: "1:2:3,2:3:1". config are
-// lines key=value. It returns when all replicas have the records.
+// createTopic creates a topic and writes records to it. assignment is written as for kafka-topics:
+// "1:2:3,2:3:1". config are lines key=value. It returns when all replicas have the records.
 func createTopic(t *testing.T, via *node, name, assignment string, config ...string) *topic {
 	t.Helper()
 	wanted := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1}
@@ -45,7 +45,8 @@ func createTopic(t *testing.T, via *node, name, assignment string, config ...str
 	client := clientOf(t, via)
 	defer client.Close()
 	kit.Eventually(t, func() error {
-		resp, err := (&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{wanted}, TimeoutMillis: 30_000}).RequestWith(kit.Context(t), client)
+		resp, err := (&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{wanted}, TimeoutMillis: 30_000}).RequestWith(
+			kit.Context(t), client)
 		if err != nil || resp.Topics[0].ErrorCode == kerr.TopicAlreadyExists.Code {
 			return err
 		}
@@ -90,7 +91,8 @@ func (tp *topic) write(via *node, partitions ...int32) {
 	kit.Produce(tp.t, client, records...)
 }
 
-// expect checks that a consumer gets exactly the acknowledged records of the given partitions, or of all.
+// expect checks that a consumer gets exactly the acknowledged records of the given partitions, or
+// of all.
 func (tp *topic) expect(via *node, partitions ...int32) {
 	tp.t.Helper()
 	client := clientOf(tp.t, via)
@@ -116,7 +118,8 @@ func (tp *topic) expectWorking(via *node) {
 	tp.expect(via)
 }
 
-// awaitState waits until the broker via says of the given partitions, or of all, what holds accepts.
+// awaitState waits until the broker via says of the given partitions, or of all, what holds
+// accepts.
 func (tp *topic) awaitState(via *node, what string, holds func(kmsg.MetadataResponseTopicPartition) bool, partitions ...int32) {
 	tp.t.Helper()
 	client := clientOf(tp.t, via)
@@ -129,7 +132,9 @@ func (tp *topic) awaitState(via *node, what string, holds func(kmsg.MetadataResp
 		}
 		got := resp.Topics[0].Partitions
 		for _, p := range tp.partitions(partitions) {
-			if !slices.ContainsFunc(got, func(state kmsg.MetadataResponseTopicPartition) bool { return state.Partition == p && holds(state) }) {
+			if !slices.ContainsFunc(got, func(state kmsg.MetadataResponseTopicPartition) bool {
+				return state.Partition == p && holds(state)
+			}) {
 				return fmt.Errorf("%s-%d is not %s: %+v", tp.name, p, what, got)
 			}
 		}

@@ -11,7 +11,8 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// dynamicVoters starts three nodes that are each broker and controller, and whose metadata log names the voters.
+// dynamicVoters starts three nodes that are each broker and controller, and whose metadata log
+// names the voters.
 func dynamicVoters(t *testing.T) []*node {
 	t.Helper()
 	nodes := newNodes(t, 3)
@@ -51,10 +52,12 @@ func awaitEndpoints(t *testing.T, voters ...*node) {
 
 func removeController(t *testing.T, via *node, id int, directoryID string) reference.Result {
 	t.Helper()
-	return kit.Tool(kit.Context(t), t, "", "metadata-quorum", "--bootstrap-controller", via.controllerAddr, "remove-controller", "-i", fmt.Sprint(id), "-d", directoryID)
+	return kit.Tool(kit.Context(t), t, "", "metadata-quorum", "--bootstrap-controller", via.controllerAddr,
+		"remove-controller", "-i", fmt.Sprint(id), "-d", directoryID)
 }
 
-// Voters that all come back on new addresses find each other, although no leader can store the addresses before.
+// Voters that all come back on new addresses find each other, although no leader can store the
+// addresses before.
 func TestAllVotersMove(t *testing.T) {
 	t.Parallel()
 	nodes := dynamicVoters(t)
@@ -80,7 +83,8 @@ func TestVotersGetEachOthersAddresses(t *testing.T) {
 	nodes := dynamicVoters(t)
 	orders := createTopic(t, nodes[0], "orders", "1:2:3")
 	stop(nodes...)
-	nodes[0].controllerAddr, nodes[1].controllerAddr, nodes[2].controllerAddr = nodes[1].controllerAddr, nodes[2].controllerAddr, nodes[0].controllerAddr
+	nodes[0].controllerAddr, nodes[1].controllerAddr, nodes[2].controllerAddr =
+		nodes[1].controllerAddr, nodes[2].controllerAddr, nodes[0].controllerAddr
 	for _, n := range nodes {
 		n.set("listeners=PLAINTEXT://" + n.addr + ",CONTROLLER://" + n.controllerAddr)
 	}
@@ -110,7 +114,8 @@ func TestOnlyVoterMoves(t *testing.T) {
 	orders.expectWorking(other)
 }
 
-// A voter of a static quorum moves when all files get its new address, and the nodes restart one after the other.
+// A voter of a static quorum moves when all files get its new address, and the nodes restart one
+// after the other.
 func TestStaticVoterMoves(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)
@@ -196,14 +201,16 @@ func TestChangeThatWouldStopTheQuorumIsRefused(t *testing.T) {
 	added.configure(controller, bootstrapServers(nodes[:2]...), fmt.Sprint("advertised.listeners=CONTROLLER://127.0.0.1:", kit.FreePort(t)))
 	up(added)
 	kit.Until(t, "a controller with a wrong address is refused", func() bool {
-		result := kit.Tool(kit.Context(t), t, "", "metadata-quorum", "--bootstrap-controller", nodes[0].controllerAddr, "--command-config", added.file(), "add-controller")
+		result := kit.Tool(kit.Context(t), t, "", "metadata-quorum",
+			"--bootstrap-controller", nodes[0].controllerAddr, "--command-config", added.file(), "add-controller")
 		return strings.Contains(result.Stderr, "cannot connect to controller 4")
 	})
 	awaitEndpoints(t, nodes...)
 	createTopic(t, nodes[0], "orders", "1:2")
 }
 
-// A voter keeps an address at which it is reached if only listeners gives it another one, and adds a new listener.
+// A voter keeps an address at which it is reached if only listeners gives it another one, and adds
+// a new listener.
 func TestVoterKeepsAnAddressThatWorks(t *testing.T) {
 	t.Parallel()
 	n := newNodes(t, 1)[0]

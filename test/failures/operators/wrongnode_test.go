@@ -25,7 +25,8 @@ func TestCloneOfRunningBroker(t *testing.T) {
 	orders.expectWorking(live)
 }
 
-// Voters go on, also after their restarts, when the address of the third belongs to another cluster.
+// Voters go on, also after their restarts, when the address of the third belongs to another
+// cluster.
 func TestOneVoterBelongsToAnotherCluster(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)
@@ -63,8 +64,8 @@ func TestOneVoterNamesOnlyItself(t *testing.T) {
 	orders.expect(wrong)
 }
 
-// The first controller of a quorum that has grown names only itself in controller.quorum.bootstrap.servers. When it loses its
-// disk, it does not found a second cluster.
+// The first controller of a quorum that has grown names only itself in
+// controller.quorum.bootstrap.servers. When it loses its disk, it does not found a second cluster.
 func TestFirstControllerLosesItsDisk(t *testing.T) {
 	t.Parallel()
 	nodes := grownQuorum(t, combined)
@@ -75,7 +76,8 @@ func TestFirstControllerLosesItsDisk(t *testing.T) {
 	orders.expectWorking(nodes[1])
 }
 
-// A broker with a wrong path in zookeeper.connect is refused, also if its properties have the cluster id.
+// A broker with a wrong path in zookeeper.connect is refused, also if its properties have the
+// cluster id.
 func TestWrongPathInZooKeeper(t *testing.T) {
 	t.Parallel()
 	zooKeeper, brokers := onZooKeeper(t, 1, "cluster.id="+ownID)

@@ -17,7 +17,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The simulation has the faults and the other layouts. This is what it lacks: TLS, ACLs and the audit log.
+// The simulation has the faults and the other layouts. This is what it lacks: TLS, ACLs and the
+// audit log.
 func TestAutomaticModeOnASecuredCluster(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)
@@ -72,7 +73,8 @@ func TestAutomaticModeOnASecuredCluster(t *testing.T) {
 		text, _ := os.ReadFile(auditFiles[controller.ID()]["audit.log.file"])
 		return string(text)
 	}
-	kit.AwaitText(t, audit, `"request":"AutomaticBalancing"`, "broker 3 had no replicas", fmt.Sprintf(`"client_id":"broker-%d-balance"`, controller.ID()))
+	kit.AwaitText(t, audit, `"request":"AutomaticBalancing"`,
+		"broker 3 had no replicas", fmt.Sprintf(`"client_id":"broker-%d-balance"`, controller.ID()))
 }
 
 // createOnTwoBrokers creates a topic with all its replicas on brokers 1 and 2.
@@ -81,7 +83,8 @@ func createOnTwoBrokers(t *testing.T, c *cluster, name string, partitions int32)
 	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1}
 	for i := range partitions {
 		replicas := []int32{1 + i%2, 2 - i%2}
-		topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: i, Replicas: replicas})
+		topic.ReplicaAssignment = append(topic.ReplicaAssignment,
+			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: i, Replicas: replicas})
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = append(req.Topics, topic)

@@ -28,7 +28,8 @@ type cluster struct {
 	options kit.ClusterOptions
 }
 
-// startCluster starts nodes that are brokers and controllers, three unless the options say otherwise.
+// startCluster starts nodes that are brokers and controllers, three unless the options say
+// otherwise.
 func startCluster(t *testing.T, o kit.ClusterOptions) *cluster {
 	t.Helper()
 	c := &cluster{Cluster: kit.StartCluster(t, o), options: o}
@@ -38,7 +39,8 @@ func startCluster(t *testing.T, o kit.ClusterOptions) *cluster {
 	return c
 }
 
-// addBroker starts a node with the next id that is only a broker, and returns when all running nodes know it.
+// addBroker starts a node with the next id that is only a broker, and returns when all running
+// nodes know it.
 func (c *cluster) addBroker(t *testing.T, extra ...string) *kit.Server {
 	t.Helper()
 	id := int32(len(c.Nodes) + 1)
@@ -50,7 +52,8 @@ func (c *cluster) addBroker(t *testing.T, extra ...string) *kit.Server {
 		for i, addr := range c.Controllers {
 			voters = append(voters, fmt.Sprintf("%d@%s", i+1, addr))
 		}
-		settings = append(settings, "process.roles=broker", "controller.listener.names=CONTROLLER", "controller.quorum.voters="+strings.Join(voters, ","))
+		settings = append(settings, "process.roles=broker", "controller.listener.names=CONTROLLER",
+			"controller.quorum.voters="+strings.Join(voters, ","))
 	}
 	s := kit.Start(t, kit.Options{Ours: true, Extra: slices.Concat(settings, c.options.Extra, extra)})
 	c.Nodes = append(c.Nodes, s)
@@ -73,7 +76,8 @@ func (c *cluster) awaitWhole(t *testing.T, brokers int) {
 	kit.Eventually(t, func() error { return kit.Whole(kit.Context(t), c.admin, brokers) })
 }
 
-// createTopic creates a topic, and writes about so many bytes to each partition. They cannot be compressed.
+// createTopic creates a topic, and writes about so many bytes to each partition. They cannot be
+// compressed.
 func (c *cluster) createTopic(t *testing.T, topic string, partitions, factor, bytes int) {
 	t.Helper()
 	_, err := c.admin.CreateTopic(kit.Context(t), int32(partitions), int16(factor), nil, topic)
@@ -118,7 +122,8 @@ func (c *cluster) startTool(t *testing.T, name string, args ...string) *kit.Proc
 // layout has all partitions by their names, such as "orders-0".
 type layout map[string]kadm.PartitionDetail
 
-// layout returns the partitions as one of the brokers knows them. It may be behind, so check the result in kit.Eventually.
+// layout returns the partitions as one of the brokers knows them. It may be behind, so check the
+// result in kit.Eventually.
 func (c *cluster) layout(t *testing.T) layout {
 	t.Helper()
 	req := kmsg.NewPtrMetadataRequest()
@@ -164,8 +169,8 @@ func (c *cluster) reassignments(t *testing.T) int {
 	return count
 }
 
-// throttles returns the dynamic settings of topics and running brokers that are throttles or marks of a run, as sorted lines such as
-// "1 leader.replication.throttled.rate=1000".
+// throttles returns the dynamic settings of topics and running brokers that are throttles or marks
+// of a run, as sorted lines such as "1 leader.replication.throttled.rate=1000".
 func (c *cluster) throttles(t *testing.T) []string {
 	t.Helper()
 	ctx := kit.Context(t)

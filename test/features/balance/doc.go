@@ -1,4 +1,5 @@
-// Package balance tests `gregor balance` and `gregor decommission` against brokers that run as processes.
+// Package balance tests `gregor balance` and `gregor decommission` against brokers that run as
+// processes.
 //
 // The tests cover adding a fourth broker, the commands' plans, options and output, and how the
 // commands reach the cluster when a broker dies. While a command runs, a test can keep a producer

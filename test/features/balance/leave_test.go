@@ -16,7 +16,9 @@ import (
 func (c *cluster) quorum(t *testing.T) (leader int32, voters []int32) {
 	t.Helper()
 	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{
+		{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}},
+	}
 	var state kmsg.DescribeQuorumResponseTopicPartition
 	kit.Eventually(t, func() error {
 		resp, err := req.RequestWith(kit.Context(t), c.kafka)
@@ -40,7 +42,8 @@ func (c *cluster) awaitCordon(t *testing.T, id string, want bool) {
 	})
 }
 
-// The active controller leaves under load, after a refusal, a preview and a cancelled attempt have changed nothing.
+// The active controller leaves under load, after a refusal, a preview and a cancelled attempt have
+// changed nothing.
 func TestActiveControllerIsDecommissioned(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, kit.ClusterOptions{Extra: []string{"min.insync.replicas=2"}})
@@ -56,7 +59,8 @@ func TestActiveControllerIsDecommissioned(t *testing.T) {
 	}
 	c.mustTool(t, "decommission", "--id", "99", "--execute", "--if-present")
 	c.addBroker(t)
-	mustContain(t, c.mustTool(t, "decommission", "--id", id), "Cordon broker "+id, "Move 4 replicas", "Remove node "+id, "survives no failure")
+	mustContain(t, c.mustTool(t, "decommission", "--id", id), "Cordon broker "+id,
+		"Move 4 replicas", "Remove node "+id, "survives no failure")
 	c.awaitCordon(t, id, false)
 
 	slow := c.startTool(t, "decommission", "--id", id, "--execute", "--throttle", "1000")

@@ -13,8 +13,8 @@ import (
 	"gregor/test/kit"
 )
 
-// repeat calls step in the background, again and again. The function that it returns ends that, after one more step. The test fails
-// with the first error of a step.
+// repeat calls step in the background, again and again. The function that it returns ends that,
+// after one more step. The test fails with the first error of a step.
 func repeat(t *testing.T, interval time.Duration, step func(context.Context) error) (stop func()) {
 	stopping := make(chan struct{})
 	result := make(chan error, 1)
@@ -45,11 +45,12 @@ func repeat(t *testing.T, interval time.Duration, step func(context.Context) err
 	return stop
 }
 
-// startLoad writes to all partitions of a topic with acks=all, until stop is called. No write may fail, and stop checks that every
-// acknowledged record can be read.
+// startLoad writes to all partitions of a topic with acks=all, until stop is called. No write may
+// fail, and stop checks that every acknowledged record can be read.
 func (c *cluster) startLoad(t *testing.T, topic string, partitions int) (stop func()) {
 	t.Helper()
-	producer := kit.Client(t, c.Node(1).Addr, kgo.SeedBrokers(c.Addrs()...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
+	producer := kit.Client(t, c.Node(1).Addr, kgo.SeedBrokers(c.Addrs()...),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
 	type place struct {
 		partition int32
 		offset    int64
@@ -72,7 +73,8 @@ func (c *cluster) startLoad(t *testing.T, topic string, partitions int) (stop fu
 	return func() {
 		t.Helper()
 		stopWriting()
-		consumer := kit.Client(t, c.Node(1).Addr, kgo.SeedBrokers(c.Addrs()...), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(100*time.Millisecond))
+		consumer := kit.Client(t, c.Node(1).Addr, kgo.SeedBrokers(c.Addrs()...),
+			kgo.ConsumeTopics(topic), kgo.FetchMaxWait(100*time.Millisecond))
 		defer consumer.Close()
 		ctx := kit.Context(t)
 		for len(written) > 0 {
@@ -90,7 +92,8 @@ func (c *cluster) startLoad(t *testing.T, topic string, partitions int) (stop fu
 	}
 }
 
-// watchInSync looks at all partitions until stop is called. None may have fewer in-sync replicas than least.
+// watchInSync looks at all partitions until stop is called. None may have fewer in-sync replicas
+// than least.
 func (c *cluster) watchInSync(t *testing.T, least int) (stop func()) {
 	return repeat(t, 20*time.Millisecond, func(ctx context.Context) error {
 		resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.kafka)

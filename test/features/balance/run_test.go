@@ -10,7 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestRunWithBadInput gives a topic a second replica while things go wrong. Each case has a topic of its own.
+// TestRunWithBadInput gives a topic a second replica while things go wrong. Each case has a topic
+// of its own.
 func TestRunWithBadInput(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, kit.ClusterOptions{Extra: []string{
@@ -101,7 +102,8 @@ func TestMissingPermissionsAreNamedBeforeAnythingChanges(t *testing.T) {
 		"allow.everyone.if.no.acl.found=true",
 	}})
 	// All partitions go to the second directory, so there is something to move.
-	c.mustTool(t, "configs", "--alter", "--entity-type", "brokers", "--entity-name", "1", "--add-config", "cordoned.log.dirs="+c.Node(1).Dir+"/0")
+	c.mustTool(t, "configs", "--alter", "--entity-type", "brokers", "--entity-name", "1",
+		"--add-config", "cordoned.log.dirs="+c.Node(1).Dir+"/0")
 	c.createTopic(t, "guarded", 6, 1, 100)
 	c.mustTool(t, "configs", "--alter", "--entity-type", "brokers", "--entity-name", "1", "--delete-config", "cordoned.log.dirs")
 	acl := func(args ...string) { c.mustTool(t, "acls", append([]string{"--add"}, args...)...) }

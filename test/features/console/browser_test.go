@@ -42,7 +42,8 @@ func newBrowser(t *testing.T) *browser {
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewExecAllocator(ctx, append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.DisableGPU,
 		chromedp.WSURLReadTimeout(kit.Patience),
-		chromedp.Flag("disable-lcd-text", true), chromedp.Flag("force-prefers-reduced-motion", true), chromedp.Flag("no-proxy-server", true),
+		chromedp.Flag("disable-lcd-text", true),
+		chromedp.Flag("force-prefers-reduced-motion", true), chromedp.Flag("no-proxy-server", true),
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1"))...)
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewContext(ctx)
@@ -58,7 +59,8 @@ func newBrowser(t *testing.T) *browser {
 func withConsole(extra ...string) []string {
 	return append([]string{
 		"web.listener=http://localhost:0", "web.console=open", "offsets.topic.num.partitions=3",
-		"share.coordinator.state.topic.num.partitions=1", "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
+		"share.coordinator.state.topic.num.partitions=1",
+		"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
 		"transaction.state.log.num.partitions=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
 	}, extra...)
 }

@@ -18,7 +18,8 @@ func keepProducing(t *testing.T, addr, topic string, every time.Duration) {
 	c := kit.Client(t, addr, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.MetadataMinAge(100*time.Millisecond))
 	keepDoing(t, every, func(i int) {
 		c.Produce(t.Context(), &kgo.Record{
-			Topic: topic, Key: fmt.Append(nil, "customer-", i*7%90), Value: fmt.Appendf(nil, `{"order": %d, "cents": %d}`, 1000+i, 199+i*731%9000),
+			Topic: topic, Key: fmt.Append(nil, "customer-", i*7%90),
+			Value:   fmt.Appendf(nil, `{"order": %d, "cents": %d}`, 1000+i, 199+i*731%9000),
 			Headers: []kgo.RecordHeader{{Key: "source", Value: []byte("shop")}},
 		}, nil)
 	})
@@ -41,7 +42,8 @@ func keepDoing(t *testing.T, every time.Duration, do func(int)) {
 
 // keepConsuming is a member of a classic group until the test ends, or it is closed.
 func keepConsuming(t *testing.T, addr, group, clientID, topic string) *kgo.Client {
-	c := kit.Client(t, addr, kgo.ConsumerGroup(group), kgo.ClientID(clientID), kgo.ConsumeTopics(topic), kgo.Balancers(kgo.RoundRobinBalancer()),
+	c := kit.Client(t, addr, kgo.ConsumerGroup(group), kgo.ClientID(clientID),
+		kgo.ConsumeTopics(topic), kgo.Balancers(kgo.RoundRobinBalancer()),
 		kgo.HeartbeatInterval(300*time.Millisecond), kgo.AutoCommitInterval(500*time.Millisecond), kgo.GreedyAutoCommit(),
 		kgo.FetchMaxWait(200*time.Millisecond), kgo.MetadataMinAge(100*time.Millisecond))
 	var wg sync.WaitGroup
@@ -53,7 +55,8 @@ func keepConsuming(t *testing.T, addr, group, clientID, topic string) *kgo.Clien
 	return c
 }
 
-// join makes a member of a group whose name is its type, on one broker. It returns when the member has a partition of the topic.
+// join makes a member of a group whose name is its type, on one broker. It returns when the member
+// has a partition of the topic.
 func join(t *testing.T, addr, kind, topic string) (leave func()) {
 	c, topics := kit.Client(t, addr, kgo.ClientID(kind+"-client")), []string{topic}
 	if kind == "classic" {
@@ -64,16 +67,20 @@ func join(t *testing.T, addr, kind, topic string) (leave func()) {
 		ctx, coordinator := kit.Context(t), c.Broker(1)
 		switch kind {
 		case "consumer":
-			resp, err := (&kmsg.ConsumerGroupHeartbeatRequest{Group: kind, MemberID: member, MemberEpoch: epoch, RebalanceTimeoutMillis: 60000,
+			resp, err := (&kmsg.ConsumerGroupHeartbeatRequest{Group: kind,
+				MemberID: member, MemberEpoch: epoch, RebalanceTimeoutMillis: 60000,
 				SubscribedTopicNames: topics, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{}}).RequestWith(ctx, coordinator)
 			kit.Must(t, err)
 			return resp.MemberEpoch, resp.Assignment != nil && len(resp.Assignment.Topics) > 0, resp.ErrorCode
 		case "share":
-			resp, err := (&kmsg.ShareGroupHeartbeatRequest{GroupID: kind, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: topics}).RequestWith(ctx, coordinator)
+			resp, err := (&kmsg.ShareGroupHeartbeatRequest{GroupID: kind, MemberID: member,
+				MemberEpoch: epoch, SubscribedTopicNames: topics}).RequestWith(ctx, coordinator)
 			kit.Must(t, err)
 			return resp.MemberEpoch, resp.Assignment != nil && len(resp.Assignment.TopicPartitions) > 0, resp.ErrorCode
 		}
-		req := kmsg.StreamsGroupHeartbeatRequest{Group: kind, MemberID: member, MemberEpoch: epoch, RebalanceTimeoutMillis: 60000, ProcessID: new("process")}
+		req := kmsg.StreamsGroupHeartbeatRequest{
+			Group: kind, MemberID: member, MemberEpoch: epoch, RebalanceTimeoutMillis: 60000, ProcessID: new("process"),
+		}
 		if epoch == 0 {
 			req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
 			req.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{

@@ -7,7 +7,8 @@ import (
 	"gregor/test/kit"
 )
 
-// Nothing listens at the advertised port, as in a container that publishes its port under another number.
+// Nothing listens at the advertised port, as in a container that publishes its port under another
+// number.
 func TestInsecureConsoleWorksBehindAPublishedPort(t *testing.T) {
 	b := newBrowser(t)
 	port, published := kit.FreePort(t), kit.FreePort(t)

@@ -19,7 +19,9 @@ func TestRecordsAreDeletedExactlyAsPreviewed(t *testing.T) {
 	producer := kit.Client(t, s.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	admin := kadm.NewClient(producer)
 	for i := range 10 {
-		kit.Produce(t, producer, &kgo.Record{Topic: "log", Partition: int32(i % 2), Timestamp: time.Now().Add(time.Duration(i-10) * time.Hour)})
+		kit.Produce(t, producer, &kgo.Record{
+			Topic: "log", Partition: int32(i % 2), Timestamp: time.Now().Add(time.Duration(i-10) * time.Hour),
+		})
 	}
 	commit(t, admin, "slow", "log", 0, 1)
 	commit(t, admin, "fast", "log", 0, 5)

@@ -1,4 +1,5 @@
-// Package console tests the web console in Chromium, against brokers that run as processes. The tests run with GREGOR_BROWSER=1.
+// Package console tests the web console in Chromium, against brokers that run as processes. The
+// tests run with GREGOR_BROWSER=1.
 //
 //	make web
 //

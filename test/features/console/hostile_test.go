@@ -24,10 +24,14 @@ func TestHostileInput(t *testing.T) {
 	b.open("/") // these names arrive as events
 	producer := kit.Client(t, s.Addr, kgo.TransactionalID(name))
 	kit.Must(t, producer.BeginTransaction())
-	records := []*kgo.Record{{Topic: "log", Key: []byte(name), Value: []byte(name), Headers: []kgo.RecordHeader{{Key: name, Value: []byte(name)}}}}
+	records := []*kgo.Record{
+		{Topic: "log", Key: []byte(name), Value: []byte(name), Headers: []kgo.RecordHeader{{Key: name, Value: []byte(name)}}},
+	}
 	quotes := bytes.Repeat([]byte(`"`), 20000) // five times as long in HTML
 	for range 24 {
-		records = append(records, &kgo.Record{Topic: "log", Key: quotes, Value: quotes, Headers: slices.Repeat([]kgo.RecordHeader{{Key: "h", Value: quotes[:2000]}}, 60)})
+		records = append(records, &kgo.Record{
+			Topic: "log", Key: quotes, Value: quotes, Headers: slices.Repeat([]kgo.RecordHeader{{Key: "h", Value: quotes[:2000]}}, 60),
+		})
 	}
 	kit.Produce(t, producer, records...)
 	member := keepConsuming(t, s.Addr, name, name, "log")

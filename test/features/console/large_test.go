@@ -20,7 +20,8 @@ func TestThreeThousandTopics(t *testing.T) {
 	c := kit.StartCluster(t, kit.ClusterOptions{Nodes: 1, Extra: withConsole()})
 	addr := c.Node(1).Addr
 	b.base = consoleURL(t, c.Node(1))
-	plain := kit.Client(t, addr, kgo.DisableIdempotentWrite(), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	plain := kit.Client(t, addr, kgo.DisableIdempotentWrite(),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	admin := kadm.NewClient(plain)
 	var names []string
 	for i := range 3000 {

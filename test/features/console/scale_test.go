@@ -27,7 +27,8 @@ func get(t *testing.T, address string) (*http.Response, string) {
 	return resp, string(body)
 }
 
-// TestScale only reports times, because they depend on the machine. Half of the partitions are in one topic.
+// TestScale only reports times, because they depend on the machine. Half of the partitions are in
+// one topic.
 func TestScale(t *testing.T) {
 	if *partitions == 0 {
 		t.Skip("measure with -partitions 10000")
@@ -48,7 +49,9 @@ func TestScale(t *testing.T) {
 	kit.Produce(t, c, records...)
 	kit.Eventually(t, func() error { return kadm.NewClient(c).CommitAllOffsets(kit.Context(t), "readers", offsets) })
 	pace := time.Tick(200 * time.Millisecond) // a person's, so that the console's limits add no wait
-	for _, path := range []string{"/", "/topics", "/topic?name=big", "/topic/records?name=big", "/groups", "/group?name=readers", "/brokers"} {
+	for _, path := range []string{
+		"/", "/topics", "/topic?name=big", "/topic/records?name=big", "/groups", "/group?name=readers", "/brokers",
+	} {
 		var times []time.Duration
 		var size int
 		for range 9 {

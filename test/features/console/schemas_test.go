@@ -119,7 +119,9 @@ func checkRecordsWithSchemas(b *browser, addr string) {
 	b.follow("Records")
 	b.see("#records", "4711 long, guessed", `{"cents":995} Protobuf, id 4`, "JSON Schema, id 6", "not decoded", "schema 99")
 	b.screenshot("decoded", "light")
-	for search, offset := range map[string]string{"text=SHIPPED": "0", "key=ann": "0", "text=995": "1", "text=471": "1", "text=call": "2", "value-as=hex&text=6302": "3"} {
+	for search, offset := range map[string]string{
+		"text=SHIPPED": "0", "key=ann": "0", "text=995": "1", "text=471": "1", "text=call": "2", "value-as=hex&text=6302": "3",
+	} {
 		_, body := get(t, b.base+"/topic/records?name=orders&from=oldest&"+search)
 		if strings.Count(body, "<tr>") != 2 || !strings.Contains(body, "offset="+offset) {
 			t.Errorf("%s must find only offset %s: %s", search, offset, body)
@@ -138,7 +140,8 @@ func TestEachUserHasTheirOwnPermissionsAtTheRegistry(t *testing.T) {
 	)})
 	kit.CreateTopic(t, s.Addr, "orders", 1)
 	kit.CreateTopic(t, s.Addr, "salaries", 1, "min.insync.replicas", "2") // a finding
-	kit.MustTool(t, "acls", "--bootstrap-server", s.Addr, "--add", "--allow-principal", "User:ann", "--operation", "Read", "--topic", "orders")
+	kit.MustTool(t, "acls", "--bootstrap-server", s.Addr,
+		"--add", "--allow-principal", "User:ann", "--operation", "Read", "--topic", "orders")
 	b.base = consoleURL(t, s)
 	b.open("/")
 	b.submit("login", "user=admin", "password=secret")

@@ -15,7 +15,8 @@ func TestSecurity(t *testing.T) {
 	port, ca := kit.FreePort(t), kit.NewAuthority(t)
 	s := kit.Start(t, kit.Options{Ours: true, Port: port, Extra: withConsole(
 		"web.console=login", authorizer, "super.users=User:admin;User:ANONYMOUS",
-		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,SASL_SSL://localhost:0", port), "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,SASL_SSL://localhost:0", port),
+		"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
 		`listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="secret";`,
 		"ssl.keystore.type=PEM", "ssl.keystore.location="+ca.Issue("broker", time.Now().Add(time.Hour)),
 		"ssl.truststore.type=PEM", "ssl.truststore.location="+ca.File,

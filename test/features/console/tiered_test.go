@@ -10,7 +10,8 @@ import (
 )
 
 func TestATieredTopicShowsItsCopyLag(t *testing.T) {
-	b, s := start(t, "remote.log.storage.url=file://"+filepath.ToSlash(t.TempDir()), "rlmm.config.remote.log.metadata.topic.num.partitions=1")
+	b, s := start(t, "remote.log.storage.url=file://"+filepath.ToSlash(t.TempDir()),
+		"rlmm.config.remote.log.metadata.topic.num.partitions=1")
 	kit.CreateTopic(t, s.Addr, "plain", 1)
 	kit.CreateTopic(t, s.Addr, "tiered", 1, "remote.storage.enable", "true")
 	kit.Produce(t, kit.Client(t, s.Addr), &kgo.Record{Topic: "tiered"}, &kgo.Record{Topic: "tiered"})

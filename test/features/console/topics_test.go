@@ -54,8 +54,10 @@ func TestRecords(t *testing.T) {
 	began := time.Now().UTC().Add(-time.Hour).Truncate(time.Second)
 	var records []*kgo.Record
 	for i := range 40 {
-		records = append(records, &kgo.Record{Topic: "log", Partition: int32(i % 2), Key: fmt.Append(nil, "k", i), Value: fmt.Append(nil, "v", i),
-			Timestamp: began.Add(time.Duration(i) * time.Second)})
+		records = append(records, &kgo.Record{
+			Topic: "log", Partition: int32(i % 2), Key: fmt.Append(nil, "k", i), Value: fmt.Append(nil, "v", i),
+			Timestamp: began.Add(time.Duration(i) * time.Second),
+		})
 	}
 	kit.Produce(t, producer, records...)
 	values := func(want string) {

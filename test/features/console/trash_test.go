@@ -45,7 +45,8 @@ func TestOnlyChangesThatRemoveRecordsNeedTheTopicsName(t *testing.T) {
 	b, _ := start(t, "remote.log.storage.url=file://"+t.TempDir(),
 		"rlmm.config.remote.log.metadata.topic.replication.factor=1", "rlmm.config.remote.log.metadata.topic.num.partitions=1")
 	b.open("/topics")
-	b.act("create-topic", "name=log", "settings=remote.storage.enable=true\nremote.log.delete.on.disable=true\nremote.log.recovery.timeout.ms=-1")
+	b.act("create-topic", "name=log",
+		"settings=remote.storage.enable=true\nremote.log.delete.on.disable=true\nremote.log.recovery.timeout.ms=-1")
 	b.open("/topic/settings?name=log&key=retention.ms")
 	b.act("set", "value=-1")
 	b.refused("can remove records", "set", "value=31536000000")

@@ -17,7 +17,8 @@ import (
 func TestMetricsOfWhatClientsDo(t *testing.T) {
 	t.Parallel()
 	n := node{kit.Start(t, kit.Options{Ours: true, Extra: []string{
-		anyPort, "auto.create.topics.enable=false", "group.initial.rebalance.delay.ms=0", "transaction.abort.timed.out.transaction.cleanup.interval.ms=50",
+		anyPort, "auto.create.topics.enable=false", "group.initial.rebalance.delay.ms=0",
+		"transaction.abort.timed.out.transaction.cleanup.interval.ms=50",
 		"offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=2",
 	}}), t}
 	t.Run("errors", func(t *testing.T) { errorsAreCounted(node{n.Server, t}) })
@@ -68,7 +69,8 @@ func rebalancesAreCounted(n node) {
 		group := `\{consumergroup="` + groupType + `"`
 		n.shows(`^kafka_consumergroup_members`+group+`\} 1$`, `^gregor_group_info`+group+`,type="`+groupType+`",state="Stable"\} 1$`)
 		member.LeaveGroup()
-		n.shows(`^kafka_consumergroup_members`+group+`\} 0$`, `^gregor_group_epoch`+group+`\} [2-9]$`, `_rebalances_total\{type="`+groupType+`"\} [2-9]$`)
+		n.shows(`^kafka_consumergroup_members`+group+`\} 0$`,
+			`^gregor_group_epoch`+group+`\} [2-9]$`, `_rebalances_total\{type="`+groupType+`"\} [2-9]$`)
 	}
 }
 
@@ -76,7 +78,9 @@ func transactionsAreCounted(n node) {
 	t := n.t
 	kit.CreateTopic(t, n.Addr, "written", 1)
 	begin := func(id string, options ...kgo.Opt) *kgo.Client {
-		producer := kit.Client(t, n.Addr, append(options, kgo.TransactionalID(id), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }))...)
+		producer := kit.Client(t, n.Addr, append(options, kgo.TransactionalID(id), kgo.RetryBackoffFn(func(int) time.Duration {
+			return 10 * time.Millisecond
+		}))...)
 		if err := producer.BeginTransaction(); err != nil {
 			t.Fatal(err)
 		}
@@ -90,7 +94,8 @@ func transactionsAreCounted(n node) {
 	}
 	const heldBack = `kafka_cluster_partition_laststableoffsetlag{topic="written",partition="0"}`
 	first := begin("a")
-	n.shows(`^gregor_open_transactions 1$`, `^gregor_oldest_open_transaction_seconds [0.]*[1-9]`, `^\Q`+heldBack+`\E 2$`, `latetransactionscount 0$`)
+	n.shows(`^gregor_open_transactions 1$`, `^gregor_oldest_open_transaction_seconds [0.]*[1-9]`,
+		`^\Q`+heldBack+`\E 2$`, `latetransactionscount 0$`)
 	end(first, kgo.TryCommit)
 	begin("b")
 	end(begin("b"), kgo.TryAbort)
@@ -103,12 +108,16 @@ func transactionsAreCounted(n node) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: "d", ProducerID: producer.ProducerID, ProducerEpoch: producer.ProducerEpoch, Group: "g"}
+	add := &kmsg.AddOffsetsToTxnRequest{
+		TransactionalID: "d", ProducerID: producer.ProducerID, ProducerEpoch: producer.ProducerEpoch, Group: "g",
+	}
 	if _, err := add.RequestWith(kit.Context(t), client); err != nil {
 		t.Fatal(err)
 	}
 
 	n.shows(`outcome="committed"\} 2$`, `outcome="aborted"\} 1$`, `outcome="fenced"\} 1$`, `outcome="timed_out"\} 1$`,
 		`^gregor_open_transactions 0$`, `^gregor_ending_transactions 0$`)
-	kit.Until(t, "no offsets are held back", func() bool { return !strings.Contains(get(http.DefaultClient, n.url()+"/metrics"), heldBack) })
+	kit.Until(t, "no offsets are held back", func() bool {
+		return !strings.Contains(get(http.DefaultClient, n.url()+"/metrics"), heldBack)
+	})
 }

@@ -51,7 +51,9 @@ func keepEnd(t *testing.T, path, begin, want string) {
 			t.Fatal(err)
 		}
 	} else if got != want {
-		t.Errorf("%s does not have the kinds of internal/base/health; run go test ./test/features/monitoring -run Problems -update-problems", path)
+		t.Errorf(
+			"%s does not have the kinds of internal/base/health; run go test ./test/features/monitoring -run Problems -update-problems",
+			path)
 	}
 }
 
@@ -109,8 +111,8 @@ func brief(d time.Duration) string {
 	return fmt.Sprint(d.Seconds(), " s")
 }
 
-// TestPrometheusAlertsOfProblems gives promtool two nodes for each kind. Only the one that has the problem may be named, and not
-// before the alert's time or after the problem's end.
+// TestPrometheusAlertsOfProblems gives promtool two nodes for each kind. Only the one that has the
+// problem may be named, and not before the alert's time or after the problem's end.
 func TestPrometheusAlertsOfProblems(t *testing.T) {
 	if os.Getenv("GREGOR_PROMETHEUS") == "" {
 		t.Skip("needs promtool: run make web")

@@ -51,7 +51,8 @@ func TestPrometheusAlertsFireOnlyForTheirFault(t *testing.T) {
 	promtool(t, "test", "rules", plain, labelled)
 }
 
-// Debian builds Prometheus without the discovery of pods, so promtool cannot check prometheus-kubernetes.yml. TestPrometheus runs the rest of it.
+// Debian builds Prometheus without the discovery of pods, so promtool cannot check
+// prometheus-kubernetes.yml. TestPrometheus runs the rest of it.
 func TestPrometheusTakesTheShippedFiles(t *testing.T) {
 	needPrometheus(t)
 	t.Parallel()

@@ -76,7 +76,8 @@ func TestDashboardsNeedNoPluginAndNoPanelHidesAnother(t *testing.T) {
 			if !slices.Contains([]string{"row", "stat", "table", "timeseries"}, p.Type) {
 				t.Errorf("%s: %q has the type %s, want one that Grafana has built in", path, p.Title, p.Type)
 			}
-			if p.Type != "row" && (p.Description == "" || len(p.Targets) == 0 || !strings.Contains(fmt.Sprint(p.Datasource), "${datasource}")) {
+			if p.Type != "row" && (p.Description == "" || len(p.Targets) == 0 ||
+				!strings.Contains(fmt.Sprint(p.Datasource), "${datasource}")) {
 				t.Errorf("%s: %q needs a description, a query, and the data source that the user chooses", path, p.Title)
 			}
 			for _, earlier := range panels[:i] {
@@ -90,14 +91,16 @@ func TestDashboardsNeedNoPluginAndNoPanelHidesAnother(t *testing.T) {
 	}
 }
 
-// A wrong name makes an alert silent. In a panel that shows "none" when all is well, it would look like good news.
+// A wrong name makes an alert silent. In a panel that shows "none" when all is well, it would look
+// like good news.
 func TestDashboardsAndRulesUseOnlyMetricsThatANodeHas(t *testing.T) {
 	t.Parallel()
 	n := node{kit.Start(t, withTiering(t)), t}
 	await("/metrics", []node{n}, "^# TYPE gregor_open_transactions ", "^# TYPE gregor_remote_cache_bytes ")
 	page := get(http.DefaultClient, n.url()+"/metrics")
 	name := regexp.MustCompile(`\b(?:gregor|kafka|process|jvm)_\w+`)
-	for _, path := range append([]string{configDir + "prometheus-alerts.yml", configDir + "prometheus-strimzi.yml", tieredDashboard}, shippedDashboards...) {
+	for _, path := range append([]string{configDir + "prometheus-alerts.yml", configDir + "prometheus-strimzi.yml", tieredDashboard},
+		shippedDashboards...) {
 		for _, used := range name.FindAllString(readFile(t, path), -1) {
 			if strings.HasPrefix(used, "process_") && runtime.GOOS != "linux" {
 				continue
@@ -161,8 +164,9 @@ func (p prometheus) options(v variable, values chosen) ([]string, error) {
 	return slices.Sorted(maps.Keys(found)), nil
 }
 
-// fills waits until each query of a dashboard returns data, and returns the number of its panels. A variable has its value in wanted,
-// which must be among its options. Otherwise it is All, or its first option.
+// fills waits until each query of a dashboard returns data, and returns the number of its panels. A
+// variable has its value in wanted, which must be among its options. Otherwise it is All, or its
+// first option.
 func (p prometheus) fills(path string, wanted chosen) int {
 	p.t.Helper()
 	d := readDashboard(p.t, path)
@@ -199,8 +203,8 @@ func (p prometheus) fills(path string, wanted chosen) int {
 	return len(panels)
 }
 
-// The series of an error begins with its first burst, so it has no rate yet. A node that Prometheus scrapes for the first time has
-// old errors, which are no burst.
+// The series of an error begins with its first burst, so it has no rate yet. A node that Prometheus
+// scrapes for the first time has old errors, which are no burst.
 func TestPrometheusShowsTheFirstErrorsOfAKind(t *testing.T) {
 	needPrometheus(t)
 	t.Parallel()

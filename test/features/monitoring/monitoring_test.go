@@ -1,4 +1,5 @@
-// Package monitoring tests the metrics and health checks of real processes, also with a real Prometheus.
+// Package monitoring tests the metrics and health checks of real processes, also with a real
+// Prometheus.
 package monitoring
 
 import (
@@ -63,10 +64,12 @@ func await(path string, nodes []node, patterns ...string) {
 
 const hostile = "a\"} 1\nkafka_fake{b=\"\\"
 
-// busyCluster has the topic orders with five records in each of three partitions, and two groups that have read two of each: billing, and
-// one with a hostile name.
+// busyCluster has the topic orders with five records in each of three partitions, and two groups
+// that have read two of each: billing, and one with a hostile name.
 func busyCluster(t *testing.T) (nodes []node) {
-	c := kit.StartCluster(t, kit.ClusterOptions{Extra: []string{anyPort, "min.insync.replicas=2", "share.coordinator.state.topic.num.partitions=3"}})
+	c := kit.StartCluster(t, kit.ClusterOptions{
+		Extra: []string{anyPort, "min.insync.replicas=2", "share.coordinator.state.topic.num.partitions=3"},
+	})
 	for _, s := range c.Nodes {
 		nodes = append(nodes, node{s, t})
 	}
@@ -85,10 +88,12 @@ func busyCluster(t *testing.T) (nodes []node) {
 	return nodes
 }
 
-// strimziMetrics returns for each metric of Strimzi's dashboards its name, and the labels that they use.
+// strimziMetrics returns for each metric of Strimzi's dashboards its name, and the labels that they
+// use.
 func strimziMetrics(t *testing.T) (all [][]string) {
 	for line := range strings.Lines(readFile(t, "testdata/dashboards.txt")) {
-		if words := strings.Fields(line); len(words) > 0 && words[0] != "#" && (runtime.GOOS == "linux" || !strings.Contains(line, "Linux")) {
+		if words := strings.Fields(line); len(words) > 0 && words[0] != "#" &&
+			(runtime.GOOS == "linux" || !strings.Contains(line, "Linux")) {
 			all = append(all, slices.DeleteFunc(words, func(w string) bool { return w == "(Linux)" }))
 		}
 	}
@@ -108,23 +113,29 @@ func TestMetricsOfACluster(t *testing.T) {
 	await("/metrics", nodes, used...)
 
 	kit.ReadPartition(t, nodes[0].Addr, "orders", 0, 5)
-	kit.MustTool(t, "share-groups", "--bootstrap-server", nodes[0].Addr, "--group", "queue", "--reset-offsets", "--topic", "orders", "--to-earliest", "--execute")
+	kit.MustTool(t, "share-groups", "--bootstrap-server", nodes[0].Addr,
+		"--group", "queue", "--reset-offsets", "--topic", "orders", "--to-earliest", "--execute")
 	for p := range 3 {
 		labels := regexp.QuoteMeta(fmt.Sprintf(`{consumergroup=%q,topic="orders",partition="%d"}`, hostile, p))
-		await("/metrics", nodes, "_lag"+labels+" 3$", "_lag_seconds"+labels+` [0.]*[1-9]`, fmt.Sprintf(`_lag\{consumergroup="queue".*"%d"\} 5$`, p))
+		await("/metrics", nodes, "_lag"+labels+" 3$", "_lag_seconds"+labels+` [0.]*[1-9]`,
+			fmt.Sprintf(`_lag\{consumergroup="queue".*"%d"\} 5$`, p))
 	}
-	await("/metrics", nodes, `messagesin_total\{topic="orders"\} 5$`, `_bytesout_total\{topic="orders"\} [1-9]`, `replicationbytesout_total\{topic="orders"\} [1-9]`,
-		`^gregor_fsync_seconds_count [1-9]`, `_count\{request="Produce",stage="answered"\} [1-9]`, `commit_latency_avg [0.]*[1-9]`, `activecontrollercount 1$`)
+	await("/metrics", nodes, `messagesin_total\{topic="orders"\} 5$`,
+		`_bytesout_total\{topic="orders"\} [1-9]`, `replicationbytesout_total\{topic="orders"\} [1-9]`,
+		`^gregor_fsync_seconds_count [1-9]`, `_count\{request="Produce",stage="answered"\} [1-9]`,
+		`commit_latency_avg [0.]*[1-9]`, `activecontrollercount 1$`)
 
 	await("/metrics", nodes, `^kafka_brokers 3$`, `^kafka_topic_partition_leader\{topic="orders",partition="0"\} [123]$`,
 		`^kafka_consumergroup_lag_sum\{consumergroup="billing",topic="orders"\} 9$`, `_lag_sum\{consumergroup="queue",topic="orders"\} 15$`,
-		`^kafka_consumergroup_current_offset_sum\{consumergroup="billing",topic="orders"\} 6$`, `^kafka_consumergroup_members\{consumergroup="billing"\} 0$`)
+		`^kafka_consumergroup_current_offset_sum\{consumergroup="billing",topic="orders"\} 6$`,
+		`^kafka_consumergroup_members\{consumergroup="billing"\} 0$`)
 
 	kit.MustTool(t, "topics", "--bootstrap-server", nodes[0].Addr, "--create", "--topic", "single", "--replica-assignment", "3")
 	await("/ready?restart", nodes[:1], "^200")
 	nodes[2].Kill()
 	await("/metrics", nodes[:2], `^kafka_brokers 2$`, `^kafka_topic_partition_leader\{topic="single",partition="0"\} -1$`)
-	await("/metrics", nodes[:2], `underreplicatedpartitions [1-9]`, `isrshrinks_total [1-9]`, `fencedbrokercount 1$`, `atminisr\{topic="orders".* 1$`)
+	await("/metrics", nodes[:2], `underreplicatedpartitions [1-9]`,
+		`isrshrinks_total [1-9]`, `fencedbrokercount 1$`, `atminisr\{topic="orders".* 1$`)
 	await("/ready?restart", nodes[:1], "^503 .* on broker 3 is not in sync")
 	await("/ready", nodes[:1], "^200")
 	nodes[2].Restart(t)
@@ -156,14 +167,16 @@ func TestClientsAndLimits(t *testing.T) {
 	app := kit.Client(t, n[0].Addr, kgo.ClientID("app"))
 	kit.Eventually(t, func() error { // it pushes only what has changed
 		kit.Produce(t, app, &kgo.Record{Topic: "t"})
-		if !regexp.MustCompile(`\ngregor_client_metric\{client_id="app".*name="org.apache.kafka.producer.`).MatchString(get(http.DefaultClient, n[0].url()+"/metrics")) {
+		if !regexp.MustCompile(`\ngregor_client_metric\{client_id="app".*name="org.apache.kafka.producer.`).
+			MatchString(get(http.DefaultClient, n[0].url()+"/metrics")) {
 			return errors.New("no metric of the client")
 		}
 		return nil
 	})
 	greedy := kit.Client(t, n[0].Addr, kgo.ClientID("greedy"), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	kit.Produce(t, greedy, &kgo.Record{Topic: "t", Value: make([]byte, 10_000)})
-	await("/metrics", n, `^gregor_throttled_responses_total 1$`, `^gregor_throttled_connections\{principal="User:ANONYMOUS"\} 1$`, `dropped_series 0$`)
+	await("/metrics", n, `^gregor_throttled_responses_total 1$`,
+		`^gregor_throttled_connections\{principal="User:ANONYMOUS"\} 1$`, `dropped_series 0$`)
 	tool("configs --alter --broker 1 --add-config metrics.max.series=0")
 	await("/metrics", n, `dropped_series [1-9]`, `leadercount 1$`, `# TYPE kafka_log_log_size gauge\n#`)
 	await("/debug/logs", n, "configuration changed")
@@ -175,9 +188,11 @@ func TestHTTPS(t *testing.T) {
 	t.Parallel()
 	ca := kit.NewAuthority(t)
 	n := node{kit.Start(t, kit.Options{Ours: true, Extra: []string{
-		"web.listener=https://localhost:0", "ssl.keystore.type=PEM", "listener.name.web.ssl.keystore.location=" + ca.Issue("web", time.Now().Add(time.Hour)),
+		"web.listener=https://localhost:0",
+		"ssl.keystore.type=PEM", "listener.name.web.ssl.keystore.location=" + ca.Issue("web", time.Now().Add(time.Hour)),
 	}}), t}
-	if got := get(&http.Client{Transport: &http.Transport{TLSClientConfig: kit.Trusting(t, ca.File)}}, n.url()+"/health"); got != "200 ok\n" {
+	if got := get(&http.Client{Transport: &http.Transport{TLSClientConfig: kit.Trusting(t, ca.File)}},
+		n.url()+"/health"); got != "200 ok\n" {
 		t.Error(got)
 	}
 }
@@ -186,12 +201,14 @@ func TestZooKeeper(t *testing.T) {
 	t.Parallel()
 	port := kit.FreePort(t)
 	z := zookeeper.Start(t, zookeeper.Options{Extra: []string{
-		"metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider", "metricsProvider.httpHost=localhost", fmt.Sprint("metricsProvider.httpPort=", port),
+		"metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
+		"metricsProvider.httpHost=localhost", fmt.Sprint("metricsProvider.httpPort=", port),
 	}})
 	n := []node{{kit.StartCluster(t, kit.ClusterOptions{Nodes: 1, ZooKeeper: z.Addr, Extra: []string{anyPort}}).Node(1), t}}
 	await("/metrics", n, "activecontrollercount 1$")
 	await("/ready?restart", n, "^200")
-	if got := get(http.DefaultClient, fmt.Sprintf("http://localhost:%d/metrics", port)); !regexp.MustCompile(`(?s)\nglobal_sessions 1\n.*\nznode_count \d\d`).MatchString(got) {
+	if got := get(http.DefaultClient, fmt.Sprintf("http://localhost:%d/metrics",
+		port)); !regexp.MustCompile(`(?s)\nglobal_sessions 1\n.*\nznode_count \d\d`).MatchString(got) {
 		t.Error(got)
 	}
 }

@@ -19,7 +19,8 @@ func problemCount(kind string, n int) string {
 	return fmt.Sprintf(`^gregor_problems\{kind=%q.*\} %d$`, kind, n)
 }
 
-// The faults of the logs have their tests in package log. This one follows some of them from a broker's disk to its metrics.
+// The faults of the logs have their tests in package log. This one follows some of them from a
+// broker's disk to its metrics.
 func TestFaultsOfLogsAreVisibleUntilTheyEnd(t *testing.T) {
 	t.Parallel()
 	s := kit.Start(t, kit.Options{Ours: true, Extra: []string{anyPort, "log.retention.check.interval.ms=100", "log.scrub.interval.ms=100"}})
@@ -40,7 +41,8 @@ func TestFaultsOfLogsAreVisibleUntilTheyEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	await("/metrics", n, problemCount("damaged_records", 1), problemCount("future_timestamp", 1), problemCount("set_aside_data", 1),
-		`^gregor_damaged_ranges 1$`, `^gregor_scrub_passes_total [1-9]`, `^kafka_log_logcleanermanager_uncleanable_bytes\{logDirectory=.*\} 0$`)
+		`^gregor_damaged_ranges 1$`, `^gregor_scrub_passes_total [1-9]`,
+		`^kafka_log_logcleanermanager_uncleanable_bytes\{logDirectory=.*\} 0$`)
 
 	if err := os.Remove(stray); err != nil {
 		t.Fatal(err)
@@ -48,7 +50,8 @@ func TestFaultsOfLogsAreVisibleUntilTheyEnd(t *testing.T) {
 	if _, err := admin.DeleteTopics(kit.Context(t), "damaged", "future"); err != nil {
 		t.Fatal(err)
 	}
-	await("/metrics", n, problemCount("damaged_records", 0), problemCount("future_timestamp", 0), problemCount("set_aside_data", 0), `^gregor_damaged_ranges 0$`)
+	await("/metrics", n, problemCount("damaged_records", 0), problemCount("future_timestamp", 0),
+		problemCount("set_aside_data", 0), `^gregor_damaged_ranges 0$`)
 }
 
 func replaceInFile(t *testing.T, path, old, with string) {

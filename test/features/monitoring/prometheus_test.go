@@ -75,7 +75,8 @@ func writeFile(t *testing.T, path, text string) {
 // kubernetesJob is the job that prometheus-kubernetes.yml makes of the pods of [discovered].
 const kubernetesJob = "gregor/shop/events"
 
-// discovered returns the targets that Prometheus finds in Kubernetes for a pod of the chart: one for each port.
+// discovered returns the targets that Prometheus finds in Kubernetes for a pod of the chart: one
+// for each port.
 func discovered(address string, ordinal int) (targets string) {
 	const target = `      - targets: [%q]
         labels:
@@ -92,8 +93,8 @@ func discovered(address string, ordinal int) (targets string) {
 	return targets
 }
 
-// startPrometheus scrapes the nodes twice, with the jobs of both shipped configurations. It changes only their targets and intervals,
-// and removes the waiting times of the alerts.
+// startPrometheus scrapes the nodes twice, with the jobs of both shipped configurations. It changes
+// only their targets and intervals, and removes the waiting times of the alerts.
 func startPrometheus(t *testing.T, nodes []node) prometheus {
 	var targets []string
 	pods := "static_configs:\n"
@@ -114,17 +115,20 @@ func startPrometheus(t *testing.T, nodes []node) prometheus {
 
 	dir := t.TempDir()
 	writeFile(t, filepath.Join(dir, "config.yml"), config)
-	writeFile(t, filepath.Join(dir, "prometheus-alerts.yml"), mustReplace(t, readFile(t, configDir+"prometheus-alerts.yml"), `for: \w+`, "for: 0s"))
+	writeFile(t, filepath.Join(dir, "prometheus-alerts.yml"),
+		mustReplace(t, readFile(t, configDir+"prometheus-alerts.yml"), `for: \w+`, "for: 0s"))
 	writeFile(t, filepath.Join(dir, "prometheus-strimzi.yml"), readFile(t, configDir+"prometheus-strimzi.yml"))
 	address := fmt.Sprint("localhost:", kit.FreePort(t))
-	cmd := exec.Command("prometheus", "--config.file=config.yml", "--storage.tsdb.path=data", "--web.listen-address="+address, "--log.level=warn")
+	cmd := exec.Command("prometheus", "--config.file=config.yml",
+		"--storage.tsdb.path=data", "--web.listen-address="+address, "--log.level=warn")
 	cmd.Dir = dir
 	cmd.Stderr = os.Stderr
 	kit.StartProcess(t, cmd)
 	return prometheus{t, "http://" + address}
 }
 
-// TestPrometheus lets Prometheus scrape a cluster with the files of config/, and asks it what the dashboards and the alerts ask.
+// TestPrometheus lets Prometheus scrape a cluster with the files of config/, and asks it what the
+// dashboards and the alerts ask.
 func TestPrometheus(t *testing.T) {
 	needPrometheus(t)
 	t.Parallel()
@@ -147,15 +151,19 @@ func TestPrometheus(t *testing.T) {
 	p.holds(`count(count by (job, alertname) (ALERTS{alertstate="firing", alertname=~"NodeDown|UnderReplicatedPartitions"})) == 4`)
 }
 
-// hasWhatStrimziSelects asks for each metric of Strimzi's dashboards with all labels that any of their panels selects by. Those
-// dashboards are not in this repository. GREGOR_STRIMZI_DASHBOARDS names a directory that has them, and then each panel is asked.
+// hasWhatStrimziSelects asks for each metric of Strimzi's dashboards with all labels that any of
+// their panels selects by. Those dashboards are not in this repository. GREGOR_STRIMZI_DASHBOARDS
+// names a directory that has them, and then each panel is asked.
 func (p prometheus) hasWhatStrimziSelects(namespace, cluster string) {
 	p.t.Helper()
-	labels := fmt.Sprintf(`namespace=%q, strimzi_io_cluster="%[2]s", strimzi_io_name="%[2]s-kafka", kubernetes_pod_name=~"%[2]s-.+", container="kafka"`, namespace, cluster)
+	labels := fmt.Sprintf(
+		`namespace=%q, strimzi_io_cluster="%[2]s", strimzi_io_name="%[2]s-kafka", kubernetes_pod_name=~"%[2]s-.+", container="kafka"`,
+		namespace, cluster)
 	for _, words := range strimziMetrics(p.t) {
 		p.holds(words[0] + "{" + labels + "}")
 	}
-	p.holds(fmt.Sprintf(`count(kubelet_volume_stats_available_bytes{namespace=%q, persistentvolumeclaim=~"data-%s-.+"} > 0) == 3`, namespace, cluster))
+	p.holds(fmt.Sprintf(`count(kubelet_volume_stats_available_bytes{namespace=%q, persistentvolumeclaim=~"data-%s-.+"} > 0) == 3`,
+		namespace, cluster))
 	if runtime.GOOS == "linux" {
 		container := fmt.Sprintf(`{namespace=%q, pod=~"%s-.+", container="kafka"}`, namespace, cluster)
 		p.holds(`count(sum by (pod) (container_memory_usage_bytes` + container + `) > 1e6) == 3`)
@@ -166,7 +174,9 @@ func (p prometheus) hasWhatStrimziSelects(namespace, cluster string) {
 		return
 	}
 	for _, name := range []string{"strimzi-kafka.json", "strimzi-kraft.json", "strimzi-kafka-exporter.json"} {
-		panels := p.fills(filepath.Join(dir, name), chosen{"kubernetes_namespace": namespace, "strimzi_cluster_name": cluster, "consumergroup": "billing"})
+		panels := p.fills(filepath.Join(dir, name), chosen{
+			"kubernetes_namespace": namespace, "strimzi_cluster_name": cluster, "consumergroup": "billing",
+		})
 		p.t.Logf("%s: all %d panels have data in %s", name, panels, namespace)
 	}
 }

@@ -13,7 +13,8 @@ import (
 
 const tieredDashboard = configDir + "grafana/tiered.json"
 
-// withTiering returns the settings of a node that has an HTTP listener, and a directory as its remote store.
+// withTiering returns the settings of a node that has an HTTP listener, and a directory as its
+// remote store.
 func withTiering(t *testing.T) kit.Options {
 	return kit.Options{Ours: true, Extra: []string{
 		anyPort,
@@ -58,7 +59,9 @@ func TestMetricsAndTheDoctorShowTheCopyLag(t *testing.T) {
 	await("/metrics", []node{n}, series("remotefetchbytes_total", "copied", `[1-9]\d{3,}`), `fetchrateandtimems_count [1-9]`)
 
 	report := kit.Tool(kit.Context(t), t, "", "doctor", "--bootstrap-server", n.Addr, "--interval-ms", "1").Stdout
-	for _, want := range []string{"tiered-storage       ok\n", `copy lag of topic "late": 3 offsets`, `copy lag of topic "copied": 1 offset,`} {
+	for _, want := range []string{
+		"tiered-storage       ok\n", `copy lag of topic "late": 3 offsets`, `copy lag of topic "copied": 1 offset,`,
+	} {
 		if !strings.Contains(report, want) {
 			t.Errorf("the doctor does not say %q:\n%s", want, report)
 		}

@@ -15,7 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// securedNodes starts nodes with TLS, logins and ACLs that wait or serve. The nodes and admin are super users, and guest is none.
+// securedNodes starts nodes with TLS, logins and ACLs that wait or serve. The nodes and admin are
+// super users, and guest is none.
 type securedNodes struct {
 	t          *testing.T
 	ca         *kit.Authority
@@ -48,13 +49,15 @@ func (s securedNodes) start(id int, certificateDays int, lines ...string) *kit.P
 func (s securedNodes) doctor(user string, ports ...int) func() string {
 	config := s.write("security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", "ssl.truststore.type=PEM", "ssl.truststore.location="+s.ca.File,
 		"ssl.keystore.type=PEM", "ssl.keystore.location="+s.ca.Issue(user, time.Now().AddDate(0, 0, 25)),
-		fmt.Sprintf(`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="%s" password="%c";`, user, user[0]))
+		fmt.Sprintf(`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="%s" password="%c";`,
+			user, user[0]))
 	var seeds []string
 	for _, port := range ports {
 		seeds = append(seeds, fmt.Sprint("localhost:", port))
 	}
 	return func() string {
-		r := kit.Tool(context.Background(), s.t, "", "doctor", "--bootstrap-server", strings.Join(seeds, ","), "--command-config", config, "--interval-ms", "1")
+		r := kit.Tool(context.Background(), s.t, "", "doctor", "--bootstrap-server", strings.Join(seeds, ","),
+			"--command-config", config, "--interval-ms", "1")
 		return r.Stdout + r.Stderr
 	}
 }
@@ -71,7 +74,8 @@ func metricsAt(port int) func() string {
 	}
 }
 
-// The doctor sees the problems of a node that is only a controller, and of a broker that waits, but only with the permission.
+// The doctor sees the problems of a node that is only a controller, and of a broker that waits, but
+// only with the permission.
 func TestDoctorSeesControllersAndWaitingNodes(t *testing.T) {
 	t.Parallel()
 	s := securedNodes{t: t, ca: kit.NewAuthority(t), controller: kit.FreePort(t)}
@@ -79,8 +83,10 @@ func TestDoctorSeesControllersAndWaitingNodes(t *testing.T) {
 	listener := func(port int) string { return fmt.Sprint("listeners=B://localhost:", port) }
 	s.start(2, 365, "process.roles=broker", listener(lost), fmt.Sprint("web.listener=http://localhost:", web),
 		fmt.Sprint("controller.quorum.voters=9@localhost:", nobody))
-	// This one has the addresses of the controllers mixed up. It reaches controller 9, but does not take it for one of its own.
-	s.start(3, 365, "process.roles=broker", listener(halfLost), fmt.Sprintf("controller.quorum.voters=8@localhost:%d,9@localhost:%d", s.controller, nobody))
+	// This one has the addresses of the controllers mixed up. It reaches controller 9, but does not
+	// take it for one of its own.
+	s.start(3, 365, "process.roles=broker", listener(halfLost),
+		fmt.Sprintf("controller.quorum.voters=8@localhost:%d,9@localhost:%d", s.controller, nobody))
 	s.start(9, 20, "process.roles=controller", fmt.Sprint("listeners=C://localhost:", s.controller))
 	broker := s.start(1, 2, "process.roles=broker", listener(serving))
 	kit.AwaitText(t, broker.Out.String, "certificate has expired or expires soon", " started ")
@@ -98,7 +104,8 @@ func TestDoctorSeesControllersAndWaitingNodes(t *testing.T) {
 		t.Errorf("a user without the permission sees the problems of the controller:\n%s", report)
 	}
 
-	kit.AwaitText(t, metricsAt(web), `gregor_problem_age_seconds{kind="node_waiting",subject="controllers"}`, `gregor_certificate_expiry_timestamp_seconds{role="certificate",subject="CN=node2`)
+	kit.AwaitText(t, metricsAt(web), `gregor_problem_age_seconds{kind="node_waiting",subject="controllers"}`,
+		`gregor_certificate_expiry_timestamp_seconds{role="certificate",subject="CN=node2`)
 	const waits = `, controllers, for \d+ seconds: waiting for a controller`
 	kit.AwaitMatch(t, s.doctor("admin", lost), "broker 2"+waits)
 	kit.AwaitMatch(t, s.doctor("admin", serving, lost), "broker 2"+waits)

@@ -27,11 +27,13 @@ type warning struct {
 	message string // with * for each part that is no literal
 }
 
-// TestEachWarningHasAVerdict makes whoever adds a WARN or an ERROR decide whether it describes a lasting state. Such a state needs a
-// kind of problem or a metric, because the line is soon gone from the log.
+// TestEachWarningHasAVerdict makes whoever adds a WARN or an ERROR decide whether it describes a
+// lasting state. Such a state needs a kind of problem or a metric, because the line is soon gone
+// from the log.
 //
-// A row of testdata/warnings-*.tsv is PACKAGE, MESSAGE and VERDICT, separated by tabs. The verdict is "event: WHY IT DOES NOT LAST",
-// "fatal: WHY" if the node stops, or kinds and metrics, separated by commas.
+// A row of testdata/warnings-*.tsv is PACKAGE, MESSAGE and VERDICT, separated by tabs. The verdict
+// is "event: WHY IT DOES NOT LAST", "fatal: WHY" if the node stops, or kinds and metrics, separated
+// by commas.
 func TestEachWarningHasAVerdict(t *testing.T) {
 	t.Parallel()
 	warnings, literals := readServerSource(t)
@@ -42,7 +44,8 @@ func TestEachWarningHasAVerdict(t *testing.T) {
 		}
 	}
 	for _, w := range slices.SortedFunc(maps.Keys(rows), compareWarnings) {
-		// A function that passes a message on has the row *. The messages that reach it may have rows of their own.
+		// A function that passes a message on has the row *. The messages that reach it may have
+		// rows of their own.
 		if _, found := warnings[w]; !found && !literals[w] {
 			t.Errorf("package %s no longer has the message %q: remove its row", w.pkg, w.message)
 		}
@@ -148,7 +151,8 @@ func readServerSource(t *testing.T) (warnings map[warning]string, literals map[w
 	return warnings, literals
 }
 
-// logsForAServer leaves out the tools, and the reader of key stores, whose caller logs its remarks under one message.
+// logsForAServer leaves out the tools, and the reader of key stores, whose caller logs its remarks
+// under one message.
 func logsForAServer(pkg string) bool {
 	isTool := strings.HasPrefix(pkg+"/", "cli/") && pkg != "cli/server"
 	return !isTool && pkg != "auth/keystore"

@@ -8,8 +8,8 @@ import (
 	"gregor/test/kit/zookeeper"
 )
 
-// Each request goes to the next broker, so it must see what the one before has acknowledged. The other clusters of this package have
-// controllers, and this one has ZooKeeper.
+// Each request goes to the next broker, so it must see what the one before has acknowledged. The
+// other clusters of this package have controllers, and this one has ZooKeeper.
 func TestConfluentsAnswersHoldAcrossThreeBrokers(t *testing.T) {
 	t.Parallel()
 	c := startRegistries(t, kit.ClusterOptions{ZooKeeper: zookeeper.StartAny(t).Connect})

@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The scenarios of the controller have all guards. These tests are about nodes that know of the registry only from the metadata.
+// The scenarios of the controller have all guards. These tests are about nodes that know of the
+// registry only from the metadata.
 
 func (c *unequalBrokers) deleteSchemasAt(addr string) error {
 	req := &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: int32(kit.Patience.Milliseconds()), TopicNames: []string{"_schemas"}}
@@ -29,7 +30,9 @@ func TestTheSchemasTopicIsGuardedUntilTheRegistryIsTurnedOff(t *testing.T) {
 	c := startUnequalBrokers(t)
 	c.awaitSecond()
 	conn := kit.Dial(t, c.first.Addr())
-	autoCreate := &kmsg.MetadataRequest{Version: 9, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("_schemas")}}}
+	autoCreate := &kmsg.MetadataRequest{
+		Version: 9, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("_schemas")}},
+	}
 	kit.Until(t, "the topic has one partition", func() bool {
 		return len(kit.Do[*kmsg.MetadataResponse](conn, autoCreate).Topics[0].Partitions) == 1
 	})

@@ -78,7 +78,8 @@ func (b *guardedBroker) acls(args ...string)    { b.runTool(acls.Command(), "--a
 func (b *guardedBroker) runTool(command tool.Command, action string, args []string) {
 	args = append(args, action, "--bootstrap-server", b.Addr())
 	if b.hasSASL {
-		const login = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=" + plainLogin + ` username="admin" password="admin-secret";`
+		const login = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=" +
+			plainLogin + ` username="admin" password="admin-secret";`
 		dir := tooltest.WriteFiles(b.t, map[string]string{"admin": login})
 		args = append(args, "--command-config", filepath.Join(dir, "admin"))
 	}
@@ -99,7 +100,8 @@ func (b *guardedBroker) visitor() visitor {
 	return visitor{t: b.t, url: b.RegistryURL(), header: http.Header{"Content-Type": {"application/json"}}}
 }
 
-// visitorFromNetwork starts a broker whose registry is set to all addresses. Its ports are really on loopback.
+// visitorFromNetwork starts a broker whose registry is set to all addresses. Its ports are really
+// on loopback.
 func visitorFromNetwork(t *testing.T, settings string) visitor {
 	v, _, err := config.ParseBroker(guardedProperties(settings, "schema.registry.listener=http://:0", "log.dirs="+t.TempDir()))
 	if err != nil {

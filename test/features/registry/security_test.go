@@ -54,7 +54,8 @@ func TestPasswordsCountUntilTheyChange(t *testing.T) {
 	}
 	holder.expect("GET /subjects", 401)
 
-	b.configs("--broker", "1", "--add-config", "listener.name.sasl_plaintext.plain.sasl.jaas.config=["+plainLogin+` user_admin="admin-secret";]`)
+	b.configs("--broker", "1",
+		"--add-config", "listener.name.sasl_plaintext.plain.sasl.jaas.config=["+plainLogin+` user_admin="admin-secret";]`)
 	b.as("ann", "ann-secret").expect("GET /subjects", 401)
 }
 
@@ -106,7 +107,9 @@ func TestOnlyValidTokensCount(t *testing.T) {
 		t.Fatal(err)
 	}
 	bearer := func(method jwt.SigningMethod, key any, left time.Duration) string {
-		claims := jwt.MapClaims{"sub": "ann", "aud": "kafka", "iss": "test", "iat": time.Now().Unix() - 600, "exp": time.Now().Add(left).Unix()}
+		claims := jwt.MapClaims{
+			"sub": "ann", "aud": "kafka", "iss": "test", "iat": time.Now().Unix() - 600, "exp": time.Now().Add(left).Unix(),
+		}
 		token, err := jwt.NewWithClaims(method, claims).SignedString(key)
 		if err != nil {
 			t.Fatal(err)
@@ -133,7 +136,8 @@ func TestCertificatesAreJudgedByTheKafkaListener(t *testing.T) {
 	until := time.Now().Add(time.Hour)
 	stores := strings.Join([]string{
 		"schema.registry.listener=https://localhost:0", "listener.name.registry.ssl.client.auth=requested",
-		"ssl.keystore.type=PEM", "ssl.keystore.location=" + ca.Issue("broker", until), "ssl.truststore.type=PEM", "ssl.truststore.location=" + ca.File,
+		"ssl.keystore.type=PEM", "ssl.keystore.location=" + ca.Issue("broker", until),
+		"ssl.truststore.type=PEM", "ssl.truststore.location=" + ca.File,
 	}, "\n")
 	const mutual = "listeners=SSL://127.0.0.1:0\ninter.broker.listener.name=SSL\nssl.client.auth=required"
 	ann := ca.Issue("ann", until)
@@ -149,7 +153,8 @@ func TestCertificatesAreJudgedByTheKafkaListener(t *testing.T) {
 	b = startGuarded(t, stores, mutual, "listener.name.registry.ssl.truststore.location="+other.File)
 	b.visitor().overTLS(ca, other.Issue("ann", until)).expect("GET /subjects", 401)
 
-	b = startGuarded(t, stores, withPasswords, "listener.security.protocol.map=SASL_PLAINTEXT:SASL_SSL", "listener.name.sasl_plaintext.ssl.client.auth=required")
+	b = startGuarded(t, stores, withPasswords, "listener.security.protocol.map=SASL_PLAINTEXT:SASL_SSL",
+		"listener.name.sasl_plaintext.ssl.client.auth=required")
 	b.as("ann", "ann-secret").overTLS(ca, ann).expect("GET /subjects", 200)
 	b.as("ann", "ann-secret").overTLS(ca).expect("GET /subjects", 401)
 	b.visitor().overTLS(ca, ann).expect("GET /subjects", 401)
@@ -225,7 +230,8 @@ func TestABadRegistryRefusesTheStartBeforeAnythingIsWritten(t *testing.T) {
 
 func TestAControllerHasNoRegistry(t *testing.T) {
 	addr := fmt.Sprint("127.0.0.1:", kit.FreePort(t))
-	b := startGuarded(t, withAuthorizer, "process.roles=controller", "listeners=CONTROLLER://"+addr, "controller.listener.names=CONTROLLER", "controller.quorum.voters=1@"+addr)
+	b := startGuarded(t, withAuthorizer, "process.roles=controller", "listeners=CONTROLLER://"+addr,
+		"controller.listener.names=CONTROLLER", "controller.quorum.voters=1@"+addr)
 	if url := b.RegistryURL(); url != "" {
 		t.Errorf("it has a registry at %s", url)
 	}

@@ -16,7 +16,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// TestTools runs the stories of testdata/tools, each with a broker and a registry of its own. Nothing listens at $NOWHERE.
+// TestTools runs the stories of testdata/tools, each with a broker and a registry of its own.
+// Nothing listens at $NOWHERE.
 //
 //	schemas COMMAND OPTION...           gregor schemas
 //	produce TOOL TOPIC WORD...          kafka-TOOL-producer; a word that is no option is a property
@@ -31,9 +32,12 @@ func TestTools(t *testing.T) {
 	}
 	for _, story := range stories {
 		url := fmt.Sprintf("http://127.0.0.1:%d", kit.FreePort(t))
-		broker := kit.Start(t, kit.Options{Ours: true, Extra: []string{"schema.registry.listener=" + url, "num.partitions=1", "group.initial.rebalance.delay.ms=0"}})
+		broker := kit.Start(t, kit.Options{
+			Ours: true, Extra: []string{"schema.registry.listener=" + url, "num.partitions=1", "group.initial.rebalance.delay.ms=0"},
+		})
 		vars := []string{
-			"GREGOR=" + kit.Binary(t), "B=--bootstrap-server=" + broker.Addr, "URL=" + url, fmt.Sprintf("NOWHERE=http://127.0.0.1:%d", kit.FreePort(t)),
+			"GREGOR=" + kit.Binary(t), "B=--bootstrap-server=" + broker.Addr,
+			"URL=" + url, fmt.Sprintf("NOWHERE=http://127.0.0.1:%d", kit.FreePort(t)),
 			"KAFKA=org.apache.kafka.common.serialization", "CONFLUENT=io.confluent.kafka",
 		}
 		testscript.Run(t, testscript.Params{

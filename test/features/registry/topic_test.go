@@ -57,7 +57,8 @@ func TestIDIsNotGivenAgainAfterDeletionCompactionAndRestart(t *testing.T) {
 	t.Parallel()
 	url := endpoint(fmt.Sprint("http://127.0.0.1:", kit.FreePort(t)))
 	node := kit.Start(t, kit.Options{Ours: true, Extra: []string{"schema.registry.listener=" + string(url), "log.cleaner.backoff.ms=20"}})
-	kit.CreateTopic(t, node.Addr, "_schemas", 1, "cleanup.policy", "compact", "segment.ms", "1", "delete.retention.ms", "0", "min.cleanable.dirty.ratio", "0")
+	kit.CreateTopic(t, node.Addr, "_schemas", 1, "cleanup.policy", "compact", "segment.ms",
+		"1", "delete.retention.ms", "0", "min.cleanable.dirty.ratio", "0")
 	deleted := url.must(t, "POST", "/subjects/gone/versions", numbered(1))
 	url.must(t, "DELETE", "/subjects/gone", "")
 	url.must(t, "DELETE", "/subjects/gone?permanent=true", "")

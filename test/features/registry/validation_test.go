@@ -21,7 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// unequalBrokers is a cluster in which broker 1 is the controller, and only broker 2 has the registry's listener.
+// unequalBrokers is a cluster in which broker 1 is the controller, and only broker 2 has the
+// registry's listener.
 type unequalBrokers struct {
 	t               *testing.T
 	first, second   *gregor.Broker
@@ -66,11 +67,13 @@ func (c *unequalBrokers) start(config gregor.Config) *gregor.Broker {
 }
 
 func (c *unequalBrokers) createOn(b *gregor.Broker, topic, key, value string) {
-	req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: int32(kit.Patience.Milliseconds()), Topics: []kmsg.CreateTopicsRequestTopic{{
-		Topic: topic, NumPartitions: -1, ReplicationFactor: -1,
-		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{b.NodeID()}}},
-		Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: key, Value: &value}},
-	}}}
+	req := &kmsg.CreateTopicsRequest{
+		Version: 7, TimeoutMillis: int32(kit.Patience.Milliseconds()), Topics: []kmsg.CreateTopicsRequestTopic{{
+			Topic: topic, NumPartitions: -1, ReplicationFactor: -1,
+			ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{b.NodeID()}}},
+			Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: key, Value: &value}},
+		}},
+	}
 	if got := kit.Do[*kmsg.CreateTopicsResponse](kit.Dial(c.t, b.Addr()), req).Topics[0]; got.ErrorCode != 0 {
 		c.t.Fatalf("create %s: %v", topic, kerr.ErrorForCode(got.ErrorCode))
 	}
@@ -126,7 +129,9 @@ func (c *unequalBrokers) expect(got, want error, text string) {
 
 // settings returns what broker 1 shows of a topic's settings with a prefix.
 func (c *unequalBrokers) settings(topic, prefix string) string {
-	req := &kmsg.DescribeConfigsRequest{Version: 4, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}}}
+	req := &kmsg.DescribeConfigsRequest{
+		Version: 4, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}},
+	}
 	var shown []string
 	for _, setting := range kit.Do[*kmsg.DescribeConfigsResponse](kit.Dial(c.t, c.first.Addr()), req).Resources[0].Configs {
 		if strings.HasPrefix(setting.Name, prefix) {
@@ -177,6 +182,8 @@ func TestValidationDoesNotStandInForAnotherRegistry(t *testing.T) {
 	c.expect(c.produce(c.second, known), nil, "")
 	c.stopSecond()
 	c.startSecond(false, map[string]string{"confluent.schema.registry.url": "http://" + c.web})
-	kit.AwaitText(t, func() string { return fmt.Sprint(c.produce(c.second, known)) }, "NOT_ENOUGH_REPLICAS", "confluent.schema.registry.url")
+	kit.AwaitText(t, func() string {
+		return fmt.Sprint(c.produce(c.second, known))
+	}, "NOT_ENOUGH_REPLICAS", "confluent.schema.registry.url")
 	kit.AwaitMatch(t, c.metrics, `gregor_problems\{kind="setting_not_applied".*\} 1`)
 }

@@ -65,7 +65,9 @@ func (l auditLog) lacks(t *testing.T, parts ...string) {
 }
 
 func newTopic(name string) *kmsg.CreateTopicsRequest {
-	return &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: name, NumPartitions: 1, ReplicationFactor: -1}}}
+	return &kmsg.CreateTopicsRequest{
+		Version: 7, TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: name, NumPartitions: 1, ReplicationFactor: -1}},
+	}
 }
 
 func deleteTopics(names ...string) *kmsg.DeleteTopicsRequest {
@@ -87,7 +89,8 @@ func madeUpNames(n int) (names []string) {
 	return names
 }
 
-// Neither the node's log nor the audit log lets a flood hide other denials or failed logins, and both count what they leave out.
+// Neither the node's log nor the audit log lets a flood hide other denials or failed logins, and
+// both count what they leave out.
 func TestFloodHidesNoDenial(t *testing.T) {
 	t.Parallel()
 	s, audit := withAuditFile(t, withUsers("ann", "nobody"))
@@ -114,8 +117,10 @@ func TestFloodHidesNoDenial(t *testing.T) {
 	if n := len(audit.events("'type':'login','result':'failed'")); n != 4 {
 		t.Errorf("four failed logins are in %d events", n)
 	}
-	audit.await(t, "'type':'denial','result':'denied','principal':'User:nobody'", "'request':'DeleteTopics','operation':'DELETE'", "payments", "no ACL fits")
-	audit.await(t, "'type':'change','result':'denied','principal':'User:nobody'", "'name':'payments','result':'denied','error':'TOPIC_AUTHORIZATION_FAILED'")
+	audit.await(t, "'type':'denial','result':'denied','principal':'User:nobody'",
+		"'request':'DeleteTopics','operation':'DELETE'", "payments", "no ACL fits")
+	audit.await(t, "'type':'change','result':'denied','principal':'User:nobody'",
+		"'name':'payments','result':'denied','error':'TOPIC_AUTHORIZATION_FAILED'")
 	audit.await(t, "'type':'dropped','principal':'User:nobody'", "'times':901", "DESCRIBE in Metadata")
 	audit.await(t, "'type':'stop'")
 }
@@ -129,7 +134,8 @@ func TestAuditOfChanges(t *testing.T) {
 	changed := func(req kmsg.Request, parts ...string) {
 		t.Helper()
 		kit.Do[kmsg.Response](c, req)
-		audit.await(t, append(parts, "'node':1", "'type':'change'", "'principal':'User:node','address':'127.0.0.1','port':", "'listener':'CLIENTS'")...)
+		audit.await(t, append(parts, "'node':1", "'type':'change'", "'principal':'User:node','address':'127.0.0.1','port':",
+			"'listener':'CLIENTS'")...)
 	}
 	const success = "'change','result':'success'"
 	validated := newTopic("validated")
@@ -139,19 +145,25 @@ func TestAuditOfChanges(t *testing.T) {
 	changed(newTopic("orders"), "'name':'orders'", "'result':'failed','error':'TOPIC_ALREADY_EXISTS'")
 	changed(newTopic("a\n\xff"+strings.Repeat("x", 20_000)), `'name':'a\n`, "...(20003 bytes)")
 	changed(metadataOf("missing"), success, "'automatic':true", "'name':'missing'")
-	changed(&kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "orders", Count: 2}}}, success, "CreatePartitions", "'partitions':'2'")
+	changed(&kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "orders", Count: 2}}},
+		success, "CreatePartitions", "'partitions':'2'")
 	changed(&kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "orders", Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "retention.ms", Value: new("5000")}},
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "orders",
+		Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "retention.ms", Value: new("5000")}},
 	}}}, success, "'name':'retention.ms','operation':'set','value':'5000'")
 	changed(&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{
-		{ResourceType: kmsg.ConfigResourceTypeBrokerLogger, ResourceName: "1", Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "root", Value: new("WARN")}}},
-		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "orders", Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "pass", Value: new("hunter2")}}},
+		{ResourceType: kmsg.ConfigResourceTypeBrokerLogger, ResourceName: "1",
+			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "root", Value: new("WARN")}}},
+		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "orders",
+			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "pass", Value: new("hunter2")}}},
 	}}, "'result':'mixed'", "broker_logger", "'value':'WARN'", "'name':'pass','operation':'set','value':'[hidden]'")
 	changed(&kmsg.CreateACLsRequest{Version: 3, Creations: []kmsg.CreateACLsRequestCreation{{
 		ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "orders", ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
 		Principal: "User:ann", Host: "*", Operation: kmsg.ACLOperationRead, PermissionType: kmsg.ACLPermissionTypeAllow,
 	}}}, success, "'type':'acl','name':'orders'", "'operation':'READ'", "User:ann")
-	changed(&kmsg.DeleteACLsRequest{Version: 3, Filters: []kmsg.DeleteACLsRequestFilter{{ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1}}},
+	changed(&kmsg.DeleteACLsRequest{
+		Version: 3, Filters: []kmsg.DeleteACLsRequestFilter{{ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1}},
+	},
 		success, "acl_filter", "'type':'acl','name':'orders'", "User:ann")
 	changed(&kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{{
 		Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user", Name: new("ann")}, {Type: "client-id"}},
@@ -173,7 +185,9 @@ func TestAuditOfChanges(t *testing.T) {
 	changed(&kmsg.WriteTxnMarkersRequest{Version: 1, Markers: []kmsg.WriteTxnMarkersRequestMarker{{
 		ProducerID: 7, Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "orders", Partitions: []int32{0}}},
 	}}}, success, "'marker':'abort'", "'producer_id':'7'")
-	changed(&kmsg.UpdateFeaturesRequest{Version: 2, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "share.version", UpgradeType: 2}}},
+	changed(&kmsg.UpdateFeaturesRequest{
+		Version: 2, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "share.version", UpgradeType: 2}},
+	},
 		success, "'name':'share.version'", "'downgrade':'safe','level':'0'")
 	changed(&kmsg.UnregisterBrokerRequest{BrokerID: 9}, "UnregisterBroker", "'name':'9'")
 	changed(&kmsg.RemoveRaftVoterRequest{VoterID: 9}, "'type':'voter','name':'9'", "'result':'failed'")
@@ -189,7 +203,11 @@ func TestAuditOfChanges(t *testing.T) {
 	})
 	kit.Do[kmsg.Response](c, reset(3, 4711))
 	changed(reset(-1, 42), success, "OffsetCommit", "'group':'billing','offset':'42'")
-	changed(&kmsg.OffsetDeleteRequest{Group: "billing", Topics: []kmsg.OffsetDeleteRequestTopic{{Topic: "orders", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{}}}}},
+	changed(&kmsg.OffsetDeleteRequest{
+		Group: "billing", Topics: []kmsg.OffsetDeleteRequestTopic{
+			{Topic: "orders", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{}}},
+		},
+	},
 		success, "OffsetDelete", "'group':'billing'")
 	changed(&kmsg.DeleteGroupsRequest{Groups: []string{"billing"}}, "DeleteGroups", "'type':'group','name':'billing'")
 
@@ -261,7 +279,8 @@ func TestTokensWhileAControllerWaitsForItsQuorum(t *testing.T) {
 	s, audit := withAuditFile(t, setup{controller: "SASL_PLAINTEXT"}.with("process.roles=controller", "listeners=CONTROLLER://"+controller,
 		"advertised.listeners=CONTROLLER://"+controller, "controller.quorum.voters=1@"+controller+",0@"+freeAddr(t),
 		"sasl.enabled.mechanisms=OAUTHBEARER", "sasl.mechanism.controller.protocol=OAUTHBEARER",
-		"listener.name.controller.oauthbearer.sasl.jaas.config="+oauthClasses+`OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="node";`))
+		"listener.name.controller.oauthbearer.sasl.jaas.config="+oauthClasses+
+			`OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="node";`))
 	b := s.configure(t)
 	b.addr["CONTROLLER"], b.process = controller, kit.StartProcess(t, b.command("server-start", b.file))
 	audit.await(t, "'type':'start'")
@@ -274,7 +293,8 @@ func TestTokensWhileAControllerWaitsForItsQuorum(t *testing.T) {
 	}
 	audit.await(t, "'result':'success','principal':'User:ann'", "OAUTHBEARER")
 
-	// This client gives up when it is told that its token is invalid, and does not wait for the refusal.
+	// This client gives up when it is told that its token is invalid, and does not wait for the
+	// refusal.
 	expired := token(time.Unix(1000, 0))
 	staysOut(t, "an expired token", logIn(b.connect("CONTROLLER", nil), oauth.Auth{Token: expired}.AsMechanism()))
 	audit.await(t, "'result':'failed'", "OAUTHBEARER", "expired")
@@ -284,11 +304,13 @@ func TestTokensWhileAControllerWaitsForItsQuorum(t *testing.T) {
 func TestAuditOfLogins(t *testing.T) {
 	t.Parallel()
 	authority, web := issue(t, nil, "authority"), freeAddr(t)
-	s := withUsers("ann").with("delegation.token.secret.key=secret", "web.listener=http://"+web, "web.console=login", "web.console.listener.name=CLIENTS")
+	s := withUsers("ann").with("delegation.token.secret.key=secret",
+		"web.listener=http://"+web, "web.console=login", "web.console.listener.name=CLIENTS")
 	s.listeners = append(s.listeners,
 		listener{"CERTS", "SSL", mutualTLS(t, issue(t, authority, "broker"), authority)},
 		listener{"TOKENS", "SASL_PLAINTEXT", []string{
-			"sasl.enabled.mechanisms=SCRAM-SHA-256", "scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
+			"sasl.enabled.mechanisms=SCRAM-SHA-256",
+			"scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
 		}})
 	s, audit := withAuditFile(t, s)
 	b := s.start(t)
@@ -301,7 +323,9 @@ func TestAuditOfLogins(t *testing.T) {
 	audit.await(t, "'type':'login','result':'failed'", "'listener':'TOKENS'", "'mechanism':'PLAIN'", "not enabled")
 
 	node := b.as("CLIENTS", "node")
-	create := &kmsg.CreateDelegationTokenRequest{Version: 3, OwnerPrincipalType: new("User"), OwnerPrincipalName: new("ann"), MaxLifetimeMillis: -1}
+	create := &kmsg.CreateDelegationTokenRequest{
+		Version: 3, OwnerPrincipalType: new("User"), OwnerPrincipalName: new("ann"), MaxLifetimeMillis: -1,
+	}
 	token := kit.Do[*kmsg.CreateDelegationTokenResponse](node, create)
 	secret := base64.StdEncoding.EncodeToString(token.HMAC)
 	audit.await(t, "'principal':'User:node'", "CreateDelegationToken", "'name':'"+token.TokenID, "'owner':'User:ann'")
@@ -340,6 +364,7 @@ func TestAuditDestinationThatCannotBeUsed(t *testing.T) {
 	setup{}.with("audit.log.file="+t.TempDir()).refusal(t, "audit.log.file cannot be written")
 	setup{}.with("audit.log.topic=__consumer_offsets").refusal(t, "audit.log.topic", "internal topics")
 	controller := freeAddr(t)
-	setup{}.with("audit.log.topic=audit", "process.roles=controller", "listeners=CONTROLLER://"+controller, "advertised.listeners=CONTROLLER://"+controller,
+	setup{}.with("audit.log.topic=audit", "process.roles=controller",
+		"listeners=CONTROLLER://"+controller, "advertised.listeners=CONTROLLER://"+controller,
 		"controller.quorum.voters=1@"+controller).refusal(t, "only a controller", "audit.log.file")
 }

@@ -16,16 +16,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// auditTopic returns the committed values of the partitions of the topic audit that some brokers lead.
+// auditTopic returns the committed values of the partitions of the topic audit that some brokers
+// lead.
 func auditTopic(brokers ...*kit.Conn) auditLog {
 	return func() string {
 		var text strings.Builder
 		for _, c := range brokers {
 			topic := kmsg.FetchRequestTopic{Topic: "audit"}
 			for i := range int32(3) {
-				topic.Partitions = append(topic.Partitions, kmsg.FetchRequestTopicPartition{Partition: i, CurrentLeaderEpoch: -1, PartitionMaxBytes: 1 << 20})
+				topic.Partitions = append(topic.Partitions, kmsg.FetchRequestTopicPartition{
+					Partition: i, CurrentLeaderEpoch: -1, PartitionMaxBytes: 1 << 20,
+				})
 			}
-			req := &kmsg.FetchRequest{Version: 10, ReplicaID: -1, SessionEpoch: -1, MaxBytes: 1 << 22, Topics: []kmsg.FetchRequestTopic{topic}}
+			req := &kmsg.FetchRequest{
+				Version: 10, ReplicaID: -1, SessionEpoch: -1, MaxBytes: 1 << 22, Topics: []kmsg.FetchRequestTopic{topic},
+			}
 			for _, p := range kit.Do[*kmsg.FetchResponse](c, req).Topics[0].Partitions {
 				for batch, rest, err := record.Next(p.RecordBatches); err == nil; batch, rest, err = record.Next(rest) {
 					for r := range batch.Records() {
@@ -50,7 +55,8 @@ func TestAuditTopicCannotBeForged(t *testing.T) {
 	produce := &kmsg.ProduceRequest{Version: 9, Acks: 1, Topics: []kmsg.ProduceRequestTopic{{
 		Topic: "audit", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: forged.Build()}},
 	}}}
-	if err := errorOf(kit.Do[*kmsg.ProduceResponse](ann, produce).Topics[0].Partitions[0].ErrorCode, nil); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+	if err := errorOf(kit.Do[*kmsg.ProduceResponse](ann, produce).Topics[0].Partitions[0].ErrorCode,
+		nil); !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		t.Errorf("who may write to all topics writes to the audit log with the error %v", err)
 	}
 	audit.await(t, "'type':'denial'", "User:ann", "'request':'Produce','operation':'CLUSTER_ACTION'")
@@ -75,29 +81,36 @@ func TestCompactedAuditTopic(t *testing.T) {
 	b := setup{}.with("audit.log.topic=audit").start(t)
 	auditTopic(b.admin()).await(t, "'type':'start'")
 	kit.Do[kmsg.Response](b.admin(), &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "audit", Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "cleanup.policy", Value: new("compact")}},
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "audit",
+		Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "cleanup.policy", Value: new("compact")}},
 	}}})
 	b.restart()
 	b.createTopic("orders")
 	auditTopic(b.admin()).await(t, "CreateTopics", "orders")
 }
 
-// placeAuditTopic gives each partition of the topic audit one replica, and waits until they have moved.
+// placeAuditTopic gives each partition of the topic audit one replica, and waits until they have
+// moved.
 func placeAuditTopic(t *testing.T, c *kit.Conn, brokers ...int32) {
 	t.Helper()
 	topic := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: "audit"}
 	for i, id := range brokers {
-		topic.Partitions = append(topic.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: int32(i), Replicas: []int32{id}})
+		topic.Partitions = append(topic.Partitions,
+			kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: int32(i), Replicas: []int32{id}})
 	}
-	kit.Do[kmsg.Response](c, &kmsg.AlterPartitionAssignmentsRequest{TimeoutMillis: 30_000, Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{topic}})
+	kit.Do[kmsg.Response](c, &kmsg.AlterPartitionAssignmentsRequest{
+		TimeoutMillis: 30_000, Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{topic},
+	})
 	kit.Until(t, "the partitions have moved", func() bool {
-		return !slices.ContainsFunc(kit.Do[*kmsg.MetadataResponse](c, metadataOf("audit")).Topics[0].Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
-			return !slices.Equal(p.Replicas, []int32{brokers[p.Partition]})
-		})
+		return !slices.ContainsFunc(kit.Do[*kmsg.MetadataResponse](c, metadataOf("audit")).Topics[0].Partitions,
+			func(p kmsg.MetadataResponseTopicPartition) bool {
+				return !slices.Equal(p.Replicas, []int32{brokers[p.Partition]})
+			})
 	})
 }
 
-// The first broker starts before the topic can be made, and the others go on when the only replica of a partition is gone.
+// The first broker starts before the topic can be made, and the others go on when the only replica
+// of a partition is gone.
 func TestAuditTopicInACluster(t *testing.T) {
 	t.Parallel()
 	t.Run("KRaft", func(t *testing.T) {
@@ -110,7 +123,8 @@ func TestAuditTopicInACluster(t *testing.T) {
 		for node := 1; node <= 3; node++ {
 			auditTopic(conns...).await(t, fmt.Sprintf("'node':%d,'sequence':1,'type':'start'", node))
 		}
-		// Which partition a broker uses depends on the errors that it has had, so at first all are at another broker.
+		// Which partition a broker uses depends on the errors that it has had, so at first all are
+		// at another broker.
 		placeAuditTopic(t, conns[0], 3, 3, 3)
 		kit.Do[kmsg.Response](conns[0], newTopic("early"))
 		auditTopic(conns[2]).await(t, "'node':1", "early")
@@ -126,7 +140,9 @@ func TestAuditTopicInACluster(t *testing.T) {
 	t.Run("ZooKeeper", func(t *testing.T) {
 		t.Parallel()
 		zooKeeper := zookeeper.Start(t, zookeeper.Options{}).Addr
-		cluster := kit.StartCluster(t, kit.ClusterOptions{Nodes: 2, ZooKeeper: zooKeeper, Extra: []string{"audit.log.topic=audit", "offsets.topic.replication.factor=2"}})
+		cluster := kit.StartCluster(t, kit.ClusterOptions{
+			Nodes: 2, ZooKeeper: zooKeeper, Extra: []string{"audit.log.topic=audit", "offsets.topic.replication.factor=2"},
+		})
 		conns := []*kit.Conn{kit.Dial(t, cluster.Node(1).Addr), kit.Dial(t, cluster.Node(2).Addr)}
 		audit := auditTopic(conns...)
 		for i, c := range conns {

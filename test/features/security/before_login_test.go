@@ -14,7 +14,8 @@ import (
 
 const loginBudget = 16 << 20
 
-// stall sends the same unfinished bytes on many connections, and waits until the node has closed all that exceed its budget.
+// stall sends the same unfinished bytes on many connections, and waits until the node has closed
+// all that exceed its budget.
 func stall(t *testing.T, b *broker, listener string, unfinished []byte) {
 	t.Helper()
 	fit := loginBudget / len(unfinished)
@@ -46,7 +47,8 @@ func TestClientsShareOneBudgetBeforeTheirLogin(t *testing.T) {
 	stall(t, b, "CLIENTS", append(binary.BigEndian.AppendUint32(nil, 524288), make([]byte, 524000)...))
 	getsIn(t, "a user, while the budget is used up", b.enter("CLIENTS", nil, password("ann", "p")))
 
-	// After its login a client is outside that budget, and the strangers have taken nothing from the one for requests.
+	// After its login a client is outside that budget, and the strangers have taken nothing from
+	// the one for requests.
 	large := &kmsg.MetadataRequest{Version: 8}
 	for i := range 30 {
 		large.Topics = append(large.Topics, kmsg.MetadataRequestTopic{Topic: new(fmt.Sprint(i, strings.Repeat("x", 30_000)))})
@@ -111,7 +113,8 @@ func TestIterationsDoNotShowWhichUsersExist(t *testing.T) {
 	b := setup{
 		listeners: []listener{{"CLIENTS", "SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512"}}},
 		format: []string{
-			"--add-scram", "SCRAM-SHA-256=[name=admin,iterations=4096,password=p]", "--add-scram", "SCRAM-SHA-256=[name=alice,iterations=8192,password=p]",
+			"--add-scram", "SCRAM-SHA-256=[name=admin,iterations=4096,password=p]",
+			"--add-scram", "SCRAM-SHA-256=[name=alice,iterations=8192,password=p]",
 			"--add-scram", "SCRAM-SHA-512=[name=admin,password=p]", "--add-scram", "SCRAM-SHA-512=[name=alice,iterations=8192,password=p]",
 		},
 	}.start(t)

@@ -38,7 +38,8 @@ type listener struct {
 	settings []string
 }
 
-// setup describes a node that is a broker and the only controller. It always has the listeners ADMIN, which is open, and CONTROLLER.
+// setup describes a node that is a broker and the only controller. It always has the listeners
+// ADMIN, which is open, and CONTROLLER.
 type setup struct {
 	listeners  []listener
 	controller string   // the protocol of the listener CONTROLLER; empty: PLAINTEXT
@@ -114,7 +115,8 @@ func (s setup) start(t *testing.T) *broker {
 	return b
 }
 
-// refusal returns all that the node says when it refuses to start. The test fails if it starts, or does not say each of the parts.
+// refusal returns all that the node says when it refuses to start. The test fails if it starts, or
+// does not say each of the parts.
 func (s setup) refusal(t *testing.T, parts ...string) string {
 	t.Helper()
 	b := s.configure(t)
@@ -233,8 +235,9 @@ func errorOf(code int16, message *string) error {
 	return fmt.Errorf("%w: %s", err, *message)
 }
 
-// withUsers is a setup with an authorizer. Each user logs in with PLAIN and the password "p", at the listeners CLIENTS and CONTROLLER.
-// The super users are ANONYMOUS, at the listener ADMIN, and node.
+// withUsers is a setup with an authorizer. Each user logs in with PLAIN and the password "p", at
+// the listeners CLIENTS and CONTROLLER. The super users are ANONYMOUS, at the listener ADMIN, and
+// node.
 func withUsers(users ...string) setup {
 	login := plainModule + ` required username="node" password="p" user_node="p"`
 	for _, user := range users {

@@ -20,7 +20,8 @@ type identity struct {
 	key  crypto.Signer
 }
 
-// issue makes a certificate for 127.0.0.1, or an authority if by is nil. The changes are applied before it is signed.
+// issue makes a certificate for 127.0.0.1, or an authority if by is nil. The changes are applied
+// before it is signed.
 func issue(t *testing.T, by *identity, name string, changes ...func(*x509.Certificate)) *identity {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -65,7 +66,8 @@ func (i *identity) keyPEM() string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: raw}))
 }
 
-// client is the TLS of a client that shows this certificate, or none if i is nil. It accepts every server.
+// client is the TLS of a client that shows this certificate, or none if i is nil. It accepts every
+// server.
 func (i *identity) client() *tls.Config {
 	config := &tls.Config{InsecureSkipVerify: true}
 	if i != nil {
@@ -76,7 +78,8 @@ func (i *identity) client() *tls.Config {
 	return config
 }
 
-// mutualTLS is the settings of a listener that shows own, and requires a certificate of the authority.
+// mutualTLS is the settings of a listener that shows own, and requires a certificate of the
+// authority.
 func mutualTLS(t *testing.T, own, authority *identity) []string {
 	t.Helper()
 	return []string{

@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
-// connect makes a connection to a listener, with TLS unless secure is nil. The handshake happens with the first request.
+// connect makes a connection to a listener, with TLS unless secure is nil. The handshake happens
+// with the first request.
 func (b *broker) connect(listener string, secure *tls.Config) *kit.Conn {
 	b.t.Helper()
 	conn, err := net.DialTimeout("tcp", b.addr[listener], kit.Patience)
@@ -75,7 +76,8 @@ func (b *broker) as(listener, user string) *kit.Conn {
 	return c
 }
 
-// enter connects, logs in unless mechanism is nil, and asks for metadata. It returns why that fails.
+// enter connects, logs in unless mechanism is nil, and asks for metadata. It returns why that
+// fails.
 func (b *broker) enter(listener string, secure *tls.Config, mechanism sasl.Mechanism) error {
 	c := b.connect(listener, secure)
 	defer c.Net.Close()

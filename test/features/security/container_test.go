@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// TestBitnamiVariables: a secured compose file for Bitnami's image gives a broker that lets in its users and certificates, and nobody else.
+// TestBitnamiVariables: a secured compose file for Bitnami's image gives a broker that lets in its
+// users and certificates, and nobody else.
 func TestBitnamiVariables(t *testing.T) {
 	t.Parallel()
 	authority := issue(t, nil, "company")
@@ -20,7 +21,9 @@ func TestBitnamiVariables(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(mounted, "certs"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for name, text := range map[string]string{"keystore.pem": own.certPEM(), "keystore.key": own.keyPEM(), "truststore.pem": authority.certPEM()} {
+	for name, text := range map[string]string{
+		"keystore.pem": own.certPEM(), "keystore.key": own.keyPEM(), "truststore.pem": authority.certPEM(),
+	} {
 		if err := os.WriteFile(filepath.Join(mounted, "certs", "kafka."+name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -59,7 +62,8 @@ func TestBitnamiVariables(t *testing.T) {
 	staysOut(t, "ann at the controller", logIn(b.connect("CONTROLLER", nil), password("ann", "of-ann")))
 }
 
-// TestBitnamiVariablesOnZooKeeper: the broker logs in at ZooKeeper, and creates its SCRAM users there.
+// TestBitnamiVariablesOnZooKeeper: the broker logs in at ZooKeeper, and creates its SCRAM users
+// there.
 func TestBitnamiVariablesOnZooKeeper(t *testing.T) {
 	t.Parallel()
 	b := &broker{t: t, addr: map[string]string{"INTERNAL": freeAddr(t)}}

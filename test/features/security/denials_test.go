@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The user nobody has no permission. The user member may use the group and the transactional id of the requests, but not their topic.
+// The user nobody has no permission. The user member may use the group and the transactional id of
+// the requests, but not their topic.
 func TestEveryRequestIsDeniedAsInKafka(t *testing.T) {
 	t.Parallel()
 	s, audit := withAuditFile(t, withUsers("nobody", "member").with("delegation.token.secret.key=key"))
@@ -46,7 +47,8 @@ func TestEveryRequestIsDeniedAsInKafka(t *testing.T) {
 			kit.Eventually(t, func() error { // the permissions and the coordinators may not be ready yet
 				got := errorsIn(reflect.ValueOf(c.Ask(version, req)))
 				if !slices.Contains(got, denied+"_AUTHORIZATION_FAILED") {
-					return fmt.Errorf("%s at %s gets %v for %s version %d, want that the %s is denied", user, listener, got, name, version, denied)
+					return fmt.Errorf("%s at %s gets %v for %s version %d, want that the %s is denied",
+						user, listener, got, name, version, denied)
 				}
 				return nil
 			})
@@ -66,7 +68,8 @@ func TestEveryRequestIsDeniedAsInKafka(t *testing.T) {
 	}
 }
 
-// sample fills requests with one element in each list. They are about the topic "secret", the group "g" and the transactional id "tx".
+// sample fills requests with one element in each list. They are about the topic "secret", the group
+// "g" and the transactional id "tx".
 type sample struct{ topicID [16]byte }
 
 // sampleNumbers are the numbers that must not be zero.

@@ -14,12 +14,14 @@ import (
 	"gregor/test/kit"
 )
 
-// TestEachCommandJudgesJavaOptions: an option that asks for a missing protection stops servers and tools, whichever variable has it.
+// TestEachCommandJudgesJavaOptions: an option that asks for a missing protection stops servers and
+// tools, whichever variable has it.
 func TestEachCommandJudgesJavaOptions(t *testing.T) {
 	t.Parallel()
 	b := setup{}.configure(t)
 	withTLS := writeFile(t, "client.properties", "security.protocol=SSL\n")
-	zooKeeper := writeFile(t, "zoo.cfg", "clientPortAddress=127.0.0.1\nclientPort="+strings.Split(freeAddr(t), ":")[1]+"\ndataDir="+t.TempDir())
+	zooKeeper := writeFile(t, "zoo.cfg",
+		"clientPortAddress=127.0.0.1\nclientPort="+strings.Split(freeAddr(t), ":")[1]+"\ndataDir="+t.TempDir())
 	const manager = "-Djava.security.manager"
 	for _, c := range []struct {
 		variable, value string
@@ -32,7 +34,9 @@ func TestEachCommandJudgesJavaOptions(t *testing.T) {
 		{"JDK_JAVA_OPTIONS", manager, []string{"up", "--data", t.TempDir(), "--port", strings.Split(freeAddr(t), ":")[1]}},
 		{"SERVER_JVMFLAGS", manager, []string{"zookeeper-server-start", zooKeeper}},
 		{"ZOO_ENABLE_AUTH", "yes", []string{"zookeeper-server-start", zooKeeper}},
-		{"_JAVA_OPTIONS", "-Dcom.redhat.fips=true", []string{"topics", "--list", "--bootstrap-server", b.addr["ADMIN"], "--command-config", withTLS}},
+		{"_JAVA_OPTIONS", "-Dcom.redhat.fips=true", []string{
+			"topics", "--list", "--bootstrap-server", b.addr["ADMIN"], "--command-config", withTLS,
+		}},
 	} {
 		b.setup.env = []string{c.variable + "=" + c.value, "LOG_DIR=" + t.TempDir()}
 		p := kit.StartProcess(t, b.command(c.args...))
@@ -42,7 +46,8 @@ func TestEachCommandJudgesJavaOptions(t *testing.T) {
 	}
 }
 
-// TestJavaOptionsWithNothingToDecide: options of the whole machine about TLS stop neither a broker nor a tool without TLS.
+// TestJavaOptionsWithNothingToDecide: options of the whole machine about TLS stop neither a broker
+// nor a tool without TLS.
 func TestJavaOptionsWithNothingToDecide(t *testing.T) {
 	t.Parallel()
 	b := setup{env: []string{
@@ -54,7 +59,8 @@ func TestJavaOptionsWithNothingToDecide(t *testing.T) {
 	}
 }
 
-// TestJavaOptionsReachTheListeners: a trust store and revocation checks count, whichever variables and files set them.
+// TestJavaOptionsReachTheListeners: a trust store and revocation checks count, whichever variables
+// and files set them.
 func TestJavaOptionsReachTheListeners(t *testing.T) {
 	t.Parallel()
 	company, public := issue(t, nil, "company"), issue(t, nil, "an authority of the system")
@@ -66,7 +72,9 @@ func TestJavaOptionsReachTheListeners(t *testing.T) {
 	own, good, stolen := issue(t, company, "kafka", listed), issue(t, company, "good", listed), issue(t, company, "stolen", listed)
 	list, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
 		Number: big.NewInt(1), ThisUpdate: company.cert.NotBefore, NextUpdate: company.cert.NotAfter,
-		RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: stolen.cert.SerialNumber, RevocationTime: company.cert.NotBefore}},
+		RevokedCertificateEntries: []x509.RevocationListEntry{
+			{SerialNumber: stolen.cert.SerialNumber, RevocationTime: company.cert.NotBefore},
+		},
 	}, company.cert, company.key)
 	if err != nil {
 		t.Fatal(err)
@@ -75,7 +83,8 @@ func TestJavaOptionsReachTheListeners(t *testing.T) {
 	distribution.Start()
 	b := setup{
 		listeners: []listener{{"TLS", "SSL", []string{
-			"ssl.client.auth=required", "ssl.keystore.type=PEM", "ssl.keystore.location=" + writeFile(t, "own.pem", own.keyPEM()+own.certPEM()),
+			"ssl.client.auth=required", "ssl.keystore.type=PEM",
+			"ssl.keystore.location=" + writeFile(t, "own.pem", own.keyPEM()+own.certPEM()),
 		}}},
 		env: []string{
 			"SSL_CERT_FILE=" + writeFile(t, "system.pem", public.certPEM()),
@@ -89,7 +98,8 @@ func TestJavaOptionsReachTheListeners(t *testing.T) {
 	staysOut(t, "a certificate of an authority of the system", b.enter("TLS", issue(t, public, "stranger", listed).client(), nil))
 }
 
-// TestOnlyIPv4: a listener for all addresses is not open to IPv6, for which the firewall may have no rules.
+// TestOnlyIPv4: a listener for all addresses is not open to IPv6, for which the firewall may have
+// no rules.
 func TestOnlyIPv4(t *testing.T) {
 	t.Parallel()
 	b := setup{env: []string{"KAFKA_OPTS=-Djava.net.preferIPv4Stack=true"}}.configure(t)

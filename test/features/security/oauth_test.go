@@ -69,7 +69,8 @@ func withKeysAt(url string) setup {
 	}}}}
 }
 
-// A node starts without its provider, is ready when it has the keys, and keeps to them whatever is changed at run time.
+// A node starts without its provider, is ready when it has the keys, and keeps to them whatever is
+// changed at run time.
 func TestKeysOfAnIdentityProvider(t *testing.T) {
 	t.Parallel()
 	own, other, web := newIdentityProvider(t), newIdentityProvider(t), freeAddr(t)
@@ -93,10 +94,16 @@ func TestKeysOfAnIdentityProvider(t *testing.T) {
 	getsIn(t, "a token of the keys that were fetched before", b.enter("CLIENTS", nil, own.token))
 	const prefix = "listener.name.clients."
 	for want, change := range map[string][]string{
-		"not in the list":      {prefix + "sasl.oauthbearer.jwks.endpoint.url=" + other.url},
-		allowedURLs:            {prefix + "sasl.oauthbearer.jwks.endpoint.url=" + other.url, prefix + allowedURLs + "=" + other.url},
-		"checks none":          {prefix + "oauthbearer.sasl.server.callback.handler.class=" + oauthClasses + "internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"},
-		"cannot turn that off": {prefix + "sasl.oauthbearer.jwks.endpoint.url=", prefix + "sasl.oauthbearer.expected.issuer=", prefix + "sasl.oauthbearer.expected.audience="},
+		"not in the list": {prefix + "sasl.oauthbearer.jwks.endpoint.url=" + other.url},
+		allowedURLs:       {prefix + "sasl.oauthbearer.jwks.endpoint.url=" + other.url, prefix + allowedURLs + "=" + other.url},
+		"checks none": {
+			prefix + "oauthbearer.sasl.server.callback.handler.class=" + oauthClasses +
+				"internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler",
+		},
+		"cannot turn that off": {
+			prefix + "sasl.oauthbearer.jwks.endpoint.url=", prefix + "sasl.oauthbearer.expected.issuer=",
+			prefix + "sasl.oauthbearer.expected.audience=",
+		},
 	} {
 		if err := b.alter(change...); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%q: got %v, want a refusal with %q", change, err, want)
@@ -110,7 +117,8 @@ func TestKeysOfAnIdentityProvider(t *testing.T) {
 		t.Errorf("got %d requests to the other provider and %d warnings about the unknown key, want 0 and 1", asked, warned)
 	}
 
-	// A wrong address for the whole cluster must not take all brokers from those who could correct it.
+	// A wrong address for the whole cluster must not take all brokers from those who could correct
+	// it.
 	if err := b.alter(prefix + "sasl.oauthbearer.jwks.endpoint.url=" + own.url + "/moved"); err != nil {
 		t.Fatal(err)
 	}

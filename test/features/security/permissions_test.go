@@ -29,10 +29,13 @@ func TestWhoRequestsATokenSeesIt(t *testing.T) {
 	b := withUsers("ann", "bob").with("delegation.token.secret.key=key").start(t)
 	b.allow("ann", kmsg.ACLOperationCreateTokens, kmsg.ACLResourceTypeUser, "User:job")
 	ann := b.as("CLIENTS", "ann")
-	create := &kmsg.CreateDelegationTokenRequest{Version: 3, OwnerPrincipalType: new("User"), OwnerPrincipalName: new("job"), MaxLifetimeMillis: -1}
+	create := &kmsg.CreateDelegationTokenRequest{
+		Version: 3, OwnerPrincipalType: new("User"), OwnerPrincipalName: new("job"), MaxLifetimeMillis: -1,
+	}
 	kit.Eventually(t, func() error { return errorOf(kit.Do[*kmsg.CreateDelegationTokenResponse](ann, create).ErrorCode, nil) })
 	tokens := func(c *kit.Conn, owners ...kmsg.DescribeDelegationTokenRequestOwner) int {
-		return len(kit.Do[*kmsg.DescribeDelegationTokenResponse](c, &kmsg.DescribeDelegationTokenRequest{Version: 3, Owners: owners}).TokenDetails)
+		return len(kit.Do[*kmsg.DescribeDelegationTokenResponse](c,
+			&kmsg.DescribeDelegationTokenRequest{Version: 3, Owners: owners}).TokenDetails)
 	}
 	kit.Until(t, "ann sees the token", func() bool { return tokens(ann) == 1 })
 	if n := tokens(ann, kmsg.DescribeDelegationTokenRequestOwner{PrincipalType: "User", PrincipalName: "ann"}); n != 1 {

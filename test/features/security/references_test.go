@@ -13,7 +13,9 @@ import (
 	"gregor/test/kit"
 )
 
-var fileProvider = []string{"config.providers=file", "config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider"}
+var fileProvider = []string{
+	"config.providers=file", "config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider",
+}
 
 // secret is the value of a provider.
 type secret struct {
@@ -48,8 +50,8 @@ func (b *broker) mustConfigure(args ...string) {
 	}
 }
 
-// TestReferenceThroughAController: a controller cannot resolve the reference of another node. That node then closes its only listener,
-// and the controller takes the repair, also after a restart.
+// TestReferenceThroughAController: a controller cannot resolve the reference of another node. That
+// node then closes its only listener, and the controller takes the repair, also after a restart.
 func TestReferenceThroughAController(t *testing.T) {
 	t.Parallel()
 	const key = "listener.name.admin.plain.sasl.jaas.config"
@@ -60,7 +62,8 @@ func TestReferenceThroughAController(t *testing.T) {
 	at := controller.addr["CONTROLLER"]
 	shared := []string{"controller.quorum.voters=9@" + at, "controller.listener.names=CONTROLLER"}
 	controller.file = writeFile(t, "server.properties", strings.Join(slices.Concat(shared,
-		[]string{"node.id=9", "process.roles=controller", "listeners=CONTROLLER://" + at, "log.dirs=" + filepath.Join(t.TempDir(), "data")}), "\n"))
+		[]string{"node.id=9", "process.roles=controller", "listeners=CONTROLLER://" + at,
+			"log.dirs=" + filepath.Join(t.TempDir(), "data")}), "\n"))
 	addr := freeAddr(t)
 	b := setup{}.with(slices.Concat(shared, fileProvider, []string{
 		"process.roles=broker", "listeners=ADMIN://" + addr, "advertised.listeners=ADMIN://" + addr,
@@ -94,13 +97,15 @@ func TestReferenceThroughAController(t *testing.T) {
 	b.awaitAdmin("ADMIN", "static")
 }
 
-// TestReferenceOfTheControllerListener: the only node starts although its controller listener is closed, and takes the repair.
+// TestReferenceOfTheControllerListener: the only node starts although its controller listener is
+// closed, and takes the repair.
 func TestReferenceOfTheControllerListener(t *testing.T) {
 	t.Parallel()
 	const key = "listener.name.controller.plain.sasl.jaas.config"
 	s := newSecret(t, "first")
 	b := withUsers().with(fileProvider...).start(t)
-	if err := b.alter(key + "=" + plainModule + ` required username="node" password="p" user_node="p" user_admin="` + s.reference() + `";`); err != nil {
+	if err := b.alter(key + "=" + plainModule +
+		` required username="node" password="p" user_node="p" user_admin="` + s.reference() + `";`); err != nil {
 		t.Fatal(err)
 	}
 	kit.Eventually(t, func() error { return logIn(b.connect("CONTROLLER", nil), password("admin", "first")) })
@@ -118,7 +123,8 @@ func TestReferenceOnZooKeeper(t *testing.T) {
 	b := startZooKeeper(t, "").broker(1)
 	b.addr["CLIENTS"] = clients
 	b.usual = slices.Concat(b.usual, fileProvider, []string{
-		"listeners=ADMIN://" + b.addr["ADMIN"] + ",CLIENTS://" + clients, "listener.security.protocol.map=ADMIN:PLAINTEXT,CLIENTS:SASL_PLAINTEXT",
+		"listeners=ADMIN://" + b.addr["ADMIN"] + ",CLIENTS://" + clients,
+		"listener.security.protocol.map=ADMIN:PLAINTEXT,CLIENTS:SASL_PLAINTEXT",
 		"sasl.enabled.mechanisms=PLAIN", clientsLogin + adminWith("static"),
 	})
 	if err := b.run().alter(clientsLogin + adminWith(s.reference())); err != nil {
@@ -134,13 +140,15 @@ func TestReferenceOnZooKeeper(t *testing.T) {
 	b.awaitAdmin("CLIENTS", "static")
 }
 
-// TestUnresolvedTrustStore: the trust store that the setting overrides opens nothing but the health check, and a rolling restart does
-// not go on.
+// TestUnresolvedTrustStore: the trust store that the setting overrides opens nothing but the health
+// check, and a rolling restart does not go on.
 func TestUnresolvedTrustStore(t *testing.T) {
 	t.Parallel()
 	company, admins := issue(t, nil, "company"), issue(t, nil, "admins")
 	web, s := freeAddr(t), newSecret(t, writeFile(t, "admins.pem", admins.certPEM()))
-	b := setup{listeners: []listener{{name: "CLIENTS", protocol: "SSL"}}}.with(slices.Concat(fileProvider, mutualTLS(t, issue(t, company, "kafka"), company))...).
+	b := setup{
+		listeners: []listener{{name: "CLIENTS", protocol: "SSL"}},
+	}.with(slices.Concat(fileProvider, mutualTLS(t, issue(t, company, "kafka"), company))...).
 		with("web.listener=https://"+web, "listener.name.web.ssl.client.auth=required").start(t)
 	answers := func(secure *tls.Config, path string, want int) error {
 		req, err := http.NewRequestWithContext(kit.Context(t), http.MethodGet, "https://"+web+path, nil)
@@ -157,7 +165,8 @@ func TestUnresolvedTrustStore(t *testing.T) {
 		}
 		return nil
 	}
-	if err := b.alter("listener.name.web.ssl.truststore.location="+s.reference(), "listener.name.clients.ssl.truststore.location="+s.reference()); err != nil {
+	if err := b.alter("listener.name.web.ssl.truststore.location="+s.reference(),
+		"listener.name.clients.ssl.truststore.location="+s.reference()); err != nil {
 		t.Fatal(err)
 	}
 	admin, employee := issue(t, admins, "admin").client(), issue(t, company, "employee").client()
@@ -165,7 +174,9 @@ func TestUnresolvedTrustStore(t *testing.T) {
 	s.remove()
 	b.restart()
 	staysOut(t, "a certificate of the other trust store", b.enter("CLIENTS", employee, nil))
-	for path, want := range map[string]int{"/metrics": http.StatusServiceUnavailable, "/ready": http.StatusServiceUnavailable, "/health": http.StatusOK} {
+	for path, want := range map[string]int{
+		"/metrics": http.StatusServiceUnavailable, "/ready": http.StatusServiceUnavailable, "/health": http.StatusOK,
+	} {
 		if err := answers(employee, path, want); err != nil {
 			t.Error(err)
 		}

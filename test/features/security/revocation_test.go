@@ -111,7 +111,8 @@ func TestAListIsGivenToARunningListenerAndToATool(t *testing.T) {
 	}
 }
 
-// TestRevocationAtZooKeeper: the server and its clients check certificates under ZooKeeper's and Kafka's names of the settings.
+// TestRevocationAtZooKeeper: the server and its clients check certificates under ZooKeeper's and
+// Kafka's names of the settings.
 func TestRevocationAtZooKeeper(t *testing.T) {
 	t.Parallel()
 	web := httptest.NewUnstartedServer(nil)
@@ -127,9 +128,12 @@ func TestRevocationAtZooKeeper(t *testing.T) {
 	keys := func(i *identity) string { return writeFile(t, "own.pem", i.keyPEM()+i.certPEM()) }
 	trusted, port := writeFile(t, "ca.pem", ca.certPEM()), kit.FreePort(t)
 	z := startZooKeeper(t, "", fmt.Sprint("secureClientPort=", port), "secureClientPortAddress=127.0.0.1", "ssl.crl=true",
-		"ssl.keyStore.location="+keys(own), "ssl.trustStore.location="+trusted, "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory")
+		"ssl.keyStore.location="+keys(own), "ssl.trustStore.location="+trusted,
+		"serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory")
 	enter := func(i *identity, settings ...string) error {
-		props := map[string]string{"zookeeper.ssl.client.enable": "true", "zookeeper.ssl.keystore.location": keys(i), "zookeeper.ssl.truststore.location": trusted}
+		props := map[string]string{
+			"zookeeper.ssl.client.enable": "true", "zookeeper.ssl.keystore.location": keys(i), "zookeeper.ssl.truststore.location": trusted,
+		}
 		for _, setting := range settings {
 			key, value, _ := strings.Cut(setting, "=")
 			props[key] = value
@@ -140,7 +144,8 @@ func TestRevocationAtZooKeeper(t *testing.T) {
 	getsIn(t, "a good certificate", enter(good))
 	staysOut(t, "a revoked certificate", enter(stolen))
 	for _, setting := range []string{
-		"zookeeper.ssl.crl.enable=true", "zookeeper.ssl.crl=true", "zookeeper.ssl.ocsp.enable=true", "zookeeper.ssl.crl.location=" + writeFile(t, "ca.crl", list),
+		"zookeeper.ssl.crl.enable=true", "zookeeper.ssl.crl=true", "zookeeper.ssl.ocsp.enable=true",
+		"zookeeper.ssl.crl.location=" + writeFile(t, "ca.crl", list),
 	} {
 		wantError(t, enter(good, setting), "says the list")
 	}

@@ -72,7 +72,8 @@ func TestReferenceInADynamicSetting(t *testing.T) {
 	if noFile == nil || fmt.Sprint(noFile) != fmt.Sprint(noKey) {
 		t.Errorf("want the same refusal for a missing file and a missing key: %v; %v", noFile, noKey)
 	}
-	if err := b.alter("listener.name.clients.sasl.enabled.mechanisms=${file:" + secrets + ":path}"); err == nil || strings.Contains(err.Error(), "/hidden/place") {
+	if err := b.alter("listener.name.clients.sasl.enabled.mechanisms=${file:" + secrets + ":path}"); err == nil ||
+		strings.Contains(err.Error(), "/hidden/place") {
 		t.Errorf("want a refusal without the provider's value: %v", err)
 	}
 

@@ -11,7 +11,8 @@ import (
 	"gregor/test/kit/corpus"
 )
 
-// Stores work in a whole broker with the settings as people write them. Package keystore has all forms of files.
+// Stores work in a whole broker with the settings as people write them. Package keystore has all
+// forms of files.
 func TestStoresInProperties(t *testing.T) {
 	t.Parallel()
 	at := func(name string) string { return filepath.Join(corpus.Dir(), name) }
@@ -39,7 +40,9 @@ func TestStoresInProperties(t *testing.T) {
 		"ssl.client.auth=required", "ssl.truststore.type=PEM", "ssl.truststore.location="+at("trust-negative-serial.pem"))}
 	b := setup{
 		listeners: append(open, negative),
-		settings:  []string{"config.providers=dir", "config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider"},
+		settings: []string{
+			"config.providers=dir", "config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider",
+		},
 	}.start(t)
 	for _, l := range open {
 		getsIn(t, "the client of "+l.name, b.enter(l.name, client.client(), nil))

@@ -12,7 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// Settings of TLS that are valid on Kafka start, Java's options count, and the log and the tools name the cause of a refusal.
+// Settings of TLS that are valid on Kafka start, Java's options count, and the log and the tools
+// name the cause of a refusal.
 func TestTLSAsPeopleSetItUp(t *testing.T) {
 	t.Parallel()
 	ca, public := issue(t, nil, "company"), issue(t, nil, "public")
@@ -22,7 +23,8 @@ func TestTLSAsPeopleSetItUp(t *testing.T) {
 	with := func(more ...string) []string { return slices.Concat(usual, more) }
 	b := setup{
 		listeners: []listener{
-			{"LISTS", "SSL", with("ssl.enabled.protocols=TLSv1.3,TLSv1.1", "ssl.cipher.suites=TLS_AES_256_GCM_SHA384,TLS_DHE_RSA_WITH_AES_256_GCM_SHA384")},
+			{"LISTS", "SSL", with("ssl.enabled.protocols=TLSv1.3,TLSv1.1",
+				"ssl.cipher.suites=TLS_AES_256_GCM_SHA384,TLS_DHE_RSA_WITH_AES_256_GCM_SHA384")},
 			{"OLD", "SSL", append(mutualTLS(t, issue(t, ca, "kafka", sha1), ca), "ssl.allow.sha1.signatures=true")},
 			{"JAVA", "SSL", append(slices.Clone(usual[:3]), "ssl.client.auth=REQUIRED")},
 			{"LOGIN", "SASL_SSL", with("ssl.principal.mapping.rules=RULE:^CN=(.*),OU=nodes$/$1/", "sasl.enabled.mechanisms=PLAIN",
@@ -31,7 +33,8 @@ func TestTLSAsPeopleSetItUp(t *testing.T) {
 		env: []string{
 			"SSL_CERT_FILE=" + writeFile(t, "system.pem", public.certPEM()),
 			"KAFKA_OPTS=-Djavax.net.ssl.trustStore=" + writeFile(t, "java.pem", ca.certPEM()) +
-				" -Djava.security.properties=" + writeFile(t, "java.security", "jdk.tls.disabledAlgorithms=SSLv3, TLSv1, \\\n    TLSv1.2\n"),
+				" -Djava.security.properties=" + writeFile(t, "java.security",
+				"jdk.tls.disabledAlgorithms=SSLv3, TLSv1, \\\n    TLSv1.2\n"),
 		},
 	}.start(t)
 
@@ -65,7 +68,8 @@ func TestTLSAsPeopleSetItUp(t *testing.T) {
 	}
 }
 
-// A node takes no key store that would cut it off, and follows a change of the authority in three steps.
+// A node takes no key store that would cut it off, and follows a change of the authority in three
+// steps.
 func TestStoresBetweenNodes(t *testing.T) {
 	t.Parallel()
 	ca, next := issue(t, nil, "company"), issue(t, nil, "next")

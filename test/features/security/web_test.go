@@ -31,7 +31,8 @@ func TestHealthChecksGetThroughBesideOtherClients(t *testing.T) {
 	t.Parallel()
 	web := freeAddr(t)
 	setup{settings: []string{"web.listener=http://" + web}}.start(t)
-	// If new connections had to wait, these would hold up the check for 90 seconds: 100 at a time, each for 10 seconds.
+	// If new connections had to wait, these would hold up the check for 90 seconds: 100 at a time,
+	// each for 10 seconds.
 	for _, sent := range []string{"", "GET /health HTTP/1.1\r\nHost: localhost\r\n", "GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n"} {
 		for range 300 {
 			c, err := net.DialTimeout("tcp", web, kit.Patience)
@@ -50,7 +51,11 @@ func TestHealthChecksGetThroughBesideOtherClients(t *testing.T) {
 func TestConsoleOnItsOwnPort(t *testing.T) {
 	t.Parallel()
 	web, console := freeAddr(t), freeAddr(t)
-	setup{settings: []string{"web.listener=http://" + web, "web.console=open", "web.console.listener=http://" + console, "web.debug.enable=true"}}.start(t)
+	setup{
+		settings: []string{
+			"web.listener=http://" + web, "web.console=open", "web.console.listener=http://" + console, "web.debug.enable=true",
+		},
+	}.start(t)
 	for path, want := range map[string][2]int{
 		"/topics":     {http.StatusNotFound, http.StatusOK},
 		"/metrics":    {http.StatusOK, http.StatusNotFound},
@@ -80,7 +85,8 @@ func TestAdvertisedHostIsAllowed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.file = writeFile(t, "server.properties", string(text)+"advertised.listeners=ADMIN://"+b.addr["ADMIN"]+",OTHER://broker.localhost:9092\n")
+	b.file = writeFile(t, "server.properties",
+		string(text)+"advertised.listeners=ADMIN://"+b.addr["ADMIN"]+",OTHER://broker.localhost:9092\n")
 	if err := errors.Join(b.format(), b.launch()); err != nil {
 		t.Fatal(err)
 	}

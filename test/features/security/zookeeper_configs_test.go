@@ -19,7 +19,8 @@ func (z *zooKeeper) configs(user string, args ...string) (string, error) {
 	return z.tool(user, append([]string{"configs", "--zookeeper", z.addr + z.chroot}, args...)...)
 }
 
-// mustConfigs runs kafka-configs --zookeeper, and returns what follows the two lines of its warning.
+// mustConfigs runs kafka-configs --zookeeper, and returns what follows the two lines of its
+// warning.
 func (z *zooKeeper) mustConfigs(user string, args ...string) string {
 	z.t.Helper()
 	out, err := z.configs(user, args...)
@@ -35,18 +36,21 @@ func bothMechanisms(password string) string {
 	return "SCRAM-SHA-256=[password=" + password + "],SCRAM-SHA-512=[iterations=4097,password=" + password + "]"
 }
 
-// TestScramUsersInZooKeeper: users that are written into ZooKeeper count before the first start, while brokers run, and between starts.
+// TestScramUsersInZooKeeper: users that are written into ZooKeeper count before the first start,
+// while brokers run, and between starts.
 func TestScramUsersInZooKeeper(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t, "/kafka", saslProvider)
-	if out := z.mustConfigs("kafka", "--alter", "--user", "CN=a b", "--add-config", bothMechanisms("first")); out != "Completed updating config for entity: user-principal 'CN=a b'.\n" {
+	if out := z.mustConfigs("kafka", "--alter", "--user", "CN=a b",
+		"--add-config", bothMechanisms("first")); out != "Completed updating config for entity: user-principal 'CN=a b'.\n" {
 		t.Errorf("the tool says %q", out)
 	}
 	z.mustConfigs("kafka", "--alter", "--user", "node", "--add-config", bothMechanisms("first"))
 	z.mustConfigs("kafka", "--alter", "--user", "node", "--delete-config", "SCRAM-SHA-256")
 	z.awaitACLs(true)
-	described := regexp.MustCompile(`^Configs for user-principal 'CN=a b' are SCRAM-SHA-512=salt=\S+,iterations=4097,SCRAM-SHA-256=salt=\S+,stored_key=\S+,server_key=\S+,iterations=4096\n` +
-		`Configs for user-principal 'node' are SCRAM-SHA-512=\S+,iterations=4097\n$`)
+	described := regexp.MustCompile(
+		`^Configs for user-principal 'CN=a b' are SCRAM-SHA-512=salt=\S+,iterations=4097,SCRAM-SHA-256=salt=\S+,stored_key=\S+,server_key=\S+,iterations=4096\n` +
+			`Configs for user-principal 'node' are SCRAM-SHA-512=\S+,iterations=4097\n$`)
 	if out := z.mustConfigs("kafka", "--describe", "--entity-type", "users"); !described.MatchString(out) {
 		t.Errorf("the tool describes\n%s", out)
 	}
@@ -55,8 +59,11 @@ func TestScramUsersInZooKeeper(t *testing.T) {
 
 	between := func(password string) []string {
 		login := `org.apache.kafka.common.security.scram.ScramLoginModule required username="node" password="` + password + `";`
-		return []string{loginAs("kafka"), "listener.security.protocol.map=ADMIN:SASL_PLAINTEXT", "sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512",
-			"sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512", "listener.name.admin.scram-sha-256.sasl.jaas.config=" + login, "listener.name.admin.scram-sha-512.sasl.jaas.config=" + login}
+		return []string{
+			loginAs("kafka"), "listener.security.protocol.map=ADMIN:SASL_PLAINTEXT", "sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512",
+			"sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512", "listener.name.admin.scram-sha-256.sasl.jaas.config=" + login,
+			"listener.name.admin.scram-sha-512.sasl.jaas.config=" + login,
+		}
 	}
 	first, second := z.broker(0).run(between("first")...), z.broker(1).run(between("first")...)
 	with256 := func(user, password string) error {
@@ -80,16 +87,18 @@ func TestScramUsersInZooKeeper(t *testing.T) {
 	getsIn(t, "a user that was not changed", with256("late", "late"))
 }
 
-// TestOtherChangesInZooKeeper: settings of a broker that does not run are applied, and so is what Apache Kafka's tool writes. The
-// rest is refused by the tool, or reported by the controller.
+// TestOtherChangesInZooKeeper: settings of a broker that does not run are applied, and so is what
+// Apache Kafka's tool writes. The rest is refused by the tool, or reported by the controller.
 func TestOtherChangesInZooKeeper(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t, "", saslProvider)
-	if out := z.mustConfigs("", "--alter", "--broker", "0", "--add-config", "log.cleaner.threads=3"); out != "Completed updating config for entity: brokers '0'.\n" {
+	if out := z.mustConfigs("", "--alter", "--broker", "0",
+		"--add-config", "log.cleaner.threads=3"); out != "Completed updating config for entity: brokers '0'.\n" {
 		t.Errorf("the tool says %q", out)
 	}
 	z.mustConfigs("", "--alter", "--broker-defaults", "--add-config", "log.retention.ms=77000")
-	if out := z.mustConfigs("", "--describe", "--entity-type", "brokers"); out != "Configs for brokers '0' are log.cleaner.threads=3\nConfigs for default brokers are log.retention.ms=77000\n" {
+	if out := z.mustConfigs("", "--describe", "--entity-type",
+		"brokers"); out != "Configs for brokers '0' are log.cleaner.threads=3\nConfigs for default brokers are log.retention.ms=77000\n" {
 		t.Errorf("the tool describes %q", out)
 	}
 	b := z.broker(0).run()
@@ -122,7 +131,8 @@ func TestOtherChangesInZooKeeper(t *testing.T) {
 		wantError(t, err, want)
 	}
 
-	z.create(z.stranger, "/config/users/bob", `{"version":1,"config":{"SCRAM-SHA-256":"salt=YQ==,stored_key=Yg==,server_key=Yw==,iterations=5000"}}`, openACL)
+	z.create(z.stranger, "/config/users/bob",
+		`{"version":1,"config":{"SCRAM-SHA-256":"salt=YQ==,stored_key=Yg==,server_key=Yw==,iterations=5000"}}`, openACL)
 	z.create(z.stranger, "/config/changes/config_change_0000000100", `{"version":2,"entity_path":"users/bob"}`, openACL)
 	kit.AwaitText(t, b.log, "applied a change of kafka-configs --zookeeper entity=users/bob")
 	kit.Until(t, "the controller has deleted the announcement", func() bool {
@@ -132,7 +142,8 @@ func TestOtherChangesInZooKeeper(t *testing.T) {
 	if users, err := admin.DescribeUserSCRAMs(kit.Context(t), "bob"); err != nil || len(users["bob"].CredInfos) != 1 {
 		t.Errorf("the user of Apache Kafka's tool: %v, %v", users, err)
 	}
-	if out, _ := z.configs("kafka", "--alter", "--user", "ann", "--add-config", bothMechanisms("x")); !strings.Contains(out, "WARN The znodes of this cluster are open") {
+	if out, _ := z.configs("kafka", "--alter", "--user", "ann", "--add-config", bothMechanisms("x")); !strings.Contains(out,
+		"WARN The znodes of this cluster are open") {
 		t.Errorf("with a login, in an open cluster, the tool says %q", out)
 	}
 	z.awaitACLs(false)
@@ -187,7 +198,8 @@ func TestUsersAreDescribedBesideALockedOne(t *testing.T) {
 	}
 }
 
-// TestTwoMechanisms: one command of kafka-configs adds or deletes both credentials of a user, or neither.
+// TestTwoMechanisms: one command of kafka-configs adds or deletes both credentials of a user, or
+// neither.
 func TestTwoMechanisms(t *testing.T) {
 	t.Parallel()
 	b := setup{}.start(t)
@@ -204,7 +216,8 @@ func TestTwoMechanisms(t *testing.T) {
 		{"--add-config SCRAM-SHA-256=[password=b]", true, 1},
 		{"--delete-config SCRAM-SHA-256,SCRAM-SHA-512", false, 1},
 	} {
-		out, err := b.command(strings.Fields("configs --alter --user ann --bootstrap-server " + b.addr["ADMIN"] + " " + c.change)...).CombinedOutput()
+		out, err := b.command(strings.Fields("configs --alter --user ann --bootstrap-server " + b.addr["ADMIN"] + " " + c.change)...).
+			CombinedOutput()
 		users, _ := admin.DescribeUserSCRAMs(kit.Context(t), "ann")
 		if got := len(users["ann"].CredInfos); (err == nil) != c.succeeds || got != c.credentials {
 			t.Errorf("%s: %s; the user has %d credentials, want %d", c.change, out, got, c.credentials)
@@ -212,16 +225,19 @@ func TestTwoMechanisms(t *testing.T) {
 	}
 }
 
-// TestScramUsersInZooKeeperWithCertificate: the keys of a user belong to the certificate of the tool.
+// TestScramUsersInZooKeeperWithCertificate: the keys of a user belong to the certificate of the
+// tool.
 func TestScramUsersInZooKeeperWithCertificate(t *testing.T) {
 	t.Parallel()
 	ca, port, until := kit.NewAuthority(t), kit.FreePort(t), time.Now().Add(time.Hour)
-	z := startZooKeeper(t, "/kafka", fmt.Sprint("secureClientPort=", port), "secureClientPortAddress=localhost", "ssl.keyStore.location="+ca.Issue("server", until),
+	z := startZooKeeper(t, "/kafka", fmt.Sprint("secureClientPort=", port), "secureClientPortAddress=localhost",
+		"ssl.keyStore.location="+ca.Issue("server", until),
 		"ssl.trustStore.location="+ca.File, "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory")
 	z.addr = fmt.Sprint("localhost:", port)
 	as := func(name string) string {
 		return "--zk-tls-config-file=" + writeFile(t, "tls.properties",
-			"zookeeper.ssl.client.enable=true\nzookeeper.ssl.truststore.location="+ca.File+"\nzookeeper.ssl.keystore.location="+ca.Issue(name, until))
+			"zookeeper.ssl.client.enable=true\nzookeeper.ssl.truststore.location="+
+				ca.File+"\nzookeeper.ssl.keystore.location="+ca.Issue(name, until))
 	}
 	z.mustConfigs("", as("kafka"), "--alter", "--user", "ann", "--add-config", bothMechanisms("a"))
 	if out := z.mustConfigs("", as("kafka"), "--describe", "--user", "ann"); !strings.Contains(out, "stored_key=") {

@@ -42,8 +42,11 @@ type zooKeeper struct {
 
 func startZooKeeper(t *testing.T, chroot string, settings ...string) *zooKeeper {
 	t.Helper()
-	users := "java.security.auth.login.config=" + writeFile(t, "jaas.conf", "Server { "+digestModule+` required user_kafka="p" user_other="p"; };`)
-	server := zookeeper.Start(t, zookeeper.Options{Apache: kit.Apache(), Java: []string{users}, Extra: append(settings, users, "clientPortAddress=localhost", "preAllocSize=64")})
+	users := "java.security.auth.login.config=" + writeFile(t, "jaas.conf",
+		"Server { "+digestModule+` required user_kafka="p" user_other="p"; };`)
+	server := zookeeper.Start(t, zookeeper.Options{
+		Apache: kit.Apache(), Java: []string{users}, Extra: append(settings, users, "clientPortAddress=localhost", "preAllocSize=64"),
+	})
 	z := &zooKeeper{t: t, addr: server.Addr, chroot: chroot}
 	z.stranger, z.owner = z.dial(nil), z.dial(map[string]string{"zookeeper.sasl.jaas.config": zooKeeperLogin("kafka")})
 	return z
@@ -115,7 +118,8 @@ func (z *zooKeeper) setACL(by *gozk.Conn, p string, acl ...gozk.ACL) {
 	})
 }
 
-// awaitACLs waits until all znodes of the cluster are open, or belong to kafka. It leaves out the trees in others.
+// awaitACLs waits until all znodes of the cluster are open, or belong to kafka. It leaves out the
+// trees in others.
 func (z *zooKeeper) awaitACLs(protected bool, others ...string) {
 	z.t.Helper()
 	var check func(p string) error
@@ -128,7 +132,8 @@ func (z *zooKeeper) awaitACLs(protected bool, others ...string) {
 		if protected {
 			want = []gozk.ACL{{Perms: gozk.PermAll, Scheme: "sasl", ID: "kafka"}}
 		}
-		if protected && !strings.HasPrefix(p, "/gregor") && !strings.HasPrefix(p, "/config/users") && !strings.HasPrefix(p, "/config/brokers") && !strings.HasPrefix(p, "/config/changes/") {
+		if protected && !strings.HasPrefix(p, "/gregor") && !strings.HasPrefix(p, "/config/users") &&
+			!strings.HasPrefix(p, "/config/brokers") && !strings.HasPrefix(p, "/config/changes/") {
 			want = append(want, gozk.WorldACL(gozk.PermRead)...)
 		}
 		if acl, _, err := z.owner.GetACL(full); err != nil || !slices.Equal(acl, want) && full != "/" {
@@ -143,11 +148,14 @@ func (z *zooKeeper) awaitACLs(protected bool, others ...string) {
 	kit.Eventually(z.t, func() error { return check("/") })
 }
 
-// tool runs a tool, as a user of ZooKeeper unless that is "". It returns the output, which is in the error too.
+// tool runs a tool, as a user of ZooKeeper unless that is "". It returns the output, which is in
+// the error too.
 func (z *zooKeeper) tool(user string, args ...string) (string, error) {
 	b := &broker{t: z.t}
 	if user != "" {
-		b.setup.env = []string{"KAFKA_OPTS=-Djava.security.auth.login.config=" + writeFile(z.t, "client.conf", "Client { "+zooKeeperLogin(user)+" };")}
+		b.setup.env = []string{
+			"KAFKA_OPTS=-Djava.security.auth.login.config=" + writeFile(z.t, "client.conf", "Client { "+zooKeeperLogin(user)+" };"),
+		}
 	}
 	out, err := b.command(args...).CombinedOutput()
 	if err != nil {
@@ -219,7 +227,8 @@ func wantError(t *testing.T, err error, part string) {
 	}
 }
 
-// TestSetACLLater: zookeeper.set.acl protects the znodes that exist, removes what strangers have left, and spares other applications.
+// TestSetACLLater: zookeeper.set.acl protects the znodes that exist, removes what strangers have
+// left, and spares other applications.
 func TestSetACLLater(t *testing.T) {
 	t.Parallel()
 	for _, chroot := range []string{"", "/apps/kafka"} {
@@ -245,7 +254,8 @@ func TestSetACLLater(t *testing.T) {
 			}
 
 			b.run(loginAs("kafka"), setACL)
-			kit.AwaitText(t, b.log, "the znodes are protected now", "are dropped", "/admin/delete_topics/t", "/config/topics/t", "/brokers/ids/9")
+			kit.AwaitText(t, b.log, "the znodes are protected now", "are dropped",
+				"/admin/delete_topics/t", "/config/topics/t", "/brokers/ids/9")
 			if _, err := z.stranger.Create(chroot+"/admin/delete_topics/t", nil, 0, openACL); !errors.Is(err, gozk.ErrNoAuth) {
 				t.Errorf("a stranger asks to delete a topic: %v", err)
 			}
@@ -272,8 +282,8 @@ func TestSetACLLater(t *testing.T) {
 	}
 }
 
-// TestSetACLRollingRestart: the znodes stay open, with a warning, until all brokers run with the same user. Afterwards they stay
-// protected until the tool opens them.
+// TestSetACLRollingRestart: the znodes stay open, with a warning, until all brokers run with the
+// same user. Afterwards they stay protected until the tool opens them.
 func TestSetACLRollingRestart(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t, "", saslProvider)
@@ -316,8 +326,9 @@ func TestSetACLRollingRestart(t *testing.T) {
 	second.run().awaitTopics("a", "b", "c")
 }
 
-// TestSetACLInterrupted: a broker continues the work of one that has crashed, and does not trust the requests that it left. It names
-// a znode that it cannot change. The tool protects a cluster whose brokers do not run, and removes other owners.
+// TestSetACLInterrupted: a broker continues the work of one that has crashed, and does not trust
+// the requests that it left. It names a znode that it cannot change. The tool protects a cluster
+// whose brokers do not run, and removes other owners.
 func TestSetACLInterrupted(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t, "/kafka", saslProvider)
@@ -356,7 +367,8 @@ func TestSetACLInterrupted(t *testing.T) {
 	wantError(t, z.migrate("kafka", "secure"), "correct the path")
 }
 
-// TestSetACLWithoutEffect: a broker says so if ZooKeeper ignores ACLs, and does not start if ZooKeeper does not know who it is.
+// TestSetACLWithoutEffect: a broker says so if ZooKeeper ignores ACLs, and does not start if
+// ZooKeeper does not know who it is.
 func TestSetACLWithoutEffect(t *testing.T) {
 	t.Parallel()
 	b := startZooKeeper(t, "", saslProvider, "skipACL=yes").broker(0).run(loginAs("kafka"), setACL)

@@ -45,7 +45,8 @@ func quotas(t *testing.T, c *cluster) {
 	p.wantRecordsFrom(0)
 }
 
-// followerFromLastTiered: an empty follower also skips the copied records that the leader still has (KIP-1023).
+// followerFromLastTiered: an empty follower also skips the copied records that the leader still has
+// (KIP-1023).
 func followerFromLastTiered(t *testing.T, c *cluster) {
 	const setting = "follower.fetch.last.tiered.offset.enable"
 	p := c.newTopic(t, "skipped", onlyFirst)
@@ -79,7 +80,8 @@ func replaceBroker(t *testing.T, c *cluster) {
 	p.wantRecordsFrom(0)
 }
 
-// uncleanElection: a replica that is behind the store continues after it. The old leader returns with more, and follows.
+// uncleanElection: a replica that is behind the store continues after it. The old leader returns
+// with more, and follows.
 func uncleanElection(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "unclean", firstTwo)
 	p.offload()

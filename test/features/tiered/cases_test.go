@@ -26,7 +26,8 @@ var (
 // aivenKey matches the key of an object below the prefix.
 var aivenKey = regexp.MustCompile(`/copy-[\w-]{22}/0/\d{20}-[\w-]{22}\.(log|indexes|rsm-manifest)$`)
 
-// copyAndRead: segments are copied and leave the disks of the leader and of the follower, and both still serve them.
+// copyAndRead: segments are copied and leave the disks of the leader and of the follower, and both
+// still serve them.
 func copyAndRead(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "copy", firstTwo)
 	p.offload()
@@ -54,7 +55,9 @@ func offsetsAndTools(t *testing.T, c *cluster) {
 	}
 	p.wantOffset("the offset for a time after all records", time.Now().UnixMilli(), -1)
 
-	for name, offset := range map[string]int64{"earliest-local": localStart, "latest-tiered": localStart - 1, "earliest-pending-upload": localStart} {
+	for name, offset := range map[string]int64{
+		"earliest-local": localStart, "latest-tiered": localStart - 1, "earliest-pending-upload": localStart,
+	} {
 		got := c.tool(t, "get-offsets", "--topic", p.name, "--time", name)
 		if want := fmt.Sprintf("offsets:0:%d\n", offset); got != want {
 			t.Errorf("kafka-get-offsets --time %s prints %q, want %q", name, got, want)
@@ -62,7 +65,8 @@ func offsetsAndTools(t *testing.T, c *cluster) {
 	}
 }
 
-// localRetentionByTime: an active segment that is overdue is rolled and copied, so nothing stays on the disk.
+// localRetentionByTime: an active segment that is overdue is rolled and copied, so nothing stays on
+// the disk.
 func localRetentionByTime(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "idle", firstTwo, "local.retention.bytes=-2", "local.retention.ms=1000")
 	p.fill(3)
@@ -80,7 +84,8 @@ func (p *topic) wantExpiredBelow(start int64) {
 	p.wantRecordsFrom(start)
 }
 
-// retentionBySize: remote and local bytes count together, and a segment goes only if retention.bytes are left without it.
+// retentionBySize: remote and local bytes count together, and a segment goes only if
+// retention.bytes are left without it.
 func retentionBySize(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "sized", firstTwo)
 	p.offload()
@@ -102,7 +107,8 @@ func retentionByTime(t *testing.T, c *cluster) {
 // copyLag: a segment is copied only when enough bytes follow it (KIP-1241).
 func copyLag(t *testing.T, c *cluster) {
 	const lag = 3 * segmentBytes
-	p := c.newTopic(t, "lagging", onlyFirst, "local.retention.bytes=-2", "remote.copy.lag.ms=86400000", fmt.Sprint("remote.copy.lag.bytes=", lag))
+	p := c.newTopic(t, "lagging", onlyFirst, "local.retention.bytes=-2",
+		"remote.copy.lag.ms=86400000", fmt.Sprint("remote.copy.lag.bytes=", lag))
 	p.fill(2 * someSegments)
 	copied := p.awaitOffset("the last copied offset", latestTiered, 2*someSegments-(lag+2*segmentBytes)/valueBytes)
 	if after := (2*someSegments - copied) * (valueBytes + 50); after < lag {
@@ -189,7 +195,8 @@ func deleteTopic(t *testing.T, c *cluster) {
 	p.wantRecordsFrom(0)
 }
 
-// readCommitted has an aborted transaction in one remote segment, one across several, and one whose marker is local.
+// readCommitted has an aborted transaction in one remote segment, one across several, and one whose
+// marker is local.
 func readCommitted(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "transactions", firstTwo)
 	producer := c.client(t, append(smallBatches(p.name), kgo.TransactionalID("tiered"))...)
@@ -218,7 +225,8 @@ func readCommitted(t *testing.T, c *cluster) {
 func shareGroup(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "shared", firstTwo)
 	p.offload()
-	c.tool(t, "configs", "--alter", "--entity-type", "groups", "--entity-name", "queue", "--add-config", "share.auto.offset.reset=by_duration:PT2H")
+	c.tool(t, "configs", "--alter", "--entity-type", "groups", "--entity-name",
+		"queue", "--add-config", "share.auto.offset.reset=by_duration:PT2H")
 	consumer := c.client(t, kgo.ShareGroup("queue"), kgo.ConsumeTopics(p.name))
 	ctx := kit.Context(t)
 	var got []*kgo.Record
@@ -228,7 +236,8 @@ func shareGroup(t *testing.T, c *cluster) {
 	kit.SameRecords(t, p.records, got)
 }
 
-// newReplica: a reassignment copies only the local part. The new replica then leads alone, with the old epochs and producers.
+// newReplica: a reassignment copies only the local part. The new replica then leads alone, with the
+// old epochs and producers.
 func newReplica(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "reassigned", onlyFirst)
 	p.fill(2)
@@ -261,7 +270,9 @@ func moveBetweenDirectories(t *testing.T, c *cluster) {
 	dirs := described.Sorted()
 	to := dirs[slices.IndexFunc(dirs, func(d kadm.DescribedLogDir) bool { return d.Dir != from })].Dir
 	req := kmsg.NewPtrAlterReplicaLogDirsRequest()
-	req.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: to, Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: p.name, Partitions: []int32{0}}}}}
+	req.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{
+		{Dir: to, Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: p.name, Partitions: []int32{0}}}},
+	}
 	resp, err := req.RequestWith(kit.Context(t), p.client.Broker(1))
 	kit.Must(t, err)
 	kit.Must(t, kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode))

@@ -89,7 +89,8 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestTheKeysOfTheEnvironmentComeBeforeTheBrokersFile: the tool may run on another machine, which lacks that file.
+// TestTheKeysOfTheEnvironmentComeBeforeTheBrokersFile: the tool may run on another machine, which
+// lacks that file.
 func TestTheKeysOfTheEnvironmentComeBeforeTheBrokersFile(t *testing.T) {
 	onlyOurs(t)
 	var signed atomic.Bool

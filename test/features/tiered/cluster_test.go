@@ -63,13 +63,15 @@ func (c *cluster) add(t *testing.T, brokers int, o kit.Options) {
 	c.brokers = append(c.brokers, kit.Start(t, o))
 }
 
-// startWithOwnController starts three brokers that have the URL of the store, and a controller that knows nothing of it.
+// startWithOwnController starts three brokers that have the URL of the store, and a controller that
+// knows nothing of it.
 func startWithOwnController(t *testing.T, s store) *cluster {
 	c := &cluster{store: s}
 	port := kit.FreePort(t)
 	quorum := []string{"controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=9@localhost:", port)}
 	c.controller = kit.Start(t, kit.Options{Port: port, Extra: append(slices.Clone(quorum),
-		"node.id=9", "process.roles=controller", fmt.Sprint("listeners=CONTROLLER://localhost:", port), "auto.leader.rebalance.enable=false")})
+		"node.id=9", "process.roles=controller", fmt.Sprint("listeners=CONTROLLER://localhost:", port),
+		"auto.leader.rebalance.enable=false")})
 	for range 3 {
 		c.add(t, 3, kit.Options{Env: s.env(), Extra: append(slices.Clone(quorum), "process.roles=broker", c.store.url())})
 	}
@@ -93,7 +95,9 @@ func startOnZooKeeper(t *testing.T, s3 *seaweed.Server) *cluster {
 	c := &cluster{store: store{s3: s3, prefix: "zookeeper"}}
 	z := zookeeper.StartAny(t, "maxSessionTimeout=3600000")
 	for range 2 {
-		c.add(t, 2, kit.Options{Extra: append(c.store.pluginSettings(), "zookeeper.connect="+z.Connect, "zookeeper.session.timeout.ms=3600000")})
+		c.add(t, 2, kit.Options{
+			Extra: append(c.store.pluginSettings(), "zookeeper.connect="+z.Connect, "zookeeper.session.timeout.ms=3600000"),
+		})
 	}
 	c.awaitWhole(t)
 	return c
@@ -107,13 +111,16 @@ func startSecured(t *testing.T, s3 *seaweed.Server) *cluster {
 	kit.MustTool(t, "secure", "--dir", dir, "--data", data, "--port", fmt.Sprint(kit.FreePorts(t, 6)))
 	kit.MustTool(t, "secure", "--dir", dir, "--add-node", "localhost")
 	for id := 1; id <= 2; id++ {
-		kit.MustTool(t, "storage", "format", "-c", filepath.Join(dir, fmt.Sprintf("node-%d.properties", id)), "@"+filepath.Join(dir, "format.args"))
+		kit.MustTool(t, "storage", "format", "-c", filepath.Join(dir, fmt.Sprintf("node-%d.properties", id)),
+			"@"+filepath.Join(dir, "format.args"))
 		lines := kit.SecureSettings(t, dir, id)
 		found := regexp.MustCompile(`(?s)CLIENTS://localhost:(\d+).*log.dirs=(\S+)`).FindStringSubmatch(strings.Join(lines, "\n"))
 		port, err := strconv.Atoi(found[1])
 		kit.Must(t, err)
 		formatted := found[2]
-		extra := slices.Concat(lines, brokerSettings(formatted, 2), []string{c.store.url(), "deleted.topic.retention.ms=0", "log.dirs=" + formatted + "," + formatted + ".second"})
+		extra := slices.Concat(lines, brokerSettings(formatted, 2), []string{
+			c.store.url(), "deleted.topic.retention.ms=0", "log.dirs=" + formatted + "," + formatted + ".second",
+		})
 		tls := kit.Trusting(t, filepath.Join(dir, "ca.pem"))
 		c.brokers = append(c.brokers, kit.Start(t, kit.Options{Port: port, Dir: formatted, TLS: tls, Env: s3.Env(), Extra: extra}))
 	}

@@ -9,7 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// copyDirs copies the directories of a single broker. It tries again if the broker deletes a file meanwhile.
+// copyDirs copies the directories of a single broker. It tries again if the broker deletes a file
+// meanwhile.
 func (c *cluster) copyDirs(t *testing.T) (dir string) {
 	kit.Eventually(t, func() error {
 		dir = filepath.Join(t.TempDir(), "data")

@@ -1,4 +1,5 @@
-// Package tiered tests tiered storage from outside: nodes as processes, Kafka's protocol and tools, and SeaweedFS or a directory as the store.
+// Package tiered tests tiered storage from outside: nodes as processes, Kafka's protocol and tools,
+// and SeaweedFS or a directory as the store.
 //
 //	go test ./test/features/tiered   # with a directory
 //	make s3                          # with SeaweedFS

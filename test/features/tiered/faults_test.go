@@ -11,8 +11,8 @@ import (
 	"gregor/test/kit/seaweed"
 )
 
-// storeDown: while the store throttles or hangs, local records are written, read and kept, and the broker stops and starts. Remote
-// reads wait. Afterwards all is copied.
+// storeDown: while the store throttles or hangs, local records are written, read and kept, and the
+// broker stops and starts. Remote reads wait. Afterwards all is copied.
 func storeDown(t *testing.T, s3 *seaweed.Server) {
 	between := startProxy(t, s3)
 	c := &cluster{store: store{s3: s3, prefix: "down"}}

@@ -15,7 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestADamagedClusterDoesNotSpoilTheBackup: the only broker loses its disk, and goes on without its offsets and schemas.
+// TestADamagedClusterDoesNotSpoilTheBackup: the only broker loses its disk, and goes on without its
+// offsets and schemas.
 func TestADamagedClusterDoesNotSpoilTheBackup(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -58,7 +59,8 @@ func TestADamagedClusterDoesNotSpoilTheBackup(t *testing.T) {
 	schemas.wantID(t, "double", afterLoss+100_001)
 }
 
-// TestRestoreFromBeforeAMistake: records are deleted, and older versions of the objects are put back.
+// TestRestoreFromBeforeAMistake: records are deleted, and older versions of the objects are put
+// back.
 func TestRestoreFromBeforeAMistake(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -103,8 +105,8 @@ func TestRestoreFromBeforeAMistake(t *testing.T) {
 	c.tiered(t, 0, "restore --execute", "Restored 1 topic")
 }
 
-// hasSaved reports whether the latest backup of some broker has a log that fits. It reads the store as a restore does, because a
-// broker's first backup is only a generation for a moment.
+// hasSaved reports whether the latest backup of some broker has a log that fits. It reads the store
+// as a restore does, because a broker's first backup is only a generation for a moment.
 func (s store) hasSaved(t *testing.T, fits func(backup.Log) bool) bool {
 	directory, err := objstore.OpenDirectory(vfs.OS{}, s.dir)
 	kit.Must(t, err)
@@ -122,6 +124,8 @@ func TestADeletionOfRecordsIsSavedAtOnce(t *testing.T) {
 	p.offload()
 	for _, start := range []int64{1, 2, 3} { // the creation of the topics may still cause the first backups
 		p.deleteBefore(start)
-		kit.Until(t, "the backup has the new start", func() bool { return c.store.hasSaved(t, func(l backup.Log) bool { return l.Start == start }) })
+		kit.Until(t, "the backup has the new start", func() bool {
+			return c.store.hasSaved(t, func(l backup.Log) bool { return l.Start == start })
+		})
 	}
 }

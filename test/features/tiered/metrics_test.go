@@ -26,7 +26,8 @@ func (p *topic) awaitMetrics(broker int32, values map[string]string) {
 	}
 }
 
-// metrics: a copy, a read, the start of a follower and a deletion are counted on the broker that does them.
+// metrics: a copy, a read, the start of a follower and a deletion are counted on the broker that
+// does them.
 func metrics(t *testing.T, c *cluster) {
 	const positive = `[1-9]\d*`
 	p := c.newTopic(t, "counted", onlyFirst)

@@ -30,7 +30,8 @@ func removeFiles(t *testing.T, broker *kit.Server, patterns ...string) {
 	}
 }
 
-// usedCatalogPartitions counts the partitions of __remote_log_metadata that have records, and so can be lost.
+// usedCatalogPartitions counts the partitions of __remote_log_metadata that have records, and so
+// can be lost.
 func usedCatalogPartitions(t *testing.T, broker *kit.Server) int {
 	paths, err := filepath.Glob(filepath.Join(broker.Dir, "*", "__remote_log_metadata-*", "*.log"))
 	kit.Must(t, err)
@@ -71,8 +72,8 @@ func (p *topic) deleteBefore(offset int64) {
 	kit.Must(p.t, errors.Join(err, deleted.Error()))
 }
 
-// cutTransaction leaves a transaction open at the end of the only copied segment. It returns the records that consumers of committed
-// ones must get from that segment.
+// cutTransaction leaves a transaction open at the end of the only copied segment. It returns the
+// records that consumers of committed ones must get from that segment.
 func (p *topic) cutTransaction(end kgo.TransactionEndTry) []*kgo.Record {
 	p.fill(perSegment - 2)
 	producer := p.c.client(p.t, append(smallBatches(p.name), kgo.TransactionalID(p.name))...)
@@ -145,8 +146,9 @@ func TestLostLogsContinueAfterTheStore(t *testing.T) {
 	})
 }
 
-// TestTheStoreTellsWhereALogStarts gives logs the files that other brokers leave. A version without tiered storage knows nothing of
-// the remote records. Apache Kafka deletes them without updating our note.
+// TestTheStoreTellsWhereALogStarts gives logs the files that other brokers leave. A version without
+// tiered storage knows nothing of the remote records. Apache Kafka deletes them without updating
+// our note.
 func TestTheStoreTellsWhereALogStarts(t *testing.T) {
 	onlyOurs(t)
 	c := startSingle(t, store{dir: t.TempDir()})
@@ -176,7 +178,8 @@ func TestTheStoreTellsWhereALogStarts(t *testing.T) {
 	emptied.wantRecordsFrom(2 * copiedEnd)
 }
 
-// TestLeaderEpochPassesThoseOfTheStore loses a log when the metadata and the catalog are older than its remote records.
+// TestLeaderEpochPassesThoseOfTheStore loses a log when the metadata and the catalog are older than
+// its remote records.
 func TestLeaderEpochPassesThoseOfTheStore(t *testing.T) {
 	onlyOurs(t)
 	c := startSingle(t, store{dir: t.TempDir()})
@@ -210,7 +213,8 @@ func TestLeaderEpochPassesThoseOfTheStore(t *testing.T) {
 	}
 }
 
-// TestSoleReplicaGetsItsTailBackFromTheStore takes the last segments of a log after a crash, as a power failure does.
+// TestSoleReplicaGetsItsTailBackFromTheStore takes the last segments of a log after a crash, as a
+// power failure does.
 func TestSoleReplicaGetsItsTailBackFromTheStore(t *testing.T) {
 	onlyOurs(t)
 	run := func(t *testing.T, hasELR bool) {
@@ -236,8 +240,8 @@ func TestSoleReplicaGetsItsTailBackFromTheStore(t *testing.T) {
 	})
 }
 
-// TestOlderDiskContinuesAfterTheStore puts back a log together with a catalog that ends where the log does. The last manifest is damaged
-// until the broker has restarted once more.
+// TestOlderDiskContinuesAfterTheStore puts back a log together with a catalog that ends where the
+// log does. The last manifest is damaged until the broker has restarted once more.
 func TestOlderDiskContinuesAfterTheStore(t *testing.T) {
 	onlyOurs(t)
 	c := startBrokerAndController(t, store{dir: t.TempDir()})
@@ -300,13 +304,15 @@ func TestLostSettingsNeedTheUsersChoice(t *testing.T) {
 	c.tiered(t, 0, "restore --output json "+regexp.MustCompile(`--at \d\S+`).FindString(refusal), "77777")
 }
 
-// TestTheStoreWinsAgainstATailThatWasGivenUp lets two replicas lead in turn, each while the other is down. The first copies its
-// records only when it leads again, so they have an earlier epoch than the tail of the second.
+// TestTheStoreWinsAgainstATailThatWasGivenUp lets two replicas lead in turn, each while the other
+// is down. The first copies its records only when it leads again, so they have an earlier epoch
+// than the tail of the second.
 func TestTheStoreWinsAgainstATailThatWasGivenUp(t *testing.T) {
 	onlyOurs(t)
 	c := startWithOwnController(t, store{dir: t.TempDir()})
 	c.newTopic(t, "first", onlyFirst).offload() // creates the catalog
-	p := c.newTopic(t, "orders", firstTwo, "unclean.leader.election.enable=true", "remote.log.copy.disable=true", "local.retention.bytes=-2")
+	p := c.newTopic(t, "orders", firstTwo, "unclean.leader.election.enable=true",
+		"remote.log.copy.disable=true", "local.retention.bytes=-2")
 	p.fill(2)
 	kit.Must(t, c.broker(2).Stop())
 	p.fill(someSegments - 2)

@@ -73,7 +73,8 @@ func (p *topic) wantCommitted(group string, want int64) {
 	}
 }
 
-// awaitBackup returns when some broker has saved all that happened before the call, and so have all others of its cluster.
+// awaitBackup returns when some broker has saved all that happened before the call, and so have all
+// others of its cluster.
 func (c *cluster) awaitBackup(t *testing.T) {
 	t.Helper()
 	asked := time.Now()
@@ -184,7 +185,8 @@ func TestRestore(t *testing.T) {
 	schemas.wantID(t, "long", 2)
 }
 
-// drill: beside a cluster that runs, a restore only reads. Nothing that the new cluster does changes the store.
+// drill: beside a cluster that runs, a restore only reads. Nothing that the new cluster does
+// changes the store.
 func drill(t *testing.T, s store, old oldTopics) {
 	c := startSingle(t, s, "schema.registry.topic=other")
 	c.tiered(t, 1, "restore", "Restart them with schema.registry.topic=_schemas")
@@ -211,7 +213,8 @@ func restoreAfterLoss(t *testing.T, c *cluster, old oldTopics) *topic {
 		t.Errorf("the plan for orders is %+v, want the offsets %d to %d, and the rest missing", p, ordersStart, copiedEnd)
 	}
 
-	c.tiered(t, 0, "restore --execute --replication-factor 2 --local-topics", "Restored 3 topics and the schemas", "Aborted: 1 transaction", "Committed again: 1",
+	c.tiered(t, 0, "restore --execute --replication-factor 2 --local-topics",
+		"Restored 3 topics and the schemas", "Aborted: 1 transaction", "Committed again: 1",
 		"began at offset 4 is aborted", "began at offset 6 is committed without the records that it had from offset 14 on")
 	c.tiered(t, 0, "restore --execute", "nothing to restore")
 	if got := c.tool(t, "configs", "--describe", "--topic", "local"); !strings.Contains(got, "confluent.value.schema.validation=true") {
@@ -233,7 +236,8 @@ func restoreAfterLoss(t *testing.T, c *cluster, old oldTopics) *topic {
 		}
 	}
 
-	// New producers must not pass for old ones, and the open transaction must not hold consumers up.
+	// New producers must not pass for old ones, and the open transaction must not hold consumers
+	// up.
 	payments := old.payments.in(c, perSegment-abortedPayments)
 	payments.fill(2)
 	kit.SameRecords(t, payments.records, payments.read(kgo.FetchIsolationLevel(kgo.ReadCommitted())))
@@ -281,7 +285,8 @@ func TestRestoreFromSegmentsAlone(t *testing.T) {
 	c.tiered(t, 1, "check", "The orphans may have their records")
 }
 
-// TestRestoreWaitsForAnUnfinishedCopyOfTheBucket: segments that arrive after a restore would be lost.
+// TestRestoreWaitsForAnUnfinishedCopyOfTheBucket: segments that arrive after a restore would be
+// lost.
 func TestRestoreWaitsForAnUnfinishedCopyOfTheBucket(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -307,8 +312,8 @@ func TestRestoreWaitsForAnUnfinishedCopyOfTheBucket(t *testing.T) {
 	old.in(c, copiedEnd).wantRecordsFrom(0)
 }
 
-// TestRestoreGoesOnAfterAFailure: a restore that has not ended serves no producer, survives a restart and the deletion of its topic,
-// and ends when it is repeated.
+// TestRestoreGoesOnAfterAFailure: a restore that has not ended serves no producer, survives a
+// restart and the deletion of its topic, and ends when it is repeated.
 func TestRestoreGoesOnAfterAFailure(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}

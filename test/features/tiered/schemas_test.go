@@ -47,8 +47,8 @@ func (r registry) register(t *testing.T, primitive string) (id int) {
 	return registered.ID
 }
 
-// redpandaRecords are what Redpanda writes for some primitive types, with ids from 1. A record that a restore does not copy comes first.
-// Each is so large that it is restored in a batch of its own.
+// redpandaRecords are what Redpanda writes for some primitive types, with ids from 1. A record that
+// a restore does not copy comes first. Each is so large that it is restored in a batch of its own.
 func redpandaRecords(primitives ...string) []*kgo.Record {
 	records := []*kgo.Record{{Topic: schemasTopic, Key: []byte(`{"keytype":"NOOP","magic":0}`)}}
 	padding := strings.Repeat(" ", 600<<10)
@@ -81,7 +81,8 @@ func refuseOtherSchemas(t *testing.T, c *cluster) {
 	c.tiered(t, 0, "restore", "Schemas: 1 record of topic _schemas")
 }
 
-// TestNoKindOfRestoreGivesASchemaIDAgain restores beside the owner, so that one store serves all cases.
+// TestNoKindOfRestoreGivesASchemaIDAgain restores beside the owner, so that one store serves all
+// cases.
 func TestNoKindOfRestoreGivesASchemaIDAgain(t *testing.T) {
 	onlyOurs(t)
 	old := newRegistry(t)

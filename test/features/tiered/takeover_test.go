@@ -15,7 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestClaim: a cluster that is given the prefix of another one copies nothing until it has taken it over, and deletes nothing of the other.
+// TestClaim: a cluster that is given the prefix of another one copies nothing until it has taken it
+// over, and deletes nothing of the other.
 func TestClaim(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -41,7 +42,8 @@ func TestClaim(t *testing.T) {
 	}
 }
 
-// TestRestoreAfterADrill: what a drill has left must not pass for the restored topic when the old cluster is really lost.
+// TestRestoreAfterADrill: what a drill has left must not pass for the restored topic when the old
+// cluster is really lost.
 func TestRestoreAfterADrill(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -64,7 +66,8 @@ func TestRestoreAfterADrill(t *testing.T) {
 	old.in(c, 2*copiedEnd).wantRecordsFrom(0)
 }
 
-// TestDeletionsOfADrillNeverReachTheStore: they are harmless only while the cluster does not own the prefix.
+// TestDeletionsOfADrillNeverReachTheStore: they are harmless only while the cluster does not own
+// the prefix.
 func TestDeletionsOfADrillNeverReachTheStore(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -73,7 +76,8 @@ func TestDeletionsOfADrillNeverReachTheStore(t *testing.T) {
 	old.offload()
 	lost.awaitBackup(t)
 	lost.crash()
-	c := startSingle(t, s, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true")
+	c := startSingle(t, s, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"allow.everyone.if.no.acl.found=true")
 	c.tiered(t, 0, "restore --execute --read-only", "Restored 1 topic")
 	var all kadm.Offsets
 	all.AddOffset(old.name, 0, copiedEnd, -1)
@@ -96,7 +100,8 @@ func TestDeletionsOfADrillNeverReachTheStore(t *testing.T) {
 	old.in(c, copiedEnd).wantRecordsFrom(0)
 }
 
-// TestRecordedDeletionOfADrillsTopicPreventsATakeover uses a prefix without a claim, as Apache Kafka leaves it.
+// TestRecordedDeletionOfADrillsTopicPreventsATakeover uses a prefix without a claim, as Apache
+// Kafka leaves it.
 func TestRecordedDeletionOfADrillsTopicPreventsATakeover(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -126,7 +131,8 @@ func TestRecordedDeletionOfADrillsTopicPreventsATakeover(t *testing.T) {
 	c.tiered(t, 1, "claim --execute --own-topics", "has deleted topic events")
 }
 
-// TestOwnerReplacesItsDamagedClaim: the store cannot tell its topics from those of a drill, so the user must.
+// TestOwnerReplacesItsDamagedClaim: the store cannot tell its topics from those of a drill, so the
+// user must.
 func TestOwnerReplacesItsDamagedClaim(t *testing.T) {
 	onlyOurs(t)
 	c := startSingle(t, store{dir: t.TempDir()})

@@ -14,8 +14,8 @@ func TestMain(m *testing.M) { kit.Main(m) }
 type testCase struct {
 	name string
 	run  func(*testing.T, *cluster)
-	// everywhere says that the gate also runs it on ZooKeeper and with TLS and ACLs, both with S3. The others depend on no store, controller or login, and only the soak
-	// repeats them.
+	// everywhere says that the gate also runs it on ZooKeeper and with TLS and ACLs, both with S3.
+	// The others depend on no store, controller or login, and only the soak repeats them.
 	everywhere bool
 }
 
@@ -97,7 +97,8 @@ func runCases(t *testing.T, c *cluster, all bool) {
 	}
 }
 
-// atOnce runs subtests and waits for them. They mostly wait themselves, so they do not count for the limit of parallel tests.
+// atOnce runs subtests and waits for them. They mostly wait themselves, so they do not count for
+// the limit of parallel tests.
 func atOnce(t *testing.T, tests map[string]func(*testing.T)) {
 	var running sync.WaitGroup
 	for name, test := range tests {

@@ -37,7 +37,8 @@ const (
 	someSegments = 60
 )
 
-// topic has one partition. Unless a case says otherwise, its segments leave the disk as soon as they are copied.
+// topic has one partition. Unless a case says otherwise, its segments leave the disk as soon as
+// they are copied.
 type topic struct {
 	t       *testing.T
 	c       *cluster
@@ -116,7 +117,8 @@ func (p *topic) newRecords(n int, text string) []*kgo.Record {
 	return records
 }
 
-// fill writes batches of two records, one after the other. So the segments end at the same offsets in each run.
+// fill writes batches of two records, one after the other. So the segments end at the same offsets
+// in each run.
 func (p *topic) fill(n int) {
 	p.t.Helper()
 	records := p.newRecords(n, p.name)
@@ -130,7 +132,8 @@ func (p *topic) fill(n int) {
 	p.records = append(p.records, records...)
 }
 
-// offload writes some segments, and returns the local start when only the last one is on the leader's disk.
+// offload writes some segments, and returns the local start when only the last one is on the
+// leader's disk.
 func (p *topic) offload() int64 {
 	p.t.Helper()
 	p.fill(someSegments)
@@ -207,7 +210,9 @@ func (p *topic) fetch(broker int32, offset int64) (int, error) {
 	req.SessionEpoch = -1
 	req.MinBytes = 1
 	req.MaxWaitMillis = 100
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: p.name, TopicID: topics[p.name].ID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
+	req.Topics = []kmsg.FetchRequestTopic{
+		{Topic: p.name, TopicID: topics[p.name].ID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}},
+	}
 	resp, err := req.RequestWith(kit.Context(p.t), p.client.Broker(int(broker)))
 	if err != nil {
 		return 0, err
@@ -283,8 +288,8 @@ func (p *topic) baseOffset(path string) int64 {
 	return base
 }
 
-// awaitObjects waits until the bucket has the three objects of each segment that it has, and the first of these begins at an offset
-// that fits. Without objects the offset is -1.
+// awaitObjects waits until the bucket has the three objects of each segment that it has, and the
+// first of these begins at an offset that fits. Without objects the offset is -1.
 func (p *topic) awaitObjects(what string, fits func(first int64) bool) {
 	p.t.Helper()
 	kit.Eventually(p.t, func() error {

@@ -54,7 +54,8 @@ func TestATieredTopicFromTheTrashGetsItsMarkersAndOutlastsItsLocalLogs(t *testin
 	kit.Must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
 	restore := []string{"restore", p.name, "--execute", "--bootstrap-server", c.seed()}
 	kit.MustTool(t, "trash", restore...)
-	if read := kit.ReadPartition(t, c.seed(), p.name, 0, last.Offset+1, kgo.FetchIsolationLevel(kgo.ReadCommitted())); len(read) != len(p.records)+1 {
+	if read := kit.ReadPartition(t, c.seed(), p.name, 0, last.Offset+1,
+		kgo.FetchIsolationLevel(kgo.ReadCommitted())); len(read) != len(p.records)+1 {
 		t.Fatalf("%d records are committed, want %d", len(read), len(p.records)+1)
 	}
 

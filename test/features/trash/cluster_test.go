@@ -39,8 +39,11 @@ func start(t *testing.T, brokers int, ofController []string, ofBrokers ...string
 func startBrokers(t *testing.T, brokers int, settings ...string) *cluster {
 	c := &cluster{t: t}
 	for id := 1; id <= brokers; id++ {
-		own := []string{fmt.Sprint("node.id=", id), "auto.create.topics.enable=false", "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1",
-			"transaction.state.log.num.partitions=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1"}
+		own := []string{
+			fmt.Sprint("node.id=", id), "auto.create.topics.enable=false",
+			"offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1",
+			"transaction.state.log.num.partitions=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
+		}
 		c.brokers = append(c.brokers, kit.Start(t, kit.Options{Ours: true, Extra: append(own, settings...)}))
 	}
 	c.awaitWhole()
@@ -92,7 +95,8 @@ func (c *cluster) produce(topic, values string) {
 	}
 }
 
-// wantRecords appends the record "end" to partition 0, and compares the committed ones before it, each as OFFSET:VALUE.
+// wantRecords appends the record "end" to partition 0, and compares the committed ones before it,
+// each as OFFSET:VALUE.
 func (c *cluster) wantRecords(topic, want string) {
 	c.t.Helper()
 	end := &kgo.Record{Topic: topic, Key: []byte("end"), Value: []byte("end")}

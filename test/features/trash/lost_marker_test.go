@@ -96,7 +96,8 @@ func TestACommitOutlastsItsMarker(t *testing.T) {
 	}
 }
 
-// loseWritesOf restarts broker 2 without what a function has written to t, as after a power failure.
+// loseWritesOf restarts broker 2 without what a function has written to t, as after a power
+// failure.
 func (c *cluster) loseWritesOf(write func()) {
 	segment := filepath.Join(c.brokers[1].Dir, "t-0", "00000000000000000000.log")
 	before, err := os.Stat(segment)

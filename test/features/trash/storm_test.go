@@ -16,8 +16,10 @@ import (
 
 func TestNoAcknowledgedRecordIsLostToDeletionsAmidWritesMovesAndCrashes(t *testing.T) {
 	random := rand.New(rand.NewPCG(uint64(kit.Seed()), 0))
-	nodes := kit.StartCluster(t, kit.ClusterOptions{Dirs: 2, Extra: []string{keepADay, "auto.create.topics.enable=false", "log.cleaner.backoff.ms=50",
-		"metadata.log.max.record.bytes.between.snapshots=2000"}})
+	nodes := kit.StartCluster(t, kit.ClusterOptions{
+		Dirs: 2, Extra: []string{keepADay, "auto.create.topics.enable=false", "log.cleaner.backoff.ms=50",
+			"metadata.log.max.record.bytes.between.snapshots=2000"},
+	})
 	c := &cluster{t: t, brokers: nodes.Nodes}
 	c.awaitWhole()
 	name := "t0"
@@ -49,7 +51,8 @@ func TestNoAcknowledgedRecordIsLostToDeletionsAmidWritesMovesAndCrashes(t *testi
 	}
 }
 
-// keepWriting returns when some records are acknowledged. Between the noted ones it writes others for compaction to remove.
+// keepWriting returns when some records are acknowledged. Between the noted ones it writes others
+// for compaction to remove.
 func (c *cluster) keepWriting(topic, prefix string, acknowledged map[int64]string) (stop func()) {
 	client := c.client()
 	ctx, cancel := context.WithCancel(c.t.Context())

@@ -17,13 +17,15 @@ import (
 
 const abortSoon = "transaction.abort.timed.out.transaction.cleanup.interval.ms=100"
 
-// begin writes the record "a" in a transaction. commit returns when the coordinator has completed it.
+// begin writes the record "a" in a transaction. commit returns when the coordinator has completed
+// it.
 func (c *cluster) begin(topic string) (commit func()) {
 	producer := c.transactional(kversion.Stable(), "a", topic)
 	return func() { c.end(producer, kgo.TryCommit) }
 }
 
-// transactional returns a producer whose open transaction has written its transactional id to some topics.
+// transactional returns a producer whose open transaction has written its transactional id to some
+// topics.
 func (c *cluster) transactional(versions *kversion.Versions, id string, topics ...string) *kgo.Client {
 	producer := c.client(kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute), kgo.MaxVersions(versions))
 	c.must(producer.BeginTransaction())
@@ -80,7 +82,8 @@ func TestATransactionFollowsItsTopicThroughTwoDeletions(t *testing.T) {
 
 func TestATransactionDoesNotWaitForTheFirstLeaderOfARestoredTopic(t *testing.T) {
 	t.Parallel()
-	c := start(t, 2, nil, keepADay, "transaction.state.log.replication.factor=2", "transaction.abort.timed.out.transaction.cleanup.interval.ms=600000")
+	c := start(t, 2, nil, keepADay, "transaction.state.log.replication.factor=2",
+		"transaction.abort.timed.out.transaction.cleanup.interval.ms=600000")
 	c.run("topics --create --topic t --replica-assignment 2")
 	commit := c.begin("t")
 	c.run("topics --delete --topic t")
@@ -99,7 +102,9 @@ func TestATopicRefusesTheMarkerForAnotherOneOfItsName(t *testing.T) {
 	c.produce("t", "a")
 	topic := kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: "t", Partitions: []int32{0}}
 	txn.MarkTopicID(&topic, [16]byte{1})
-	req := &kmsg.WriteTxnMarkersRequest{Markers: []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: 7, Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{topic}}}}
+	req := &kmsg.WriteTxnMarkersRequest{
+		Markers: []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: 7, Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{topic}}},
+	}
 	resp, err := req.RequestWith(kit.Context(t), c.client().Broker(1))
 	c.must(err)
 	if err := kerr.ErrorForCode(resp.Markers[0].Topics[0].Partitions[0].ErrorCode); err != kerr.UnknownTopicOrPartition {
@@ -107,7 +112,8 @@ func TestATopicRefusesTheMarkerForAnotherOneOfItsName(t *testing.T) {
 	}
 }
 
-// Nobody can tell the killed broker from one that is cut off, and that takes the second transaction too.
+// Nobody can tell the killed broker from one that is cut off, and that takes the second transaction
+// too.
 func TestAnUnknownResultIsAbortedOnlyWhenTheOperatorAcceptsThat(t *testing.T) {
 	t.Parallel()
 	c := start(t, 2, []string{"broker.session.timeout.ms=3000"}, keepADay, "broker.heartbeat.interval.ms=200")
@@ -120,7 +126,8 @@ func TestAnUnknownResultIsAbortedOnlyWhenTheOperatorAcceptsThat(t *testing.T) {
 	c.brokers[1].Kill()
 	c.run("topics --delete --topic t")
 	c.run("topics --create --topic t --replica-assignment 1")
-	end, err := (&kmsg.EndTxnRequest{TransactionalID: "x", ProducerID: first.ProducerID, ProducerEpoch: first.ProducerEpoch, Commit: true}).RequestWith(kit.Context(t), producer.Broker(1))
+	end, err := (&kmsg.EndTxnRequest{TransactionalID: "x", ProducerID: first.ProducerID,
+		ProducerEpoch: first.ProducerEpoch, Commit: true}).RequestWith(kit.Context(t), producer.Broker(1))
 	c.must(err)
 	c.must(kerr.ErrorForCode(end.ErrorCode))
 	c.addToNext(producer)

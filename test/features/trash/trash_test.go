@@ -215,7 +215,8 @@ func TestAShareGroupGoesOnWhereItWas(t *testing.T) {
 
 func TestEachCommandNeedsItsPermissionOnTheCluster(t *testing.T) {
 	t.Parallel()
-	c := startBrokers(t, 1, keepADay, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true")
+	c := startBrokers(t, 1, keepADay, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"allow.everyone.if.no.acl.found=true")
 	c.run("topics --create --topic secret")
 	c.run("topics --create --topic other")
 	c.run("topics --delete --topic secret,other")

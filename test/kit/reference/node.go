@@ -80,7 +80,8 @@ func (k *Kafka) StartNode(ctx context.Context, o NodeOptions) (*Node, error) {
 	return k.startNode(ctx, o.Dir, o.Port, command[0], command[1:]...)
 }
 
-// startNode starts a server's main class, whose log goes to DIR/server.log, and returns when its port answers.
+// startNode starts a server's main class, whose log goes to DIR/server.log, and returns when its
+// port answers.
 func (k *Kafka) startNode(ctx context.Context, dir string, port int, main string, args ...string) (*Node, error) {
 	n, err := k.launch(ctx, dir, port, main, args...)
 	if err != nil {

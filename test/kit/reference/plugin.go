@@ -25,8 +25,8 @@ const pluginPOM = `<project>
 </project>
 `
 
-// Plugin returns the value of remote.log.storage.manager.class.path with which this release runs Aiven's plugin. It downloads the
-// plugin by Maven if it is not there yet.
+// Plugin returns the value of remote.log.storage.manager.class.path with which this release runs
+// Aiven's plugin. It downloads the plugin by Maven if it is not there yet.
 func (k *Kafka) Plugin(ctx context.Context) (classPath string, err error) {
 	dir := filepath.Join(filepath.Dir(k.dir), "aiven-"+PluginVersion)
 	err = download(ctx, "Aiven's plugin "+PluginVersion, dir, fmt.Appendf(nil, pluginPOM, PluginVersion), "-DincludeScope=runtime")

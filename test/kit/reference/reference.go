@@ -1,5 +1,6 @@
-// Package reference runs Apache Kafka, which this project is compared with: its tools, its clients and a node of its own.
-// It needs Java 17 or later, and Maven the first time, to download a release's jars.
+// Package reference runs Apache Kafka, which this project is compared with: its tools, its clients
+// and a node of its own. It needs Java 17 or later, and Maven the first time, to download a
+// release's jars.
 package reference
 
 import (
@@ -96,7 +97,8 @@ type Kafka struct {
 	dir string // libs/*.jar, classes-*/
 }
 
-// Home is where releases are kept: $GREGOR_REFERENCE, or gregor-reference in the user's cache directory.
+// Home is where releases are kept: $GREGOR_REFERENCE, or gregor-reference in the user's cache
+// directory.
 func Home() (string, error) {
 	if dir := os.Getenv("GREGOR_REFERENCE"); dir != "" {
 		return dir, nil
@@ -159,7 +161,8 @@ func download(ctx context.Context, what, dir string, pom []byte, options ...stri
 	if err := os.WriteFile(filepath.Join(part, "pom.xml"), pom, 0o644); err != nil {
 		return err
 	}
-	mvn := exec.CommandContext(ctx, "mvn", append([]string{"-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs"}, options...)...)
+	mvn := exec.CommandContext(ctx,
+		"mvn", append([]string{"-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs"}, options...)...)
 	mvn.Dir = part
 	if out, err := mvn.CombinedOutput(); err != nil {
 		return fmt.Errorf("download %s: %w\n%s", what, err, out)
@@ -186,9 +189,9 @@ func download(ctx context.Context, what, dir string, pom []byte, options ...stri
 // ClassPath is the release's jars.
 func (k *Kafka) ClassPath() string { return filepath.Join(k.dir, "libs", "*") }
 
-// Java is a command that runs a main class on the release's class path, with classes (from Compile) before it.
-// Most such processes live for seconds, so the options are those that start fast. Not verifying the bytecode saves a fifth of a tool's
-// processor time.
+// Java is a command that runs a main class on the release's class path, with classes (from Compile)
+// before it. Most such processes live for seconds, so the options are those that start fast. Not
+// verifying the bytecode saves a fifth of a tool's processor time.
 func (k *Kafka) Java(ctx context.Context, classes, main string, args ...string) *exec.Cmd {
 	cp := k.ClassPath()
 	if classes != "" {
@@ -237,8 +240,8 @@ func (k *Kafka) Tool(ctx context.Context, name string, args ...string) (*exec.Cm
 	return k.Java(ctx, "", main, args...), nil
 }
 
-// Compile compiles Java sources against the release and returns the directory of the classes. The directory is named
-// by the sources' content, so that an unchanged source is compiled once.
+// Compile compiles Java sources against the release and returns the directory of the classes. The
+// directory is named by the sources' content, so that an unchanged source is compiled once.
 func (k *Kafka) Compile(ctx context.Context, sources ...string) (string, error) {
 	sum := sha256.New()
 	for _, source := range sources {

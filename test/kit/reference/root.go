@@ -14,7 +14,8 @@ func Root() string {
 	return rootAtStart // with -trimpath the program does not know where its sources are
 }
 
-// rootAtStart is the directory with go.mod at or above the working directory, which tests change later.
+// rootAtStart is the directory with go.mod at or above the working directory, which tests change
+// later.
 var rootAtStart = func() string {
 	dir, err := os.Getwd()
 	for err == nil && dir != filepath.Dir(dir) {

@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// Runner is a JVM that runs tools one after the other, which saves the start of a JVM for each. It is not safe for
-// concurrent use.
+// Runner is a JVM that runs tools one after the other, which saves the start of a JVM for each. It
+// is not safe for concurrent use.
 type Runner struct {
 	kafka   *Kafka
 	ctx     context.Context // bounds the lifetime of the JVM

@@ -47,14 +47,15 @@ func (o ZooKeeperOptions) command(file string) (main string, args []string) {
 // ZooKeeperDefaults returns the default configuration lines, except for the keys that extra sets.
 // The short tickTime allows short session timeouts.
 func ZooKeeperDefaults(extra []string) []string {
-	return slices.DeleteFunc([]string{"tickTime=500", "maxClientCnxns=0", "admin.enableServer=false", "4lw.commands.whitelist=*"}, func(line string) bool {
-		key, _, _ := strings.Cut(line, "=")
-		return slices.ContainsFunc(extra, func(own string) bool { return strings.HasPrefix(own, key+"=") })
-	})
+	return slices.DeleteFunc([]string{"tickTime=500", "maxClientCnxns=0", "admin.enableServer=false", "4lw.commands.whitelist=*"},
+		func(line string) bool {
+			key, _, _ := strings.Cut(line, "=")
+			return slices.ContainsFunc(extra, func(own string) bool { return strings.HasPrefix(own, key+"=") })
+		})
 }
 
-// StartZooKeeper starts a standalone Apache ZooKeeper, and returns when its port answers. The release is one that has
-// ZooKeeper's jars: VersionZooKeeper.
+// StartZooKeeper starts a standalone Apache ZooKeeper, and returns when its port answers. The
+// release is one that has ZooKeeper's jars: VersionZooKeeper.
 func (k *Kafka) StartZooKeeper(ctx context.Context, o ZooKeeperOptions) (*Node, error) {
 	file := o.Existing
 	if file == "" {
@@ -145,8 +146,9 @@ type Ensemble struct {
 	Nodes   []*Node // Nodes[0] is server 1; a killed one stays here until Restart replaces it
 }
 
-// StartEnsemble starts an ensemble of n servers with client ports Port, Port+1, ...; it takes the 2n ports after these for
-// replication and election. It returns when every server answers as a member of the quorum.
+// StartEnsemble starts an ensemble of n servers with client ports Port, Port+1, ...; it takes the
+// 2n ports after these for replication and election. It returns when every server answers as a
+// member of the quorum.
 func (k *Kafka) StartEnsemble(ctx context.Context, n int, o ZooKeeperOptions) (*Ensemble, error) {
 	lines := []string{"initLimit=40", "syncLimit=20"}
 	for i := range n {
@@ -154,7 +156,9 @@ func (k *Kafka) StartEnsemble(ctx context.Context, n int, o ZooKeeperOptions) (*
 	}
 	e := &Ensemble{kafka: k, Nodes: make([]*Node, n)}
 	for i := range n {
-		each := ZooKeeperOptions{Dir: filepath.Join(o.Dir, fmt.Sprint(i+1)), Port: o.Port + i, Extra: o.Extra, Properties: o.Properties, Heap: o.Heap}
+		each := ZooKeeperOptions{
+			Dir: filepath.Join(o.Dir, fmt.Sprint(i+1)), Port: o.Port + i, Extra: o.Extra, Properties: o.Properties, Heap: o.Heap,
+		}
 		file, err := each.write(lines)
 		if err == nil {
 			err = os.WriteFile(filepath.Join(each.DataDir, "myid"), fmt.Appendln(nil, i+1), 0o644)
@@ -218,7 +222,8 @@ type BrokerOptions struct {
 	Heap      string   // the JVM heap size, such as 256m; defaults to $HEAP
 }
 
-// StartBroker starts a broker of a release that runs on ZooKeeper, and returns when its port answers.
+// StartBroker starts a broker of a release that runs on ZooKeeper, and returns when its port
+// answers.
 func (k *Kafka) StartBroker(ctx context.Context, o BrokerOptions) (*Node, error) {
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return nil, err

@@ -1,5 +1,5 @@
-// Package seaweed starts SeaweedFS, a real server for S3, for tests. It is apart from package kit, so that only the tests that need a
-// client for S3 link one.
+// Package seaweed starts SeaweedFS, a real server for S3, for tests. It is apart from package kit,
+// so that only the tests that need a client for S3 link one.
 package seaweed
 
 import (
@@ -20,8 +20,8 @@ import (
 // parts names the servers inside one SeaweedFS process. Each uses two ports.
 var parts = []string{"s3", "master", "volume", "filer"}
 
-// Server listens on the loopback address. It takes about 17 s to start, nearly all of them idle. So cases share one and use
-// different prefixes, and their test runs in parallel with others.
+// Server listens on the loopback address. It takes about 17 s to start, nearly all of them idle. So
+// cases share one and use different prefixes, and their test runs in parallel with others.
 type Server struct {
 	Endpoint             string // http://127.0.0.1:PORT
 	Bucket               string // the bucket that Start has created
@@ -33,8 +33,9 @@ type Server struct {
 	ports []int
 }
 
-// Start starts a server with an empty bucket, and ends it with the test. It returns when the server takes writes without a delay.
-// The test runs only in `make s3`, which chooses it by "OnS3" in its name, because `make test` needs nothing but Go.
+// Start starts a server with an empty bucket, and ends it with the test. It returns when the server
+// takes writes without a delay. The test runs only in `make s3`, which chooses it by "OnS3" in its
+// name, because `make test` needs nothing but Go.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	if os.Getenv("GREGOR_S3") == "" {
@@ -97,8 +98,8 @@ func (s *Server) Restart(t testing.TB) {
 	})
 }
 
-// probe creates the bucket, and writes twice. SeaweedFS takes the first write at once, and holds all further ones until its master has
-// run for 15 s.
+// probe creates the bucket, and writes twice. SeaweedFS takes the first write at once, and holds
+// all further ones until its master has run for 15 s.
 func (s *Server) probe(client *minio.Client) error {
 	ctx, cancel := context.WithTimeout(context.Background(), kit.Patience)
 	defer cancel()
@@ -130,7 +131,8 @@ func program(t testing.TB) string {
 	return ""
 }
 
-// removeSockets removes the files that SeaweedFS leaves in /tmp when it is killed. They are named after its ports.
+// removeSockets removes the files that SeaweedFS leaves in /tmp when it is killed. They are named
+// after its ports.
 func (s *Server) removeSockets() {
 	for i, part := range parts {
 		_ = os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-%d.sock", part, s.ports[i]))

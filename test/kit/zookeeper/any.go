@@ -32,7 +32,9 @@ func StartAny(t testing.TB, extra ...string) *Any {
 		if err != nil {
 			t.Fatal(err)
 		}
-		all, err := k.StartEnsemble(t.Context(), 3, reference.ZooKeeperOptions{Dir: t.TempDir(), Port: kit.FreePorts(t, 9), Heap: "128m", Extra: extra})
+		all, err := k.StartEnsemble(t.Context(), 3, reference.ZooKeeperOptions{
+			Dir: t.TempDir(), Port: kit.FreePorts(t, 9), Heap: "128m", Extra: extra,
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -53,7 +53,8 @@ func (c *Conn) hello(h Hello) error {
 	if h.Password == nil {
 		h.Password = make([]byte, 16)
 	}
-	if err := c.WriteFrame(*new(Builder).Int(0).Long(h.LastZxid).Int(h.TimeoutMs).Long(h.Session).Bytes(h.Password).Bool(false)); err != nil {
+	if err := c.WriteFrame(
+		*new(Builder).Int(0).Long(h.LastZxid).Int(h.TimeoutMs).Long(h.Session).Bytes(h.Password).Bool(false)); err != nil {
 		return err
 	}
 	frame, err := c.ReadFrame()

@@ -106,7 +106,8 @@ func (s *Server) startOurs(t testing.TB) error {
 	file := filepath.Join(s.options.Dir, "zookeeper.properties")
 	lines := []string{"dataDir=" + s.Data, fmt.Sprintf("clientPort=%d", s.options.Port)}
 	lines = append(append(lines, reference.ZooKeeperDefaults(s.options.Extra)...), s.options.Extra...)
-	if err := errors.Join(os.MkdirAll(s.options.Dir, 0o755), os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644)); err != nil {
+	if err := errors.Join(os.MkdirAll(s.options.Dir, 0o755),
+		os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644)); err != nil {
 		return err
 	}
 	line := append(append([]string{}, s.options.Before...), cmp.Or(s.options.Binary, kit.Binary(t)), "zookeeper-server-start", file)

@@ -57,7 +57,8 @@ func (n *Names) time(ms, zxid int64) string {
 
 func (n *Names) stat(s Stat) string {
 	return fmt.Sprintf("{c=%s/%s m=%s/%s p=%s v=%d cv=%d av=%d owner=%s len=%d children=%d}", n.zxid(s.Czxid), n.time(s.Ctime, s.Czxid),
-		n.zxid(s.Mzxid), n.time(s.Mtime, s.Mzxid), n.zxid(s.Pzxid), s.Version, s.Cversion, s.Aversion, n.owner(s.EphemeralOwner), s.DataLength, s.NumChildren)
+		n.zxid(s.Mzxid), n.time(s.Mtime, s.Mzxid), n.zxid(s.Pzxid), s.Version,
+		s.Cversion, s.Aversion, n.owner(s.EphemeralOwner), s.DataLength, s.NumChildren)
 }
 
 // owner formats a node's ephemeralOwner, which encodes no owner, a session, a container or a time

@@ -160,7 +160,8 @@ func Read(op int32, path string, watch bool) Request {
 	return request(op, *new(Builder).Str(path).Bool(watch), "%q watch=%v", path, watch)
 }
 
-// Named is an operation that takes a path and nothing else: getACL, sync, getEphemerals, getAllChildrenNumber.
+// Named is an operation that takes a path and nothing else: getACL, sync, getEphemerals,
+// getAllChildrenNumber.
 func Named(op int32, path string) Request {
 	return request(op, *new(Builder).Str(path), "%q", path)
 }
@@ -174,7 +175,8 @@ func Check(path string, version int32) Request {
 	return request(OpCheck, *new(Builder).Str(path).Int(version), "%q version=%d", path, version)
 }
 
-// Numbered is an operation that takes a path and a number: checkWatches, removeWatches (a type), addWatch (a mode).
+// Numbered is an operation that takes a path and a number: checkWatches, removeWatches (a type),
+// addWatch (a mode).
 func Numbered(op int32, path string, n int32) Request {
 	return request(op, *new(Builder).Str(path).Int(n), "%q %d", path, n)
 }
@@ -182,7 +184,8 @@ func Auth(scheme string, auth []byte) Request {
 	return request(OpAuth, *new(Builder).Int(0).Str(scheme).Bytes(auth), "%s %q", scheme, auth)
 }
 func SetWatches(zxid int64, data, exist, child []string) Request {
-	return request(OpSetWatches, *new(Builder).Long(zxid).Strs(data).Strs(exist).Strs(child), "data=%q exist=%q child=%q", data, exist, child)
+	return request(OpSetWatches, *new(Builder).Long(zxid).Strs(data).Strs(exist).Strs(child),
+		"data=%q exist=%q child=%q", data, exist, child)
 }
 func SetWatches2(zxid int64, data, exist, child, persistent, recursive []string) Request {
 	return request(OpSetWatches2, *new(Builder).Long(zxid).Strs(data).Strs(exist).Strs(child).Strs(persistent).Strs(recursive),

@@ -1,5 +1,6 @@
-// Package admin asks our broker about topics, configurations and the cluster in every version of every request, and
-// compares the answers with those of Apache Kafka 4.4.0, which are in testdata. To write these anew, start Kafka and run
+// Package admin asks our broker about topics, configurations and the cluster in every version of
+// every request, and compares the answers with those of Apache Kafka 4.4.0, which are in testdata.
+// To write these anew, start Kafka and run
 //
 //	go test ./test/protocol/admin -run Same -kafka localhost:9092
 package admin
@@ -92,7 +93,8 @@ func steps(text string) (all [][]string) {
 // kafkaRequest is a request as Kafka's errors show it: with the numbers of its connection.
 var kafkaRequest = regexp.MustCompile(`Request (Request\(.*?\)|\w+) needs `)
 
-// alike leaves out what does not matter: how an error shows the request, and the order of what is answered.
+// alike leaves out what does not matter: how an error shows the request, and the order of what is
+// answered.
 func alike(text string) string {
 	var out strings.Builder
 	for _, step := range steps(kafkaRequest.ReplaceAllString(text, "Request R needs ")) {

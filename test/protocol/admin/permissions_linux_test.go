@@ -15,14 +15,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Without users there are still hosts: the administrator comes from 127.0.0.1, and the client whose permissions are tested from
-// 127.0.0.2. Only Linux has all of 127.0.0.0/8.
+// Without users there are still hosts: the administrator comes from 127.0.0.1, and the client whose
+// permissions are tested from 127.0.0.2. Only Linux has all of 127.0.0.0/8.
 const clientHost = "127.0.0.2"
 
 // The first ACLs are created while there are none, when everybody may do everything.
 var withAuthorizer = []string{
 	"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true",
-	"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
+	"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
+	"transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
 }
 
 const permissionsFile = "testdata/permissions.txt"
@@ -37,7 +38,8 @@ func TestSamePermissionsAsKafka(t *testing.T) {
 	compare(t, string(want), permissions(t, addr))
 }
 
-// TestPermissionRecordings shows that Apache Kafka still answers as testdata says. To write it anew:
+// TestPermissionRecordings shows that Apache Kafka still answers as testdata says. To write it
+// anew:
 //
 //	GREGOR_INTEROP=1 go test ./test/protocol/admin -run PermissionRecordings -rewrite
 func TestPermissionRecordings(t *testing.T) {
@@ -53,7 +55,9 @@ func TestPermissionRecordings(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	node, err := k.StartNode(t.Context(), reference.NodeOptions{Dir: dir, DataDir: filepath.Join(dir, "data"), Port: kit.FreePort(t), NodeID: 1, Extra: withAuthorizer})
+	node, err := k.StartNode(t.Context(), reference.NodeOptions{
+		Dir: dir, DataDir: filepath.Join(dir, "data"), Port: kit.FreePort(t), NodeID: 1, Extra: withAuthorizer,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +89,8 @@ func (g grant) binding(host string) kmsg.CreateACLsRequestCreation {
 	return c
 }
 
-// question is a request, and the ACLs with which it is asked, one after the other and none before them.
+// question is a request, and the ACLs with which it is asked, one after the other and none before
+// them.
 type question struct {
 	versions [2]int16
 	ask      func(version int16) kmsg.Request
@@ -95,7 +100,8 @@ type question struct {
 // permissions asks each question without a permission, with wrong ones and with the right ones.
 func permissions(t *testing.T, addr string) string {
 	s := newScript(t, addr, map[string]string{})
-	s.grant("127.0.0.1", "TOPIC * ALL", "GROUP * ALL", "CLUSTER kafka-cluster ALL", "TRANSACTIONAL_ID * ALL", "USER * ALL", "DELEGATION_TOKEN * ALL")
+	s.grant("127.0.0.1", "TOPIC * ALL", "GROUP * ALL", "CLUSTER kafka-cluster ALL",
+		"TRANSACTIONAL_ID * ALL", "USER * ALL", "DELEGATION_TOKEN * ALL")
 	s.have(newTopic("pm-t", 1, 1), newTopic("pm-u", 1, 1))
 	s.warmUpCoordinators()
 	_, port, _ := net.SplitHostPort(addr)

@@ -32,8 +32,8 @@ func always(req kmsg.Request) func(int16) kmsg.Request {
 	return func(int16) kmsg.Request { return req }
 }
 
-// questions has each API that a broker serves. Where a request would change something, it is wrong in a way that is found after the
-// permissions.
+// questions has each API that a broker serves. Where a request would change something, it is wrong
+// in a way that is found after the permissions.
 func questions(s *script) []question {
 	t, id := []string{"pm-t", "pm-u", "pm-none"}, s.idOf("pm-t")
 	unknownID := [16]byte{1, 2, 3}
@@ -91,7 +91,8 @@ func questions(s *script) []question {
 	inTxn.TransactionalID, inTxn.ProducerID = "pm-x", 1<<40
 	verify := kmsg.NewPtrAddPartitionsToTxnRequest()
 	verify.Transactions = []kmsg.AddPartitionsToTxnRequestTransaction{{
-		TransactionalID: "pm-x", ProducerID: 1 << 40, VerifyOnly: true, Topics: []kmsg.AddPartitionsToTxnRequestTransactionTopic{{Topic: "pm-t", Partitions: []int32{0}}},
+		TransactionalID: "pm-x", ProducerID: 1 << 40, VerifyOnly: true,
+		Topics: []kmsg.AddPartitionsToTxnRequestTransactionTopic{{Topic: "pm-t", Partitions: []int32{0}}},
 	}}
 	txnCommit := kmsg.NewPtrTxnOffsetCommitRequest()
 	txnCommit.TransactionalID, txnCommit.Group, txnCommit.ProducerID = "pm-x", "pm-g", 1<<40
@@ -112,7 +113,9 @@ func questions(s *script) []question {
 		et.Partitions = append(et.Partitions, ep)
 		epochs.Topics = append(epochs.Topics, et)
 
-		deleteRecords.Topics = append(deleteRecords.Topics, kmsg.DeleteRecordsRequestTopic{Topic: name, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: 7}}})
+		deleteRecords.Topics = append(deleteRecords.Topics, kmsg.DeleteRecordsRequestTopic{
+			Topic: name, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: 7}},
+		})
 		producers.Topics = append(producers.Topics, kmsg.DescribeProducersRequestTopic{Topic: name, Partitions: []int32{0}})
 		partitions.Topics = append(partitions.Topics, kmsg.CreatePartitionsRequestTopic{Topic: name, Count: 1})
 		described.Topics = append(described.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: name})
@@ -124,7 +127,9 @@ func questions(s *script) []question {
 		ct.Partitions = append(ct.Partitions, cp)
 		ct.TopicID = topicIDs[len(txnCommit.Topics)]
 		txnCommit.Topics = append(txnCommit.Topics, ct)
-		offsetDelete.Topics = append(offsetDelete.Topics, kmsg.OffsetDeleteRequestTopic{Topic: name, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 0}}})
+		offsetDelete.Topics = append(offsetDelete.Topics, kmsg.OffsetDeleteRequestTopic{
+			Topic: name, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 0}},
+		})
 	}
 	metadataByID := kmsg.NewPtrMetadataRequest()
 	for i := range topicIDs {
@@ -201,7 +206,9 @@ func questions(s *script) []question {
 	endTxn := kmsg.NewPtrEndTxnRequest()
 	endTxn.TransactionalID, endTxn.ProducerID = "pm-x", 1<<40
 	markers := kmsg.NewPtrWriteTxnMarkersRequest()
-	markers.Markers = []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: 1 << 40, Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "pm-none", Partitions: []int32{0}}}}}
+	markers.Markers = []kmsg.WriteTxnMarkersRequestMarker{
+		{ProducerID: 1 << 40, Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "pm-none", Partitions: []int32{0}}}},
+	}
 	transactions := kmsg.NewPtrDescribeTransactionsRequest()
 	transactions.TransactionalIDs = []string{"pm-x", "pm-other"}
 
@@ -230,7 +237,8 @@ func questions(s *script) []question {
 	alterConfigs := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	alterConfigs.ValidateOnly = true
 	alterConfigs.Resources = []kmsg.IncrementalAlterConfigsRequestResource{
-		alterOne(topic, "pm-t", "retention.ms"), alterOne(topic, "pm-none", "retention.ms"), alterOne(broker, "1", "log.cleaner.backoff.ms"),
+		alterOne(topic, "pm-t", "retention.ms"), alterOne(topic, "pm-none", "retention.ms"),
+		alterOne(broker, "1", "log.cleaner.backoff.ms"),
 		alterOne(group, "pm-g", "no.such"), alterOne(metrics, "pm-m", "interval.ms"), noLogger,
 	}
 	oldAlterConfigs := kmsg.NewPtrAlterConfigsRequest()
@@ -250,7 +258,9 @@ func questions(s *script) []question {
 		}
 	}
 	moves := kmsg.NewPtrAlterReplicaLogDirsRequest()
-	moves.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: "/no/such/dir", Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: "pm-t", Partitions: []int32{0}}}}}
+	moves.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{
+		{Dir: "/no/such/dir", Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: "pm-t", Partitions: []int32{0}}}},
+	}
 	logDirs := kmsg.NewPtrDescribeLogDirsRequest()
 	logDirs.Topics = []kmsg.DescribeLogDirsRequestTopic{}
 	clusterOf := kmsg.NewPtrDescribeClusterRequest()
@@ -262,7 +272,8 @@ func questions(s *script) []question {
 	acl.Creations = append(acl.Creations, bad)
 	noACL := kmsg.NewPtrDeleteACLsRequest()
 	filter := kmsg.NewDeleteACLsRequestFilter()
-	filter.ResourceType, filter.ResourceName, filter.ResourcePatternType = kmsg.ACLResourceTypeTopic, p("pm-none"), kmsg.ACLResourcePatternTypeLiteral
+	filter.ResourceType, filter.ResourceName, filter.ResourcePatternType =
+		kmsg.ACLResourceTypeTopic, p("pm-none"), kmsg.ACLResourcePatternTypeLiteral
 	filter.Operation, filter.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
 	noACL.Filters = append(noACL.Filters, filter)
 	acls := kmsg.NewPtrDescribeACLsRequest()
@@ -274,11 +285,16 @@ func questions(s *script) []question {
 	elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "pm-none", Partitions: []int32{0}}}
 	reassign := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	reassign.TimeoutMillis = 10_000
-	reassign.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: "pm-none", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{1}}}}}
+	reassign.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{
+		{Topic: "pm-none", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{1}}}},
+	}
 	reassignments := kmsg.NewPtrListPartitionReassignmentsRequest()
 	reassignments.TimeoutMillis = 10_000
 	quota := kmsg.NewPtrAlterClientQuotasRequest()
-	quota.Entries = []kmsg.AlterClientQuotasRequestEntry{{Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user", Name: p("pm")}}, Ops: []kmsg.AlterClientQuotasRequestEntryOp{{Key: "nonsense", Value: 1}}}}
+	quota.Entries = []kmsg.AlterClientQuotasRequestEntry{
+		{Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user", Name: p("pm")}},
+			Ops: []kmsg.AlterClientQuotasRequestEntryOp{{Key: "nonsense", Value: 1}}},
+	}
 	quotas := kmsg.NewPtrDescribeClientQuotasRequest()
 	scram := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	scram.Deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "nobody", Mechanism: 1}}
@@ -295,19 +311,27 @@ func questions(s *script) []question {
 
 	return []question{
 		{[2]int16{3, 13}, produce(nil), onTopic("WRITE")},
-		{[2]int16{12, 12}, produce(p("pm-x")), []string{"TOPIC pm-t WRITE", "TRANSACTIONAL_ID pm-x DESCRIBE", "TRANSACTIONAL_ID pm-x WRITE", "TRANSACTIONAL_ID pm-x WRITE, TOPIC pm-t WRITE"}},
+		{[2]int16{12, 12}, produce(p("pm-x")), []string{
+			"TOPIC pm-t WRITE", "TRANSACTIONAL_ID pm-x DESCRIBE",
+			"TRANSACTIONAL_ID pm-x WRITE", "TRANSACTIONAL_ID pm-x WRITE, TOPIC pm-t WRITE",
+		}},
 		{[2]int16{4, 18}, fetch(-1), onTopic("READ")},
 		{[2]int16{4, 17}, fetch(1), []string{"TOPIC * READ"}},
 		{[2]int16{1, 11}, always(listOffsets), append(onTopic("DESCRIBE"), "TOPIC pm-t READ")},
 		{[2]int16{2, 4}, always(epochs), append(onTopic("DESCRIBE"), "CLUSTER kafka-cluster CLUSTER_ACTION")},
-		{[2]int16{8, 13}, always(allMetadata), append(onTopic("DESCRIBE"), "CLUSTER kafka-cluster DESCRIBE", "CLUSTER kafka-cluster ALL, TOPIC * ALL")},
+		{[2]int16{8, 13}, always(allMetadata),
+			append(onTopic("DESCRIBE"), "CLUSTER kafka-cluster DESCRIBE", "CLUSTER kafka-cluster ALL, TOPIC * ALL")},
 		{[2]int16{1, 13}, always(named(false, t...)), append(onTopic("DESCRIBE"), "TOPIC pm-t DELETE")},
 		{[2]int16{4, 13}, always(named(true, "pm-auto", "in valid")), []string{"TOPIC pm-auto DESCRIBE", "TOPIC pm-auto CREATE"}},
 		{[2]int16{12, 13}, always(metadataByID), onTopic("DESCRIBE")},
 		{[2]int16{0, 0}, always(described), onTopic("DESCRIBE")},
 		{[2]int16{0, 0}, always(&kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 100}), []string{"TOPIC pm-t DESCRIBE"}},
-		{[2]int16{2, 10}, commit, []string{"TOPIC * READ", "GROUP pm-g DESCRIBE", "GROUP pm-g READ", "GROUP pm-g READ, TOPIC pm-t READ", "GROUP pm-g READ, TOPIC * READ"}},
-		{[2]int16{1, 10}, offsets(false), []string{"TOPIC * DESCRIBE", "GROUP pm-g DESCRIBE", "GROUP pm-g DESCRIBE, TOPIC pm-t DESCRIBE", "GROUP * READ, TOPIC * READ"}},
+		{[2]int16{2, 10}, commit, []string{
+			"TOPIC * READ", "GROUP pm-g DESCRIBE", "GROUP pm-g READ", "GROUP pm-g READ, TOPIC pm-t READ", "GROUP pm-g READ, TOPIC * READ",
+		}},
+		{[2]int16{1, 10}, offsets(false), []string{
+			"TOPIC * DESCRIBE", "GROUP pm-g DESCRIBE", "GROUP pm-g DESCRIBE, TOPIC pm-t DESCRIBE", "GROUP * READ, TOPIC * READ",
+		}},
 		{[2]int16{2, 10}, offsets(true), []string{"GROUP pm-g DESCRIBE", "GROUP pm-g DESCRIBE, TOPIC pm-t DESCRIBE"}},
 		{[2]int16{0, 0}, always(offsetDelete), []string{"GROUP pm-g READ", "GROUP pm-g DELETE", "GROUP pm-g DELETE, TOPIC pm-t READ"}},
 		{[2]int16{1, 6}, coordinator(0, "pm-g"), onGroup("DESCRIBE")},
@@ -322,20 +346,32 @@ func questions(s *script) []question {
 		{[2]int16{0, 2}, always(deleteRecords), onTopic("DELETE")},
 		{[2]int16{0, 5}, always(initID), []string{"TRANSACTIONAL_ID pm-x DESCRIBE", "TRANSACTIONAL_ID pm-x WRITE"}},
 		{[2]int16{3, 5}, always(noID), []string{"TOPIC pm-t READ", "TOPIC whatever WRITE", "CLUSTER kafka-cluster IDEMPOTENT_WRITE"}},
-		{[2]int16{0, 3}, always(inTxn), []string{"TOPIC * WRITE", "TRANSACTIONAL_ID pm-x WRITE", "TRANSACTIONAL_ID pm-x WRITE, TOPIC pm-t WRITE", "TRANSACTIONAL_ID pm-x WRITE, TOPIC * WRITE"}},
+		{[2]int16{0, 3}, always(inTxn), []string{
+			"TOPIC * WRITE", "TRANSACTIONAL_ID pm-x WRITE", "TRANSACTIONAL_ID pm-x WRITE, TOPIC pm-t WRITE",
+			"TRANSACTIONAL_ID pm-x WRITE, TOPIC * WRITE",
+		}},
 		{[2]int16{4, 5}, always(verify), onCluster("CLUSTER_ACTION")},
-		{[2]int16{0, 4}, always(addOffsets), []string{"TRANSACTIONAL_ID pm-x WRITE", "GROUP pm-g READ", "TRANSACTIONAL_ID pm-x WRITE, GROUP pm-g READ"}},
+		{[2]int16{0, 4}, always(addOffsets), []string{
+			"TRANSACTIONAL_ID pm-x WRITE", "GROUP pm-g READ", "TRANSACTIONAL_ID pm-x WRITE, GROUP pm-g READ",
+		}},
 		{[2]int16{0, 5}, always(endTxn), []string{"TRANSACTIONAL_ID pm-x DESCRIBE", "TRANSACTIONAL_ID pm-x WRITE"}},
 		{[2]int16{1, 1}, always(markers), append(onCluster("CLUSTER_ACTION"), "CLUSTER kafka-cluster ALTER")},
-		{[2]int16{0, 6}, always(txnCommit), []string{"TRANSACTIONAL_ID pm-x WRITE", "TRANSACTIONAL_ID pm-x WRITE, GROUP pm-g READ", "TRANSACTIONAL_ID pm-x WRITE, GROUP pm-g READ, TOPIC pm-t READ"}},
+		{[2]int16{0, 6}, always(txnCommit), []string{
+			"TRANSACTIONAL_ID pm-x WRITE", "TRANSACTIONAL_ID pm-x WRITE, GROUP pm-g READ",
+			"TRANSACTIONAL_ID pm-x WRITE, GROUP pm-g READ, TOPIC pm-t READ",
+		}},
 		{[2]int16{0, 0}, always(transactions), []string{"TRANSACTIONAL_ID pm-x WRITE"}},
 		{[2]int16{0, 2}, always(kmsg.NewPtrListTransactionsRequest()), []string{"TRANSACTIONAL_ID pm-x DESCRIBE"}},
 		{[2]int16{0, 0}, always(producers), onTopic("READ")},
-		{[2]int16{2, 7}, always(newTopics), []string{"TOPIC pm-new DESCRIBE", "TOPIC pm-new CREATE", "CLUSTER kafka-cluster CREATE", "CLUSTER kafka-cluster CREATE, TOPIC pm-new DESCRIBE_CONFIGS"}},
+		{[2]int16{2, 7}, always(newTopics), []string{
+			"TOPIC pm-new DESCRIBE", "TOPIC pm-new CREATE", "CLUSTER kafka-cluster CREATE",
+			"CLUSTER kafka-cluster CREATE, TOPIC pm-new DESCRIBE_CONFIGS",
+		}},
 		{[2]int16{1, 6}, oldTopics(false), []string{"TOPIC pm-none DESCRIBE", "TOPIC pm-none DELETE", "CLUSTER kafka-cluster DELETE"}},
 		{[2]int16{6, 6}, oldTopics(true), []string{"TOPIC pm-u DESCRIBE"}},
 		{[2]int16{0, 3}, always(partitions), onTopic("ALTER")},
-		{[2]int16{1, 4}, always(describeConfigs), append(onCluster("DESCRIBE_CONFIGS"), "TOPIC pm-t DESCRIBE_CONFIGS", "GROUP pm-g ALTER_CONFIGS")},
+		{[2]int16{1, 4}, always(describeConfigs),
+			append(onCluster("DESCRIBE_CONFIGS"), "TOPIC pm-t DESCRIBE_CONFIGS", "GROUP pm-g ALTER_CONFIGS")},
 		{[2]int16{0, 1}, always(alterConfigs), append(onCluster("ALTER_CONFIGS"), "TOPIC pm-t ALTER_CONFIGS", "GROUP pm-g ALTER_CONFIGS")},
 		{[2]int16{0, 2}, always(oldAlterConfigs), []string{"TOPIC pm-t ALTER_CONFIGS"}},
 		{[2]int16{1, 2}, always(moves), onCluster("ALTER")},

@@ -34,7 +34,9 @@ func reassign(s *script) {
 		req.TimeoutMillis = 10000
 		p := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
 		p.Partition, p.Replicas = partition, replicas
-		req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{p}}}
+		req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{
+			{Topic: topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{p}},
+		}
 		return req
 	}
 	for v := int16(0); v <= 1; v++ {
@@ -52,7 +54,9 @@ func reassign(s *script) {
 	list := kmsg.NewPtrListPartitionReassignmentsRequest()
 	list.TimeoutMillis = 10000
 	s.say("all", 0, list)
-	list.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{{Topic: "ra-a", Partitions: []int32{0, 7}}, {Topic: "ra-none", Partitions: []int32{0}}}
+	list.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{
+		{Topic: "ra-a", Partitions: []int32{0, 7}}, {Topic: "ra-none", Partitions: []int32{0}},
+	}
 	s.say("some", 0, list)
 }
 
@@ -106,7 +110,9 @@ func quotas(s *script) {
 		dry.ValidateOnly = true
 		s.say("only validated", v, dry)
 		remove := entry(part("user", "<default>"))
-		remove.Ops = []kmsg.AlterClientQuotasRequestEntryOp{{Key: "request_percentage", Remove: true}, {Key: "producer_byte_rate", Remove: true}}
+		remove.Ops = []kmsg.AlterClientQuotasRequestEntryOp{
+			{Key: "request_percentage", Remove: true}, {Key: "producer_byte_rate", Remove: true},
+		}
 		s.say("one gone, and one that was not there", v, alter(remove))
 		s.say("one user, exactly", v, describe(true, component("user", kmsg.QuotasMatchTypeExact, &alice)))
 		s.say("any client", v, describe(false, component("client-id", kmsg.QuotasMatchTypeAny, nil)))
@@ -114,8 +120,10 @@ func quotas(s *script) {
 		s.say("addresses", v, describe(false, component("ip", kmsg.QuotasMatchTypeAny, nil)))
 		s.say("planets", v, describe(false, component("planet", kmsg.QuotasMatchTypeAny, nil)))
 		s.say("a kind without a name", v, describe(false, component("", kmsg.QuotasMatchTypeAny, nil)))
-		s.say("a kind twice", v, describe(false, component("user", kmsg.QuotasMatchTypeAny, nil), component("user", kmsg.QuotasMatchTypeDefault, nil)))
-		s.say("addresses of users", v, describe(false, component("ip", kmsg.QuotasMatchTypeAny, nil), component("user", kmsg.QuotasMatchTypeDefault, nil)))
+		s.say("a kind twice", v,
+			describe(false, component("user", kmsg.QuotasMatchTypeAny, nil), component("user", kmsg.QuotasMatchTypeDefault, nil)))
+		s.say("addresses of users", v,
+			describe(false, component("ip", kmsg.QuotasMatchTypeAny, nil), component("user", kmsg.QuotasMatchTypeDefault, nil)))
 	}
 }
 

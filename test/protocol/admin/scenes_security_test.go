@@ -112,7 +112,8 @@ func scram(s *script) {
 	s.say("nobody left", 0, describe())
 }
 
-// settleUsers waits until the broker knows of so many users: Kafka's hear of them a moment after its controller has answered.
+// settleUsers waits until the broker knows of so many users: Kafka's hear of them a moment after
+// its controller has answered.
 func (s *script) settleUsers(n int) {
 	s.t.Helper()
 	kit.Until(s.t, fmt.Sprintf("there are %d users", n), func() bool {

@@ -84,7 +84,8 @@ func createTopics(s *script) {
 	assigned := func(name string, replicas ...[]int32) kmsg.CreateTopicsRequestTopic {
 		t := newTopic(name, -1, -1)
 		for i, r := range replicas {
-			t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: r})
+			t.ReplicaAssignment = append(t.ReplicaAssignment,
+				kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: r})
 		}
 		return t
 	}
@@ -247,13 +248,15 @@ const (
 func describeConfigs(s *script) {
 	s.have(newTopic("dc-a", 1, 1, "retention.ms", " 1000", "cleanup.policy", "compact, delete"))
 	for v := int16(1); v <= 4; v++ {
-		s.say("topic", v, describe(topic, "dc-a", "retention.ms", "cleanup.policy", "segment.bytes", "segment.ms", "flush.ms", "min.cleanable.dirty.ratio", "no.such", "internal.segment.bytes"))
+		s.say("topic", v, describe(topic, "dc-a", "retention.ms", "cleanup.policy", "segment.bytes",
+			"segment.ms", "flush.ms", "min.cleanable.dirty.ratio", "no.such", "internal.segment.bytes"))
 		req := describe(topic, "dc-a", "retention.ms")
 		req.IncludeSynonyms = false
 		s.say("topic, no synonyms", v, req)
 		s.say("unknown topic", v, describe(topic, "dc-none"))
 		s.say("a name that is not valid", v, describe(topic, "in valid"))
-		s.say("broker", v, describe(broker, "1", "node.id", "broker.id", "log.retention.ms", "log.retention.hours", "num.io.threads", "ssl.key.password", "log.cleaner.io.max.bytes.per.second", "principal.builder.class", "advertised.listeners"))
+		s.say("broker", v, describe(broker, "1", "node.id", "broker.id", "log.retention.ms", "log.retention.hours", "num.io.threads",
+			"ssl.key.password", "log.cleaner.io.max.bytes.per.second", "principal.builder.class", "advertised.listeners"))
 		s.say("another broker", v, describe(broker, "2"))
 		s.say("no broker", v, describe(broker, "one"))
 		s.say("no logger", v, describe(logger, ""))
@@ -277,7 +280,9 @@ const (
 
 func alterConfigs(s *script) {
 	s.have(newTopic("ac-a", 1, 1))
-	inc := func(kind kmsg.ConfigResourceType, name string, op kmsg.IncrementalAlterConfigOp, key string, value *string) *kmsg.IncrementalAlterConfigsRequest {
+	inc := func(
+		kind kmsg.ConfigResourceType, name string, op kmsg.IncrementalAlterConfigOp, key string, value *string,
+	) *kmsg.IncrementalAlterConfigsRequest {
 		req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 		r := kmsg.NewIncrementalAlterConfigsRequestResource()
 		r.ResourceType, r.ResourceName = kind, name
@@ -418,7 +423,9 @@ func logDirs(s *script) {
 	})
 	for v := int16(1); v <= 5; v++ {
 		req := kmsg.NewPtrDescribeLogDirsRequest()
-		req.Topics = []kmsg.DescribeLogDirsRequestTopic{{Topic: "ld-a", Partitions: []int32{0, 1, 7}}, {Topic: "ld-none", Partitions: []int32{0}}}
+		req.Topics = []kmsg.DescribeLogDirsRequestTopic{
+			{Topic: "ld-a", Partitions: []int32{0, 1, 7}}, {Topic: "ld-none", Partitions: []int32{0}},
+		}
 		s.say("one topic", v, req)
 		req.Topics = []kmsg.DescribeLogDirsRequestTopic{}
 		s.say("nothing", v, req)
@@ -437,7 +444,9 @@ func moveDirs(s *script) {
 		}
 	}
 	move := func(dir, topic string, partitions ...int32) kmsg.AlterReplicaLogDirsRequestDir {
-		return kmsg.AlterReplicaLogDirsRequestDir{Dir: dir, Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: topic, Partitions: partitions}}}
+		return kmsg.AlterReplicaLogDirsRequestDir{
+			Dir: dir, Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: topic, Partitions: partitions}},
+		}
 	}
 	for v := int16(1); v <= 2; v++ {
 		for _, where := range []struct{ name, dir string }{{"where it is", dir}, {"nowhere", "/no/such/dir"}, {"no path", "data"}} {

@@ -12,17 +12,21 @@ import (
 	"gregor/test/kit"
 )
 
-// withLongQuotaWindows starts a broker whose quota windows last 100 seconds in place of one. The scene then divides its rates and
-// the throttle times by 100, so the answers are the recorded ones, and a stall of some seconds between two steps changes none.
+// withLongQuotaWindows starts a broker whose quota windows last 100 seconds in place of one. The
+// scene then divides its rates and the throttle times by 100, so the answers are the recorded ones,
+// and a stall of some seconds between two steps changes none.
 func withLongQuotaWindows(t *testing.T) *script {
-	broker := kit.Start(t, kit.Options{Ours: true, Extra: []string{"quota.window.size.seconds=100", "controller.quota.window.size.seconds=100"}})
+	broker := kit.Start(t, kit.Options{
+		Ours: true, Extra: []string{"quota.window.size.seconds=100", "controller.quota.window.size.seconds=100"},
+	})
 	s := newScript(t, broker.Addr, map[string]string{})
 	s.stretch = 100
 	return s
 }
 
-// throttling exceeds the quotas of this client. Each step has a connection of its own, because the one before is muted. A throttle time is
-// a little shorter than planned, because time passes, so it is written in whole seconds, rounded up.
+// throttling exceeds the quotas of this client. Each step has a connection of its own, because the
+// one before is muted. A throttle time is a little shorter than planned, because time passes, so it
+// is written in whole seconds, rounded up.
 func throttling(s *script) {
 	const rate = 100_000
 	s.have(newTopic("th-a", 2, 1))
@@ -74,7 +78,9 @@ func (s *script) limit(quotas ...any) {
 	want := 0
 	for i := 0; i < len(quotas); i += 2 {
 		value := quotas[i+1].(int)
-		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: quotas[i].(string), Value: float64(value) / float64(s.stretch), Remove: value == 0})
+		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{
+			Key: quotas[i].(string), Value: float64(value) / float64(s.stretch), Remove: value == 0,
+		})
 		if value > 0 {
 			want++
 		}
@@ -87,7 +93,9 @@ func (s *script) limit(quotas ...any) {
 	// Kafka's brokers hear of it a moment after its controller has answered.
 	describe := kmsg.NewPtrDescribeClientQuotasRequest()
 	describe.Strict = true
-	describe.Components = []kmsg.DescribeClientQuotasRequestComponent{{EntityType: "client-id", MatchType: kmsg.QuotasMatchTypeExact, Match: p("test")}}
+	describe.Components = []kmsg.DescribeClientQuotasRequestComponent{
+		{EntityType: "client-id", MatchType: kmsg.QuotasMatchTypeExact, Match: p("test")},
+	}
 	kit.Until(s.t, "the broker knows the quotas", func() bool {
 		have := 0
 		for _, e := range s.Ask(1, describe).(*kmsg.DescribeClientQuotasResponse).Entries {
@@ -97,7 +105,8 @@ func (s *script) limit(quotas ...any) {
 	})
 }
 
-// wait sends a request on a new connection, and writes down how long the client must wait, and the answers.
+// wait sends a request on a new connection, and writes down how long the client must wait, and the
+// answers.
 func (s *script) wait(what string, version int16, req kmsg.Request) {
 	s.t.Helper()
 	s.Conn = kit.Dial(s.t, s.addr)

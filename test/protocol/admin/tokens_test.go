@@ -22,7 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// tokenBroker are the settings of a broker whose clients log in, and which has delegation tokens if it has a secret.
+// tokenBroker are the settings of a broker whose clients log in, and which has delegation tokens if
+// it has a secret.
 func tokenBroker(port, secured int, secret string) []string {
 	extra := []string{
 		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,SASL_PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", port, secured, port+1),
@@ -73,7 +74,9 @@ func TestTokenRecordings(t *testing.T) {
 	}
 	got := playTokens(t, func(port, secured int, secret string) string {
 		dir := t.TempDir()
-		node, err := k.StartNode(t.Context(), reference.NodeOptions{Dir: dir, DataDir: filepath.Join(dir, "data"), Port: port, NodeID: 1, Extra: tokenBroker(port, secured, secret)})
+		node, err := k.StartNode(t.Context(), reference.NodeOptions{
+			Dir: dir, DataDir: filepath.Join(dir, "data"), Port: port, NodeID: 1, Extra: tokenBroker(port, secured, secret),
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -74,7 +74,8 @@ var hidden = []struct {
 	{regexp.MustCompile(`"(TotalBytes|UsableBytes)":[0-9]{3,}`), `"$1":N`},
 }
 
-// lines writes an answer with each element of its lists, and of their lists of configurations, on a line of its own.
+// lines writes an answer with each element of its lists, and of their lists of configurations, on a
+// line of its own.
 func lines(t *testing.T, answer map[string]any) []string {
 	var all []string
 	add := func(v any) {

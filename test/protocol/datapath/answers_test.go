@@ -44,7 +44,8 @@ func (s *script) produced(resp *kmsg.ProduceResponse) string {
 	return join(all)
 }
 
-// wordless tells whether it is one of the errors of which Kafka gives the code alone. Ours says which rule was broken.
+// wordless tells whether it is one of the errors of which Kafka gives the code alone. Ours says
+// which rule was broken.
 func wordless(p *kmsg.ProduceResponseTopicPartition) bool {
 	switch p.ErrorCode {
 	case kerr.CorruptMessage.Code, kerr.MessageTooLarge.Code, kerr.RecordListTooLarge.Code, kerr.UnsupportedCompressionType.Code:
@@ -97,8 +98,9 @@ func (s *script) fetched(resp *kmsg.FetchResponse) string {
 	return strings.Join(all, "; ")
 }
 
-// batches describes records: of each batch what the broker may have written in it. Where the limit of bytes cuts through a
-// batch Kafka sends the front of it, which no client can use, and our broker stops before it.
+// batches describes records: of each batch what the broker may have written in it. Where the limit
+// of bytes cuts through a batch Kafka sends the front of it, which no client can use, and our
+// broker stops before it.
 func (s *script) batches(records []byte) string {
 	if records == nil {
 		return " records null"
@@ -177,7 +179,8 @@ func (s *script) ended(resp *kmsg.OffsetForLeaderEpochResponse) string {
 	var all []string
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			all = append(all, fmt.Sprintf("%s %s epoch %d ends at %d", s.name(t.Topic, [16]byte{}, p.Partition), code(p.ErrorCode), p.LeaderEpoch, p.EndOffset))
+			all = append(all, fmt.Sprintf("%s %s epoch %d ends at %d",
+				s.name(t.Topic, [16]byte{}, p.Partition), code(p.ErrorCode), p.LeaderEpoch, p.EndOffset))
 		}
 	}
 	if len(all) == 0 {
@@ -190,7 +193,8 @@ func (s *script) deleted(resp *kmsg.DeleteRecordsResponse) string {
 	var all []string
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			all = append(all, fmt.Sprintf("%s %s low watermark %d", s.name(t.Topic, [16]byte{}, p.Partition), code(p.ErrorCode), p.LowWatermark))
+			all = append(all,
+				fmt.Sprintf("%s %s low watermark %d", s.name(t.Topic, [16]byte{}, p.Partition), code(p.ErrorCode), p.LowWatermark))
 		}
 	}
 	if len(all) == 0 {

@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// pair is the configuration of two brokers in racks "one" and "two", the first of which is the controller too.
+// pair is the configuration of two brokers in racks "one" and "two", the first of which is the
+// controller too.
 func pair(t *testing.T) (ports [2]int, extra [2][]string) {
 	t.Helper()
 	ports = [2]int{kit.FreePort(t), kit.FreePort(t)}
@@ -24,7 +25,8 @@ func pair(t *testing.T) (ports [2]int, extra [2][]string) {
 			"replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector",
 		}, settings...)
 	}
-	extra[0] = append(extra[0], "process.roles=broker,controller", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", ports[0], ports[0]+1))
+	extra[0] = append(extra[0], "process.roles=broker,controller",
+		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", ports[0], ports[0]+1))
 	extra[1] = append(extra[1], "process.roles=broker", fmt.Sprintf("listeners=PLAINTEXT://localhost:%d", ports[1]))
 	return ports, extra
 }
@@ -48,7 +50,9 @@ func TestRecordingsInCluster(t *testing.T) {
 	var addrs [2]string
 	for i := range addrs {
 		dir := t.TempDir()
-		node, err := k.StartNode(t.Context(), reference.NodeOptions{Dir: dir, DataDir: filepath.Join(dir, "data"), Port: ports[i], NodeID: i + 1, Extra: extra[i]})
+		node, err := k.StartNode(t.Context(), reference.NodeOptions{
+			Dir: dir, DataDir: filepath.Join(dir, "data"), Port: ports[i], NodeID: i + 1, Extra: extra[i],
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -99,16 +103,22 @@ func askBoth(when string, leader, follower *script, topic string) {
 		for epoch := int32(-1); epoch < 3; epoch++ {
 			in := fmt.Sprintf(" of the %s in epoch %d", who, epoch)
 			s.everyFetch("the end"+in, func(v int16) string {
-				return s.fetch(v, from{topic: topic, offset: 4, more: func(p *kmsg.FetchRequestTopicPartition) { p.CurrentLeaderEpoch = epoch }})
+				return s.fetch(v, from{topic: topic, offset: 4, more: func(p *kmsg.FetchRequestTopicPartition) {
+					p.CurrentLeaderEpoch = epoch
+				}})
 			})
 			s.everyFetch(fmt.Sprintf("after a record of epoch %d%s", epoch, " of the "+who), func(v int16) string {
-				return s.fetch(v, from{topic: topic, offset: 5, more: func(p *kmsg.FetchRequestTopicPartition) { p.LastFetchedEpoch = epoch }})
+				return s.fetch(v, from{topic: topic, offset: 5, more: func(p *kmsg.FetchRequestTopicPartition) {
+					p.LastFetchedEpoch = epoch
+				}})
 			})
 			s.everyList("-1"+in, func(v int16) string {
 				return s.list(v, topic, 0, -1, func(r *kmsg.ListOffsetsRequest) { r.Topics[0].Partitions[0].CurrentLeaderEpoch = epoch })
 			})
 			s.every(epochFrom, epochTo, "OffsetForLeaderEpoch 0"+in, func(v int16) string { return s.endOf(v, topic, 0, 0, epoch) })
-			s.every(epochFrom, epochTo, fmt.Sprintf("OffsetForLeaderEpoch %d of the %s", epoch, who), func(v int16) string { return s.endOf(v, topic, 0, epoch, -1) })
+			s.every(epochFrom, epochTo, fmt.Sprintf("OffsetForLeaderEpoch %d of the %s", epoch, who), func(v int16) string {
+				return s.endOf(v, topic, 0, epoch, -1)
+			})
 		}
 		for _, rack := range []string{"one", "two", "three"} {
 			s.everyFetch("from rack "+rack+" of the "+who, func(v int16) string {
@@ -123,8 +133,12 @@ func askBoth(when string, leader, follower *script, topic string) {
 	}
 	ask(leader, "leader "+when)
 	ask(follower, "follower "+when)
-	follower.every(produceFrom, produceTo, "Produce to the follower "+when, func(v int16) string { return follower.produce(v, -1, to{topic, 0, plain(1)}) })
-	follower.every(deleteFrom, deleteTo, "DeleteRecords of the follower "+when, func(v int16) string { return follower.delete(v, topic, 0, 0) })
+	follower.every(produceFrom, produceTo, "Produce to the follower "+when, func(v int16) string {
+		return follower.produce(v, -1, to{topic, 0, plain(1)})
+	})
+	follower.every(deleteFrom, deleteTo, "DeleteRecords of the follower "+when, func(v int16) string {
+		return follower.delete(v, topic, 0, 0)
+	})
 }
 
 // replicated makes a topic of one partition on brokers 1 and 2.
@@ -178,7 +192,8 @@ func (s *script) leads(follower *script, topic string, end int64) {
 	})
 }
 
-// followed is the high watermark that a broker tells whoever reads from the nearest replica; -1 if it has none.
+// followed is the high watermark that a broker tells whoever reads from the nearest replica; -1 if
+// it has none.
 func (s *script) followed(topic string) int64 {
 	s.t.Helper()
 	p := s.Ask(12, s.fetchRequest(from{topic: topic})).(*kmsg.FetchResponse).Topics[0].Partitions[0]

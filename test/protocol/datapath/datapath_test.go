@@ -1,6 +1,6 @@
-// Package datapath produces, fetches, looks for offsets and deletes records in every version of every request, and compares
-// the answers with those of Apache Kafka 4.4.0, which are in testdata. The soak starts Apache Kafka and compares its
-// answers with testdata too. To write testdata anew:
+// Package datapath produces, fetches, looks for offsets and deletes records in every version of
+// every request, and compares the answers with those of Apache Kafka 4.4.0, which are in testdata.
+// The soak starts Apache Kafka and compares its answers with testdata too. To write testdata anew:
 //
 //	GREGOR_INTEROP=1 go test ./test/protocol/datapath -run Recordings -rewrite
 package datapath
@@ -51,7 +51,8 @@ func TestRecordings(t *testing.T) {
 	playAll(t, apache(t), recorded)
 }
 
-// skipRecordings leaves a test to the soak that only compares Apache Kafka with its own recorded answers.
+// skipRecordings leaves a test to the soak that only compares Apache Kafka with its own recorded
+// answers.
 func skipRecordings(t *testing.T) {
 	t.Helper()
 	if !*rewrite {
@@ -77,7 +78,9 @@ func apache(t *testing.T) string {
 	}
 	k := kafka(t)
 	dir := t.TempDir()
-	node, err := k.StartNode(t.Context(), reference.NodeOptions{Dir: dir, DataDir: filepath.Join(dir, "data"), Port: kit.FreePort(t), NodeID: 1, Extra: settings})
+	node, err := k.StartNode(t.Context(), reference.NodeOptions{
+		Dir: dir, DataDir: filepath.Join(dir, "data"), Port: kit.FreePort(t), NodeID: 1, Extra: settings,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +101,8 @@ func kafka(t *testing.T) *reference.Kafka {
 	return k
 }
 
-// playAll plays the scenes and gives their answers to done. whole is false if some were left out with -run.
+// playAll plays the scenes and gives their answers to done. whole is false if some were left out
+// with -run.
 func playAll(t *testing.T, addr string, done func(t *testing.T, file, got string)) (whole bool) {
 	t.Helper()
 	played := 0
@@ -115,7 +119,8 @@ func playAll(t *testing.T, addr string, done func(t *testing.T, file, got string
 	return played == len(scenes)
 }
 
-// compare shows the lines that one of them has and the other has not, after recorded lines went through change.
+// compare shows the lines that one of them has and the other has not, after recorded lines went
+// through change.
 func compare(t *testing.T, file, who, got string, change func(string) string) {
 	t.Helper()
 	recorded, err := os.ReadFile(file)

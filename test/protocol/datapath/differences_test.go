@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// difference is an answer in which our broker means to differ from Kafka, in one version and step a line.
+// difference is an answer in which our broker means to differ from Kafka, in one version and step a
+// line.
 type difference struct {
 	kafka *regexp.Regexp
 	ours  string
@@ -20,7 +21,9 @@ var ofOne = differences{
 		"the error says what is wrong"},
 	{re(`^(v\d+ Produce an unknown codec.*) UNKNOWN_SERVER_ERROR`), "$1 UNSUPPORTED_COMPRESSION_TYPE",
 		"the error says what is wrong"},
-	{re(`^(v\d+ Produce (bytes behind the records, \S+|another codec than the header says|a codec that is not there|deltas .*):.*) UNKNOWN_SERVER_ERROR`), "$1 INVALID_RECORD",
+	{re(
+		`^(v\d+ Produce (bytes behind the records, \S+|another codec than the header says|a codec that is not there|deltas .*):.*) UNKNOWN_SERVER_ERROR`),
+		"$1 INVALID_RECORD",
 		"the error says what is wrong"},
 	{re(`^(v\d+ Produce bytes behind the records, (?:gzip|lz4): \S+) ok offset \d+`), "$1 INVALID_RECORD",
 		"Java overlooks these bytes, other clients could not read the batch"},
@@ -30,11 +33,14 @@ var ofOne = differences{
 		"both batches are written and answered; Kafka drops the first one without a word"},
 	{re(`^(v\d+ Produce (?:.* again|in the transaction): .*) with append time`), "$1",
 		"the topic has the producer's times; Kafka gives all records of a repeated batch its latest one"},
-	{re(`^(v4 Fetch a (?:partition's )?limit of -1: ).*`), "${1}t-0 ok high watermark 30 stable 30 start -1 records [0-9 none epoch 0]; t-1 ok high watermark 30 stable 30 start -1 records []",
+	{re(`^(v4 Fetch a (?:partition's )?limit of -1: ).*`),
+		"${1}t-0 ok high watermark 30 stable 30 start -1 records [0-9 none epoch 0]; t-1 ok high watermark 30 stable 30 start -1 records []",
 		"a negative limit is one of 0, which gives the first batch; Kafka fails"},
-	{re(`^(v\d+ Fetch a (?:partition's )?limit of -1: ).*`), "${1}t-0 ok high watermark 30 stable 30 start 0 records [0-9 none epoch 0]; t-1 ok high watermark 30 stable 30 start 0 records []",
+	{re(`^(v\d+ Fetch a (?:partition's )?limit of -1: ).*`),
+		"${1}t-0 ok high watermark 30 stable 30 start 0 records [0-9 none epoch 0]; t-1 ok high watermark 30 stable 30 start 0 records []",
 		"a negative limit is one of 0, which gives the first batch; Kafka fails"},
-	{re(`^(v\d+ Fetch read committed (?:with an aborted transaction behind an open one|with a limit before it): .*) aborted P2 from 3`), "$1 aborted []",
+	{re(`^(v\d+ Fetch read committed (?:with an aborted transaction behind an open one|with a limit before it): .*) aborted P2 from 3`),
+		"$1 aborted []",
 		"aborted transactions are named if records of theirs are in the answer; Kafka names more of them"},
 	{re(`^(v\d+ Fetch by a replica that is none: .* leader 1 in epoch 0 records \[\])`), "$1; broker 1",
 		"the leader's address is told beside its id"},
@@ -47,14 +53,15 @@ var ofOne = differences{
 }
 
 var ofCluster = differences{
-	{re(`^(v\d+ ListOffsets by a debugging replica of the follower .*: t-0) ok offset \d( epoch \d)?`), "$1 NOT_LEADER_FOR_PARTITION offset -1",
+	{re(`^(v\d+ ListOffsets by a debugging replica of the follower .*: t-0) ok offset \d( epoch \d)?`),
+		"$1 NOT_LEADER_FOR_PARTITION offset -1",
 		"only leaders tell offsets; Kafka's followers tell them to replica -2, which no client of today calls itself here"},
 }
 
 func re(s string) *regexp.Regexp { return regexp.MustCompile(s) }
 
-// use returns what our broker answers where Kafka answers line, and a function that fails for differences that there are no
-// more.
+// use returns what our broker answers where Kafka answers line, and a function that fails for
+// differences that there are no more.
 func (all differences) use() (expected func(line string) string, allUsed func(t *testing.T)) {
 	used := make([]bool, len(all))
 	expected = func(line string) string {

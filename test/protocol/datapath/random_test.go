@@ -43,8 +43,9 @@ func TestRandom(t *testing.T) {
 	t.Run("broken payloads", func(t *testing.T) { brokenPayloads(t, run(theirs), run(ours)) })
 }
 
-// brokenPayloads changes one byte of records and makes the checksum fit. Our broker must not write what Kafka refuses: Java's
-// consumers would fail on it. It may refuse more, since Kafka skips over much of what is compressed.
+// brokenPayloads changes one byte of records and makes the checksum fit. Our broker must not write
+// what Kafka refuses: Java's consumers would fail on it. It may refuse more, since Kafka skips over
+// much of what is compressed.
 func brokenPayloads(t *testing.T, theirs, ours *script) {
 	r := rand.New(rand.NewPCG(kit.Seed(), 1))
 	there, here := theirs.topic("broken", 1), ours.topic("broken", 1)
@@ -122,7 +123,8 @@ func (s *script) random(seed uint64, steps int) {
 			s.say("v%d Produce %d: %s", v, i, s.produce(v, []int16{-1, 1}[r.IntN(2)], to{topic, partition, batch}))
 		case kind < 7:
 			v := pick(fetchFrom, fetchTo)
-			// Where there are several, Kafka counts the front of a batch that is cut through, and so gives others less.
+			// Where there are several, Kafka counts the front of a batch that is cut through, and
+			// so gives others less.
 			parts, limit := 1+r.IntN(3), int32(50<<20)
 			if parts == 1 {
 				limit = int32(1 + r.IntN(1000))
@@ -130,9 +132,12 @@ func (s *script) random(seed uint64, steps int) {
 			all := make([]from, parts)
 			for i := range all {
 				epoch := int32(r.IntN(12)/11 - r.IntN(2))
-				all[i] = from{topic: topic, partition: int32(r.IntN(3)), offset: near(0), maxBytes: limit, more: func(p *kmsg.FetchRequestTopicPartition) {
-					p.CurrentLeaderEpoch = epoch
-				}}
+				all[i] = from{
+					topic: topic, partition: int32(r.IntN(3)), offset: near(0),
+					maxBytes: limit, more: func(p *kmsg.FetchRequestTopicPartition) {
+						p.CurrentLeaderEpoch = epoch
+					},
+				}
 			}
 			req := s.fetchRequest(all...)
 			req.MaxBytes, req.IsolationLevel = int32(1+r.IntN(1000)), int8(r.IntN(2))

@@ -61,7 +61,8 @@ func (s *script) produceRequest(version, acks int16, parts ...to) *kmsg.ProduceR
 	return req
 }
 
-// produce asks for the answer to records. They are copied: the request goes out in several versions.
+// produce asks for the answer to records. They are copied: the request goes out in several
+// versions.
 func (s *script) produce(version, acks int16, parts ...to) string {
 	s.t.Helper()
 	return s.produceAs(version, s.produceRequest(version, acks, parts...))

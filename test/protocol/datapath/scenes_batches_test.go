@@ -74,7 +74,8 @@ func batchesScene(s *script) {
 		try("a producer id without a sequence, "+codec.String(), changed(of(), put64(atProducerID, 77)))
 		try("a sequence without a producer id, "+codec.String(), changed(of(), put32(atSequence, 5)))
 	}
-	try("another codec than the header says", changed(records(3, record.BuilderOptions{Codec: record.Gzip}), put16(atAttributes, int16(record.LZ4))))
+	try("another codec than the header says",
+		changed(records(3, record.BuilderOptions{Codec: record.Gzip}), put16(atAttributes, int16(record.LZ4))))
 	try("a codec that is not there", changed(plain(3), put16(atAttributes, int16(record.Gzip))))
 	s.everyFetch("what is left of it", func(v int16) string { return s.fetch(v, from{topic: topic, partition: 13}) })
 	for _, codec := range codecs {

@@ -2,7 +2,8 @@ package datapath
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// otherVersions asks in versions that Apache Kafka 4 does not serve: the oldest are gone, the next one is not there yet.
+// otherVersions asks in versions that Apache Kafka 4 does not serve: the oldest are gone, the next
+// one is not there yet.
 func otherVersions(s *script) {
 	topic := s.topic("t", 1)
 	both := func(what string, from, to int16, ask func(version int16) string) {
@@ -41,7 +42,9 @@ func manySessions(s *script) {
 			s.t.Fatal("there is no limit of sessions")
 		}
 	}
-	s.every(7, fetchTo, "Fetch begins a session when there is no room", func(v int16) string { return s.fetched(begin(v, from{topic: topic})) })
+	s.every(7, fetchTo, "Fetch begins a session when there is no room", func(v int16) string {
+		return s.fetched(begin(v, from{topic: topic}))
+	})
 	s.every(7, fetchTo, "Fetch begins a larger session when there is no room", func(v int16) string {
 		return s.fetched(begin(v, from{topic: topic}, from{topic: topic, partition: 1}))
 	})

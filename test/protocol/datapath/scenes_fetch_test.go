@@ -96,14 +96,17 @@ func fetchLimits(s *script) {
 	with("a partition's limit of one byte more", all, both(2*size+1)...)
 	with("a partition's limit that is less than a batch", all, both(10)...)
 	with("a partition's limit of 1", all, both(1)...)
-	with("a partition's limit of 0", all, from{topic: topic, more: func(p *kmsg.FetchRequestTopicPartition) { p.PartitionMaxBytes = 0 }}, from{topic: topic, partition: 1})
+	with("a partition's limit of 0", all, from{topic: topic, more: func(p *kmsg.FetchRequestTopicPartition) {
+		p.PartitionMaxBytes = 0
+	}}, from{topic: topic, partition: 1})
 	with("a partition's limit of -1", all, both(-1)...)
 	with("a limit of two batches", 2*size, both(all)...)
 	with("a limit of four batches", 4*size, both(all)...)
 	with("a limit that is less than a batch", 10, both(all)...)
 	with("a limit of 0", 0, both(all)...)
 	with("a limit of -1", -1, both(all)...)
-	with("a limit that an empty partition does not use", 10, from{topic: topic, partition: 2}, from{topic: topic, partition: 1}, from{topic: topic})
+	with("a limit that an empty partition does not use",
+		10, from{topic: topic, partition: 2}, from{topic: topic, partition: 1}, from{topic: topic})
 }
 
 // fetchWaits asks for records that are not there yet.
@@ -137,7 +140,8 @@ func fetchWaits(s *script) {
 	with("min.bytes that only max.bytes makes enough", long, 60<<20, from{topic: topic, partition: 1})
 	with("min.bytes more than the partition's limit", short, size, from{topic: topic, partition: 1, maxBytes: size - 1})
 
-	// What comes during the wait ends it: had the request been answered before, there would be nothing in the answer.
+	// What comes during the wait ends it: had the request been answered before, there would be
+	// nothing in the answer.
 	other := newScript(s.t, s.addr, s.scene, s.run)
 	other.ids = s.ids
 	arrives := func(what string, minBytes int32, parts []from, write func(v int32)) {
@@ -159,9 +163,13 @@ func fetchWaits(s *script) {
 	topic = s.topic("more", fetchTo+1)
 	arrives("records arrive until there are enough", 2*size, nil, func(v int32) { other.fill(topic, v, plain(1), plain(1)) })
 	topic = s.topic("beside", fetchTo+1)
-	arrives("a record arrives beside a partition that is not there", 1, []from{{topic: topic, partition: 99}}, func(v int32) { other.fill(topic, v, plain(1)) })
+	arrives("a record arrives beside a partition that is not there", 1, []from{{topic: topic, partition: 99}}, func(v int32) {
+		other.fill(topic, v, plain(1))
+	})
 	topic = s.topic("unknown", fetchTo+1)
-	arrives("a record arrives beside an unknown topic", 1, []from{{topic: "no-such-topic"}}, func(v int32) { other.fill(topic, v, plain(1)) })
+	arrives("a record arrives beside an unknown topic", 1, []from{{topic: "no-such-topic"}}, func(v int32) {
+		other.fill(topic, v, plain(1))
+	})
 }
 
 // fetchSessions plays sessions in each version that has them.

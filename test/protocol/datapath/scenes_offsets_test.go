@@ -31,7 +31,8 @@ func timed(codec record.Codec, times ...int64) record.Batch {
 
 func listOffsets(s *script) {
 	topic := s.topic("t", 3)
-	s.fill(topic, 0, timed(record.None, 100, 200, 300), timed(record.Gzip, 250, 500, 400), timed(record.LZ4, 500, 600, 600), timed(record.None, -1, 50))
+	s.fill(topic, 0, timed(record.None, 100, 200, 300), timed(record.Gzip, 250, 500, 400),
+		timed(record.LZ4, 500, 600, 600), timed(record.None, -1, 50))
 	s.fill(topic, 1, timed(record.None, -1, -1))
 	for partition, what := range []string{"records", "records without a time", "an empty partition"} {
 		for _, ts := range []int64{-1, -2, -3, -4, -5, -6, -7, 0, 1, 100, 101, 300, 301, 450, 500, 501, 600, 601, 1 << 60} {
@@ -86,11 +87,14 @@ func leaderEpochs(s *script) {
 	for _, c := range []struct{ partition, epoch, current int32 }{
 		{0, 0, -1}, {0, 0, 0}, {0, 0, 1}, {0, 1, -1}, {0, 5, 0}, {0, -1, -1}, {0, -2, -1}, {1, 0, -1}, {1, 1, -1}, {9, 0, -1},
 	} {
-		s.every(epochFrom, epochTo, fmt.Sprintf("OffsetForLeaderEpoch %d of partition %d in epoch %d", c.epoch, c.partition, c.current), func(v int16) string {
+		s.every(epochFrom, epochTo, fmt.Sprintf("OffsetForLeaderEpoch %d of partition %d in epoch %d",
+			c.epoch, c.partition, c.current), func(v int16) string {
 			return s.endOf(v, topic, c.partition, c.epoch, c.current)
 		})
 	}
-	s.every(epochFrom, epochTo, "OffsetForLeaderEpoch of an unknown topic", func(v int16) string { return s.endOf(v, "no-such-topic", 0, 0, -1) })
+	s.every(epochFrom, epochTo, "OffsetForLeaderEpoch of an unknown topic", func(v int16) string {
+		return s.endOf(v, "no-such-topic", 0, 0, -1)
+	})
 }
 
 func deleteRecords(s *script) {

@@ -33,7 +33,8 @@ func produceScene(s *script) {
 	}
 	s.everyProduce("acks=0 to an unknown topic", func(v int16) string { return s.produce(v, 0, to{"no-such-topic", 0, plain(1)}) })
 	s.everyProduce("several partitions, one unknown", func(v int16) string {
-		return s.produce(v, -1, to{topic, int32(v), plain(2)}, to{topic, 0, plain(2)}, to{topic, 99, plain(1)}, to{"no-such-topic", 0, plain(1)})
+		return s.produce(v, -1, to{topic, int32(v), plain(2)}, to{topic, 0, plain(2)},
+			to{topic, 99, plain(1)}, to{"no-such-topic", 0, plain(1)})
 	})
 	s.everyProduce("no topic", func(v int16) string { return s.produce(v, -1) })
 	s.everyProduce("no topic and acks=2", func(v int16) string { return s.produce(v, 2) })
@@ -43,7 +44,8 @@ func produceScene(s *script) {
 	s.everyFetch("of append time", func(v int16) string { return s.fetch(v, from{topic: stamped, partition: 13}) })
 
 	for _, codec := range codecs {
-		topic := s.topic("as-"+codec.String(), produceTo+1, "compression.type", map[bool]string{true: "uncompressed", false: codec.String()}[codec == record.None])
+		topic := s.topic("as-"+codec.String(), produceTo+1, "compression.type",
+			map[bool]string{true: "uncompressed", false: codec.String()}[codec == record.None])
 		for _, from := range []record.Codec{record.None, record.Gzip, record.Zstd} {
 			s.everyProduce(from.String()+" to a topic of "+codec.String(), func(v int16) string {
 				return s.produce(v, -1, to{topic, int32(v), records(3, record.BuilderOptions{Codec: from})})

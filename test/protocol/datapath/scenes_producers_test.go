@@ -37,7 +37,9 @@ func (s *script) newProducer(txn string) producer {
 
 // batch is n records of the producer from a sequence number on.
 func (p producer) batch(n int, sequence int32) record.Batch {
-	return records(n, record.BuilderOptions{Transactional: p.txn != nil, Producer: &record.Producer{ID: p.id, Epoch: p.epoch, BaseSequence: sequence}})
+	return records(n, record.BuilderOptions{
+		Transactional: p.txn != nil, Producer: &record.Producer{ID: p.id, Epoch: p.epoch, BaseSequence: sequence},
+	})
 }
 
 func (p producer) later(epochs int16) producer {
@@ -108,7 +110,9 @@ func (s *script) endTxn(p producer, commit bool, topic string, end int64) {
 	kit.Until(s.t, "the marker is there", func() bool {
 		list := kmsg.NewPtrListOffsetsRequest()
 		list.ReplicaID = -1
-		list.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Timestamp: -1, CurrentLeaderEpoch: -1}}}}
+		list.Topics = []kmsg.ListOffsetsRequestTopic{
+			{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Timestamp: -1, CurrentLeaderEpoch: -1}}},
+		}
 		return s.Ask(4, list).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset == end
 	})
 }

@@ -33,7 +33,8 @@ func newScript(t *testing.T, addr, scene, run string) *script {
 		ids: map[string][16]byte{}, sessions: map[int32]string{}, producers: map[int64]string{}}
 }
 
-// errClosed is what a scene writes down when the broker closes the connection in place of an answer.
+// errClosed is what a scene writes down when the broker closes the connection in place of an
+// answer.
 var errClosed = errors.New("closes the connection")
 
 // send sends a request in a version.
@@ -58,7 +59,8 @@ func (s *script) receive(req kmsg.Request) (kmsg.Response, error) {
 	return resp, nil
 }
 
-// every asks in each version from low to high, and writes down the answers: those of versions that answer the same as one.
+// every asks in each version from low to high, and writes down the answers: those of versions that
+// answer the same as one.
 func (s *script) every(low, high int16, what string, ask func(version int16) string) {
 	s.t.Helper()
 	from, before := low, ""
@@ -74,8 +76,8 @@ func (s *script) every(low, high int16, what string, ask func(version int16) str
 	line(high)
 }
 
-// everyOwn is every for requests that write: each version has a partition of its own, number version, so that all find the
-// same there. It is written as "p".
+// everyOwn is every for requests that write: each version has a partition of its own, number
+// version, so that all find the same there. It is written as "p".
 func (s *script) everyOwn(low, high int16, what string, ask func(version int16) string) {
 	s.t.Helper()
 	s.every(low, high, what, func(v int16) string {
@@ -85,8 +87,9 @@ func (s *script) everyOwn(low, high int16, what string, ask func(version int16) 
 	})
 }
 
-// everyPlay plays several steps in each version from low to high, and writes down those of versions that answer the same as
-// one. Topics of one version are named "name.version", which is written as "name".
+// everyPlay plays several steps in each version from low to high, and writes down those of versions
+// that answer the same as one. Topics of one version are named "name.version", which is written as
+// "name".
 func (s *script) everyPlay(low, high int16, play func(version int16)) {
 	s.t.Helper()
 	from, before, written := low, "", s.text.String()

@@ -9,8 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A subscription this long makes the assignment too costly for the event loop. The answer to the join has no partitions, and a later
-// heartbeat brings them.
+// A subscription this long makes the assignment too costly for the event loop. The answer to the
+// join has no partitions, and a later heartbeat brings them.
 func TestACostlyAssignmentArrivesWithALaterHeartbeat(t *testing.T) {
 	t.Parallel()
 	broker := kit.Start(t, kit.Options{Ours: true, Extra: epochSettings})

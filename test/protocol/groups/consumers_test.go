@@ -15,8 +15,8 @@ import (
 
 var noHiding = strings.NewReplacer()
 
-// TestConsumersShareATopic has consumers come and go while a topic is filled. Every record is read, and in the end
-// everything is committed.
+// TestConsumersShareATopic has consumers come and go while a topic is filled. Every record is read,
+// and in the end everything is committed.
 func TestConsumersShareATopic(t *testing.T) {
 	b := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=5"}})
 	for name, balancer := range map[string]kgo.GroupBalancer{
@@ -72,7 +72,8 @@ func share(t *testing.T, addr, name string, balancer kgo.GroupBalancer, static b
 			}
 			c.Close()
 			if static {
-				// A static member does not leave by itself; the others would wait for its session timeout.
+				// A static member does not leave by itself; the others would wait for its session
+				// timeout.
 				if _, err := kadm.NewClient(producer).LeaveGroup(ctx, kadm.LeaveGroup(name).InstanceIDs(fmt.Sprint(i))); err != nil {
 					t.Error(err)
 				}

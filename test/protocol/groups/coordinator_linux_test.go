@@ -13,8 +13,9 @@ import (
 	"gregor/test/kit"
 )
 
-// joinWithoutSync makes the only member of a classic group, and returns its heartbeat. The new generation is not in the log before
-// SyncGroup, so a coordinator that loads again does not know the member.
+// joinWithoutSync makes the only member of a classic group, and returns its heartbeat. The new
+// generation is not in the log before SyncGroup, so a coordinator that loads again does not know
+// the member.
 func joinWithoutSync(t *testing.T, c *kit.Conn, session time.Duration) *kmsg.HeartbeatRequest {
 	t.Helper()
 	var joined *kmsg.JoinGroupResponse
@@ -40,7 +41,9 @@ func awaitCoordinator(t *testing.T, c *kit.Conn) (node int32) {
 
 func TestRebalanceOutlastsAReassignmentOfTheOffsetsTopic(t *testing.T) {
 	const offsets = "__consumer_offsets"
-	cluster := kit.StartCluster(t, kit.ClusterOptions{Nodes: 2, Extra: []string{"offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0"}})
+	cluster := kit.StartCluster(t, kit.ClusterOptions{
+		Nodes: 2, Extra: []string{"offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0"},
+	})
 	node := awaitCoordinator(t, kit.Dial(t, cluster.Nodes[0].Addr))
 	addr := cluster.Node(node).Addr
 	c := kit.Dial(t, addr)
@@ -58,7 +61,8 @@ func TestRebalanceOutlastsAReassignmentOfTheOffsetsTopic(t *testing.T) {
 		return kerr.ErrorForCode(r.Topics[0].Partitions[0].ErrorCode)
 	})
 
-	synced := c.Ask(2, &kmsg.SyncGroupRequest{Group: "g", MemberID: heartbeat.MemberID, Generation: heartbeat.Generation}).(*kmsg.SyncGroupResponse)
+	synced := c.Ask(2,
+		&kmsg.SyncGroupRequest{Group: "g", MemberID: heartbeat.MemberID, Generation: heartbeat.Generation}).(*kmsg.SyncGroupResponse)
 	if err := kerr.ErrorForCode(synced.ErrorCode); err != nil {
 		t.Errorf("SyncGroup in the new leader epoch: %v", err)
 	}

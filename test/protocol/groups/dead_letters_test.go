@@ -7,7 +7,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestNoDeadLetterTopicStopsAPartition checks with a whole broker that a rejected record is finished whatever the topic is like.
+// TestNoDeadLetterTopicStopsAPartition checks with a whole broker that a rejected record is
+// finished whatever the topic is like.
 func TestNoDeadLetterTopicStopsAPartition(t *testing.T) {
 	settings := []string{"errors.deadletterqueue.auto.create.topics.enable=true", "default.replication.factor=3"}
 	playOurs(t, settings, func(s *script, _ *kit.Server) {

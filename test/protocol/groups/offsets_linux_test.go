@@ -16,9 +16,12 @@ import (
 func commitFive(c *kit.Conn, topic string, partitions int32, metadata string) error {
 	committed := kmsg.OffsetCommitRequestTopic{Topic: topic}
 	for p := range partitions {
-		committed.Partitions = append(committed.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: p, Offset: 5, Metadata: &metadata})
+		committed.Partitions = append(committed.Partitions,
+			kmsg.OffsetCommitRequestTopicPartition{Partition: p, Offset: 5, Metadata: &metadata})
 	}
-	req := &kmsg.OffsetCommitRequest{Group: "g", Generation: -1, RetentionTimeMillis: -1, Topics: []kmsg.OffsetCommitRequestTopic{committed}}
+	req := &kmsg.OffsetCommitRequest{
+		Group: "g", Generation: -1, RetentionTimeMillis: -1, Topics: []kmsg.OffsetCommitRequestTopic{committed},
+	}
 	return kerr.ErrorForCode(c.Ask(8, req).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)
 }
 
@@ -48,10 +51,13 @@ func TestCommitsFollowMaxMessageBytesOfTheOffsetsTopic(t *testing.T) {
 	}
 }
 
-// It waits for elections, so the gate has only TestOffsetOfATopicThatIsGoneIsNotReturned of the coordinator.
+// It waits for elections, so the gate has only TestOffsetOfATopicThatIsGoneIsNotReturned of the
+// coordinator.
 func TestTopicIsCreatedAgainWhileItsCoordinatorIsDown(t *testing.T) {
 	kit.SoakOnly(t)
-	cluster := kit.StartCluster(t, kit.ClusterOptions{Extra: []string{"offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1"}})
+	cluster := kit.StartCluster(t, kit.ClusterOptions{
+		Extra: []string{"offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1"},
+	})
 	node := awaitCoordinator(t, kit.Dial(t, cluster.Nodes[0].Addr))
 	coordinator, other := cluster.Node(node), cluster.Node(node%3+1)
 	c := kit.Dial(t, coordinator.Addr)

@@ -7,8 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// random plays a random history of two members and an administrator. What is asked depends on the seed and on what was
-// answered, so both brokers are asked the same as long as they answer the same.
+// random plays a random history of two members and an administrator. What is asked depends on the
+// seed and on what was answered, so both brokers are asked the same as long as they answer the
+// same.
 func random(seed uint64) func(*script) {
 	return func(s *script) {
 		r := &randomHistory{script: s, rng: rand.New(rand.NewPCG(seed, 0))}
@@ -27,8 +28,8 @@ func random(seed uint64) func(*script) {
 	}
 }
 
-// neverMs is a timeout that does not end during a history, even if each of its steps waits for slow. After a leader's timeout, Kafka
-// chooses the next one by the hash of a random id.
+// neverMs is a timeout that does not end during a history, even if each of its steps waits for
+// slow. After a leader's timeout, Kafka chooses the next one by the hash of a random id.
 const neverMs = 600_000
 
 type actor struct {
@@ -47,8 +48,8 @@ type randomHistory struct {
 	*script
 	rng    *rand.Rand
 	actors []*actor
-	// both is the preference of every member that offers two protocols. With different preferences the vote would be tied, and
-	// the recorded answers have no ties.
+	// both is the preference of every member that offers two protocols. With different preferences
+	// the vote would be tied, and the recorded answers have no ties.
 	both []string
 }
 

@@ -20,7 +20,8 @@ import (
 	"gregor/test/kit"
 )
 
-var kafka = flag.String("kafka", "", "address of an Apache Kafka 4.4.0 broker with the settings of epochSettings; rewrites testdata with its answers")
+var kafka = flag.String("kafka", "",
+	"address of an Apache Kafka 4.4.0 broker with the settings of epochSettings; rewrites testdata with its answers")
 
 // epochSettings make assignments follow at once, so that the answers do not depend on the time.
 var epochSettings = []string{
@@ -36,13 +37,16 @@ func epochScenes() []scene {
 		{"consumer bad requests", consumerBadRequests}, {"consumer rebalance", consumerRebalance}, {"consumer static", consumerStatic},
 		{"consumer regex", consumerRegex}, {"consumer offsets", consumerOffsets}, {"consumer migration", consumerMigration},
 		{"other kinds", otherKinds}, {"group settings", groupSettings},
-		{"share members", shareMembers}, {"share sessions", shareSessions}, {"share delivery", shareDelivery}, {"share limits", shareLimits},
-		{"share dead letters", shareDeadLetters}, {"share isolation", shareIsolation}, {"share offsets", shareOffsets}, {"share state", shareState},
+		{"share members", shareMembers}, {"share sessions", shareSessions},
+		{"share delivery", shareDelivery}, {"share limits", shareLimits},
+		{"share dead letters", shareDeadLetters}, {"share isolation", shareIsolation},
+		{"share offsets", shareOffsets}, {"share state", shareState},
 		{"streams bad requests", streamsBadRequests}, {"streams topics", streamsTopics}, {"streams members", streamsMembers},
 	}
 }
 
-// TestRecordedAnswers compares our answers about consumer, share and streams groups with Apache Kafka's in testdata.
+// TestRecordedAnswers compares our answers about consumer, share and streams groups with Apache
+// Kafka's in testdata.
 func TestRecordedAnswers(t *testing.T) {
 	if *kafka != "" {
 		playRecorded(t, *kafka, 1)
@@ -51,9 +55,9 @@ func TestRecordedAnswers(t *testing.T) {
 	playRecorded(t, kit.Start(t, kit.Options{Ours: true, Extra: epochSettings}).Addr, 1)
 }
 
-// TestRecordings checks that testdata is what Apache Kafka answers. On a busy machine Kafka sometimes answers otherwise: it finishes
-// work in the background, and no request shows when. So it may play a scene again, and only the soak runs it. A wrong recording
-// differs each time.
+// TestRecordings checks that testdata is what Apache Kafka answers. On a busy machine Kafka
+// sometimes answers otherwise: it finishes work in the background, and no request shows when. So it
+// may play a scene again, and only the soak runs it. A wrong recording differs each time.
 func TestRecordings(t *testing.T) {
 	kit.SoakOnly(t)
 	if os.Getenv("GREGOR_INTEROP") == "" {
@@ -64,7 +68,8 @@ func TestRecordings(t *testing.T) {
 
 func playRecorded(t *testing.T, addr string, tries int) {
 	admin := kadm.NewClient(kit.Client(t, addr))
-	// Kafka's coordinator hears of a topic later than its broker. This one is there before the coordinator is loaded.
+	// Kafka's coordinator hears of a topic later than its broker. This one is there before the
+	// coordinator is loaded.
 	kit.Retry(t, func() error {
 		if _, err := admin.CreateTopic(kit.Context(t), 4, 1, nil, "group-scenes"); !errors.Is(err, kerr.TopicAlreadyExists) {
 			return err
@@ -136,8 +141,9 @@ func (s *script) otherTopic(name string, config ...string) {
 	s.settle()
 }
 
-// settle waits until all parts of the broker know what its Metadata answers show now. Kafka gives each change to its metadata
-// cache first, then to partitions, settings and coordinators. When the cache has a later change, they all have the earlier ones.
+// settle waits until all parts of the broker know what its Metadata answers show now. Kafka gives
+// each change to its metadata cache first, then to partitions, settings and coordinators. When the
+// cache has a later change, they all have the earlier ones.
 func (s *script) settle() {
 	s.settled++
 	prepare(s.t, s, fmt.Sprintf("later-%d-%s", s.settled, s.group))
@@ -146,7 +152,8 @@ func (s *script) settle() {
 func (s *script) setting(pair string) *kmsg.IncrementalAlterConfigsRequest {
 	name, value, _ := strings.Cut(pair, "=")
 	return &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: s.group, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}},
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: s.group,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}},
 	}}}
 }
 

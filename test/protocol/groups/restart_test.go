@@ -9,8 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestGroupOutlivesTheBroker kills the broker under a stable group. The member goes on in its generation, without a
-// rebalance, and finds what it committed.
+// TestGroupOutlivesTheBroker kills the broker under a stable group. The member goes on in its
+// generation, without a rebalance, and finds what it committed.
 func TestGroupOutlivesTheBroker(t *testing.T) {
 	b := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=5"}})
 	s := &script{open: func() *conn { return dial(t, b.Addr, quick) }, group: "survivors", topic: "group-scenes", calls: map[string]*conn{}}

@@ -1,5 +1,6 @@
-// Package groups asks our broker and Apache Kafka the same questions about consumer groups, request by request in every
-// version, and compares what they answer. For consumer, share and streams groups Kafka's answers are in testdata. To record them again:
+// Package groups asks our broker and Apache Kafka the same questions about consumer groups, request
+// by request in every version, and compares what they answer. For consumer, share and streams
+// groups Kafka's answers are in testdata. To record them again:
 //
 //	go test ./test/protocol/groups -run RecordedAnswers -kafka ADDRESS
 package groups
@@ -40,7 +41,8 @@ func TestSameAnswersAsKafka(t *testing.T) {
 			return err
 		})
 	default:
-		t.Skipf("run make interop, or set %s to the address of an Apache Kafka 4.4.0 broker with group.initial.rebalance.delay.ms=0", referenceEnv)
+		t.Skipf("run make interop, or set %s to the address of an Apache Kafka 4.4.0 broker with group.initial.rebalance.delay.ms=0",
+			referenceEnv)
 	}
 	ours := os.Getenv(oursEnv)
 	if ours == "" {
@@ -52,8 +54,8 @@ func TestSameAnswersAsKafka(t *testing.T) {
 			t.Parallel() // most of a scene is waiting for what does not come
 			theirs, mine := performBoth(t, reference, ours, sc, run, quick)
 			if theirs != mine && strings.HasPrefix(sc.name, "random ") {
-				// A real difference comes again. One that a stalled machine made, whose late reply was taken for none,
-				// does not come with ten times the time.
+				// A real difference comes again. One that a stalled machine made, whose late reply
+				// was taken for none, does not come with ten times the time.
 				theirs, mine = performBoth(t, reference, ours, sc, run+"again", slow)
 			}
 			compare(t, theirs, mine)
@@ -61,7 +63,8 @@ func TestSameAnswersAsKafka(t *testing.T) {
 	}
 }
 
-// TestScenesPlay plays the scenes against our broker alone, so that they are tried where there is no reference.
+// TestScenesPlay plays the scenes against our broker alone, so that they are tried where there is
+// no reference.
 func TestScenesPlay(t *testing.T) {
 	addr := kit.Start(t, kit.Options{Ours: true}).Addr
 	for _, sc := range scenes() {
@@ -105,7 +108,8 @@ func perform(t *testing.T, addr string, sc scene, run string, quick time.Duratio
 // idText is a topic id as encoding/json writes it.
 func idText(id [16]byte) string { return strings.ReplaceAll(fmt.Sprint(id), " ", ",") }
 
-// prepare makes the topic if it is not there, and __consumer_offsets, and waits until the broker's metadata has both.
+// prepare makes the topic if it is not there, and __consumer_offsets, and waits until the broker's
+// metadata has both.
 func prepare(t *testing.T, s *script, name string) [16]byte {
 	t.Helper()
 	c := s.open()

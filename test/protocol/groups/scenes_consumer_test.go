@@ -16,7 +16,8 @@ type consumerBeat = kmsg.ConsumerGroupHeartbeatRequest
 // enter joins with the range assignor, whose result is the same everywhere.
 func (s *script) enter(member string) *consumerBeat {
 	return &consumerBeat{
-		Group: s.group, MemberID: member, RebalanceTimeoutMillis: 60_000, SubscribedTopicNames: []string{s.topic}, ServerAssignor: new("range"),
+		Group: s.group, MemberID: member, RebalanceTimeoutMillis: 60_000,
+		SubscribedTopicNames: []string{s.topic}, ServerAssignor: new("range"),
 		Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
 	}
 }
@@ -40,7 +41,8 @@ func (s *script) consume(what string, req *consumerBeat) int32 {
 }
 
 func (s *script) describeConsumers(version int16) {
-	r := quietly[*kmsg.ConsumerGroupDescribeResponse](s, version, &kmsg.ConsumerGroupDescribeRequest{Groups: []string{s.group}, IncludeAuthorizedOperations: version == 0})
+	r := quietly[*kmsg.ConsumerGroupDescribeResponse](s, version,
+		&kmsg.ConsumerGroupDescribeRequest{Groups: []string{s.group}, IncludeAuthorizedOperations: version == 0})
 	sortBy(r.Groups[0].Members, func(m kmsg.ConsumerGroupDescribeResponseGroupMember) string { return m.MemberID })
 	for _, m := range r.Groups[0].Members {
 		for _, t := range slices.Concat(m.Assignment.TopicPartitions, m.TargetAssignment.TopicPartitions) {
@@ -174,7 +176,9 @@ func consumerOffsets(s *script) {
 		for _, generation := range []int32{old, a} {
 			s.do("a", fmt.Sprint("transaction at ", generation), v, &kmsg.TxnOffsetCommitRequest{
 				TransactionalID: s.group, Group: s.group, ProducerID: id, ProducerEpoch: epoch, MemberID: "a", Generation: generation,
-				Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: s.topic, TopicID: s.topicID, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: 3}}}},
+				Topics: []kmsg.TxnOffsetCommitRequestTopic{
+					{Topic: s.topic, TopicID: s.topicID, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: 3}}},
+				},
 			})
 		}
 	}
@@ -246,16 +250,21 @@ func otherKinds(s *script) {
 		s.do("a", "leave", 5, s.leave(who("a", nil)))
 		s.list(5, nil, nil)
 		s.do("a", "join", 9, s.join(joinOptions{}))
-		// Kafka answers that join before its records are committed, and lists only what is. A leave waits for them.
-		quietly[*kmsg.LeaveGroupResponse](s, 5, &kmsg.LeaveGroupRequest{Group: s.group, Members: []kmsg.LeaveGroupRequestMember{{MemberID: "nobody"}}})
+		// Kafka answers that join before its records are committed, and lists only what is. A leave
+		// waits for them.
+		quietly[*kmsg.LeaveGroupResponse](s, 5, &kmsg.LeaveGroupRequest{
+			Group: s.group, Members: []kmsg.LeaveGroupRequestMember{{MemberID: "nobody"}},
+		})
 		s.list(5, nil, nil)
 	}
 }
 
 func groupSettings(s *script) {
 	for _, pair := range []string{
-		"consumer.session.timeout.ms=1", "share.record.lock.duration.ms=999999", "share.delivery.count.limit=11", "share.partition.max.record.locks=9999",
-		"streams.num.standby.replicas=3", "streams.num.warmup.replicas=21", "streams.task.offset.interval.ms=1", "streams.assignor.name=mine",
+		"consumer.session.timeout.ms=1", "share.record.lock.duration.ms=999999",
+		"share.delivery.count.limit=11", "share.partition.max.record.locks=9999",
+		"streams.num.standby.replicas=3", "streams.num.warmup.replicas=21",
+		"streams.task.offset.interval.ms=1", "streams.assignor.name=mine",
 		"errors.deadletterqueue.topic.name=__a", "streams.assignor.name=sticky", "consumer.heartbeat.interval.ms=6000",
 	} {
 		s.do("a", pair, 1, s.setting(pair))

@@ -19,12 +19,16 @@ func (s *script) describeShare() {
 }
 
 func (s *script) startOffsets(version int16, topics ...kmsg.DescribeShareGroupOffsetsRequestGroupTopic) {
-	s.do("admin", "offsets", version, &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: s.group, Topics: topics}}})
+	s.do("admin", "offsets", version, &kmsg.DescribeShareGroupOffsetsRequest{
+		Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: s.group, Topics: topics}},
+	})
 }
 
 // lag leaves out the start offset: Kafka stores it one acknowledgement later than we do.
 func (s *script) lag() {
-	r := quietly[*kmsg.DescribeShareGroupOffsetsResponse](s, 1, &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: s.group}}})
+	r := quietly[*kmsg.DescribeShareGroupOffsetsResponse](s, 1, &kmsg.DescribeShareGroupOffsetsRequest{
+		Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: s.group}},
+	})
 	s.note("lag %d", r.Groups[0].Topics[0].Partitions[0].Lag)
 }
 
@@ -123,7 +127,8 @@ func shareDeadLetters(s *script) {
 	queue := "dlq." + s.group
 	s.otherTopic(queue, "errors.deadletterqueue.group.enable", "true")
 	a, b := s.queue([]string{
-		"errors.deadletterqueue.topic.name=" + queue, "errors.deadletterqueue.copy.record.enable=true", "share.delivery.count.limit=2", "share.record.lock.duration.ms=2000",
+		"errors.deadletterqueue.topic.name=" + queue, "errors.deadletterqueue.copy.record.enable=true",
+		"share.delivery.count.limit=2", "share.record.lock.duration.ms=2000",
 	}, 3)
 	a.send("fetches", a.request(5))
 	a.acknowledge("rejects one", acks(0, 1, reject, accept))
@@ -158,7 +163,9 @@ func shareOffsets(s *script) {
 		}}})
 	}
 	forget := func(topic string) {
-		s.do("admin", "delete offsets", 0, &kmsg.DeleteShareGroupOffsetsRequest{GroupID: s.group, Topics: []kmsg.DeleteShareGroupOffsetsRequestTopic{{Topic: topic}}})
+		s.do("admin", "delete offsets", 0, &kmsg.DeleteShareGroupOffsetsRequest{
+			GroupID: s.group, Topics: []kmsg.DeleteShareGroupOffsetsRequestTopic{{Topic: topic}},
+		})
 	}
 	s.startOffsets(1)
 	forget(s.topic)
@@ -196,7 +203,11 @@ func shareState(s *script) {
 		s.note("find: error %d, node %d", r.Coordinators[0].ErrorCode, r.Coordinators[0].NodeID)
 	}
 	do := func(what string, version int16, op sharestate.Op, stateEpoch, leaderEpoch int32, start int64, batches ...sharestate.Batch) {
-		e := sharestate.Event{Op: op, Key: key, State: sharestate.State{StateEpoch: stateEpoch, LeaderEpoch: leaderEpoch, StartOffset: start, Completed: 4, Batches: batches}}
+		e := sharestate.Event{
+			Op: op, Key: key, State: sharestate.State{
+				StateEpoch: stateEpoch, LeaderEpoch: leaderEpoch, StartOffset: start, Completed: 4, Batches: batches,
+			},
+		}
 		s.do("a", what, version, e.Request())
 	}
 	do("read nothing", 0, sharestate.Read, 0, 0, 0)
@@ -212,7 +223,8 @@ func shareState(s *script) {
 	do("old state", 1, sharestate.Write, 2, 5, 10)
 	do("write", 0, sharestate.Write, 3, 5, 10, sharestate.Batch{First: 10, Last: 30, Deliveries: 1})
 	do("summary", 0, sharestate.Summarize, 0, 0, 0)
-	do("write", 1, sharestate.Write, 3, 5, 12, sharestate.Batch{First: 15, Last: 18, State: 2, Deliveries: 2}, sharestate.Batch{First: 31, Last: 40, Deliveries: 1})
+	do("write", 1, sharestate.Write, 3, 5, 12, sharestate.Batch{First: 15, Last: 18, State: 2, Deliveries: 2},
+		sharestate.Batch{First: 31, Last: 40, Deliveries: 1})
 	do("late write", 1, sharestate.Write, 3, 5, 10, sharestate.Batch{First: 10, Last: 30, Deliveries: 1})
 	do("read", 0, sharestate.Read, 0, 5, 0)
 	do("summary", 1, sharestate.Summarize, 0, 0, 0)

@@ -32,7 +32,8 @@ func (s *script) stream(what string, version int16, req *streamsBeat) int32 {
 }
 
 func (s *script) describeStreams(version int16) {
-	r := quietly[*kmsg.StreamsGroupDescribeResponse](s, version, &kmsg.StreamsGroupDescribeRequest{Groups: []string{s.group}, IncludeTopologyDescription: true})
+	r := quietly[*kmsg.StreamsGroupDescribeResponse](s, version,
+		&kmsg.StreamsGroupDescribeRequest{Groups: []string{s.group}, IncludeTopologyDescription: true})
 	sortBy(r.Groups[0].Members, func(m kmsg.StreamsGroupDescribeResponseGroupMember) string { return m.MemberID })
 	s.reply("describe", r)
 }
@@ -87,8 +88,12 @@ func streamsTopics(s *script) {
 	join := s.enterStreams("a",
 		subtopology{SubtopologyID: "0", SourceTopics: []string{four}, RepartitionSinkTopics: []string{base + "-r"}},
 		subtopology{
-			SubtopologyID: "1", SourceTopics: []string{s.topic}, CopartitionGroups: []copartition{{SourceTopics: []int16{0}, RepartitionSourceTopics: []int16{0}}},
-			RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: base + "-r", Configs: []kmsg.TopicInfoConfig{{Key: "retention.ms", Value: "-1"}}}},
+			SubtopologyID: "1", SourceTopics: []string{s.topic}, CopartitionGroups: []copartition{
+				{SourceTopics: []int16{0}, RepartitionSourceTopics: []int16{0}},
+			},
+			RepartitionSourceTopics: []kmsg.TopicInfo{
+				{Topic: base + "-r", Configs: []kmsg.TopicInfoConfig{{Key: "retention.ms", Value: "-1"}}},
+			},
 		})
 	s.stream("join", 1, join)
 	s.until("the internal topic", func() bool { return len(quietly[*kmsg.StreamsGroupHeartbeatResponse](s, 1, join).ActiveTasks) > 0 })
@@ -100,9 +105,12 @@ func streamsMembers(s *script) {
 	s.otherTopic(s.group + "-c")
 	s.ownTopic(1)
 	enter := func(member string) *streamsBeat {
-		r := s.enterStreams(member, subtopology{SubtopologyID: "0", SourceTopics: []string{s.topic}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: s.group + "-c"}}})
+		r := s.enterStreams(member, subtopology{
+			SubtopologyID: "0", SourceTopics: []string{s.topic}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: s.group + "-c"}},
+		})
 		if member == "a" {
-			r.UserEndpoint, r.ClientTags = &kmsg.StreamsGroupHeartbeatRequestUserEndpoint{Host: "h", Port: 80}, []kmsg.StreamsGroupHeartbeatRequestClientTag{{Key: "zone", Value: "z"}}
+			r.UserEndpoint, r.ClientTags = &kmsg.StreamsGroupHeartbeatRequestUserEndpoint{Host: "h", Port: 80},
+				[]kmsg.StreamsGroupHeartbeatRequestClientTag{{Key: "zone", Value: "z"}}
 		} else {
 			r.InstanceID = new("i")
 		}
@@ -110,9 +118,15 @@ func streamsMembers(s *script) {
 	}
 	a := s.stream("a joins", 1, enter("a"))
 	describe := func(what, member string, epoch int32, nodeType int8) {
-		s.do("a", what, 0, &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: s.group, MemberID: member, TopologyEpoch: epoch, TopologyDescription: kmsg.TopologyDescription{
-			Subtopologies: []kmsg.TopologyDescriptionSubtopology{{SubtopologyID: "0", Nodes: []kmsg.TopologyDescriptionNode{{Name: "n", NodeType: nodeType, SourceTopics: []string{s.topic}}}}},
-		}})
+		s.do("a", what, 0, &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{
+			Group: s.group, MemberID: member, TopologyEpoch: epoch, TopologyDescription: kmsg.TopologyDescription{
+				Subtopologies: []kmsg.TopologyDescriptionSubtopology{
+					{SubtopologyID: "0", Nodes: []kmsg.TopologyDescriptionNode{
+						{Name: "n", NodeType: nodeType, SourceTopics: []string{s.topic}},
+					}},
+				},
+			},
+		})
 	}
 	describe("description of nobody", "x", 1, 1)
 	describe("description of another epoch", "a", 2, 1)
@@ -123,7 +137,8 @@ func streamsMembers(s *script) {
 	s.commitAs("old epoch", 9, "a", a, 0)
 	s.commitAs("standby", 9, "b", a, 0)
 	s.stream("b reports", 1, with(s.streamsBeat("b", b), func(r *streamsBeat) {
-		r.TaskOffsets, r.TaskEndOffsets = []kmsg.TaskOffset{{SubtopologyID: "0", Offset: 5}}, []kmsg.TaskOffset{{SubtopologyID: "0", Offset: 9}}
+		r.TaskOffsets, r.TaskEndOffsets =
+			[]kmsg.TaskOffset{{SubtopologyID: "0", Offset: 5}}, []kmsg.TaskOffset{{SubtopologyID: "0", Offset: 9}}
 	}))
 	s.describeStreams(1)
 	s.stream("a fails", 1, with(s.streamsBeat("a", -1), func(r *streamsBeat) { r.ShutdownApplication = true }))

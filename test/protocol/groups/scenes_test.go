@@ -41,8 +41,8 @@ func scenes() []scene {
 	}
 }
 
-// slowScenes are played only to compare. The random ones are left to the soak: they take a reply that is late for one that does
-// not come, and go on in another way.
+// slowScenes are played only to compare. The random ones are left to the soak: they take a reply
+// that is late for one that does not come, and go on in another way.
 func slowScenes() []scene {
 	all := []scene{{"silence", silence}}
 	for seed := range kit.Seeds(kit.Size(0, 6)) {
@@ -257,7 +257,8 @@ func staticMembers(s *script) {
 	s.do("b", "heartbeat of the new one", 4, s.heartbeat(id, 1, i))
 	s.do("c", "describe", 6, s.describe(s.group))
 	// Another subscription does not matter while the choice of protocol stays.
-	r = s.do("d", "replace with another subscription", 9, s.join(joinOptions{instance: i, metadata: consumer("u")})).(*kmsg.JoinGroupResponse)
+	r = s.do("d", "replace with another subscription",
+		9, s.join(joinOptions{instance: i, metadata: consumer("u")})).(*kmsg.JoinGroupResponse)
 	s.do("c", "describe", 6, s.describe(s.group))
 	s.do("a", "leave of the replaced", 5, s.leave(who(id, i)))
 	s.do("a", "leave of a stranger", 5, s.leave(who("", new("i7")), who("x", nil), who(r.MemberID, new("i7"))))

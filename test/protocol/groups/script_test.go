@@ -113,7 +113,9 @@ func who(id string, instance *string) kmsg.LeaveGroupRequestMember {
 	return m
 }
 
-func (s *script) commit(member string, generation int32, topic string, id [16]byte, offsets map[int32]int64, metadata *string) *kmsg.OffsetCommitRequest {
+func (s *script) commit(
+	member string, generation int32, topic string, id [16]byte, offsets map[int32]int64, metadata *string,
+) *kmsg.OffsetCommitRequest {
 	req := kmsg.NewPtrOffsetCommitRequest()
 	req.Group, req.MemberID, req.Generation = s.group, member, generation
 	t := kmsg.NewOffsetCommitRequestTopic()
@@ -187,15 +189,16 @@ func (s *script) offsetDelete(topic string, partitions ...int32) *kmsg.OffsetDel
 	return req
 }
 
-// member joins as a dynamic member by the two steps of KIP-394 and returns the call that waits, and the id.
+// member joins as a dynamic member by the two steps of KIP-394 and returns the call that waits, and
+// the id.
 func (s *script) member(actor string, protocols ...string) (call, string) {
 	r := s.as(actor).send(9, s.join(joinOptions{protocols: protocols})).reply().(*kmsg.JoinGroupResponse)
 	s.reply("invite "+actor, r)
 	return s.as(actor).send(9, s.join(joinOptions{member: r.MemberID, protocols: protocols})), r.MemberID
 }
 
-// joinWaits writes down whether the join of b waits, once the broker has acted on it. Requests on other connections cannot
-// overtake it then.
+// joinWaits writes down whether the join of b waits, once the broker has acted on it. Requests on
+// other connections cannot overtake it then.
 func (s *script) joinWaits(join call) {
 	s.t.Helper()
 	s.until("the rebalance", func() bool { return s.state() == "PreparingRebalance" })

@@ -14,12 +14,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// confirm acknowledges, and fails the test unless that is confirmed. Each range gets an entry of its own for the partition.
+// confirm acknowledges, and fails the test unless that is confirmed. Each range gets an entry of
+// its own for the partition.
 func (c *sharer) confirm(list ...ack) {
 	c.s.t.Helper()
 	topic := kmsg.ShareAcknowledgeRequestTopic{TopicID: c.s.topicID}
 	for _, a := range list {
-		batches := []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch(a)}
+		batches := []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{
+			kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch(a),
+		}
 		topic.Partitions = append(topic.Partitions, kmsg.ShareAcknowledgeRequestTopicPartition{AcknowledgementBatches: batches})
 	}
 	req := &kmsg.ShareAcknowledgeRequest{GroupID: &c.s.group, MemberID: &c.id, ShareSessionEpoch: c.epoch}
@@ -31,7 +34,8 @@ func (c *sharer) confirm(list ...ack) {
 	}
 }
 
-// reassign moves the first partition of a topic, and waits until the broker at addr has it on these replicas, all in sync.
+// reassign moves the first partition of a topic, and waits until the broker at addr has it on these
+// replicas, all in sync.
 func (s *script) reassign(addr, topic string, replicas ...int32) {
 	s.t.Helper()
 	var req kadm.AlterPartitionAssignmentsReq
@@ -47,12 +51,14 @@ func (s *script) reassign(addr, topic string, replicas ...int32) {
 	})
 }
 
-// TestSharePartitionInACluster has the coordinators on broker 1 and the leader on broker 2. Locks outlast a reassignment and a move
-// between log directories, and a session that stays gets the new state after each kind of reset.
+// TestSharePartitionInACluster has the coordinators on broker 1 and the leader on broker 2. Locks
+// outlast a reassignment and a move between log directories, and a session that stays gets the new
+// state after each kind of reset.
 func TestSharePartitionInACluster(t *testing.T) {
 	t.Parallel()
 	cluster := kit.StartCluster(t, kit.ClusterOptions{Nodes: 2, Dirs: 2, Extra: slices.Concat(epochSettings, []string{
-		"offsets.topic.replication.factor=1", "share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
+		"offsets.topic.replication.factor=1", "share.coordinator.state.topic.replication.factor=1",
+		"share.coordinator.state.topic.min.isr=1",
 		"default.replication.factor=1",
 	})})
 	leader := cluster.Node(2)
@@ -81,7 +87,9 @@ func TestSharePartitionInACluster(t *testing.T) {
 		a.confirm(acks(0, 0, accept), acks(2, 9, accept))
 
 		// The group that the last step deletes has the same epochs as the one after it.
-		for _, action := range []string{"--reset-offsets --to-earliest --all-topics --execute", "--delete-offsets --topic " + s.topic, "--delete", "--delete"} {
+		for _, action := range []string{
+			"--reset-offsets --to-earliest --all-topics --execute", "--delete-offsets --topic " + s.topic, "--delete", "--delete",
+		} {
 			quietly[*kmsg.ShareGroupHeartbeatResponse](s, 1, s.shareBeat("a", -1))
 			kit.MustTool(t, "share-groups", append(strings.Fields(action), "--bootstrap-server", s.addr, "--group", s.group)...)
 			s.joinShare("a")
@@ -105,12 +113,14 @@ func (s *script) moveToDirectory(broker *kit.Server, name string) {
 	})
 }
 
-// TestLargeBatchWithMixedAcknowledgements checks that a state of many records of __share_group_state is stored, pruned and loaded.
+// TestLargeBatchWithMixedAcknowledgements checks that a state of many records of
+// __share_group_state is stored, pruned and loaded.
 func TestLargeBatchWithMixedAcknowledgements(t *testing.T) {
 	const records = 4000
 	playOurs(t, []string{"share.coordinator.state.topic.prune.interval.ms=50"}, func(s *script, broker *kit.Server) {
 		a, b := s.queue(nil, records)
-		kit.MustTool(t, "configs", "--bootstrap-server", s.addr, "--alter", "--topic", ident.ShareStateTopic, "--add-config", "max.message.bytes=2000")
+		kit.MustTool(t, "configs", "--bootstrap-server", s.addr,
+			"--alter", "--topic", ident.ShareStateTopic, "--add-config", "max.message.bytes=2000")
 		a.expect(fmt.Sprintf("0-%d/1", records-1))
 		a.confirm(acks(0, records-1, slices.Repeat([]int8{release, accept}, records/2)...))
 		admin := kadm.NewClient(kit.Client(t, s.addr))

@@ -10,12 +10,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A reset and a deletion of its group both wait for the share coordinator. A later group of that name must not find the reset's position.
+// A reset and a deletion of its group both wait for the share coordinator. A later group of that
+// name must not find the reset's position.
 func TestDeletionDoesNotOvertakeAReset(t *testing.T) {
 	playOurs(t, []string{"share.coordinator.state.topic.replication.factor=2"}, func(s *script, _ *kit.Server) {
 		s.ownTopic(1)
-		topic := kmsg.AlterShareGroupOffsetsRequestTopic{Topic: s.topic, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 7}}}
-		reset := s.as("reset").send(0, &kmsg.AlterShareGroupOffsetsRequest{GroupID: s.group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{topic}})
+		topic := kmsg.AlterShareGroupOffsetsRequestTopic{
+			Topic: s.topic, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 7}},
+		}
+		reset := s.as("reset").send(0, &kmsg.AlterShareGroupOffsetsRequest{
+			GroupID: s.group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{topic},
+		})
 		s.until("the group", func() bool { return listGroups(s)[s.group] != "" })
 		for range 5 { // the pauses between the attempts of the reset grow meanwhile
 			s.settle()

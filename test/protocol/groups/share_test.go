@@ -75,7 +75,9 @@ func TestLatestIsChosenOnce(t *testing.T) {
 func TestLeaderSeesResetAndDeletion(t *testing.T) {
 	text := playOurs(t, nil, func(s *script, _ *kit.Server) {
 		a, _ := s.queue(nil, 5, 5)
-		for _, args := range [][]string{{"--delete"}, {"--reset-offsets", "--to-earliest", "--all-topics", "--execute"}, {"--delete-offsets", "--topic", s.topic}} {
+		for _, args := range [][]string{
+			{"--delete"}, {"--reset-offsets", "--to-earliest", "--all-topics", "--execute"}, {"--delete-offsets", "--topic", s.topic},
+		} {
 			a.expect("0-9/1")
 			a.acknowledge("all", acks(0, 9, accept))
 			a.acknowledge("again", acks(0, 9, accept))
@@ -113,7 +115,9 @@ func TestGroupOutgrowsLeftoverState(t *testing.T) {
 	playOurs(t, nil, func(s *script, _ *kit.Server) {
 		s.queue(nil)
 		s.group += "-again"
-		left := sharestate.Event{Op: sharestate.Initialize, Key: sharestate.Key{Group: s.group, TopicID: s.topicID}, State: sharestate.State{StateEpoch: 3}}
+		left := sharestate.Event{
+			Op: sharestate.Initialize, Key: sharestate.Key{Group: s.group, TopicID: s.topicID}, State: sharestate.State{StateEpoch: 3},
+		}
 		s.do("a", "late request", 0, left.Request())
 		if epoch := s.joinShare("a"); epoch != 4 {
 			t.Errorf("assigned in epoch %d, want 4", epoch)

@@ -34,8 +34,11 @@ type sharer struct {
 func (c *sharer) request(maxRecords int32, list ...ack) *kmsg.ShareFetchRequest {
 	c.epoch++
 	return &kmsg.ShareFetchRequest{
-		GroupID: &c.s.group, MemberID: &c.id, ShareSessionEpoch: c.epoch - 1, MaxWaitMillis: 30_000, MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: maxRecords, BatchSize: maxRecords,
-		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: c.s.topicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{AcknowledgementBatches: list}}}},
+		GroupID: &c.s.group, MemberID: &c.id, ShareSessionEpoch: c.epoch - 1, MaxWaitMillis: 30_000,
+		MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: maxRecords, BatchSize: maxRecords,
+		Topics: []kmsg.ShareFetchRequestTopic{
+			{TopicID: c.s.topicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{AcknowledgementBatches: list}}},
+		},
 	}
 }
 
@@ -72,7 +75,9 @@ func (c *sharer) acknowledge(what string, list ...ack) {
 	var p kmsg.ShareAcknowledgeRequestTopicPartition
 	for _, a := range list {
 		p.AcknowledgementBatches = append(p.AcknowledgementBatches, kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch(a))
-		req.Topics = []kmsg.ShareAcknowledgeRequestTopic{{TopicID: c.s.topicID, Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{p}}}
+		req.Topics = []kmsg.ShareAcknowledgeRequestTopic{
+			{TopicID: c.s.topicID, Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{p}},
+		}
 		req.IsRenewAck = slices.Contains(a.AcknowledgeTypes, renew)
 	}
 	c.epoch++
@@ -98,7 +103,8 @@ func (s *script) joinShare(member string) (epoch int32) {
 	return epoch
 }
 
-// queue makes a topic with batches of these sizes, and a share group with member a that starts at its beginning.
+// queue makes a topic with batches of these sizes, and a share group with member a that starts at
+// its beginning.
 func (s *script) queue(settings []string, batches ...int) (a, b *sharer) {
 	s.configure(append(settings, "share.auto.offset.reset=earliest")...)
 	s.ownTopic(1)
@@ -115,7 +121,11 @@ func (s *script) fill(leader *conn, records int) {
 	for i := range records {
 		batch.Append(time.Now().UnixMilli(), []byte("k"), fmt.Append(nil, "v", i), record.Header{Key: "own", Value: []byte("h")})
 	}
-	req := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 10_000, Topics: []kmsg.ProduceRequestTopic{{Topic: s.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.Build()}}}}}
+	req := &kmsg.ProduceRequest{
+		Acks: -1, TimeoutMillis: 10_000, Topics: []kmsg.ProduceRequestTopic{
+			{Topic: s.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.Build()}}},
+		},
+	}
 	s.until("the leader", func() bool {
 		return leader.send(9, req).reply().(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0
 	})

@@ -11,7 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// streamThread is a member of a streams group that follows each response at once, and never knows where a changelog ends.
+// streamThread is a member of a streams group that follows each response at once, and never knows
+// where a changelog ends.
 type streamThread struct {
 	s        *script
 	next     *streamsBeat
@@ -33,8 +34,10 @@ func (th *streamThread) beat() {
 	th.next.TaskEndOffsets = []kmsg.TaskOffset{}
 	for _, t := range th.next.WarmupTasks {
 		for _, p := range t.Partitions {
-			th.next.TaskOffsets = append(th.next.TaskOffsets, kmsg.TaskOffset{SubtopologyID: t.SubtopologyID, Partition: p, Offset: th.restored})
-			th.next.TaskEndOffsets = append(th.next.TaskEndOffsets, kmsg.TaskOffset{SubtopologyID: t.SubtopologyID, Partition: p, Offset: math.MaxInt64})
+			th.next.TaskOffsets = append(th.next.TaskOffsets,
+				kmsg.TaskOffset{SubtopologyID: t.SubtopologyID, Partition: p, Offset: th.restored})
+			th.next.TaskEndOffsets = append(th.next.TaskEndOffsets,
+				kmsg.TaskOffset{SubtopologyID: t.SubtopologyID, Partition: p, Offset: math.MaxInt64})
 		}
 	}
 }
@@ -49,13 +52,16 @@ func (th *streamThread) String() string {
 	return fmt.Sprint("active ", show(th.next.ActiveTasks), ", warm-up ", show(th.next.WarmupTasks))
 }
 
-// TestAWarmupEndsByTheSizeOfItsChangelog has four subtopologies with one task each. Only the changelog of the last has records.
+// TestAWarmupEndsByTheSizeOfItsChangelog has four subtopologies with one task each. Only the
+// changelog of the last has records.
 func TestAWarmupEndsByTheSizeOfItsChangelog(t *testing.T) {
 	playOurs(t, []string{"group.streams.num.warmup.replicas=2", "group.streams.acceptable.recovery.lag=1"}, func(s *script, _ *kit.Server) {
 		var subs []subtopology
 		for _, id := range []string{"0", "1", "2", "3"} {
 			kit.CreateTopic(t, s.addr, "log"+id, 1)
-			subs = append(subs, subtopology{SubtopologyID: id, SourceTopics: []string{"in"}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: "log" + id}}})
+			subs = append(subs, subtopology{
+				SubtopologyID: id, SourceTopics: []string{"in"}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: "log" + id}},
+			})
 		}
 		s.otherTopic("in")
 		kit.Produce(t, kit.Client(t, s.addr), &kgo.Record{Topic: "log3"}, &kgo.Record{Topic: "log3"}, &kgo.Record{Topic: "log3"})
@@ -74,8 +80,9 @@ func TestAWarmupEndsByTheSizeOfItsChangelog(t *testing.T) {
 	})
 }
 
-// TestChainedSubtopologiesKeepTheirTopics: subtopology 10 merges a narrow topic with a wide repartition topic, and writes to another.
-// Apache Kafka makes that one wide, and earlier releases of gregor made it narrow.
+// TestChainedSubtopologiesKeepTheirTopics: subtopology 10 merges a narrow topic with a wide
+// repartition topic, and writes to another. Apache Kafka makes that one wide, and earlier releases
+// of gregor made it narrow.
 func TestChainedSubtopologiesKeepTheirTopics(t *testing.T) {
 	playOurs(t, nil, func(s *script, _ *kit.Server) {
 		for name, partitions := range map[string]int{"narrow": 1, "wide": 2, "first": 2, "of-kafka": 2, "of-earlier-release": 1} {
@@ -85,7 +92,10 @@ func TestChainedSubtopologiesKeepTheirTopics(t *testing.T) {
 		for second, want := range map[string]int{"of-kafka": 2, "of-earlier-release": 1, "new": 2} {
 			s.group = "with-" + second
 			join := s.enterStreams("a",
-				subtopology{SubtopologyID: "10", SourceTopics: []string{"narrow"}, RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: "first"}}, RepartitionSinkTopics: []string{second}},
+				subtopology{
+					SubtopologyID: "10", SourceTopics: []string{"narrow"},
+					RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: "first"}}, RepartitionSinkTopics: []string{second},
+				},
 				subtopology{SubtopologyID: "5", SourceTopics: []string{"wide"}, RepartitionSinkTopics: []string{"first"}},
 				subtopology{SubtopologyID: "9", RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: second}}})
 			s.until(fmt.Sprint(want, " tasks for ", second), func() bool {

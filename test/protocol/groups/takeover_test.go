@@ -27,7 +27,8 @@ const takeoverArchive = "testdata/takeover.zip"
 
 var rewriteTakeover = flag.Bool("rewrite-takeover", false, "TestRecordingsOfTakeover rewrites "+takeoverArchive)
 
-// takeover is the history of one group, and of one topic with the same name, that begins on Apache Kafka and ends on our broker.
+// takeover is the history of one group, and of one topic with the same name, that begins on Apache
+// Kafka and ends on our broker.
 type takeover struct {
 	name    string
 	before  func(*script) // on Kafka
@@ -56,14 +57,18 @@ func takeovers() []takeover {
 	}
 	isGone := func(s *script) { s.expectType("") }
 	return []takeover{
-		{name: "failed-reset", before: withPosition, failing: failedReset, after: func(s *script) { s.deliverAll("13-14/1", 13, 14) }, then: func(s *script) {
+		{name: "failed-reset", before: withPosition, failing: failedReset, after: func(s *script) {
+			s.deliverAll("13-14/1", 13, 14)
+		}, then: func(s *script) {
 			s.produceRecords(3)
 			s.deliverAll("10-12/1", 10, 12)
 			s.produceRecords(2)
 		}},
 		{name: "failed-reset-of-an-idle-group", before: withPosition, failing: failedReset, then: withBacklog, after: getsBacklog},
 		{name: "failed-first-reset", before: withBacklog, failing: failedReset, after: func(s *script) { s.deliverAll("0-4/1", 0, 4) }},
-		{name: "first-reset-without-its-last-step", before: withBacklog, failing: failedReset, after: func(s *script) { s.deliverAll("3-4/1", 3, 4) },
+		{name: "first-reset-without-its-last-step", before: withBacklog, failing: failedReset, after: func(s *script) {
+			s.deliverAll("3-4/1", 3, 4)
+		},
 			then: func(s *script) { s.askState(sharestate.Initialize, sharestate.State{StateEpoch: 1, StartOffset: 3}) }},
 		{name: "failed-deletion-and-initialization", before: withPosition, then: withBacklog, after: getsBacklog, failing: func(s *script) {
 			failedDeletion(s)
@@ -81,7 +86,9 @@ func takeovers() []takeover {
 		{name: "failed-reset-and-deletion", before: withPosition,
 			failing: func(s *script) {
 				failedReset(s)
-				quietly[kmsg.Response](s, 0, &kmsg.DeleteShareGroupOffsetsRequest{GroupID: s.group, Topics: []kmsg.DeleteShareGroupOffsetsRequestTopic{{Topic: s.topic}}})
+				quietly[kmsg.Response](s, 0, &kmsg.DeleteShareGroupOffsetsRequest{
+					GroupID: s.group, Topics: []kmsg.DeleteShareGroupOffsetsRequestTopic{{Topic: s.topic}},
+				})
 			},
 			after: func(s *script) {
 				s.deleteGroup()
@@ -90,17 +97,20 @@ func takeovers() []takeover {
 					s.t.Errorf("the deleted group has left %+v", r.State)
 				}
 			}},
-		{name: "lost-state", before: withPosition, then: func(s *script) { s.askState(sharestate.Delete, sharestate.State{}) }, after: func(s *script) {
+		{name: "lost-state", before: withPosition, then: func(s *script) {
+			s.askState(sharestate.Delete, sharestate.State{})
+		}, after: func(s *script) {
 			s.until("the state", func() bool {
 				s.joinShare("a")
 				return s.askState(sharestate.Summarize, sharestate.State{}).ProvesState()
 			})
 			s.deliverAll("0-9/1", 0, 9)
 		}},
-		{name: "grown-while-empty", before: func(s *script) { s.mustReset(0) }, then: func(s *script) { s.grow(2) }, after: func(s *script) {
-			s.joinShare("a")
-			s.expectStarts("[0 0]")
-		}},
+		{name: "grown-while-empty", before: func(s *script) { s.mustReset(0) },
+			then: func(s *script) { s.grow(2) }, after: func(s *script) {
+				s.joinShare("a")
+				s.expectStarts("[0 0]")
+			}},
 		{name: "deleted-share-group", before: withPosition, then: (*script).deleteGroup, after: isGone},
 		{name: "deleted-consumer-group", before: (*script).commitAsConsumer, then: (*script).deleteGroup, after: isGone},
 		{name: "deleted-streams-group", before: (*script).commitAsStreams, then: (*script).deleteGroup, after: isGone},
@@ -114,17 +124,20 @@ func takeovers() []takeover {
 			withPosition(s)
 			s.deleteGroup()
 		}},
-		{name: "deleted-then-an-offset", before: (*script).commitAsConsumer, after: func(s *script) { s.expectType("classic") }, then: func(s *script) {
+		{name: "deleted-then-an-offset", before: (*script).commitAsConsumer, after: func(s *script) {
+			s.expectType("classic")
+		}, then: func(s *script) {
 			s.deleteGroup()
 			s.commitOffset("", -1)
 		}},
-		{name: "streams-then-classic-group", before: (*script).commitAsStreams, then: func(s *script) { s.stable("a") }, after: func(s *script) {
-			s.expectType("classic")
-			r := quietly[*kmsg.OffsetFetchResponse](s, 9, s.fetch(9, s.topic, noID, 0))
-			if at := r.Groups[0].Topics[0].Partitions[0].Offset; at != 7 {
-				s.t.Errorf("the offset is %d, want 7", at)
-			}
-		}},
+		{name: "streams-then-classic-group", before: (*script).commitAsStreams,
+			then: func(s *script) { s.stable("a") }, after: func(s *script) {
+				s.expectType("classic")
+				r := quietly[*kmsg.OffsetFetchResponse](s, 9, s.fetch(9, s.topic, noID, 0))
+				if at := r.Groups[0].Topics[0].Partitions[0].Offset; at != 7 {
+					s.t.Errorf("the offset is %d, want 7", at)
+				}
+			}},
 	}
 }
 
@@ -148,7 +161,8 @@ func TestTakeover(t *testing.T) {
 	finishTakeovers(t, dir)
 }
 
-// TestRecordingsOfTakeover is TestTakeover with a running Apache Kafka, which gets the directory back in the end.
+// TestRecordingsOfTakeover is TestTakeover with a running Apache Kafka, which gets the directory
+// back in the end.
 func TestRecordingsOfTakeover(t *testing.T) {
 	kit.SoakOnly(t)
 	if os.Getenv("GREGOR_INTEROP") == "" {
@@ -218,7 +232,8 @@ func takeoverScript(t *testing.T, broker *kit.Server, name string) *script {
 }
 
 func limitShareState(t *testing.T, broker *kit.Server, maxBytes string) {
-	kit.MustTool(t, "configs", "--bootstrap-server", broker.Addr, "--alter", "--topic", ident.ShareStateTopic, "--add-config", "max.message.bytes="+maxBytes)
+	kit.MustTool(t, "configs", "--bootstrap-server", broker.Addr,
+		"--alter", "--topic", ident.ShareStateTopic, "--add-config", "max.message.bytes="+maxBytes)
 	s := takeoverScript(t, broker, "failed-reset")
 	s.group = maxBytes
 	s.settle()
@@ -283,7 +298,8 @@ func (s *script) commitOffset(member string, epoch int32) {
 	}
 }
 
-// commitAsConsumer leaves an empty consumer group with an offset, and commitAsStreams such a streams group.
+// commitAsConsumer leaves an empty consumer group with an offset, and commitAsStreams such a
+// streams group.
 func (s *script) commitAsConsumer() {
 	s.commitOffset("m", s.consume("joins", s.enter("m")))
 	s.consume("leaves", s.beat("m", -1))
@@ -314,9 +330,11 @@ func (s *script) grow(partitions int) {
 
 // resetTo sets the start offset of partition 0.
 func (s *script) resetTo(offset int64) error {
-	r := quietly[*kmsg.AlterShareGroupOffsetsResponse](s, 0, &kmsg.AlterShareGroupOffsetsRequest{GroupID: s.group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{
-		Topic: s.topic, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: offset}},
-	}}})
+	r := quietly[*kmsg.AlterShareGroupOffsetsResponse](s, 0, &kmsg.AlterShareGroupOffsetsRequest{
+		GroupID: s.group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{
+			Topic: s.topic, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: offset}},
+		}},
+	})
 	if r.ErrorCode != 0 {
 		return kerr.ErrorForCode(r.ErrorCode)
 	}
@@ -340,7 +358,8 @@ func (s *script) deliverAll(want string, first, last int64) {
 		acquired = a.send("fetches", briefly(a.request(100)))
 		return len(acquired) > 0
 	})
-	if got := fmt.Sprintf("%d-%d/%d", acquired[0].FirstOffset, acquired[len(acquired)-1].LastOffset, acquired[0].DeliveryCount); got != want {
+	if got := fmt.Sprintf("%d-%d/%d", acquired[0].FirstOffset,
+		acquired[len(acquired)-1].LastOffset, acquired[0].DeliveryCount); got != want {
 		s.t.Fatalf("got %s, want %s", got, want)
 	}
 	a.acknowledge("accepts", acks(first, last, accept))
@@ -377,7 +396,8 @@ func (s *script) expectStarts(want string) {
 	})
 }
 
-// A topic grows while a group that starts at the latest offset reads it. It gets what was written before the new partition had state.
+// A topic grows while a group that starts at the latest offset reads it. It gets what was written
+// before the new partition had state.
 func TestNewPartitionOfASharedTopicStartsAtZero(t *testing.T) {
 	playOurs(t, nil, func(s *script, _ *kit.Server) {
 		s.ownTopic(1)

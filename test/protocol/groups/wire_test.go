@@ -14,8 +14,8 @@ import (
 	"gregor/test/kit"
 )
 
-// quick is how long a reply is waited for that should not come yet. A late reply is taken for none, so only the scenes of the soak
-// may depend on the outcome. slow is for their second try.
+// quick is how long a reply is waited for that should not come yet. A late reply is taken for none,
+// so only the scenes of the soak may depend on the outcome. slow is for their second try.
 const (
 	quick = 150 * time.Millisecond
 	slow  = 10 * quick

@@ -8,7 +8,8 @@ import (
 	"gregor/test/kit"
 )
 
-// membersScene commits offsets, outside a transaction and in one, as every kind of member to a group in every state.
+// membersScene commits offsets, outside a transaction and in one, as every kind of member to a
+// group in every state.
 func membersScene(s *script) {
 	t := s.topic("t", 1)
 	p := s.begin("id")
@@ -64,7 +65,8 @@ func membersScene(s *script) {
 					if instance != nil {
 						what += ", instance " + *instance
 					}
-					s.say("%s: %s, in a transaction %s", what, s.commitAs(name, id, generation, instance, t), s.txnCommitAs(inTxn, id, generation, instance, t, p))
+					s.say("%s: %s, in a transaction %s", what, s.commitAs(name, id, generation, instance, t),
+						s.txnCommitAs(inTxn, id, generation, instance, t, p))
 				}
 			}
 		}
@@ -89,7 +91,8 @@ func (s *script) join(group, member string, instance *string) string {
 	return r.MemberID
 }
 
-// invite has a new member join without waiting for the others: the group rebalances until they have joined again.
+// invite has a new member join without waiting for the others: the group rebalances until they have
+// joined again.
 func (s *script) invite(group string) {
 	s.t.Helper()
 	other := kit.Dial(s.t, s.Net.RemoteAddr().String())

@@ -8,7 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// scene is a sequence of requests on one connection. Topics and transactional ids have its name in theirs.
+// scene is a sequence of requests on one connection. Topics and transactional ids have its name in
+// theirs.
 type scene struct {
 	name string
 	play func(*script)
@@ -352,7 +353,9 @@ func lookScene(s *script) {
 	for v := int16(0); v <= 2; v++ {
 		list(v, "all", func(*kmsg.ListTransactionsRequest) {})
 		list(v, "Ongoing", func(r *kmsg.ListTransactionsRequest) { r.StateFilters = []string{"Ongoing"} })
-		list(v, "Ongoing and nonsense", func(r *kmsg.ListTransactionsRequest) { r.StateFilters = []string{"Ongoing", "Nonsense", "ongoing"} })
+		list(v, "Ongoing and nonsense", func(r *kmsg.ListTransactionsRequest) {
+			r.StateFilters = []string{"Ongoing", "Nonsense", "ongoing"}
+		})
 		list(v, "nonsense", func(r *kmsg.ListTransactionsRequest) { r.StateFilters = []string{"Nonsense"} })
 		list(v, "a producer", func(r *kmsg.ListTransactionsRequest) { r.ProducerIDFilters = []int64{p.id} })
 		list(v, "Dead", func(r *kmsg.ListTransactionsRequest) {

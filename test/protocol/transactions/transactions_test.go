@@ -1,5 +1,6 @@
-// Package transactions asks our broker about transactions in every version of every request, and compares the answers with
-// those of Apache Kafka 4.4.0, which are in testdata. To write these anew, start Kafka and run
+// Package transactions asks our broker about transactions in every version of every request, and
+// compares the answers with those of Apache Kafka 4.4.0, which are in testdata. To write these
+// anew, start Kafka and run
 //
 //	go test ./test/protocol/transactions -run Same -kafka localhost:9092
 package transactions

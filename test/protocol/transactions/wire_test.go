@@ -15,7 +15,8 @@ import (
 	"gregor/test/kit"
 )
 
-// script plays a scene over one connection, each request in the version that the scene says, and writes down the answers.
+// script plays a scene over one connection, each request in the version that the scene says, and
+// writes down the answers.
 type script struct {
 	*kit.Conn
 	t    *testing.T
@@ -61,7 +62,8 @@ func (s *script) warmUp() {
 			producer.TransactionalID, producer.TransactionTimeoutMillis = &id, 60_000
 			group := kmsg.NewPtrOffsetFetchRequest()
 			group.Group = id
-			return s.Ask(4, producer).(*kmsg.InitProducerIDResponse).ErrorCode == 0 && s.Ask(7, group).(*kmsg.OffsetFetchResponse).ErrorCode == 0
+			return s.Ask(4, producer).(*kmsg.InitProducerIDResponse).ErrorCode == 0 &&
+				s.Ask(7, group).(*kmsg.OffsetFetchResponse).ErrorCode == 0
 		})
 	}
 }
@@ -154,7 +156,9 @@ func (s *script) add(version int16, what, id string, p producer, topics ...any) 
 	req := kmsg.NewPtrAddPartitionsToTxnRequest()
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch = *s.id(id), p.id, p.epoch
 	for i := 0; i < len(topics); i += 2 {
-		req.Topics = append(req.Topics, kmsg.AddPartitionsToTxnRequestTopic{Topic: topics[i].(string), Partitions: []int32{int32(topics[i+1].(int))}})
+		req.Topics = append(req.Topics, kmsg.AddPartitionsToTxnRequestTopic{
+			Topic: topics[i].(string), Partitions: []int32{int32(topics[i+1].(int))},
+		})
 	}
 	var all []string
 	for _, t := range s.Ask(version, req).(*kmsg.AddPartitionsToTxnResponse).Topics {
@@ -180,7 +184,9 @@ func (s *script) addAll(version int16, what string, all ...adding) {
 		one := kmsg.NewAddPartitionsToTxnRequestTransaction()
 		one.TransactionalID, one.ProducerID, one.ProducerEpoch, one.VerifyOnly = *s.id(a.id), a.p.id, a.p.epoch, a.verify
 		for i := 0; i < len(a.topics); i += 2 {
-			one.Topics = append(one.Topics, kmsg.AddPartitionsToTxnRequestTransactionTopic{Topic: a.topics[i].(string), Partitions: []int32{int32(a.topics[i+1].(int))}})
+			one.Topics = append(one.Topics, kmsg.AddPartitionsToTxnRequestTransactionTopic{
+				Topic: a.topics[i].(string), Partitions: []int32{int32(a.topics[i+1].(int))},
+			})
 		}
 		req.Transactions = append(req.Transactions, one)
 	}
@@ -189,7 +195,8 @@ func (s *script) addAll(version int16, what string, all ...adding) {
 	for _, one := range r.Transactions {
 		for _, t := range one.Topics {
 			for _, p := range t.Partitions {
-				answers[one.TransactionalID] = append(answers[one.TransactionalID], fmt.Sprintf("%s-%d %s", t.Topic, p.Partition, code(p.ErrorCode)))
+				answers[one.TransactionalID] = append(answers[one.TransactionalID],
+					fmt.Sprintf("%s-%d %s", t.Topic, p.Partition, code(p.ErrorCode)))
 			}
 		}
 	}
@@ -207,7 +214,9 @@ func (s *script) addOffsets(version int16, what, id string, p producer, group st
 	s.step(version, req, what, code(s.Ask(version, req).(*kmsg.AddOffsetsToTxnResponse).ErrorCode))
 }
 
-func (s *script) commitOffset(version int16, what, id string, p producer, group, topic string, partition int32, more ...func(*kmsg.TxnOffsetCommitRequest)) {
+func (s *script) commitOffset(
+	version int16, what, id string, p producer, group, topic string, partition int32, more ...func(*kmsg.TxnOffsetCommitRequest),
+) {
 	s.t.Helper()
 	req := kmsg.NewPtrTxnOffsetCommitRequest()
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = *s.id(id), p.id, p.epoch, group
@@ -275,13 +284,16 @@ func (s *script) describeOne(id string) kmsg.DescribeTransactionsResponseTransac
 // settle waits until the markers of an id's transaction are written.
 func (s *script) settle(id string) {
 	s.t.Helper()
-	kit.Until(s.t, "the markers of "+id+" are written", func() bool { return !strings.HasPrefix(s.describeOne(*s.id(id)).State, "Prepare") })
+	kit.Until(s.t, "the markers of "+id+" are written", func() bool {
+		return !strings.HasPrefix(s.describeOne(*s.id(id)).State, "Prepare")
+	})
 }
 
 func (s *script) describe(id string) {
 	s.t.Helper()
 	d := s.describeOne(*s.id(id))
-	text := fmt.Sprintf("%s %q, %s, timeout %d, began %v", code(d.ErrorCode), d.State, s.who(producer{d.ProducerID, d.ProducerEpoch}), d.TimeoutMillis, d.StartTimestamp > 0)
+	text := fmt.Sprintf("%s %q, %s, timeout %d, began %v",
+		code(d.ErrorCode), d.State, s.who(producer{d.ProducerID, d.ProducerEpoch}), d.TimeoutMillis, d.StartTimestamp > 0)
 	slices.SortFunc(d.Topics, func(a, b kmsg.DescribeTransactionsResponseTransactionStateTopic) int {
 		return strings.Compare(a.Topic, b.Topic)
 	})
@@ -295,7 +307,9 @@ func (s *script) describe(id string) {
 // produce sends one record of a transaction.
 func (s *script) produce(version int16, what, id string, p producer, sequence int32, topic string, partition int32) {
 	s.t.Helper()
-	b := record.NewBuilder(record.BuilderOptions{Transactional: true, Producer: &record.Producer{ID: p.id, Epoch: p.epoch, BaseSequence: sequence}})
+	b := record.NewBuilder(record.BuilderOptions{
+		Transactional: true, Producer: &record.Producer{ID: p.id, Epoch: p.epoch, BaseSequence: sequence},
+	})
 	b.Append(time.Now().UnixMilli(), nil, []byte("x"))
 	req := kmsg.NewPtrProduceRequest()
 	req.TransactionID, req.Acks, req.TimeoutMillis = s.id(id), -1, 10_000
@@ -312,11 +326,14 @@ func (s *script) produce(version int16, what, id string, p producer, sequence in
 	s.step(version, req, what, text)
 }
 
-func (s *script) mark(version int16, what string, p producer, coordinatorEpoch int32, commit bool, transactions int8, topic string, partition int32) {
+func (s *script) mark(
+	version int16, what string, p producer, coordinatorEpoch int32, commit bool, transactions int8, topic string, partition int32,
+) {
 	s.t.Helper()
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
 	m := kmsg.NewWriteTxnMarkersRequestMarker()
-	m.ProducerID, m.ProducerEpoch, m.CoordinatorEpoch, m.Committed, m.TransactionVersion = p.id, p.epoch, coordinatorEpoch, commit, transactions
+	m.ProducerID, m.ProducerEpoch, m.CoordinatorEpoch, m.Committed, m.TransactionVersion =
+		p.id, p.epoch, coordinatorEpoch, commit, transactions
 	m.Topics = append(m.Topics, kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: topic, Partitions: []int32{partition}})
 	req.Markers = append(req.Markers, m)
 	text := ""
@@ -338,7 +355,8 @@ func (s *script) producers(topic string, partition int32) {
 	r := s.Ask(0, req).(*kmsg.DescribeProducersResponse).Topics[0].Partitions[0]
 	text := code(r.ErrorCode)
 	for _, p := range r.ActiveProducers {
-		text += fmt.Sprintf(", %s last sequence %d, coordinator %d, open %v", s.who(producer{p.ProducerID, int16(p.ProducerEpoch)}), p.LastSequence,
+		text += fmt.Sprintf(", %s last sequence %d, coordinator %d, open %v",
+			s.who(producer{p.ProducerID, int16(p.ProducerEpoch)}), p.LastSequence,
 			p.CoordinatorEpoch, p.CurrentTxnStartOffset >= 0)
 	}
 	s.step(0, req, topic, text)

@@ -64,7 +64,8 @@ func host(t *testing.T, dir, script string, args ...string) string {
 	return out
 }
 
-// shared runs a script in scratch for the first test that asks, and returns a path there. $1 is the repository, $2 a cache.
+// shared runs a script in scratch for the first test that asks, and returns a path there. $1 is the
+// repository, $2 a cache.
 func shared(path, script string) func(*testing.T) string {
 	run := sync.OnceValue(func() error {
 		cache, err := os.UserCacheDir()

@@ -22,7 +22,8 @@ type image struct {
 
 func loadImage(t *testing.T, release string) *image {
 	dir, i := t.TempDir(), &image{}
-	config := host(t, dir, `skopeo --insecure-policy copy --quiet "docker-archive:$1" dir:.; skopeo inspect --config dir:.`, artifact(t, release, platform+"-image.tar"))
+	config := host(t, dir, `skopeo --insecure-policy copy --quiet "docker-archive:$1" dir:.; skopeo inspect --config dir:.`,
+		artifact(t, release, platform+"-image.tar"))
 	check(t, json.Unmarshal([]byte(config), i))
 	var manifest struct{ Layers [1]struct{ Digest string } }
 	check(t, json.Unmarshal([]byte(read(t, dir+"/manifest.json")), &manifest))
@@ -30,7 +31,8 @@ func loadImage(t *testing.T, release string) *image {
 	return i
 }
 
-// container has a read-only root. Only the image's volumes and the directories in writable can be written.
+// container has a read-only root. Only the image's volumes and the directories in writable can be
+// written.
 func (i *image) container(t *testing.T, name, variables string, writable ...string) *machine {
 	m := newMachine(t, name, i.layer)
 	m.env = append(strings.Fields(variables), i.Config.Env...)
@@ -55,7 +57,8 @@ func TestImage(t *testing.T) {
 	m.start("KAFKA_NUM_PARTITIONS=many", i.Config.Cmd[0]).await("KAFKA_NUM_PARTITIONS: .*many").wait(1)
 	broker := m.start(i.Config.Cmd...).await(started)
 	m.sh("kafka-broker-api-versions --bootstrap-server localhost:9092 && kafka-topics --bootstrap-server localhost:9092 --list")
-	m.sh("nc -z localhost 9092 && /opt/kafka/bin/kafka-cluster.sh cluster-id --bootstrap-server localhost:9092 | grep -q 5L6g3nShT-eMCtK--X86sw || exit 1")
+	m.sh(
+		"nc -z localhost 9092 && /opt/kafka/bin/kafka-cluster.sh cluster-id --bootstrap-server localhost:9092 | grep -q 5L6g3nShT-eMCtK--X86sw || exit 1")
 	m.produce(local, "old")
 	broker.stop(0)
 	m.start("CLUSTER_ID=4L6g3nShT-eMCtK--X86sw", i.Config.Cmd[0]).await("Invalid cluster.id").wait(1)
@@ -77,7 +80,8 @@ const (
 	onlyNode = everyNode + `KAFKA_NODE_ID=1 KAFKA_PROCESS_ROLES=broker,controller KAFKA_CONTROLLER_QUORUM_VOTERS=1@broker:29093 `
 )
 
-// Testcontainers starts a shell that waits for a script, copies the script in when it knows the port, and waits for a line of the log.
+// Testcontainers starts a shell that waits for a script, copies the script in when it knows the
+// port, and waits for a line of the log.
 func TestTestcontainers(t *testing.T) {
 	begin(t)
 	i := loadImage(t, dist())
@@ -89,8 +93,11 @@ func TestTestcontainers(t *testing.T) {
 		m := i.container(t, "broker", onlyNode+`KAFKA_BROKER_ID=1 KAFKA_LISTENERS=PLAINTEXT://0.0.0.0:9092,BROKER://0.0.0.0:9093,CONTROLLER://0.0.0.0:29093
 			KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=BROKER:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT KAFKA_INTER_BROKER_LISTENER_NAME=BROKER
 			KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS=1 KAFKA_LOG_FLUSH_INTERVAL_MESSAGES=9223372036854775807`, "/tmp")
-		p := m.start("sh", "-c", fmt.Sprintf("while [ ! -f %s ]; do sleep 0.1; echo waits; done; %s %[1]s", library.script, library.runner)).await("waits")
-		m.write(library.script, "#!/bin/bash\nexport KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092,BROKER://broker:9093\n"+library.steps)
+		p := m.start("sh", "-c", fmt.Sprintf("while [ ! -f %s ]; do sleep 0.1; echo waits; done; %s %[1]s",
+			library.script, library.runner)).
+			await("waits")
+		m.write(library.script,
+			"#!/bin/bash\nexport KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092,BROKER://broker:9093\n"+library.steps)
 		p.await(started)
 		m.produce(local, "a")
 		m.consume(local, "a")
@@ -126,7 +133,8 @@ func TestComposeSecured(t *testing.T) {
 	m.consume("localhost:9094 --command-config /opt/kafka/config/consumer.properties", "a")
 }
 
-// TestComposeCluster has three controllers and three brokers. Compose gives a container without a host name a random one.
+// TestComposeCluster has three controllers and three brokers. Compose gives a container without a
+// host name a random one.
 func TestComposeCluster(t *testing.T) {
 	begin(t)
 	i := loadImage(t, dist())
@@ -139,7 +147,8 @@ func TestComposeCluster(t *testing.T) {
 				KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT ` +
 				fmt.Sprintf("KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://%s:19092,PLAINTEXT_HOST://localhost:%d9092", name, n-1)
 		}
-		variables += fmt.Sprintf(" KAFKA_NODE_ID=%d KAFKA_CONTROLLER_QUORUM_VOTERS=1@controller-1:9093,2@controller-2:9093,3@controller-3:9093", n+1)
+		variables += fmt.Sprintf(
+			" KAFKA_NODE_ID=%d KAFKA_CONTROLLER_QUORUM_VOTERS=1@controller-1:9093,2@controller-2:9093,3@controller-3:9093", n+1)
 		nodes = append(nodes, i.container(t, fmt.Sprint("5f3a", n), everyNode+variables, "/tmp"))
 	}
 	connect(nodes, names)

@@ -91,7 +91,8 @@ func (m *machine) receive(dir, format string) string {
 	return "/tmp/package" + format
 }
 
-// service is a process that was started as its unit says. The test is at systemd's end of the socket.
+// service is a process that was started as its unit says. The test is at systemd's end of the
+// socket.
 type service struct {
 	*process
 	socket net.PacketConn

@@ -12,18 +12,25 @@ import (
 
 func TestManifests(t *testing.T) {
 	begin(t)
-	host(t, kit.Root(), `helm template gregor packaging/helm/gregor | diff -B - packaging/kubernetes/gregor.yaml # make manifests writes it`)
+	host(t, kit.Root(),
+		`helm template gregor packaging/helm/gregor | diff -B - packaging/kubernetes/gregor.yaml # make manifests writes it`)
 	chart := artifact(t, dist(), "-chart.tgz")
 	host(t, "", `helm lint --strict "$1"; helm template my "$1" -f testdata/values.yaml --set scaleDown.from=6,scaleDown.commandConfig=admin.properties,scaleDown.throttle=1000000000 >"$4/all.yaml"
 		"$3/kubernetes-validate" --strict -k 1.30 -k 1.37 "$2" "$4/all.yaml"
 		sed s/minReadySeconds/misspelled/ "$2" >"$4/bad.yaml"; ! "$3/kubernetes-validate" --strict "$4/bad.yaml"`,
 		chart, artifact(t, dist(), "-kubernetes.yaml"), kubernetesValidate(t), t.TempDir())
-	for _, value := range []string{"replicas=2", "controllers=2", "replica=5", "scaleDown.commandConfig=a", `config.node\.id=1`, `config.controller\.quorum\.voters=0@a:1`} {
+	for _, value := range []string{
+		"replicas=2", "controllers=2", "replica=5", "scaleDown.commandConfig=a",
+		`config.node\.id=1`, `config.controller\.quorum\.voters=0@a:1`,
+	} {
 		host(t, "", `! helm template my "$1" --set "$2"`, chart, value)
 	}
-	// Kubernetes refuses another number of controllers in the StatefulSet, but takes the other objects. So they must not depend on it.
+	// Kubernetes refuses another number of controllers in the StatefulSet, but takes the other
+	// objects. So they must not depend on it.
 	others := func(controllers string) string {
-		return host(t, "", `helm template my "$1" --set controllers="$2" -s templates/configmap.yaml -s templates/services.yaml -s templates/disruptionbudget.yaml`, chart, controllers)
+		return host(t, "",
+			`helm template my "$1" --set controllers="$2" -s templates/configmap.yaml -s templates/services.yaml -s templates/disruptionbudget.yaml`,
+			chart, controllers)
 	}
 	if one, three := others("1"), others("3"); one != three {
 		t.Errorf("with one controller:\n%s\nwith three:\n%s", one, three)
@@ -98,14 +105,16 @@ func (r rendered) pods(t *testing.T) (pods []*machine, c podContainer) {
 	return pods, c
 }
 
-// TestPods starts the pods of the chart, three controllers and one more broker, and restarts them as an update does.
+// TestPods starts the pods of the chart, three controllers and one more broker, and restarts them
+// as an update does.
 func TestPods(t *testing.T) {
 	begin(t)
 	var r rendered
 	check(t, json.Unmarshal([]byte(host(t, "", `helm template my "$1" -f testdata/values.yaml |
 		"$2/python" -c 'import json, sys, yaml; json.dump({o["kind"]: o for o in yaml.safe_load_all(sys.stdin)}, sys.stdout)'`,
 		artifact(t, dist(), "-chart.tgz"), kubernetesValidate(t))), &r))
-	if p, err := properties.Parse([]byte(r.ConfigMap.Data["server.properties"])); p["broker.rack"] != "a\\b\nnode.id=7" || p["log.retention.bytes"] != "10737418240" {
+	if p, err := properties.Parse([]byte(r.ConfigMap.Data["server.properties"])); p["broker.rack"] != "a\\b\nnode.id=7" ||
+		p["log.retention.bytes"] != "10737418240" {
 		t.Fatalf("properties: %v, %v", p, err)
 	}
 	pods, c := r.pods(t)

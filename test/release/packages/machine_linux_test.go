@@ -22,8 +22,8 @@ const patience = 3 * kit.Patience
 // The main thread never ends, so it must not become that of a machine.
 func init() { runtime.LockOSThread() }
 
-// machine is a root directory with mounts, a network and a host name of its own. These belong to one thread, which starts all its
-// processes. So the test itself sees no mounts.
+// machine is a root directory with mounts, a network and a host name of its own. These belong to
+// one thread, which starts all its processes. So the test itself sees no mounts.
 type machine struct {
 	t        *testing.T
 	root     string
@@ -52,7 +52,8 @@ func newMachine(t *testing.T, name, archive string) *machine {
 	})
 	m.do(func() error { return unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, "") })
 	m.do(func() error { return unix.Sethostname([]byte(name)) })
-	m.setUp(`mount --bind $1 $1; for f in dev/null dev/urandom; do mount --bind /$f $1/$f; done; mount --bind $1/proc $1/proc; ip link set lo up`)
+	m.setUp(
+		`mount --bind $1 $1; for f in dev/null dev/urandom; do mount --bind /$f $1/$f; done; mount --bind $1/proc $1/proc; ip link set lo up`)
 	return m
 }
 
@@ -82,7 +83,8 @@ func connect(machines []*machine, names []string) {
 	machines[0].setUp("ip link add eth0 type bridge")
 	for i, m := range machines {
 		if i > 0 {
-			machines[0].setUp(fmt.Sprintf("ip link add v%d type veth peer name eth0 netns %d; ip link set v%[1]d master eth0 up", i, m.thread))
+			machines[0].setUp(fmt.Sprintf("ip link add v%d type veth peer name eth0 netns %d; ip link set v%[1]d master eth0 up",
+				i, m.thread))
 		}
 		m.setUp(fmt.Sprintf("ip link set eth0 address 02:00:00:00:00:%02d up; ip address add 192.0.2.%[1]d/24 dev eth0", i+1))
 		hosts += fmt.Sprintf("192.0.2.%d %s\n", i+1, names[i])
@@ -92,7 +94,8 @@ func connect(machines []*machine, names []string) {
 	}
 }
 
-// write makes a file appear at once. Another process writes it: a script that this one has open could not be run.
+// write makes a file appear at once. Another process writes it: a script that this one has open
+// could not be run.
 func (m *machine) write(name, text string) {
 	host(m.t, "", `mkdir -p "${1%/*}"; printf %s "$2" >"$1.new"; chmod 755 "$1.new"; mv "$1.new" "$1"`, m.root+name, text)
 }
@@ -169,7 +172,8 @@ func (m *machine) produce(broker, record string) {
 
 func (m *machine) consume(broker string, records ...string) {
 	m.t.Helper()
-	m.sh(fmt.Sprintf("kafka-console-consumer.sh --topic t --partition 0 --offset earliest --max-messages %d --bootstrap-server %s", len(records), broker),
+	m.sh(fmt.Sprintf("kafka-console-consumer.sh --topic t --partition 0 --offset earliest --max-messages %d --bootstrap-server %s",
+		len(records), broker),
 		"(?m)^"+strings.Join(records, "\n")+"\n")
 }
 

@@ -9,7 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// Older versions of Wine cannot run programs of current Go, so the tests have their own, in a root directory of Debian 13.
+// Older versions of Wine cannot run programs of current Go, so the tests have their own, in a root
+// directory of Debian 13.
 var debianWithWine = shared("wine.tar", `root=$2/debian-trixie-wine.tar
 	if [ ! -f "$root" ]; then
 		mkdir -p "$2"
@@ -18,7 +19,8 @@ var debianWithWine = shared("wine.tar", `root=$2/debian-trixie-wine.tar
 	fi
 	ln -s "$root" wine.tar`)
 
-// beginPlatform does not make the test parallel: an emulated tutorial needs the processors for itself.
+// beginPlatform does not make the test parallel: an emulated tutorial needs the processors for
+// itself.
 func beginPlatform(t *testing.T) {
 	if os.Getenv("GREGOR_PLATFORMS") == "" {
 		t.Skip("run make platforms")
@@ -34,7 +36,8 @@ func TestPlatformARM64(t *testing.T) {
 	kit.AwaitMatch(t, func() string { return out }, "Every outcome is as the tutorial says")
 }
 
-// The archives for macOS cannot be run here. Their scripts must lead to a program for the right processor.
+// The archives for macOS cannot be run here. Their scripts must lead to a program for the right
+// processor.
 func TestPlatformMacOS(t *testing.T) {
 	beginPlatform(t)
 	for arch, want := range map[string]macho.Cpu{"amd64": macho.CpuAmd64, "arm64": macho.CpuArm64} {

@@ -40,13 +40,15 @@ func TestMakeInstall(t *testing.T) {
 func TestInventory(t *testing.T) {
 	begin(t)
 	dir := t.TempDir()
-	modules := host(t, dir, `tar --strip-components=1 -xf "$1"; go version -m bin/gregor | grep -w dep`, artifact(t, dist(), platform+".tar.gz"))
+	modules := host(t, dir, `tar --strip-components=1 -xf "$1"; go version -m bin/gregor | grep -w dep`,
+		artifact(t, dist(), platform+".tar.gz"))
 	type component struct{ Name, Version string }
 	var sbom struct{ Components []component }
 	check(t, json.Unmarshal([]byte(read(t, artifact(t, dist(), platform+".cdx.json"))), &sbom))
 	licenses := read(t, dir+"/THIRD_PARTY_LICENSES")
 	for line := range strings.Lines(modules) {
-		if m := strings.Fields(line); !slices.Contains(sbom.Components, component{m[1], m[2]}) || !strings.Contains(licenses, "==== "+m[1]+" "+m[2]) {
+		if m := strings.Fields(line); !slices.Contains(sbom.Components, component{m[1], m[2]}) ||
+			!strings.Contains(licenses, "==== "+m[1]+" "+m[2]) {
 			t.Errorf("%s is missing", m[1])
 		}
 	}

@@ -20,7 +20,8 @@ type hook struct {
 	}
 }
 
-// render returns the objects of the chart with some values, and its Jobs by the time at which Helm runs them.
+// render returns the objects of the chart with some values, and its Jobs by the time at which Helm
+// runs them.
 func render(t *testing.T, values string) (r rendered, hooks map[string]hook) {
 	var all struct {
 		Objects rendered
@@ -39,19 +40,25 @@ json.dump({"objects": {o["kind"]: o for o in all}, "jobs": [o for o in all if o[
 
 func (h hook) command() []string { return h.Spec.Template.Spec.Containers[0].Command }
 
-// Only an upgrade that removes pods has Jobs. They get the client's settings, and no Service sends clients to them.
+// Only an upgrade that removes pods has Jobs. They get the client's settings, and no Service sends
+// clients to them.
 func TestScaleDownJobs(t *testing.T) {
 	begin(t)
-	for _, values := range []string{"replicas=3", "scaleDown.from=3", "replicas=5,scaleDown.from=4", "scaleDown.from=5,scaleDown.enabled=false", "scaleDown=null"} {
+	for _, values := range []string{
+		"replicas=3", "scaleDown.from=3", "replicas=5,scaleDown.from=4", "scaleDown.from=5,scaleDown.enabled=false", "scaleDown=null",
+	} {
 		if _, hooks := render(t, values); len(hooks) > 0 {
 			t.Errorf("%s has the Jobs %v, want none", values, hooks)
 		}
 	}
-	_, hooks := render(t, "scaleDown.from=5,secretName=stores,scaleDown.commandConfig=admin.properties,scaleDown.port=9094,scaleDown.throttle=1000000000")
+	_, hooks := render(t,
+		"scaleDown.from=5,secretName=stores,scaleDown.commandConfig=admin.properties,scaleDown.port=9094,scaleDown.throttle=1000000000")
 	for _, when := range []string{"pre-upgrade", "post-upgrade"} {
 		pod := hooks[when].Spec.Template
 		command := strings.Join(hooks[when].command(), " ")
-		for _, want := range []string{"cluster.local:9094 --id=3 --id=4 --", "--command-config=/etc/kafka/secrets/admin.properties", "--throttle=1000000000"} {
+		for _, want := range []string{
+			"cluster.local:9094 --id=3 --id=4 --", "--command-config=/etc/kafka/secrets/admin.properties", "--throttle=1000000000",
+		} {
 			if !strings.Contains(command, want) {
 				t.Errorf("the command of %s is %q, want %q in it", when, command, want)
 			}
@@ -62,7 +69,8 @@ func TestScaleDownJobs(t *testing.T) {
 	}
 }
 
-// TestScaleDown runs the Jobs of an upgrade from three pods to one, and then starts one of the others again with its old volume.
+// TestScaleDown runs the Jobs of an upgrade from three pods to one, and then starts one of the
+// others again with its old volume.
 func TestScaleDown(t *testing.T) {
 	begin(t)
 	before, _ := render(t, "replicas=3,controllers=1")

@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// archive is a topic whose records are only in a bucket. A release has claimed that bucket, and has saved its backup there.
+// archive is a topic whose records are only in a bucket. A release has claimed that bucket, and has
+// saved its backup there.
 type archive struct {
 	*site
 	bucket  string
@@ -30,13 +31,15 @@ const (
 func startArchive(t *testing.T, start func(extra ...string) *site) *archive {
 	a := &archive{bucket: t.TempDir()}
 	a.site = start(tieringSettings(a.bucket)...)
-	a.tool("topics", fmt.Sprintf("--create --topic %s --replication-factor %d --config remote.storage.enable=true", archiveTopic, len(a.nodes)))
+	a.tool("topics", fmt.Sprintf("--create --topic %s --replication-factor %d --config remote.storage.enable=true",
+		archiveTopic, len(a.nodes)))
 	a.extend("the release")
 	a.saveBackup()
 	return a
 }
 
-// extend writes a record, waits until it has left the disk, and reads all. So the leader must own the bucket.
+// extend writes a record, waits until it has left the disk, and reads all. So the leader must own
+// the bucket.
 func (a *archive) extend(when string) {
 	a.t.Helper()
 	a.t.Log("writing a record:", when)
@@ -49,7 +52,8 @@ func (a *archive) extend(when string) {
 	kit.SameRecords(a.t, a.records, kit.ReadPartition(a.t, a.nodes[0].Addr, archiveTopic, 0, -1))
 }
 
-// saveBackup commits the end of the topic for a group, and waits until each broker has saved a backup since.
+// saveBackup commits the end of the topic for a group, and waits until each broker has saved a
+// backup since.
 func (a *archive) saveBackup() {
 	admin := kadm.NewClient(a.connect())
 	defer admin.Close()
@@ -72,7 +76,8 @@ func (a *archive) saveBackup() {
 	})
 }
 
-// restoreWith gives up the node, and restores the topic and its group on an empty one. That runs a version, and so does the tool.
+// restoreWith gives up the node, and restores the topic and its group on an empty one. That runs a
+// version, and so does the tool.
 func (a *archive) restoreWith(binary string) {
 	a.nodes[0].Kill()
 	a.site = startNode(a.t, release{binary: binary}, tieringSettings(a.bucket)...)
@@ -85,7 +90,8 @@ func (a *archive) restoreWith(binary string) {
 	a.extend("after a restore")
 }
 
-// TestBucketOfAReleaseIsRestored restores from a bucket that only a release has written to, and then has that release restore from it.
+// TestBucketOfAReleaseIsRestored restores from a bucket that only a release has written to, and
+// then has that release restore from it.
 func TestBucketOfAReleaseIsRestored(t *testing.T) {
 	fromSomeReleases(t, withTiering, func(t *testing.T, old release) {
 		a := startArchive(t, func(extra ...string) *site { return startNode(t, old, extra...) })
@@ -95,7 +101,8 @@ func TestBucketOfAReleaseIsRestored(t *testing.T) {
 	})
 }
 
-// TestOneNodeKeepsItsBucket changes the version in place. Each version must go on copying, without a step of the operator.
+// TestOneNodeKeepsItsBucket changes the version in place. Each version must go on copying, without
+// a step of the operator.
 func TestOneNodeKeepsItsBucket(t *testing.T) {
 	fromSomeReleases(t, withTiering, func(t *testing.T, old release) {
 		a := startArchive(t, func(extra ...string) *site { return startNode(t, old, extra...) })
@@ -112,7 +119,8 @@ func TestOneNodeKeepsItsBucket(t *testing.T) {
 	})
 }
 
-// TestRollingUpgradeKeepsTheBucket lets each node copy right after its upgrade and its rollback, beside nodes of the other version.
+// TestRollingUpgradeKeepsTheBucket lets each node copy right after its upgrade and its rollback,
+// beside nodes of the other version.
 func TestRollingUpgradeKeepsTheBucket(t *testing.T) {
 	fromSomeReleases(t, withTiering, func(t *testing.T, old release) {
 		for name, onZooKeeper := range map[string]bool{"controllers": false, "zookeeper": true} {

@@ -87,20 +87,25 @@ func (d *data) fillTopics() {
 		"--alter --broker 1 --add-config log.cleaner.threads=2",
 		"--alter --broker-defaults --add-config log.retention.ms=987654321")
 	_, err := kadm.NewClient(d.connect()).AlterClientQuotas(kit.Context(d.t), []kadm.AlterClientQuotaEntry{{
-		Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: new("greedy")}}, Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 4096}},
+		Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: new("greedy")}},
+		Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 4096}},
 	}})
 	kit.Must(d.t, err)
 	d.awaitReplicas()
 }
 
-// fillRecords leaves plain-0 with all codecs and a start inside a batch, plain-1 with several segments, and plain-2 empty.
+// fillRecords leaves plain-0 with all codecs and a start inside a batch, plain-1 with several
+// segments, and plain-2 empty.
 func (d *data) fillRecords() {
 	for i, name := range slices.Sorted(maps.Keys(kit.Codecs)) {
 		c := d.connect(kgo.ProducerBatchCompression(kit.Codecs[name]))
 		at := time.UnixMilli(int64(1000 * (i + 1)))
 		kit.Produce(d.t, c,
 			&kgo.Record{Topic: "plain", Timestamp: at, Key: []byte(name), Value: bytes.Repeat([]byte(name), 200)},
-			&kgo.Record{Topic: "plain", Timestamp: at, Value: []byte{}, Headers: []kgo.RecordHeader{{Key: "é", Value: []byte{0, 255}}, {Key: "null"}}},
+			&kgo.Record{
+				Topic: "plain", Timestamp: at, Value: []byte{},
+				Headers: []kgo.RecordHeader{{Key: "é", Value: []byte{0, 255}}, {Key: "null"}},
+			},
 			&kgo.Record{Topic: "stamped", Key: []byte(name)})
 		c.Close()
 	}
@@ -144,7 +149,8 @@ func (d *data) fillGroups() {
 	member.Close()
 	admin := kadm.NewClient(d.connect())
 	for _, group := range []string{"manual", "deleted"} {
-		kit.Must(d.t, admin.CommitAllOffsets(ctx, group, kadm.OffsetsList{{Topic: "plain", At: 4, Metadata: "a note"}, {Topic: "plain", Partition: 1, At: 2}}.Offsets()))
+		kit.Must(d.t, admin.CommitAllOffsets(ctx, group,
+			kadm.OffsetsList{{Topic: "plain", At: 4, Metadata: "a note"}, {Topic: "plain", Partition: 1, At: 2}}.Offsets()))
 	}
 	_, err := admin.DeleteGroup(ctx, "deleted")
 	kit.Must(d.t, err)
@@ -190,7 +196,8 @@ func (d *data) fillProducer() {
 	d.send(1)
 }
 
-// send sends the batch of a sequence number to the topic once. It must get that number as its offset, also if it is repeated.
+// send sends the batch of a sequence number to the topic once. It must get that number as its
+// offset, also if it is repeated.
 func (d *data) send(sequence int32) {
 	d.t.Helper()
 	d.sequence = sequence
@@ -226,7 +233,8 @@ func (d *data) carryOn() {
 	kit.Must(d.t, d.open.EndTransaction(ctx, kgo.TryCommit))
 	kit.Must(d.t, d.begin("abandoned").EndTransaction(ctx, kgo.TryCommit)) // aborts the transaction of its predecessor
 	var values []string
-	for _, r := range kit.ReadPartition(d.t, d.nodes[0].Addr, "transactions", 0, 10, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords()) {
+	for _, r := range kit.ReadPartition(d.t, d.nodes[0].Addr, "transactions", 0,
+		10, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords()) {
 		if !r.Attrs.IsControl() {
 			values = append(values, string(r.Value))
 		}
@@ -240,9 +248,13 @@ func (d *data) carryOn() {
 	}
 }
 
-// addNewMetadata stores what needs no raised feature, but is new. The old version must start with it, and keep it.
+// addNewMetadata stores what needs no raised feature, but is new. The old version must start with
+// it, and keep it.
 func (d *data) addNewMetadata() (verify func()) {
-	added := map[string]string{"--user alice": "SCRAM-SHA-256=[password=secret]", "--group readers": "consumer.session.timeout.ms=50000", "--client-metrics all": "interval.ms=60000"}
+	added := map[string]string{
+		"--user alice":    "SCRAM-SHA-256=[password=secret]",
+		"--group readers": "consumer.session.timeout.ms=50000", "--client-metrics all": "interval.ms=60000",
+	}
 	for entity, config := range added {
 		d.tool("configs", "--alter "+entity+" --add-config "+config)
 	}
@@ -256,9 +268,11 @@ func (d *data) addNewMetadata() (verify func()) {
 	}
 }
 
-// useNewFeatures lets the old group go on with the consumer protocol, which the oldest release does not have.
+// useNewFeatures lets the old group go on with the consumer protocol, which the oldest release does
+// not have.
 func (d *data) useNewFeatures() {
-	out := d.tool("console-consumer", "--topic stamped --group readers --command-property group.protocol=consumer --max-messages 1 --timeout-ms 30000 --formatter-property print.offset=true")
+	out := d.tool("console-consumer",
+		"--topic stamped --group readers --command-property group.protocol=consumer --max-messages 1 --timeout-ms 30000 --formatter-property print.offset=true")
 	if !strings.Contains(out, "Offset:1") {
 		d.t.Errorf("the group does not go on at offset 1: %q", out)
 	}

@@ -17,8 +17,9 @@ import (
 // loadName is the topic, the group and the transactional id of the load.
 const loadName = "load"
 
-// load is an idempotent producer on partitions 0 to 2, a transactional one on 3 to 5, and a group that reads both. Each
-// partition gets the numbers from 0 on. No client is restarted, and none may get an error.
+// load is an idempotent producer on partitions 0 to 2, a transactional one on 3 to 5, and a group
+// that reads both. Each partition gets the numbers from 0 on. No client is restarted, and none may
+// get an error.
 type load struct {
 	*site
 	sent, read [6]atomic.Int64
@@ -99,7 +100,8 @@ func (l *load) consume(ctx context.Context, member *kgo.Client) {
 	}
 }
 
-// awaitProgress waits until the consumer has read, in each partition, records that are not sent yet.
+// awaitProgress waits until the consumer has read, in each partition, records that are not sent
+// yet.
 func (l *load) awaitProgress() {
 	l.t.Helper()
 	l.awaitConsumer(3)

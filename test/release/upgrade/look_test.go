@@ -22,8 +22,10 @@ func (d *data) remember() {
 		return err
 	})
 	all := strings.Join(d.seen, "\n")
-	for _, want := range []string{"start plain-0 1", "by time plain-0 4", `key="removed" value=null`, "max.message.bytes=54321", "log.cleaner.threads=2",
-		"log.retention.ms=987654321", "greedy", "offset readers stamped-0", "transaction aborted CompleteAbort", "producer once-0"} {
+	for _, want := range []string{
+		"start plain-0 1", "by time plain-0 4", `key="removed" value=null`, "max.message.bytes=54321", "log.cleaner.threads=2",
+		"log.retention.ms=987654321", "greedy", "offset readers stamped-0", "transaction aborted CompleteAbort", "producer once-0",
+	} {
 		if !strings.Contains(all, want) {
 			d.t.Fatalf("the test would not notice the loss of %q:\n%s", want, all)
 		}
@@ -82,8 +84,10 @@ func (d *data) look() ([]string, error) {
 		return nil, s.err
 	}
 	read := func(what string, end kadm.ListedOffset, level kgo.IsolationLevel) {
-		for _, r := range kit.ReadPartition(d.t, d.nodes[0].Addr, end.Topic, end.Partition, end.Offset, kgo.KeepControlRecords(), kgo.FetchIsolationLevel(level)) {
-			s.say("%s %s attributes=%v producer=%d/%d epoch=%d", what, kit.ShowRecord(r), r.Attrs, r.ProducerID, r.ProducerEpoch, r.LeaderEpoch)
+		for _, r := range kit.ReadPartition(d.t, d.nodes[0].Addr, end.Topic, end.Partition,
+			end.Offset, kgo.KeepControlRecords(), kgo.FetchIsolationLevel(level)) {
+			s.say("%s %s attributes=%v producer=%d/%d epoch=%d",
+				what, kit.ShowRecord(r), r.Attrs, r.ProducerID, r.ProducerEpoch, r.LeaderEpoch)
 		}
 	}
 	ends.Each(func(end kadm.ListedOffset) { read("record", end, kgo.ReadUncommitted()) })
@@ -110,7 +114,9 @@ func (s *survey) topics() kadm.TopicDetails {
 	return m.Topics
 }
 
-func (s *survey) offsets(what string, list func(context.Context, ...string) (kadm.ListedOffsets, error), topics kadm.TopicDetails) kadm.ListedOffsets {
+func (s *survey) offsets(
+	what string, list func(context.Context, ...string) (kadm.ListedOffsets, error), topics kadm.TopicDetails,
+) kadm.ListedOffsets {
 	listed, err := list(s.ctx, topics.Names()...)
 	s.check(err, listed.Error())
 	listed.Each(func(o kadm.ListedOffset) { s.say("%s %s-%d %d", what, o.Topic, o.Partition, o.Offset) })
@@ -169,6 +175,7 @@ func (s *survey) producers() {
 	s.check(err)
 	all.EachPartition(func(p kadm.DescribedProducersPartition) { s.check(p.Err) })
 	all.EachProducer(func(p kadm.DescribedProducer) {
-		s.say("producer %s-%d %d/%d sequence=%d open=%d", p.Topic, p.Partition, p.ProducerID, p.ProducerEpoch, p.LastSequence, p.CurrentTxnStartOffset)
+		s.say("producer %s-%d %d/%d sequence=%d open=%d",
+			p.Topic, p.Partition, p.ProducerID, p.ProducerEpoch, p.LastSequence, p.CurrentTxnStartOffset)
 	})
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 )
 
-// TestSchemasSurviveARollback turns the registry on in a cluster of a release, and lets that release lead its topic again. Meanwhile
-// the registry only reads, because the release would append without comparing the offset.
+// TestSchemasSurviveARollback turns the registry on in a cluster of a release, and lets that
+// release lead its topic again. Meanwhile the registry only reads, because the release would append
+// without comparing the offset.
 func TestSchemasSurviveARollback(t *testing.T) {
 	fromSomeReleases(t, withoutTiering, func(t *testing.T, old release) {
 		current := kit.Binary(t)

@@ -14,9 +14,11 @@ import (
 // release is a version whose data must open.
 type release struct {
 	number, commit string
-	// oldFormat says that it writes format 1 of docs/upgrade.md, and refuses to start once the features are raised.
+	// oldFormat says that it writes format 1 of docs/upgrade.md, and refuses to start once the
+	// features are raised.
 	oldFormat bool
-	// hasTiering says that it has tiered storage. The schema registry and the move to controllers came with the same release.
+	// hasTiering says that it has tiered storage. The schema registry and the move to controllers
+	// came with the same release.
 	hasTiering bool
 	binary     string
 }
@@ -86,7 +88,9 @@ func build(commit string) (string, error) {
 	}
 	defer os.RemoveAll(source)
 	if err := run(kit.Root(), "git", "archive", "--output", filepath.Join(source, "source.tar"), commit); err != nil {
-		return "", fmt.Errorf("cannot read commit %.7s in %s. The test needs git and the history: use a clone, and in a shallow one run git fetch --unshallow.\n%w", commit, kit.Root(), err)
+		return "", fmt.Errorf(
+			"cannot read commit %.7s in %s. The test needs git and the history: use a clone, and in a shallow one run git fetch --unshallow.\n%w",
+			commit, kit.Root(), err)
 	}
 	if err := run(source, "tar", "-xf", "source.tar"); err != nil {
 		return "", err

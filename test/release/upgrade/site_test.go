@@ -25,16 +25,22 @@ type site struct {
 	zoo   *zookeeper.Server
 }
 
-// settings make the old version compact its logs and write checkpoints and snapshots while the test runs.
+// settings make the old version compact its logs and write checkpoints and snapshots while the test
+// runs.
 func settings(extra []string) []string {
-	return append([]string{"log.cleaner.backoff.ms=50", "metadata.log.max.record.bytes.between.snapshots=2048", "log.flush.start.offset.checkpoint.interval.ms=1000",
+	return append([]string{"log.cleaner.backoff.ms=50", "metadata.log.max.record.bytes.between.snapshots=2048",
+		"log.flush.start.offset.checkpoint.interval.ms=1000",
 		"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3", "auto.create.topics.enable=false"}, extra...)
 }
 
 func startNode(t *testing.T, old release, extra ...string) *site {
 	dir := filepath.Join(t.TempDir(), "node")
 	dirs := "log.dirs=" + filepath.Join(dir, "0") + "," + filepath.Join(dir, "1")
-	return &site{t: t, old: old, nodes: []*kit.Server{kit.Start(t, kit.Options{Ours: true, Binary: old.binary, Dir: dir, Extra: append(settings(extra), dirs)})}}
+	return &site{
+		t: t, old: old, nodes: []*kit.Server{
+			kit.Start(t, kit.Options{Ours: true, Binary: old.binary, Dir: dir, Extra: append(settings(extra), dirs)}),
+		},
+	}
 }
 
 func startCluster(t *testing.T, old release, onZooKeeper bool, extra ...string) *site {
@@ -114,7 +120,8 @@ func (s *site) start(binary string) {
 	s.awaitReplicas()
 }
 
-// backUp copies and checks the directories of a stopped site. restore puts the copies in their place.
+// backUp copies and checks the directories of a stopped site. restore puts the copies in their
+// place.
 func (s *site) backUp() (restore func()) {
 	copies := map[string]string{}
 	save := func(dir string) string {
@@ -140,7 +147,8 @@ func (s *site) backUp() (restore func()) {
 // allFeatures are the arguments of kafka-features in docs/upgrade.md.
 const allFeatures = "upgrade --feature metadata.version=33 --feature group.version=1 --feature share.version=2 --feature streams.version=1"
 
-// raiseFeatures raises the features, and waits until each but kraft.version and ELR is at its maximum.
+// raiseFeatures raises the features, and waits until each but kraft.version and ELR is at its
+// maximum.
 func (s *site) raiseFeatures(args string) {
 	s.t.Helper()
 	s.tool("features", args)

@@ -13,8 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestOldRecordsMoveToTieredStorage turns tiered storage on for the topics of a release, and has all their records served from the
-// store. Then the operator goes back to that release by mistake, which must cost no remote record.
+// TestOldRecordsMoveToTieredStorage turns tiered storage on for the topics of a release, and has
+// all their records served from the store. Then the operator goes back to that release by mistake,
+// which must cost no remote record.
 func TestOldRecordsMoveToTieredStorage(t *testing.T) {
 	fromSomeReleases(t, withoutTiering, func(t *testing.T, old release) {
 		current := kit.Binary(t)
@@ -43,7 +44,8 @@ func TestOldRecordsMoveToTieredStorage(t *testing.T) {
 	})
 }
 
-// moveToStore turns tiered storage on for the topics that allow it, and waits until their records have left the disk.
+// moveToStore turns tiered storage on for the topics that allow it, and waits until their records
+// have left the disk.
 func (d *data) moveToStore() {
 	d.carryOn() // an open transaction would keep its segment from being copied
 	for _, topic := range []string{"plain", "stamped", "transactions"} {
@@ -54,7 +56,8 @@ func (d *data) moveToStore() {
 	slices.Sort(d.seen)
 }
 
-// TestRemoteRecordsOfAReleaseAreServed reads what a release has copied to the store, and then goes back to that release.
+// TestRemoteRecordsOfAReleaseAreServed reads what a release has copied to the store, and then goes
+// back to that release.
 func TestRemoteRecordsOfAReleaseAreServed(t *testing.T) {
 	fromSomeReleases(t, withTiering, func(t *testing.T, old release) {
 		d := fill(startNode(t, old))
@@ -71,8 +74,9 @@ func TestRemoteRecordsOfAReleaseAreServed(t *testing.T) {
 	})
 }
 
-// TestRollbackCostsNoRemoteRecords lets a release lead a tiered partition by mistake. It says that the log starts with its local
-// records. A follower of this version must not believe that, nor one of that release when it is upgraded again.
+// TestRollbackCostsNoRemoteRecords lets a release lead a tiered partition by mistake. It says that
+// the log starts with its local records. A follower of this version must not believe that, nor one
+// of that release when it is upgraded again.
 func TestRollbackCostsNoRemoteRecords(t *testing.T) {
 	fromSomeReleases(t, withoutTiering, func(t *testing.T, old release) {
 		current := kit.Binary(t)
@@ -110,7 +114,8 @@ func TestRollbackCostsNoRemoteRecords(t *testing.T) {
 	})
 }
 
-// TestReplicaOfAReleaseLearnsOfTheRemoteRecords moves the only replica of a tiered partition between two brokers that were rolled back.
+// TestReplicaOfAReleaseLearnsOfTheRemoteRecords moves the only replica of a tiered partition
+// between two brokers that were rolled back.
 func TestReplicaOfAReleaseLearnsOfTheRemoteRecords(t *testing.T) {
 	kit.SoakOnly(t)
 	fromSomeReleases(t, withoutTiering, func(t *testing.T, old release) {
@@ -140,7 +145,8 @@ func TestReplicaOfAReleaseLearnsOfTheRemoteRecords(t *testing.T) {
 	})
 }
 
-// elect gives the replicas of a topic's only partition a new order, and returns when the first one leads.
+// elect gives the replicas of a topic's only partition a new order, and returns when the first one
+// leads.
 func (s *site) elect(topic string, replicas ...int32) {
 	s.t.Helper()
 	admin := kadm.NewClient(s.connect())

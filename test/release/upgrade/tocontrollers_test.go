@@ -11,8 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestFromZooKeeperToControllers: all that a release has stored on ZooKeeper moves to controllers and back. In between, that release
-// does not start on ZooKeeper.
+// TestFromZooKeeperToControllers: all that a release has stored on ZooKeeper moves to controllers
+// and back. In between, that release does not start on ZooKeeper.
 func TestFromZooKeeperToControllers(t *testing.T) { fromReleases(t, toControllers) }
 
 func toControllers(t *testing.T, old release) {

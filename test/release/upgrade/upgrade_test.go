@@ -41,8 +41,9 @@ func oneNode(t *testing.T, old release) {
 	}
 }
 
-// rollBackLate starts the old version on a stopped node after the features were raised, and leaves the node stopped. A version of the
-// old format must refuse to start. Any other must serve the data.
+// rollBackLate starts the old version on a stopped node after the features were raised, and leaves
+// the node stopped. A version of the old format must refuse to start. Any other must serve the
+// data.
 func (d *data) rollBackLate(n *kit.Server) {
 	d.t.Helper()
 	err := n.RestartAs(d.t, d.old.binary)
@@ -58,8 +59,8 @@ func (d *data) rollBackLate(n *kit.Server) {
 	}
 }
 
-// onClusters runs a test for each release on a filled cluster with controllers, and on one with ZooKeeper. The gate runs only the pairs
-// of release and cluster that it names.
+// onClusters runs a test for each release on a filled cluster with controllers, and on one with
+// ZooKeeper. The gate runs only the pairs of release and cluster that it names.
 func onClusters(t *testing.T, gate []string, test func(t *testing.T, d *data, current string)) {
 	fromReleases(t, func(t *testing.T, old release) {
 		for name, onZooKeeper := range map[string]bool{"controllers": false, "zookeeper": true} {
@@ -89,7 +90,8 @@ func TestRollingUpgrade(t *testing.T) {
 				l.awaitProgress()
 				d.verify(fmt.Sprintf("%s of node %d", step, i+1))
 				if mixed := i < len(d.nodes)-1; mixed && d.old.oldFormat {
-					if r := kit.Tool(kit.Context(t), t, "", "features", d.command(allFeatures)...); r.Code == 0 || !strings.Contains(r.Stdout+r.Stderr, "support") {
+					if r := kit.Tool(kit.Context(t), t, "", "features", d.command(allFeatures)...); r.Code == 0 ||
+						!strings.Contains(r.Stdout+r.Stderr, "support") {
 						t.Fatalf("features must not be raised while an old node runs: %+v", r)
 					}
 				}

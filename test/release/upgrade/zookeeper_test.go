@@ -16,7 +16,8 @@ import (
 	"github.com/go-zookeeper/zk"
 )
 
-// TestZooKeeper changes the version in both directions, after a stop and after a kill, while a session with a watch is open.
+// TestZooKeeper changes the version in both directions, after a stop and after a kill, while a
+// session with a watch is open.
 func TestZooKeeper(t *testing.T) { fromReleases(t, zooKeeperServer) }
 
 func zooKeeperServer(t *testing.T, old release) {
@@ -53,7 +54,8 @@ func zooKeeperServer(t *testing.T, old release) {
 			return err
 		})
 		if !slices.Equal(before, after) || c.SessionID() != session {
-			t.Fatalf("%s: session %x became %x\nlost:\n%s\nnew:\n%s", root, session, c.SessionID(), without(before, after), without(after, before))
+			t.Fatalf("%s: session %x became %x\nlost:\n%s\nnew:\n%s",
+				root, session, c.SessionID(), without(before, after), without(after, before))
 		}
 		if name, err := c.Create(root+"/queue/item-", nil, zk.FlagSequence, zk.WorldACL(zk.PermAll)); path.Base(name) != "item-0000000025" {
 			t.Errorf("the next sequential node is %q: %v", name, err)

@@ -55,7 +55,8 @@ func (w *world) nameMetadataDir(m *machine) {
 	w.start(m)
 }
 
-// acceptOlderCopy runs gregor recover on a node that refuses to start with an older copy of its directories.
+// acceptOlderCopy runs gregor recover on a node that refuses to start with an older copy of its
+// directories.
 func (w *world) acceptOlderCopy(m *machine) {
 	if w.awaitRefusal(m, adviceToAccept) != nil {
 		w.stop(m)
@@ -106,7 +107,8 @@ func (w *world) recoverMetadata(m *machine, since int) {
 	w.startInAnyOrder()
 }
 
-// giveUp gives up partitions whose last log is gone, if they get no leader by themselves and a node advises it.
+// giveUp gives up partitions whose last log is gone, if they get no leader by themselves and a node
+// advises it.
 func (w *world) giveUp(lost []partitionName) {
 	if len(lost) == 0 {
 		return

@@ -167,7 +167,9 @@ func (a *application) partitions() []partitionName {
 
 func (a *application) writeRecords(number int) error {
 	if !a.bumpsEpoch {
-		req := &kmsg.AddPartitionsToTxnRequest{Version: 3, TransactionalID: transactionalID, ProducerID: a.producer.ID, ProducerEpoch: a.producer.Epoch}
+		req := &kmsg.AddPartitionsToTxnRequest{
+			Version: 3, TransactionalID: transactionalID, ProducerID: a.producer.ID, ProducerEpoch: a.producer.Epoch,
+		}
 		req.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: a.topic.name, Partitions: []int32{0, 1}}}
 		if _, err := askCoordinator[*kmsg.AddPartitionsToTxnResponse](a.client, transactionalID, req); err != nil {
 			return err
@@ -203,7 +205,9 @@ func (a *application) commitOffset(number int) error {
 	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: a.topic.name, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{offset}}}
 	if !a.bumpsEpoch {
 		req.Version = 3
-		add := &kmsg.AddOffsetsToTxnRequest{Version: 3, TransactionalID: transactionalID, ProducerID: p.ID, ProducerEpoch: p.Epoch, Group: applicationGroup}
+		add := &kmsg.AddOffsetsToTxnRequest{
+			Version: 3, TransactionalID: transactionalID, ProducerID: p.ID, ProducerEpoch: p.Epoch, Group: applicationGroup,
+		}
 		if _, err := askCoordinator[*kmsg.AddOffsetsToTxnResponse](a.client, transactionalID, add); err != nil {
 			return err
 		}
@@ -213,7 +217,9 @@ func (a *application) commitOffset(number int) error {
 }
 
 func (a *application) end(commit bool) error {
-	req := &kmsg.EndTxnRequest{Version: 3, TransactionalID: transactionalID, ProducerID: a.producer.ID, ProducerEpoch: a.producer.Epoch, Commit: commit}
+	req := &kmsg.EndTxnRequest{
+		Version: 3, TransactionalID: transactionalID, ProducerID: a.producer.ID, ProducerEpoch: a.producer.Epoch, Commit: commit,
+	}
 	if a.bumpsEpoch {
 		req.Version = 5
 	}

@@ -28,7 +28,9 @@ func (a *application) mustWork() bool {
 	for _, topic := range coordinatorTopics {
 		names = append(names, partitionName{topic, 0})
 	}
-	return !slices.ContainsFunc(names, func(name partitionName) bool { return !a.world.mustServe(name, a.topic.replicas[0], a.topic.minISR) })
+	return !slices.ContainsFunc(names, func(name partitionName) bool {
+		return !a.world.mustServe(name, a.topic.replicas[0], a.topic.minISR)
+	})
 }
 
 // awaitCommit waits until one more transaction is committed.
@@ -76,7 +78,8 @@ func (a *application) finish() {
 	a.checkOffset(int64(want[len(want)-1]))
 }
 
-// readCommitted returns the numbers of the transactions that a consumer sees in a partition. An open transaction is an error.
+// readCommitted returns the numbers of the transactions that a consumer sees in a partition. An
+// open transaction is an error.
 func (a *application) readCommitted(name partitionName) (numbers []int, err error) {
 	v, err := a.world.anyView()
 	if err != nil {
@@ -126,7 +129,8 @@ func (a *application) checkOffset(want int64) {
 			return err
 		}
 		if got := resp.Groups[0].Topics[0].Partitions[0].Offset; got != want {
-			a.world.fail("a transaction is not atomic: the group has the offset of transaction %d, but the last committed one is %d", got, want)
+			a.world.fail("a transaction is not atomic: the group has the offset of transaction %d, but the last committed one is %d",
+				got, want)
 		}
 		return nil
 	})

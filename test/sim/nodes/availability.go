@@ -46,7 +46,8 @@ func countOf[T any](list []T, match func(T) bool) (n int) {
 	return n
 }
 
-// interrupt notes that servers cease to serve. Without a majority of the voters, any broker may lose its session.
+// interrupt notes that servers cease to serve. Without a majority of the voters, any broker may
+// lose its session.
 func (w *world) interrupt(machines ...*machine) {
 	k := &w.known
 	k.interrupted = append(k.interrupted, machines...)
@@ -63,7 +64,8 @@ func (w *world) isolate(machines ...*machine) {
 
 func (w *world) noteAltered(m *machine) { w.known.altered = append(w.known.altered, m) }
 
-// works reports whether a server runs, and nothing that the operator has done keeps it from its work.
+// works reports whether a server runs, and nothing that the operator has done keeps it from its
+// work.
 func (w *world) works(m *machine) bool {
 	return m.isRunning() && !m.process.stopping && !m.suspect.Load() && !m.foreign.Load() && m.unreadable == "" && w.hasWorkingDisks(m) &&
 		!slices.Contains(w.known.altered, m) && !slices.Contains(w.known.unreachable, m)
@@ -99,7 +101,8 @@ func (w *world) mustServe(name partitionName, replicas []int32, minISR int) bool
 		len(without(away, k.notAhead...)) == 0
 }
 
-// checkAvailability checks that each partition which must serve takes a record within failoverLimit, while the operator does nothing.
+// checkAvailability checks that each partition which must serve takes a record within
+// failoverLimit, while the operator does nothing.
 func (w *world) checkAvailability() {
 	var due []partitionName
 	for _, t := range w.ledger.allTopics() {

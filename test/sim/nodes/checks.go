@@ -61,7 +61,8 @@ func (w *world) clusterID() string {
 	return w.seen.clusterID
 }
 
-// checkQuorumState checks that no epoch of the metadata log has two leaders. It gets each quorum-state file that a node writes.
+// checkQuorumState checks that no epoch of the metadata log has two leaders. It gets each
+// quorum-state file that a node writes.
 func (w *world) checkQuorumState(p *process, file []byte) {
 	var state struct {
 		LeaderID    int32 `json:"leaderId"`
@@ -112,8 +113,9 @@ func (w *world) checkProducerID(id int64) {
 	}
 }
 
-// checkRefusal checks that a start which was refused has changed nothing. It may have locked the directories, and it may have
-// prepared a metadata log and received records for it, because it needs current metadata to decide.
+// checkRefusal checks that a start which was refused has changed nothing. It may have locked the
+// directories, and it may have prepared a metadata log and received records for it, because it
+// needs current metadata to decide.
 func (w *world) checkRefusal(p *process, before tree) {
 	if p.ended.Load() {
 		return
@@ -174,7 +176,8 @@ func (w *world) inService() error {
 	return nil
 }
 
-// nodesAgree returns an error unless all servers have started, and all nodes follow one metadata log.
+// nodesAgree returns an error unless all servers have started, and all nodes follow one metadata
+// log.
 func (w *world) nodesAgree() error {
 	for _, m := range w.machines {
 		if !m.hasStarted() {
@@ -231,7 +234,8 @@ func (w *world) checkPartition(v view, name partitionName) error {
 	if err != nil {
 		return err
 	}
-	// A new leader's high watermark may lag. It covers all earlier records once a new one has been acknowledged.
+	// A new leader's high watermark may lag. It covers all earlier records once a new one has been
+	// acknowledged.
 	owed := w.ledger.owed(name)
 	if err := w.producer.write(v, name); err != nil {
 		return err

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// directoriesOf returns all directories that the brokers have for a topic: its logs, and what is set aside or waits for its deletion.
+// directoriesOf returns all directories that the brokers have for a topic: its logs, and what is
+// set aside or waits for its deletion.
 func (w *world) directoriesOf(t *topic) (found []place) {
 	for _, m := range w.brokers() {
 		for _, logDir := range m.logDirs() {
@@ -23,7 +24,8 @@ func (w *world) directoriesOf(t *topic) (found []place) {
 	return found
 }
 
-// recordBytes returns the size of the segments in a directory, including those that are renamed for their deletion.
+// recordBytes returns the size of the segments in a directory, including those that are renamed for
+// their deletion.
 func (p place) recordBytes() (bytes int) {
 	for name, content := range readTree(p.machine.disk, p.dir) {
 		if strings.Contains(name, ".log") {
@@ -59,7 +61,8 @@ func (w *world) checkNothingSetAside(t *topic) {
 	w.awaitSpace(t, "no committed record was in doubt", func(p place) bool { return path.Ext(p.dir) == "" })
 }
 
-// checkSpaceReturns deletes a topic, or lets all its records expire. Whatever has happened before, none may stay on any disk.
+// checkSpaceReturns deletes a topic, or lets all its records expire. Whatever has happened before,
+// none may stay on any disk.
 func (w *world) checkSpaceReturns(t *topic) {
 	hasWrongClock := slices.ContainsFunc(w.machines, func(m *machine) bool { return m.clockOffset.Load() != 0 })
 	if hasWrongClock || w.oneIn(2) {

@@ -19,7 +19,8 @@ import (
 // requestTimeout is how long a broker may take for a request. The client waits a little longer.
 const requestTimeout = 2 * time.Second
 
-// bootstrapServers are the addresses that clients begin with: those of all brokers that serve, whether they should or not.
+// bootstrapServers are the addresses that clients begin with: those of all brokers that serve,
+// whether they should or not.
 type bootstrapServers struct {
 	mu        sync.Mutex
 	addresses []string
@@ -172,14 +173,16 @@ func (v view) leader(name partitionName) (addr string, epoch int32, err error) {
 	return v.brokers[p.Leader], p.LeaderEpoch, nil
 }
 
-// createTopic creates a topic that keeps its records for ever unless its settings say otherwise, and returns its id.
+// createTopic creates a topic that keeps its records for ever unless its settings say otherwise,
+// and returns its id.
 func (c *client) createTopic(addr string, t *topic) ([16]byte, error) {
 	wanted := kmsg.NewCreateTopicsRequestTopic()
 	wanted.Topic = t.name
 	wanted.NumPartitions = -1
 	wanted.ReplicationFactor = -1
 	for i, replicas := range t.replicas {
-		wanted.ReplicaAssignment = append(wanted.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: replicas})
+		wanted.ReplicaAssignment = append(wanted.ReplicaAssignment,
+			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: replicas})
 	}
 	settings := map[string]string{"retention.ms": "-1", "min.insync.replicas": strconv.Itoa(t.minISR)}
 	maps.Copy(settings, t.settings)
@@ -210,7 +213,8 @@ func (c *client) deleteTopic(addr, name string) error {
 	return kerr.ErrorForCode(resp.Topics[0].ErrorCode)
 }
 
-// fetch returns the batches of a partition from an offset on, and its high watermark. Only the leader of that epoch answers.
+// fetch returns the batches of a partition from an offset on, and its high watermark. Only the
+// leader of that epoch answers.
 func (c *client) fetch(addr string, name partitionName, epoch int32, offset int64) (batches []byte, highWatermark int64, err error) {
 	return c.fetchWithin(addr, name, epoch, offset, 0)
 }

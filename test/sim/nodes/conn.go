@@ -20,7 +20,8 @@ const (
 	maxDelay = 2 * time.Millisecond
 )
 
-// conn is one end of a connection. One goroutine at a time may read from it. The mutex of the network guards it.
+// conn is one end of a connection. One goroutine at a time may read from it. The mutex of the
+// network guards it.
 type conn struct {
 	port          *port
 	peer          *conn

@@ -20,7 +20,8 @@ const (
 
 func (o operations) String() string { return [...]string{"syncs", "changes", "all calls"}[o] }
 
-// diskFault is what is wrong with one directory of a machine. It outlasts the processes of that machine.
+// diskFault is what is wrong with one directory of a machine. It outlasts the processes of that
+// machine.
 type diskFault struct {
 	dir     string
 	full    bool
@@ -96,7 +97,8 @@ func (w *world) impairDisk(p place, f *diskFault) (heal func()) {
 	}
 }
 
-// hasWorkingDisks reports whether a machine has the disks that its server cannot do without: that of the metadata log, and one for records.
+// hasWorkingDisks reports whether a machine has the disks that its server cannot do without: that
+// of the metadata log, and one for records.
 func (w *world) hasWorkingDisks(m *machine) bool {
 	f := m.diskFault.Load()
 	return f == nil || len(m.logDirs()) > 1 && (w.onZooKeeper() || f.dir != m.metadataDir())

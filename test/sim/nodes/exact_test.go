@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-var exact = flag.Bool("nodes.exact", false, "run the worlds on a runtime that makes the same choices each time; the first build takes minutes")
+var exact = flag.Bool("nodes.exact", false,
+	"run the worlds on a runtime that makes the same choices each time; the first build takes minutes")
 
 // runtimeChange replaces a text in a file of Go's standard library.
 type runtimeChange struct {
@@ -17,11 +18,13 @@ type runtimeChange struct {
 	old, new string // old is replaced wherever it is
 }
 
-// runtimeChanges take out of Go's runtime what makes two runs of a seed differ. The program under test stays as it is, and each
-// order that the changed runtime chooses is one that the real one could choose too.
+// runtimeChanges take out of Go's runtime what makes two runs of a seed differ. The program under
+// test stays as it is, and each order that the changed runtime chooses is one that the real one
+// could choose too.
 var runtimeChanges = []runtimeChange{
-	// Among the ready cases of a select, among timers of the same instant, and in math/rand/v2, the choice comes from one
-	// sequence that begins anew with each bubble. The simulated time is mixed in, so that it differs between worlds.
+	// Among the ready cases of a select, among timers of the same instant, and in math/rand/v2, the
+	// choice comes from one sequence that begins anew with each bubble. The simulated time is mixed
+	// in, so that it differs between worlds.
 	{"runtime/synctest.go", "func synctestRun(f func()) {", `
 var bubbleDraws uint64
 
@@ -47,8 +50,8 @@ func synctestRun(f func()) {
 	{"runtime/time.go", "t.rand = cheaprand()", "t.rand = uint32(bubbleRand())"},
 	{"math/rand/v2/rand.go", "//go:linkname runtime_rand runtime.rand", "//go:linkname runtime_rand runtime.bubbleRand"},
 
-	// The order of a map depends only on the simulated time. It takes nothing from the sequence, because some maps are made
-	// once in a process, and so only in its first world.
+	// The order of a map depends only on the simulated time. It takes nothing from the sequence,
+	// because some maps are made once in a process, and so only in its first world.
 	{"runtime/rand.go", "func rand() uint64 {", `func rand() uint64 {
 	if bubble := getg().bubble; bubble != nil {
 		return scramble(uint64(bubble.now))
@@ -56,9 +59,10 @@ func synctestRun(f func()) {
 	{"runtime/alg.go", "hashkey[i] = uintptr(bootstrapRand())", "hashkey[i] = uintptr(scramble(uint64(i + 1)))"},
 	{"runtime/alg.go", "key[i] = bootstrapRand()", "key[i] = scramble(uint64(i + 1))"},
 
-	// Addresses differ between runs, so all keys that hold one get the same hash. The order of such a map then depends only on what
-	// was added and removed. The program could not avoid these maps: a context keeps its children in one. Equal hashes cannot be
-	// split over two tables, so a table may grow larger.
+	// Addresses differ between runs, so all keys that hold one get the same hash. The order of such
+	// a map then depends only on what was added and removed. The program could not avoid these
+	// maps: a context keeps its children in one. Equal hashes cannot be split over two tables, so a
+	// table may grow larger.
 	{"internal/runtime/maps/map.go", "typ.Hasher(", "hashKey(typ, "},
 	{"internal/runtime/maps/runtime.go", "typ.Hasher(", "hashKey(typ, "},
 	{"internal/runtime/maps/runtime_fast32.go", "typ.Hasher(", "hashKey(typ, "},
@@ -95,7 +99,8 @@ func holdsAddress(t *abi.Type) bool {
 		fatal("a map has more addresses as keys than the runtime of -nodes.exact allows")
 	}`},
 
-	// A select goes through its channels in the order of their addresses, and so starts their timers. Their age takes that place.
+	// A select goes through its channels in the order of their addresses, and so starts their
+	// timers. Their age takes that place.
 	{"runtime/chan.go", "type hchan struct {", `var channelCount atomic.Uintptr
 
 type hchan struct {`},
@@ -103,17 +108,20 @@ type hchan struct {`},
 	{"runtime/chan.go", "c.dataqsiz = uint(size)", "c.dataqsiz, c.number = uint(size), channelCount.Add(1)"},
 	{"runtime/select.go", "return uintptr(unsafe.Pointer(c))", "return c.number"},
 
-	// A mutex changes its order when a goroutine has waited for a millisecond. That must be simulated time.
+	// A mutex changes its order when a goroutine has waited for a millisecond. That must be
+	// simulated time.
 	{"runtime/sema.go", "func internal_sync_nanotime() int64 {", `func internal_sync_nanotime() int64 {
 	if bubble := getg().bubble; bubble != nil {
 		return bubble.now
 	}`},
 
-	// A goroutine outside the world, such as the one that runs finalizers, does not push aside the one that would run next.
+	// A goroutine outside the world, such as the one that runs finalizers, does not push aside the
+	// one that would run next.
 	{"runtime/proc.go", "if !haveSysmon && next {", "if gp.bubble == nil {"},
 
-	// A goroutine runs until it blocks, however slow the machine is. Only after many seconds is it preempted, so that the
-	// watchdog can report a busy loop. A goroutine that has yielded runs when all others have blocked.
+	// A goroutine runs until it blocks, however slow the machine is. Only after many seconds is it
+	// preempted, so that the watchdog can report a busy loop. A goroutine that has yielded runs
+	// when all others have blocked.
 	{"runtime/proc.go", "func retake(now int64) uint32 {", `var lastRetake int64
 
 func retake(now int64) uint32 {
@@ -150,8 +158,9 @@ func changedRuntime(t *testing.T) map[string]string {
 
 var runtimeIsExact = flag.Bool("nodes.runtime-is-exact", false, "set by -nodes.exact for the program that it has built")
 
-// TestSameSeedSameHistory simulates worlds twice. On the changed runtime, each line of the history must be the same. On the usual
-// one, the operator must at least build the same cluster and make the same first mistake.
+// TestSameSeedSameHistory simulates worlds twice. On the changed runtime, each line of the history
+// must be the same. On the usual one, the operator must at least build the same cluster and make
+// the same first mistake.
 func TestSameSeedSameHistory(t *testing.T) {
 	if ranRebuilt(t) {
 		return

@@ -16,7 +16,8 @@ const (
 	quorumStateFile = "quorum-state"
 )
 
-// tree is a copy of a directory: the content of each file by its path below the directory. A directory has the content nil.
+// tree is a copy of a directory: the content of each file by its path below the directory. A
+// directory has the content nil.
 type tree map[string][]byte
 
 // readTree copies a directory. A missing one gives an empty tree.

@@ -48,8 +48,8 @@ func (w *groupWorld) administer(g *group) {
 	}
 }
 
-// empty takes all members out of a group, and returns its type. Some share consumers only pause: they keep their sessions and
-// their records, and acknowledge those later.
+// empty takes all members out of a group, and returns its type. Some share consumers only pause:
+// they keep their sessions and their records, and acknowledge those later.
 func (w *groupWorld) empty(g *group) (listed groupKind) {
 	w.logf("empty group %s", g.id)
 	for _, m := range slices.Clone(g.members) {
@@ -119,7 +119,9 @@ func (w *groupWorld) resetShareOffsets(g *group, t groupTopic) {
 		offset := ends[partition] * w.random.Int64N(4) / 3
 		w.logf("reset group %s to offset %d of %v", g.id, offset, partition)
 		g.deliveries.reset(partition, offset)
-		wanted.Partitions = append(wanted.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: partition.partition, StartOffset: offset})
+		wanted.Partitions = append(wanted.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{
+			Partition: partition.partition, StartOffset: offset,
+		})
 	}
 	req := &kmsg.AlterShareGroupOffsetsRequest{GroupID: g.id, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{wanted}}
 	w.insist("offsets cannot be reset", func() error {

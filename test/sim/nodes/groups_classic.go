@@ -8,7 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// classicMember speaks JoinGroup, SyncGroup and Heartbeat. It gives up all its partitions before it joins.
+// classicMember speaks JoinGroup, SyncGroup and Heartbeat. It gives up all its partitions before it
+// joins.
 type classicMember struct {
 	*member
 	id         string
@@ -129,7 +130,8 @@ func (m *classicMember) sync(joined *kmsg.JoinGroupResponse) error {
 	if len(resp.MemberAssignment) > 0 {
 		must(assignment.ReadFrom(resp.MemberAssignment))
 	}
-	// If the topic was created again meanwhile, these are partitions of the deleted one, and hasNews makes the member join again.
+	// If the topic was created again meanwhile, these are partitions of the deleted one, and
+	// hasNews makes the member join again.
 	for _, t := range assignment.Topics {
 		m.owned = append(m.owned, tasksOf(m.known.topicIDs[t.Topic], t.Partitions)...)
 	}

@@ -112,12 +112,14 @@ func askCoordinator[R kmsg.Response](c *groupClient, group string, req kmsg.Requ
 	return resp, err
 }
 
-// isUndecided reports whether an error leaves open if the request has taken effect. Every other error is a refusal.
+// isUndecided reports whether an error leaves open if the request has taken effect. Every other
+// error is a refusal.
 func isUndecided(err error) bool {
 	if err == nil {
 		return false
 	}
-	return !isAnswer(err) || isAny(err, kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.RequestTimedOut)
+	return !isAnswer(err) ||
+		isAny(err, kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.RequestTimedOut)
 }
 
 // isAnswer reports whether an error comes from a broker, and not from the connection.

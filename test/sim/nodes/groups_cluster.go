@@ -106,7 +106,8 @@ func (w *groupWorld) drawPartitions() (v view, names []partitionName) {
 	return v, names
 }
 
-// reassign gives partitions other replicas. A leader that stays gets a new leader epoch when one of its followers is removed.
+// reassign gives partitions other replicas. A leader that stays gets a new leader epoch when one of
+// its followers is removed.
 func (w *groupWorld) reassign(keepLeaders bool) {
 	v, names := w.drawPartitions()
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
@@ -121,7 +122,8 @@ func (w *groupWorld) reassign(keepLeaders bool) {
 		} else {
 			w.disturbances.begin(name.topic)
 		}
-		w.logf("reassign %v with the leader %d from %v to %v", name, v.partitions[name].Leader, v.partitions[name].Replicas, replicas[:count])
+		w.logf("reassign %v with the leader %d from %v to %v",
+			name, v.partitions[name].Leader, v.partitions[name].Replicas, replicas[:count])
 		w.moving = append(w.moving, name.topic)
 		req.Topics = append(req.Topics, kmsg.AlterPartitionAssignmentsRequestTopic{
 			Topic:      name.topic,
@@ -140,7 +142,8 @@ func (w *groupWorld) reassign(keepLeaders bool) {
 	}
 }
 
-// moveBetweenDirectories moves the logs of leaders to another directory of their broker, if it has two.
+// moveBetweenDirectories moves the logs of leaders to another directory of their broker, if it has
+// two.
 func (w *groupWorld) moveBetweenDirectories() {
 	v, names := w.drawPartitions()
 	for _, name := range names {
@@ -161,7 +164,8 @@ func (w *groupWorld) moveBetweenDirectories() {
 	}
 }
 
-// impair ends a server, cuts it off or stalls it, until the cluster is to settle. One server at a time is impaired.
+// impair ends a server, cuts it off or stalls it, until the cluster is to settle. One server at a
+// time is impaired.
 func (w *groupWorld) impair(m *machine) {
 	if w.impaired != nil {
 		w.settle()
@@ -225,7 +229,8 @@ func (w *groupWorld) repair() {
 	w.admin.avoided = ""
 }
 
-// insist calls try until it succeeds. If that takes long, it may need the impaired server, which is then repaired.
+// insist calls try until it succeeds. If that takes long, it may need the impaired server, which is
+// then repaired.
 func (w *groupWorld) insist(complaint string, try func() error) {
 	if w.impaired != nil && w.within(2*memberSession, try) == nil {
 		return
@@ -247,7 +252,8 @@ func (w *groupWorld) settle() {
 	w.settled = true
 }
 
-// isSettled returns an error unless the controller has no reassignment left, all replicas are in sync, and all brokers agree.
+// isSettled returns an error unless the controller has no reassignment left, all replicas are in
+// sync, and all brokers agree.
 func (w *groupWorld) isSettled() error {
 	if err := w.inService(); err != nil {
 		return err
@@ -268,7 +274,8 @@ func (w *groupWorld) isSettled() error {
 		}
 		for name, p := range v.partitions {
 			if p.Leader < 0 || len(p.ISR) < len(p.Replicas) {
-				return fmt.Errorf("at %v, partition %v has the leader %d, the replicas %v and the ISR %v", m, name, p.Leader, p.Replicas, p.ISR)
+				return fmt.Errorf("at %v, partition %v has the leader %d, the replicas %v and the ISR %v",
+					m, name, p.Leader, p.Replicas, p.ISR)
 			}
 		}
 		if i == 0 {

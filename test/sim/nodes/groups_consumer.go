@@ -13,7 +13,8 @@ const (
 	staticLeaveEpoch = -2 // a static member that expects to return
 )
 
-// consumerMember speaks ConsumerGroupHeartbeat. As real clients do, it sends only what has changed, and everything after an error.
+// consumerMember speaks ConsumerGroupHeartbeat. As real clients do, it sends only what has changed,
+// and everything after an error.
 type consumerMember struct {
 	*member
 	epoch    int32

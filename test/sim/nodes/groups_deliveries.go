@@ -51,10 +51,12 @@ type delivery struct {
 	isLate  bool // the record was known to be finished when the member acknowledged it
 }
 
-// isLocked reports whether the lock cannot have expired yet. The broker's clock counts whole milliseconds.
+// isLocked reports whether the lock cannot have expired yet. The broker's clock counts whole
+// milliseconds.
 func (d *delivery) isLocked() bool { return time.Since(d.requested) < recordLock-time.Millisecond }
 
-// isUndisturbed reports whether the broker has been the leader of the partition all the time since then.
+// isUndisturbed reports whether the broker has been the leader of the partition all the time since
+// then.
 func (d *delivery) isUndisturbed(since time.Time) bool {
 	w := d.member.world
 	t, exists := w.topics.withID(d.partition.topicID)
@@ -116,7 +118,8 @@ func (all *deliveries) drop(records []*delivery) {
 	}
 }
 
-// acknowledging is called before acknowledgements are sent. They may take effect whatever the answer is.
+// acknowledging is called before acknowledgements are sent. They may take effect whatever the
+// answer is.
 func (all *deliveries) acknowledging(records []*delivery) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -205,7 +208,8 @@ func (all *deliveries) reset(partition task, offset int64) {
 	p.resetAt = time.Now()
 }
 
-// topicGrows notes that a group which already reads a topic must get all records of the new partitions, also if it starts late.
+// topicGrows notes that a group which already reads a topic must get all records of the new
+// partitions, also if it starts late.
 func (all *deliveries) topicGrows(before, added []task) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -216,7 +220,8 @@ func (all *deliveries) topicGrows(before, added []task) {
 	}
 }
 
-// checkFinished returns an error if the group must get the record at an offset, and no member has finished it.
+// checkFinished returns an error if the group must get the record at an offset, and no member has
+// finished it.
 func (all *deliveries) checkFinished(g *group, partition task, offset int64) error {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -230,7 +235,8 @@ func (all *deliveries) checkFinished(g *group, partition task, offset int64) err
 	return nil
 }
 
-// checkDeliveries waits until the share groups have finished all records that are acknowledged by now, and have stored that.
+// checkDeliveries waits until the share groups have finished all records that are acknowledged by
+// now, and have stored that.
 func (w *groupWorld) checkDeliveries() {
 	w.settle()
 	w.logf("check the deliveries")
@@ -240,7 +246,8 @@ func (w *groupWorld) checkDeliveries() {
 			continue
 		}
 		for _, partition := range w.subscribedTasks(g.members...) {
-			// Each record has its own time limit, because members need long for all of a topic after a reset.
+			// Each record has its own time limit, because members need long for all of a topic
+			// after a reset.
 			for offset := range ends[partition] {
 				w.await("a record is skipped", func() error { return g.deliveries.checkFinished(g, partition, offset) })
 			}

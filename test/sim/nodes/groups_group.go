@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// groupKind says which protocols the members of a group speak. The values are the types that ListGroups reports.
+// groupKind says which protocols the members of a group speak. The values are the types that
+// ListGroups reports.
 type groupKind string
 
 const (
@@ -138,7 +139,8 @@ func (w *groupWorld) changeMembers() {
 	}
 }
 
-// replace restarts a member. A static one comes back with its instance id, perhaps in the other protocol.
+// replace restarts a member. A static one comes back with its instance id, perhaps in the other
+// protocol.
 func (w *groupWorld) replace(m *member) {
 	if w.oneIn(3) {
 		w.killMember(m)

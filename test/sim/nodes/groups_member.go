@@ -126,14 +126,15 @@ func (w *groupWorld) awaitEnd(m *member) {
 	w.pause(maxDelay)
 }
 
-// mustRejoin reports whether an error says that the group does not know the member. Any other refusal fails the world,
-// unless it comes from a broker that may have been deposed.
+// mustRejoin reports whether an error says that the group does not know the member. Any other
+// refusal fails the world, unless it comes from a broker that may have been deposed.
 func (m *member) mustRejoin(err error, alsoExpected ...error) bool {
 	if isUndecided(err) {
 		return false
 	}
 	m.logf("is refused: %v", err)
-	expected := isAny(err, kerr.UnknownMemberID, kerr.FencedMemberEpoch, kerr.GroupIDNotFound, kerr.FencedInstanceID, kerr.UnreleasedInstanceID)
+	expected := isAny(err, kerr.UnknownMemberID, kerr.FencedMemberEpoch,
+		kerr.GroupIDNotFound, kerr.FencedInstanceID, kerr.UnreleasedInstanceID)
 	mayBeStale := m.world.disturbances.since(time.Now().Add(-handOverTime), m.client.coordinators[m.group.id])
 	if !expected && !mayBeStale && !isAny(err, alsoExpected...) {
 		m.world.violate("a valid request is refused: %v: %v", m, err)

@@ -14,7 +14,8 @@ var groupMutations = []groupMutation{
 		change("coordinator/group/epoch_leave.go", "m.updateEpoch(g, true)",
 			"m.updateEpoch(g, true); if g.kind == Share && g.soft.ledgerFor.readsVersion == g.readsVersion { g.soft.ledgerFor = m.inputsOf(g) }")},
 	{"a new leader epoch drops the locks", []string{"two holders", "a lock is lost"},
-		change("coordinator/share/manager.go", "old.term != leadership.Term", "old.term != leadership.Term || old.leaderEpoch != leadership.Epoch")},
+		change("coordinator/share/manager.go", "old.term != leadership.Term",
+			"old.term != leadership.Term || old.leaderEpoch != leadership.Epoch")},
 	{"a refused heartbeat removes an empty classic group", []string{"a refused request changes its group"},
 		change("coordinator/group/epoch_heartbeat.go", "b.replaces = &conversion{classic: classic}", "m.endClassicGroup(classic)")},
 	{"a leader is not told of a reset", []string{"a reset is ignored", "a record is skipped", "a lock is lost", "two holders"},
@@ -27,5 +28,6 @@ var groupMutations = []groupMutation{
 		change("coordinator/group/epoch_reconcile.go", "func (g *epochGroup) isFree(t assign.Task, mb *epochMember) bool {",
 			"func (g *epochGroup) isFree(t assign.Task, mb *epochMember) bool { if g.kind != Streams { return true }")},
 	{"a partition that is added starts at its end", []string{"a record is skipped"},
-		change("coordinator/group/share_state.go", "return sharePartitions(topic, missing, 0)", "return sharePartitions(topic, missing, noStartOffset)")},
+		change("coordinator/group/share_state.go", "return sharePartitions(topic, missing, 0)",
+			"return sharePartitions(topic, missing, noStartOffset)")},
 }

@@ -62,7 +62,8 @@ func (o *committedOffsets) change(offset int64, names []partitionName, send func
 	return err
 }
 
-// topicDeleted notes that the coordinator deletes the offsets of a topic when it learns of the deletion.
+// topicDeleted notes that the coordinator deletes the offsets of a topic when it learns of the
+// deletion.
 func (o *committedOffsets) topicDeleted(name string, began time.Time) {
 	o.add(&offsetChange{offset: noOffset, began: began, ended: time.Now().Add(memberSession)}, possiblePartitions(name)...)
 }
@@ -116,7 +117,8 @@ func (g *group) commit(c *groupClient, req *kmsg.OffsetCommitRequest, name parti
 	})
 }
 
-// checkOffsets fetches all offsets of a group from a settled cluster, and compares them with what was committed and deleted.
+// checkOffsets fetches all offsets of a group from a settled cluster, and compares them with what
+// was committed and deleted.
 func (w *groupWorld) checkOffsets(g *group) {
 	sent := time.Now()
 	req := &kmsg.OffsetFetchRequest{Version: 9, Groups: []kmsg.OffsetFetchRequestGroup{{Group: g.id, MemberEpoch: -1}}}

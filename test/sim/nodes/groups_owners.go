@@ -90,7 +90,8 @@ func (o *owners) claimOf(m *member) claim {
 	return o.claims[m]
 }
 
-// checkAssignment returns an error unless all members are in the group, and together they have exactly what they subscribe to.
+// checkAssignment returns an error unless all members are in the group, and together they have
+// exactly what they subscribe to.
 func (w *groupWorld) checkAssignment(g *group) error {
 	assigned := map[task]bool{}
 	for _, m := range g.members {

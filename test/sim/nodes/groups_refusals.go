@@ -99,7 +99,8 @@ func tooManyTopics() (names []string) {
 	return names
 }
 
-// sendRefusedRequest sends one request to a group that is changing. The other checks show whether it did any harm.
+// sendRefusedRequest sends one request to a group that is changing. The other checks show whether
+// it did any harm.
 func (w *groupWorld) sendRefusedRequest(g *group) {
 	r := pick(w.world, refusals)
 	if r.name == withoutProtocols && g.kind == shareKind {
@@ -188,7 +189,8 @@ func (w *groupWorld) describeMembers(g *group, listed groupKind) (string, error)
 		}
 		return fmt.Sprintf(format, resp.Groups[0].Epoch, len(resp.Groups[0].Members)), nil
 	case shareKind:
-		resp, err := askCoordinator[*kmsg.ShareGroupDescribeResponse](w.admin, g.id, &kmsg.ShareGroupDescribeRequest{Version: 1, GroupIDs: ids})
+		resp, err := askCoordinator[*kmsg.ShareGroupDescribeResponse](w.admin,
+			g.id, &kmsg.ShareGroupDescribeRequest{Version: 1, GroupIDs: ids})
 		if err != nil {
 			return "", err
 		}

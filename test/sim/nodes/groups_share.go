@@ -17,8 +17,9 @@ const (
 	rejectRecord  int8 = 3
 )
 
-// shareMember speaks ShareGroupHeartbeat, ShareFetch and ShareAcknowledge. It works on records for a while, at times longer than
-// their lock lasts. It accepts most, releases or rejects some, and forgets a few.
+// shareMember speaks ShareGroupHeartbeat, ShareFetch and ShareAcknowledge. It works on records for
+// a while, at times longer than their lock lasts. It accepts most, releases or rejects some, and
+// forgets a few.
 type shareMember struct {
 	*member
 	epoch        int32
@@ -124,7 +125,8 @@ func (m *shareMember) leave() {
 	m.leaveGroup()
 }
 
-// endSession gives up the records before the broker can notice that the connection is closed, which takes at least minDelay.
+// endSession gives up the records before the broker can notice that the connection is closed, which
+// takes at least minDelay.
 func (m *shareMember) endSession(s *shareSession) {
 	m.group.deliveries.drop(s.held)
 	m.fetcher.client.disconnect(s.broker)
@@ -173,7 +175,9 @@ func (m *shareMember) fetchRequest(s *shareSession, partitions []task, due map[t
 		for _, b := range acknowledgementBatches(due[partition]) {
 			p.AcknowledgementBatches = append(p.AcknowledgementBatches, kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch(b))
 		}
-		req.Topics = append(req.Topics, kmsg.ShareFetchRequestTopic{TopicID: partition.topicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{p}})
+		req.Topics = append(req.Topics, kmsg.ShareFetchRequestTopic{
+			TopicID: partition.topicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{p},
+		})
 	}
 	for _, partition := range slices.Concat(s.partitions, slices.SortedFunc(maps.Keys(due), task.compare)) {
 		if !slices.Contains(partitions, partition) {
@@ -224,7 +228,8 @@ func (m *shareMember) drawVerdict() int8 {
 	return acceptRecord
 }
 
-// takeDue returns the records that are to be acknowledged now, in the order of their offsets. The member no longer holds them.
+// takeDue returns the records that are to be acknowledged now, in the order of their offsets. The
+// member no longer holds them.
 func (m *shareMember) takeDue(s *shareSession) map[task][]*delivery {
 	due := map[task][]*delivery{}
 	var kept []*delivery
@@ -271,8 +276,12 @@ func (m *shareMember) acknowledge(s *shareSession) bool {
 	}
 	req := &kmsg.ShareAcknowledgeRequest{Version: 2, GroupID: &m.group.id, MemberID: &m.name, ShareSessionEpoch: s.epoch}
 	for _, partition := range slices.SortedFunc(maps.Keys(due), task.compare) {
-		p := kmsg.ShareAcknowledgeRequestTopicPartition{Partition: partition.partition, AcknowledgementBatches: acknowledgementBatches(due[partition])}
-		req.Topics = append(req.Topics, kmsg.ShareAcknowledgeRequestTopic{TopicID: partition.topicID, Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{p}})
+		p := kmsg.ShareAcknowledgeRequestTopicPartition{
+			Partition: partition.partition, AcknowledgementBatches: acknowledgementBatches(due[partition]),
+		}
+		req.Topics = append(req.Topics, kmsg.ShareAcknowledgeRequestTopic{
+			TopicID: partition.topicID, Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{p},
+		})
 	}
 	resp, err := askBroker[*kmsg.ShareAcknowledgeResponse](m.fetcher, s.broker, req)
 	if !m.continues(s, err, resp.ErrorCode) {

@@ -9,15 +9,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Each streams application has two subtopologies. The first has no state, so that its topic may grow. It writes to a repartition
-// topic of a fixed size, from which the second one fills a store.
+// Each streams application has two subtopologies. The first has no state, so that its topic may
+// grow. It writes to a repartition topic of a fixed size, from which the second one fills a store.
 const (
 	statelessSubtopology = "0"
 	statefulSubtopology  = "1"
 	statefulTasks        = 3
 )
 
-// largeTopology is how many more subtopologies without state a large application has. Its tasks are assigned outside the event loop.
+// largeTopology is how many more subtopologies without state a large application has. Its tasks are
+// assigned outside the event loop.
 const largeTopology = 100
 
 // statelessSubtopologies returns the ids of the subtopologies that read the source topic.
@@ -29,7 +30,8 @@ func (g *group) statelessSubtopologies() []string {
 	return ids
 }
 
-// streamsMember speaks StreamsGroupHeartbeat. In version 1 it reports offsets, so that tasks warm up before they move to it.
+// streamsMember speaks StreamsGroupHeartbeat. In version 1 it reports offsets, so that tasks warm
+// up before they move to it.
 type streamsMember struct {
 	*member
 	version int16
@@ -121,7 +123,9 @@ func streamsJoin(g *group, member string) *kmsg.StreamsGroupHeartbeatRequest {
 		StateChangelogTopics:    []kmsg.TopicInfo{{Topic: g.id + "-changelog"}},
 	}}
 	for _, id := range g.statelessSubtopologies()[1:] {
-		subtopologies = append(subtopologies, kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{SubtopologyID: id, SourceTopics: []string{g.source}})
+		subtopologies = append(subtopologies, kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{
+			SubtopologyID: id, SourceTopics: []string{g.source},
+		})
 	}
 	return &kmsg.StreamsGroupHeartbeatRequest{
 		Group:                  g.id,

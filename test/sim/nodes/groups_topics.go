@@ -39,7 +39,8 @@ func (t task) String() string {
 }
 
 func (t task) compare(u task) int {
-	return cmp.Or(slices.Compare(t.topicID[:], u.topicID[:]), cmp.Compare(t.subtopology, u.subtopology), cmp.Compare(t.partition, u.partition))
+	return cmp.Or(slices.Compare(t.topicID[:], u.topicID[:]),
+		cmp.Compare(t.subtopology, u.subtopology), cmp.Compare(t.partition, u.partition))
 }
 
 func tasksOf(id metadata.UUID, partitions []int32) (tasks []task) {
@@ -178,7 +179,8 @@ func (v view) topic(name string) groupTopic {
 	}
 }
 
-// drawReplicas returns the replicas of new partitions. They are on all brokers, whether those serve or not.
+// drawReplicas returns the replicas of new partitions. They are on all brokers, whether those serve
+// or not.
 func (w *groupWorld) drawReplicas(partitions int32) (replicas [][]int32) {
 	for range partitions {
 		replicas = append(replicas, nodeIDs(shuffled(w.world, w.brokers())))
@@ -204,7 +206,8 @@ func (w *groupWorld) createGroupTopic(name string) {
 			t.id = id
 			return err
 		}
-		// An earlier attempt has succeeded without an answer. Only a broker with current metadata knows the id.
+		// An earlier attempt has succeeded without an answer. Only a broker with current metadata
+		// knows the id.
 		w.settle()
 		v, err := w.admin.client.describe(addr)
 		t.id = v.topicIDs[name]

@@ -41,8 +41,9 @@ var groupVariations = []map[string]string{
 	{"log.cleaner.backoff.ms": "3000"},
 }
 
-// groupWorld is a world in which groups read topics. Each member is a goroutine, and so are the producer and the client that
-// fetches the metadata for all. They share only the fields that have a mutex or are atomic.
+// groupWorld is a world in which groups read topics. Each member is a goroutine, and so are the
+// producer and the client that fetches the metadata for all. They share only the fields that have a
+// mutex or are atomic.
 type groupWorld struct {
 	*world
 	seed uint64
@@ -168,8 +169,9 @@ func (w *groupWorld) newRandom(client int) *rand.Rand {
 	return rand.New(rand.NewPCG(w.seed, uint64(1000+client)))
 }
 
-// playRound makes one or two changes of the cluster. Members come and go just before and just after, within one heartbeat
-// interval. Then the operator may work on a group, while the cluster has not settled yet.
+// playRound makes one or two changes of the cluster. Members come and go just before and just
+// after, within one heartbeat interval. Then the operator may work on a group, while the cluster
+// has not settled yet.
 func (w *groupWorld) playRound() {
 	if w.oneIn(4) {
 		w.changeMembers()
@@ -197,7 +199,8 @@ func (w *groupWorld) keepFetchingMetadata(ctx context.Context, random *rand.Rand
 	}
 }
 
-// checkGroups ends all faults. Then each partition and task must get its member, and the committed offsets must be there.
+// checkGroups ends all faults. Then each partition and task must get its member, and the committed
+// offsets must be there.
 func (w *groupWorld) checkGroups() {
 	w.settle()
 	w.logf("check the groups")

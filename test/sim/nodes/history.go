@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// history is all that happened in a world, in order: the steps of the operator, and the log lines of all processes.
+// history is all that happened in a world, in order: the steps of the operator, and the log lines
+// of all processes.
 type history struct {
 	began time.Time
 	trace io.Writer // gets each line at once; may be nil

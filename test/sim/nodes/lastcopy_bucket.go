@@ -91,7 +91,8 @@ func (w *lastCopyWorld) claimIfAdvised() bool {
 	return true
 }
 
-// hasLostAllWriters reports whether the operator has thrown away a disk of each broker that the claim lists.
+// hasLostAllWriters reports whether the operator has thrown away a disk of each broker that the
+// claim lists.
 func (w *lastCopyWorld) hasLostAllWriters() bool {
 	writers := w.readClaim().Writers
 	hasItsDisks := func(listed listedWriter) bool { return !slices.Contains(w.discarded, listed.Broker) }
@@ -113,8 +114,9 @@ func (w *lastCopyWorld) readClaim() (claim storedClaim) {
 	return claim
 }
 
-// awaitEmptyStore waits until the brokers have removed the objects of the topics that were deleted under the present claim. An earlier
-// deletion may have been that of a copy of the cluster, so the brokers leave its objects to the operator, whose command must remove them.
+// awaitEmptyStore waits until the brokers have removed the objects of the topics that were deleted
+// under the present claim. An earlier deletion may have been that of a copy of the cluster, so the
+// brokers leave its objects to the operator, whose command must remove them.
 func (w *lastCopyWorld) awaitEmptyStore() {
 	var earlier []*topic
 	for _, t := range w.deleted {
@@ -197,8 +199,9 @@ func (w *lastCopyWorld) giveUpAwaitedRecords(t *topic, v view) {
 	}
 }
 
-// removeCopiesOfGaps follows the advice of set_aside_data on a full disk. A follower sets its log aside if the bucket has lost some of the
-// records, and no lack of space may remove such a last copy. The operator has given those records up by now, so the census excuses nothing.
+// removeCopiesOfGaps follows the advice of set_aside_data on a full disk. A follower sets its log
+// aside if the bucket has lost some of the records, and no lack of space may remove such a last
+// copy. The operator has given those records up by now, so the census excuses nothing.
 func (w *lastCopyWorld) removeCopiesOfGaps() (hasChanged bool) {
 	for _, name := range w.ledger.partitions() {
 		t := w.topicOf(name)
@@ -215,7 +218,8 @@ func (w *lastCopyWorld) removeCopiesOfGaps() (hasChanged bool) {
 	return hasChanged
 }
 
-// electLongestLog gives the lead to a follower that has more of the removed records than the leader, so that it copies them again.
+// electLongestLog gives the lead to a follower that has more of the removed records than the
+// leader, so that it copies them again.
 func (w *lastCopyWorld) electLongestLog(name partitionName, p kmsg.MetadataResponseTopicPartition, removedEnd int64) (hasElected bool) {
 	replicas := nodeIDs(w.replicasOf(name))
 	slices.SortFunc(replicas, func(a, b int32) int { return cmp.Compare(w.localStart(name, a), w.localStart(name, b)) })

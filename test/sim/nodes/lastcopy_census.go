@@ -13,15 +13,19 @@ import (
 	objects "gregor/internal/tiered/layout"
 )
 
-// The census looks for each record in the bytes of the disks and of the bucket. It asks no node where a record should be. The loss of
-// a last copy is for good, so a census after each step finds it. Only five things release the cluster from a record:
+// The census looks for each record in the bytes of the disks and of the bucket. It asks no node
+// where a record should be. The loss of a last copy is for good, so a census after each step finds
+// it. Only five things release the cluster from a record:
 //
 //   - Its retention, or that of the trash, has passed.
-//   - The operator has asked for that: with DeleteRecords, by emptying the trash, with an unclean election, or by ending a
-//     leader's wait for removed objects with remote.log.recovery.timeout.ms.
-//   - The operator or a power failure has destroyed its last copy. A census comes first, so that this excuses no earlier loss.
+//   - The operator has asked for that: with DeleteRecords, by emptying the trash, with an unclean
+//     election, or by ending a leader's wait for removed objects with
+//     remote.log.recovery.timeout.ms.
+//   - The operator or a power failure has destroyed its last copy. A census comes first, so that
+//     this excuses no earlier loss.
 //   - It was in the trash on a full disk, and the broker has said that it gives it up.
-//   - The operator has removed its object between a broker's look at that and the deletion of its file: see lastcopy_looks.go.
+//   - The operator has removed its object between a broker's look at that and the deletion of its
+//     file: see lastcopy_looks.go.
 
 // census is what the operator remembers about the copies of records.
 type census struct {
@@ -44,7 +48,8 @@ func newCensus() census {
 	return census{objects: map[string][]string{}, copied: map[string]bool{}, leftToStore: map[string]bool{}, gaps: map[partitionID]int64{}}
 }
 
-// promise is a record that the cluster must keep until it expires. Even then, no other record may get its offset.
+// promise is a record that the cluster must keep until it expires. Even then, no other record may
+// get its offset.
 type promise struct {
 	*ackedRecord
 	topic *topic
@@ -154,7 +159,8 @@ func (w *lastCopyWorld) takeCensus() holdings {
 	w.excuseDeletionsAfterALook(h)
 	for _, p := range slices.DeleteFunc(w.promises(), promise.hasExpired) {
 		if !h.has(p) {
-			w.fail("a last copy is gone: no disk and no object has record %s, offset %d of %v", p.value, p.offset, partitionName{p.topic.name, p.index})
+			w.fail("a last copy is gone: no disk and no object has record %s, offset %d of %v",
+				p.value, p.offset, partitionName{p.topic.name, p.index})
 		}
 		if !h.inFiles[p.value] {
 			w.census.copied[p.value] = true
@@ -180,13 +186,15 @@ func (w *lastCopyWorld) isSafeInStore(h holdings, p promise) bool {
 	return h.inStore[p.value] && w.census.copied[p.value]
 }
 
-// canBeServed reports whether a record is in the store or at a replica. What a former replica has left behind does not count.
+// canBeServed reports whether a record is in the store or at a replica. What a former replica has
+// left behind does not count.
 func (w *lastCopyWorld) canBeServed(h holdings, p promise) bool {
 	isAtReplica := slices.ContainsFunc(w.replicaIDs(p.topic, p.index), func(id int32) bool { return h.inLogs[id][p.value] })
 	return w.isSafeInStore(h, p) || isAtReplica && !w.census.leftToStore[p.value]
 }
 
-// isOffsetTaken reports whether a replica's log has an expired record, or begins after it. The store may delete its copy at any time.
+// isOffsetTaken reports whether a replica's log has an expired record, or begins after it. The
+// store may delete its copy at any time.
 func (w *lastCopyWorld) isOffsetTaken(h holdings, p promise) bool {
 	name := partitionName{p.topic.name, p.index}
 	return !w.census.leftToStore[p.value] && slices.ContainsFunc(w.replicaIDs(p.topic, p.index), func(id int32) bool {

@@ -15,8 +15,8 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// clusterCopy is a backup of all directories on other machines. They have a network of their own with the same addresses, as clones of
-// virtual machines do, and the same bucket.
+// clusterCopy is a backup of all directories on other machines. They have a network of their own
+// with the same addresses, as clones of virtual machines do, and the same bucket.
 type clusterCopy struct {
 	*world
 	isSnapshot bool // the backup is a disk snapshot, so even the inodes are the same
@@ -24,7 +24,8 @@ type clusterCopy struct {
 	tokens     []catalog.Token // the tokens that the bucket's claim has had since the backup
 }
 
-// runCopy starts a backup beside the cluster, at once or later, and removes all records in that copy.
+// runCopy starts a backup beside the cluster, at once or later, and removes all records in that
+// copy.
 func (w *lastCopyWorld) runCopy(meanwhile func()) {
 	isCold := w.oneIn(3)
 	if isCold {
@@ -95,9 +96,10 @@ func (c *clusterCopy) noteToken() {
 	}
 }
 
-// canTellApart reports whether anything shows that the copy is not the cluster, once some machines have ended. If no broker of the
-// cluster uses the store, and a snapshot has all that it has written there, then the cluster has simply restarted. The first token after
-// the backup may have been drawn before it.
+// canTellApart reports whether anything shows that the copy is not the cluster, once some machines
+// have ended. If no broker of the cluster uses the store, and a snapshot has all that it has
+// written there, then the cluster has simply restarted. The first token after the backup may have
+// been drawn before it.
 func (w *lastCopyWorld) canTellApart(c *clusterCopy, ending ...*machine) bool {
 	c.noteToken()
 	usesStore := func(m *machine) bool { return m.isRunning() && m.process.hasSavedBackup.Load() }
@@ -109,11 +111,14 @@ func (w *lastCopyWorld) canTellApart(c *clusterCopy, ending ...*machine) bool {
 func (c *clusterCopy) removeRecords() {
 	requests := []kmsg.Request{alterRequest(metadata.BrokerConfig, "", map[string]string{trashRetentionKey: "0"})}
 	for _, t := range c.topics {
-		requests = append(requests, alterRequest(metadata.TopicConfig, t.name, map[string]string{protectionKey: "false"}), pick(c.world, []kmsg.Request{
-			deletionRequest(t),
-			alterRequest(metadata.TopicConfig, t.name, map[string]string{"retention.ms": "1", "local.retention.ms": "1"}),
-			alterRequest(metadata.TopicConfig, t.name, map[string]string{"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"}),
-		}))
+		requests = append(requests, alterRequest(metadata.TopicConfig, t.name, map[string]string{protectionKey: "false"}),
+			pick(c.world, []kmsg.Request{
+				deletionRequest(t),
+				alterRequest(metadata.TopicConfig, t.name, map[string]string{"retention.ms": "1", "local.retention.ms": "1"}),
+				alterRequest(metadata.TopicConfig, t.name, map[string]string{
+					"remote.storage.enable": "false", "remote.log.delete.on.disable": "true",
+				}),
+			}))
 	}
 	admin := c.newGroupClient(c.clientPort, c.random)
 	for _, req := range requests {

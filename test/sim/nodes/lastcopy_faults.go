@@ -144,7 +144,8 @@ func (w *lastCopyWorld) servingBroker() *machine {
 // reservedBytes is log.dirs.reserved.bytes.
 const reservedBytes = 512 << 10
 
-// fillDisk lets a tiered topic fill a disk while the store is down. The disk must free itself when the store is back.
+// fillDisk lets a tiered topic fill a disk while the store is down. The disk must free itself when
+// the store is back.
 func (w *lastCopyWorld) fillDisk(meanwhile func()) {
 	const room = reservedBytes
 	const recordBytes = room / 16

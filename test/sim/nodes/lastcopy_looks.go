@@ -42,7 +42,8 @@ func (l *looks) noteRemoval(content []byte, reads []objectRead) {
 	}
 }
 
-// noteRename implements overlaps. A broker deletes a segment, or a whole log, by giving it another name.
+// noteRename implements overlaps. A broker deletes a segment, or a whole log, by giving it another
+// name.
 func (l *looks) noteRename(by *process, newName string) {
 	var batches []byte
 	if strings.HasSuffix(newName, ".log.deleted") {

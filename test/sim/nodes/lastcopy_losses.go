@@ -34,7 +34,8 @@ func (w *lastCopyWorld) loseLogs(meanwhile func()) {
 	w.recoverLeaderless()
 }
 
-// replaceDisk gives a broker an empty disk, at a moment when other brokers have the positions of groups and the list of remote segments.
+// replaceDisk gives a broker an empty disk, at a moment when other brokers have the positions of
+// groups and the list of remote segments.
 func (w *lastCopyWorld) replaceDisk(meanwhile func()) {
 	disks := w.disksThat(func(p place) bool { return p.machine.isBroker() && !p.hasVotersLog() })
 	if len(disks) == 0 || w.settings["offsets.topic.replication.factor"] == "1" {
@@ -55,7 +56,8 @@ func (w *lastCopyWorld) electionOptions() recovery.ElectionOptions {
 	return recovery.ElectionOptions{Bootstrap: shuffled(w.world, w.bootstrap.list()), Ask: recovery.AskOver(w.clientPort.dial)}
 }
 
-// recoverLeaderless runs gregor recover --bootstrap-server after the loss of files. All brokers run, so it must cost no further record.
+// recoverLeaderless runs gregor recover --bootstrap-server after the loss of files. All brokers
+// run, so it must cost no further record.
 func (w *lastCopyWorld) recoverLeaderless() (hasElected bool) {
 	if !w.census.hadLoss || w.nodesAgree() != nil || slices.ContainsFunc(w.brokers(), w.isFenced) {
 		return false
@@ -120,7 +122,8 @@ var (
 	announcedDivergence = regexp.MustCompile(`written after the last one of broker (\d+),`)
 )
 
-// confirmElection runs gregor recover for a partition. It gives up the records that the tool announces as lost, unless the store has them.
+// confirmElection runs gregor recover for a partition. It gives up the records that the tool
+// announces as lost, unless the store has them.
 func (w *lastCopyWorld) confirmElection(name partitionName) error {
 	o := w.electionOptions()
 	o.Topic = name.topic
@@ -161,7 +164,8 @@ func (l *ledger) afterLastOf(name partitionName, values map[string]bool, localSt
 	return later
 }
 
-// loseMetadata gives the only controller, or ZooKeeper, an empty disk. The operator recovers from what the brokers have.
+// loseMetadata gives the only controller, or ZooKeeper, an empty disk. The operator recovers from
+// what the brokers have.
 func (w *lastCopyWorld) loseMetadata(meanwhile func()) {
 	server := w.metadataServers()[0]
 	if server.isBroker() {

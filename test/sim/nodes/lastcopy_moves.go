@@ -118,7 +118,8 @@ func (w *lastCopyWorld) throwAway(m *machine) {
 	w.takeCensus()
 }
 
-// runBeside runs a command while other stories go on, and then again until it has done its work or refuses it.
+// runBeside runs a command while other stories go on, and then again until it has done its work or
+// refuses it.
 func (w *lastCopyWorld) runBeside(c command, meanwhile func()) (succeeded bool) {
 	t := w.moves.startCommand(c)
 	for range 1 + w.random.IntN(3) {
@@ -157,7 +158,8 @@ func (w *lastCopyWorld) complete(c command) (succeeded bool) {
 
 var adviceOnFactor = regexp.MustCompile(`The partition (\S+) needs .*(gregor balance --replication-factor (\d+) --topic (\w+))`)
 
-// dropAddedReplica lowers a replication factor as a refusal advises, but only if the plan of gregor recover has raised that factor.
+// dropAddedReplica lowers a replication factor as a refusal advises, but only if the plan of gregor
+// recover has raised that factor.
 func (w *lastCopyWorld) dropAddedReplica(refusal error) (hasDropped bool) {
 	advice := adviceOnFactor.FindStringSubmatch(refusal.Error())
 	if advice == nil || !strings.Contains(w.history.String(), "to the replicas of "+advice[1]+", because") {

@@ -3,7 +3,8 @@ package nodes
 // lostRecords are the findings of the census, and of the readers that may come before it.
 var lostRecords = []string{"a last copy is gone", "the log start is too high", "a wrong record is served", "an acknowledged record is lost"}
 
-var ignoreLook = change("tiered/tasks/offload.go", "t.o.Bucket.Probe(ctx, s); err != nil {", "t.o.Bucket.Probe(ctx, s); false && err != nil {")
+var ignoreLook = change("tiered/tasks/offload.go", "t.o.Bucket.Probe(ctx, s); err != nil {",
+	"t.o.Bucket.Probe(ctx, s); false && err != nil {")
 
 var lastCopyMutations = []tieredMutation{
 	{"a copy of the cluster owns the store", "copy-of-cluster", lostRecords,
@@ -16,7 +17,8 @@ var lastCopyMutations = []tieredMutation{
 	{"a recovered partition ignores the store", "lost-partition", lostRecords,
 		change("storage/replica/tier_resume.go", "if mayLack && !restoring {", "if false && mayLack {")},
 	{"the list of remote segments may not use the reserve", "full-disk", []string{"a full disk does not free itself"},
-		change("storage/log/logdirs/space.go", " || logreport.FreesSpace(topic) {\n\t\treturn nil\n\t}\n\tusesReserve := ", " {\n\t\treturn nil\n\t}\n\tusesReserve := false && ")},
+		change("storage/log/logdirs/space.go", " || logreport.FreesSpace(topic) {\n\t\treturn nil\n\t}\n\tusesReserve := ",
+			" {\n\t\treturn nil\n\t}\n\tusesReserve := false && ")},
 	{"a broker that differs gets replicas", "balance", lostRecords,
 		change("admin/balance/plan/differences.go", "if d == nil || from == to {", "if true {")},
 	{"the protection ignores inherited settings", "protection", []string{"the protection does not hold"},

@@ -41,8 +41,8 @@ func (w *lastCopyWorld) meetProtection(meanwhile func()) {
 	w.expectRefusal("DeleteRecords", func() error { return w.deleteRecords(partitionName{t.name, 0}, latestOffset) })
 }
 
-// limitPinnedRetention does what the plan of a recovery says. It reports whether the topic has a retention of its own, so that no default
-// concerns it.
+// limitPinnedRetention does what the plan of a recovery says. It reports whether the topic has a
+// retention of its own, so that no default concerns it.
 func (w *lastCopyWorld) limitPinnedRetention() bool {
 	const key = "retention.ms"
 	pin := ""
@@ -100,7 +100,8 @@ func (w *lastCopyWorld) deleteRecordsOnPurpose(func()) {
 	w.await("the cluster deletes no records", func() error { return unless(w.confirmDeletion(name, offset), kerr.OffsetOutOfRange) })
 }
 
-// confirmDeletion gives up the records before an offset, and tries once to delete them. It lifts the protection for that.
+// confirmDeletion gives up the records before an offset, and tries once to delete them. It lifts
+// the protection for that.
 func (w *lastCopyWorld) confirmDeletion(name partitionName, offset int64) error {
 	w.takeCensus()
 	if name.topic == w.protected.name {
@@ -119,7 +120,8 @@ func (w *lastCopyWorld) setProtection(value string) {
 	w.changeEverywhere(metadata.TopicConfig, w.protected.name, protectionKey, value)
 }
 
-// changeEverywhere returns when all brokers that serve know the new value of a setting. An empty value deletes the setting.
+// changeEverywhere returns when all brokers that serve know the new value of a setting. An empty
+// value deletes the setting.
 func (w *lastCopyWorld) changeEverywhere(kind metadata.ConfigKind, name, key, value string) {
 	w.alter(kind, name, map[string]string{key: value})
 	w.awaitImages(key, func(image *metadata.Image) bool { return image.Config(kind, name)[key] == value })

@@ -29,7 +29,8 @@ type trashedTopic struct {
 	gaveWay   bool
 }
 
-// deleteAndRestore deletes a topic, often while one of its brokers is away, and mostly brings it back. Its name may be in use by then.
+// deleteAndRestore deletes a topic, often while one of its brokers is away, and mostly brings it
+// back. Its name may be in use by then.
 func (w *lastCopyWorld) deleteAndRestore(meanwhile func()) {
 	t, release := w.pickTopic(w.protected)
 	defer release()
@@ -81,8 +82,8 @@ func (w *lastCopyWorld) moveToTrash(t *topic) *trashedTopic {
 	return deleted
 }
 
-// reuseName creates another topic with the name of a deleted one. The clients of the simulation know topics only by name, so it waits
-// until no broker serves the old one.
+// reuseName creates another topic with the name of a deleted one. The clients of the simulation
+// know topics only by name, so it waits until no broker serves the old one.
 func (w *lastCopyWorld) reuseName(old *topic) {
 	w.awaitImages("the deletion", func(image *metadata.Image) bool { return image.TopicByID(old.id) == nil })
 	w.ledger.removeTopic(old) // a broker that was cut off may have acknowledged another record
@@ -150,8 +151,8 @@ func (w *lastCopyWorld) emptyTrash(topics ...*trashedTopic) {
 	}
 }
 
-// letTrashExpire shortens the retention of the trash, and ends some servers, which come back before or after the expiry. The records
-// must stay to the last moment.
+// letTrashExpire shortens the retention of the trash, and ends some servers, which come back before
+// or after the expiry. The records must stay to the last moment.
 func (w *lastCopyWorld) letTrashExpire(firstDeletion time.Time) {
 	retention := (time.Since(firstDeletion) + 3*sessionTimeout).Round(time.Second)
 	w.trashExpires = firstDeletion.Add(retention - time.Millisecond)
@@ -169,7 +170,8 @@ func (w *lastCopyWorld) letTrashExpire(firstDeletion time.Time) {
 	}
 }
 
-// excuseTrashThatGaveWay releases the records that a broker with a full disk has removed from the trash, if its log says so.
+// excuseTrashThatGaveWay releases the records that a broker with a full disk has removed from the
+// trash, if its log says so.
 func (w *lastCopyWorld) excuseTrashThatGaveWay(h holdings) {
 	for _, t := range w.trash {
 		warning := regexp.MustCompile(`removing a deleted topic from the trash.*` + regexp.QuoteMeta(metadata.UUID(t.id).String()))
@@ -207,7 +209,9 @@ func (w *lastCopyWorld) awaitPosition(t *topic, want int64) {
 		return
 	}
 	topics := []kmsg.OffsetFetchRequestGroupTopic{{Topic: t.name, Partitions: []int32{0}}}
-	req := &kmsg.OffsetFetchRequest{Version: 9, Groups: []kmsg.OffsetFetchRequestGroup{{Group: readersGroup, MemberEpoch: -1, Topics: topics}}}
+	req := &kmsg.OffsetFetchRequest{
+		Version: 9, Groups: []kmsg.OffsetFetchRequestGroup{{Group: readersGroup, MemberEpoch: -1, Topics: topics}},
+	}
 	w.await("a group has a wrong position", func() error {
 		resp, err := askCoordinator[*kmsg.OffsetFetchResponse](w.admin, readersGroup, req)
 		if err != nil {

@@ -24,7 +24,10 @@ const (
 	longestWorld = 10 * time.Minute
 )
 
-var lastCopyLayouts = []string{"controller-and-brokers", "zookeeper-and-brokers", "combined", "single", "controller-and-brokers", "zookeeper-and-brokers", "zookeeper-and-broker"}
+var lastCopyLayouts = []string{
+	"controller-and-brokers", "zookeeper-and-brokers", "combined", "single", "controller-and-brokers",
+	"zookeeper-and-brokers", "zookeeper-and-broker",
+}
 
 // lastCopyWorld is a world in which all that can remove a record happens at once.
 type lastCopyWorld struct {
@@ -125,7 +128,8 @@ func (w *lastCopyWorld) buildCluster(seed uint64) {
 	}
 }
 
-// createTopics creates two tiered topics, a local one and a protected one, and waits until some records are only in the store.
+// createTopics creates two tiered topics, a local one and a protected one, and waits until some
+// records are only in the store.
 func (w *lastCopyWorld) createTopics() {
 	w.producer.key = make([]byte, 100)
 	first := w.drawTopic(true)
@@ -232,7 +236,8 @@ func (w *lastCopyWorld) storiesBeside(running []runningStory) []story {
 	})
 }
 
-// stepsOf makes a story a coroutine of the operator. If a check fails in it, it ends, and the operator's next pause notices that.
+// stepsOf makes a story a coroutine of the operator. If a check fails in it, it ends, and the
+// operator's next pause notices that.
 func (w *lastCopyWorld) stepsOf(s story) iter.Seq[struct{}] {
 	return func(yield func(struct{}) bool) {
 		defer recoverAbort()
@@ -257,7 +262,8 @@ func (w *lastCopyWorld) checkService() {
 	}
 }
 
-// checkDisksAreFreed checks that the tiered records leave the disks, and that nothing stays of topics that have left the trash.
+// checkDisksAreFreed checks that the tiered records leave the disks, and that nothing stays of
+// topics that have left the trash.
 func (w *lastCopyWorld) checkDisksAreFreed() {
 	ends := map[partitionName]int64{}
 	names := slices.DeleteFunc(w.ledger.partitions(), func(name partitionName) bool { return !w.topicOf(name).isTiered() })
@@ -293,8 +299,9 @@ func (w *lastCopyWorld) alter(kind metadata.ConfigKind, name string, values map[
 	w.await("the cluster changes no setting", func() error { return w.send(alterRequest(kind, name, values)) })
 }
 
-// send returns when a request can no longer take effect. A fenced broker closes the connections of its clients, and as in Kafka it may
-// still forward their requests after that. A deletion that has timed out may be on its way to the controller, and hit the restored topic.
+// send returns when a request can no longer take effect. A fenced broker closes the connections of
+// its clients, and as in Kafka it may still forward their requests after that. A deletion that has
+// timed out may be on its way to the controller, and hit the restored topic.
 func (w *lastCopyWorld) send(req kmsg.Request) error {
 	const roundTrip = 10 * time.Millisecond // a connection that ends sooner was closed before the request
 	began := time.Now()

@@ -31,8 +31,9 @@ var layouts = []layout{
 	{name: "zookeeper-and-brokers", roles: []string{"broker", "broker", "broker"}, zooKeeper: true},
 }
 
-// commonSettings are in the file of every node. Timeouts are short, because each simulated second costs processor time. The default
-// retention would delete every record within seconds, so a log must never be treated without the settings of its topic.
+// commonSettings are in the file of every node. Timeouts are short, because each simulated second
+// costs processor time. The default retention would delete every record within seconds, so a log
+// must never be treated without the settings of its topic.
 var commonSettings = map[string]string{
 	"auto.create.topics.enable":          "false",
 	"broker.heartbeat.interval.ms":       "500",
@@ -58,7 +59,8 @@ var variations = []map[string]string{
 // sessionTimeout is broker.session.timeout.ms and zookeeper.session.timeout.ms.
 const sessionTimeout = 2 * time.Second
 
-// electionTimeoutMs is for the worlds that measure a failover in sessions. It is a quarter of a session, and by default a ninth.
+// electionTimeoutMs is for the worlds that measure a failover in sessions. It is a quarter of a
+// session, and by default a ninth.
 const electionTimeoutMs = "500"
 
 // build makes the machines and their files. It starts nothing.
@@ -85,7 +87,8 @@ func (w *world) build(l layout) {
 			m.setQuorum(w.dynamic, w.controllers())
 		}
 	}
-	// Some static quorums are upgraded to kraft.version 1 after their first start, and keep their files.
+	// Some static quorums are upgraded to kraft.version 1 after their first start, and keep their
+	// files.
 	w.dynamic = w.dynamic || !l.zooKeeper && w.oneIn(4)
 }
 
@@ -169,7 +172,8 @@ func (w *world) startNewCluster() {
 	}
 }
 
-// initialVoters returns the argument --initial-controllers of kafka-storage format, or nothing for a static quorum.
+// initialVoters returns the argument --initial-controllers of kafka-storage format, or nothing for
+// a static quorum.
 func (w *world) initialVoters(controllers []*machine) (voters []format.InitialVoter) {
 	if !w.dynamic {
 		return nil

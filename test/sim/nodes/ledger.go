@@ -148,8 +148,9 @@ func (w *world) destroyIn(topics []*topic, step func()) {
 
 // copies returns the values of all records that have a copy which counts.
 //
-// A partition with one replica must wait for its disk, so its log counts wherever the operator has put it on the machine. A
-// partition with more replicas goes on without a replica that has lost its log, so only the current log.dirs count.
+// A partition with one replica must wait for its disk, so its log counts wherever the operator has
+// put it on the machine. A partition with more replicas goes on without a replica that has lost its
+// log, so only the current log.dirs count.
 func (w *world) copies(topics []*topic) map[string]bool {
 	values := map[string]bool{}
 	for _, t := range topics {
@@ -179,7 +180,8 @@ func subdirectories(disk *vfstest.Mem, dir string) (dirs []string) {
 	return dirs
 }
 
-// firstOffset returns where the files of a log must begin: at 0, or with tiered storage at their first segment.
+// firstOffset returns where the files of a log must begin: at 0, or with tiered storage at their
+// first segment.
 func (w *world) firstOffset(disk *vfstest.Mem, dir string) int64 {
 	if w.bucket == nil {
 		return 0
@@ -194,7 +196,8 @@ func (w *world) firstOffset(disk *vfstest.Mem, dir string) int64 {
 	return 0
 }
 
-// readLog adds the values of a log from its first offset on, up to the first batch that is torn or does not follow the one before.
+// readLog adds the values of a log from its first offset on, up to the first batch that is torn or
+// does not follow the one before.
 func readLog(disk *vfstest.Mem, dir string, next int64, values map[string]bool) {
 	entries, _ := disk.ReadDir(dir)
 	for _, e := range entries {

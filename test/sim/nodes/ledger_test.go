@@ -9,7 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The ledger decides what the cluster is blamed for, so it must excuse neither too much nor too little.
+// The ledger decides what the cluster is blamed for, so it must excuse neither too much nor too
+// little.
 func TestOnlyDestroyingTheLastCopyExcusesARecord(t *testing.T) {
 	const dir = dataRoot + "/a/t-0"
 	writeLog := func(m *machine, values ...string) {

@@ -23,11 +23,13 @@ const (
 
 	// dataRoot is the parent of all directories of a machine's server.
 	dataRoot = "/data"
-	// diskBytes is so small that a broker keeps no ballast file, which would take longer to write than a whole world to run.
+	// diskBytes is so small that a broker keeps no ballast file, which would take longer to write
+	// than a whole world to run.
 	diskBytes = 12 << 20
 )
 
-// machine is a computer that runs one server: a node, or ZooKeeper. Only the operator's goroutine uses the fields that change.
+// machine is a computer that runs one server: a node, or ZooKeeper. Only the operator's goroutine
+// uses the fields that change.
 type machine struct {
 	name string
 	host string
@@ -41,9 +43,11 @@ type machine struct {
 
 	diskFault   atomic.Pointer[diskFault] // nil: all disks work
 	clockOffset atomic.Int64              // the offset of the wall clock, in nanoseconds
-	// suspect means that the operator has made a mistake for which this node may refuse to start, or exit.
+	// suspect means that the operator has made a mistake for which this node may refuse to start,
+	// or exit.
 	suspect atomic.Bool
-	// foreign means that the operator has made this node a cluster of its own. Clients and checks leave it alone.
+	// foreign means that the operator has made this node a cluster of its own. Clients and checks
+	// leave it alone.
 	foreign atomic.Bool
 	// wrongBucket means that the next process gets another bucket than the others have.
 	wrongBucket atomic.Bool
@@ -91,7 +95,8 @@ func (m *machine) controllerPort() uint16 {
 	return netip.MustParseAddrPort(m.controllerAddress()).Port()
 }
 
-// setRoles sets process.roles, and the listeners for them. A listener that exists keeps its address.
+// setRoles sets process.roles, and the listeners for them. A listener that exists keeps its
+// address.
 func (m *machine) setRoles(roles string) {
 	var listeners []string
 	if strings.Contains(roles, "broker") {

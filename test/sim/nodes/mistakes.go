@@ -99,7 +99,8 @@ func isAllowed(allowed []string, name string) bool {
 	return len(allowed) == 0 || slices.Contains(allowed, name)
 }
 
-// chooseFirstMistake draws a mistake, and then builds a cluster in which it can be made. So each mistake is equally frequent.
+// chooseFirstMistake draws a mistake, and then builds a cluster in which it can be made. So each
+// mistake is equally frequent.
 func (w *world) chooseFirstMistake() mistake {
 	allowedLayouts := slices.DeleteFunc(slices.Clone(layouts), func(l layout) bool { return !isAllowed(w.options.Layouts, l.name) })
 	for _, m := range shuffled(w, w.allowedMistakes()) {
@@ -122,7 +123,8 @@ func hasThreeVoters(w *world) bool       { return len(w.controllers()) == 3 }
 func hasStaticQuorum(w *world) bool      { return hasControllers(w) && !w.dynamic }
 func hasThreeStaticVoters(w *world) bool { return hasThreeVoters(w) && !w.dynamic }
 
-// hasSeparateMetadataServers reports whether the controllers are no brokers, or the metadata is in ZooKeeper.
+// hasSeparateMetadataServers reports whether the controllers are no brokers, or the metadata is in
+// ZooKeeper.
 func hasSeparateMetadataServers(w *world) bool {
 	return !slices.ContainsFunc(w.metadataServers(), (*machine).isBroker)
 }

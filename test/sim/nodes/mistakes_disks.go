@@ -81,13 +81,17 @@ func (w *world) unmount(p place) (mount func()) {
 	})
 	return func() {
 		w.logf("mount %v again", p)
-		// The only replica of an earlier topic must have waited for its disk. Records below the mount point are not excused.
-		excusable := slices.DeleteFunc(w.ledger.allTopics(), func(t *topic) bool { return len(t.replicas[0]) == 1 && slices.Contains(earlier, t) })
+		// The only replica of an earlier topic must have waited for its disk. Records below the
+		// mount point are not excused.
+		excusable := slices.DeleteFunc(w.ledger.allTopics(), func(t *topic) bool {
+			return len(t.replicas[0]) == 1 && slices.Contains(earlier, t)
+		})
 		w.destroyIn(excusable, func() { move(p.machine.disk, onShelf, p.dir) })
 	}
 }
 
-// replacedDisk gives a node one empty disk, or only empty disks. Often it is the broker that has stopped last.
+// replacedDisk gives a node one empty disk, or only empty disks. Often it is the broker that has
+// stopped last.
 func replacedDisk(w *world) {
 	p := pick(w, w.replaceableDisks())
 	m := p.machine
@@ -133,7 +137,8 @@ func unmountedDisk(w *world) {
 	}, m)
 }
 
-// unreadableDisk starts a broker whose second disk is dead. It must start all the same. Later the disk works again.
+// unreadableDisk starts a broker whose second disk is dead. It must start all the same. Later the
+// disk works again.
 func unreadableDisk(w *world) {
 	m := pick(w, w.brokersWithTwoDisks())
 	dir := m.logDirs()[1]
@@ -153,7 +158,8 @@ func unreadableDisk(w *world) {
 	}, m)
 }
 
-// swappedDisks mounts two disks in each other's place, in one machine or in two, and swaps them back later.
+// swappedDisks mounts two disks in each other's place, in one machine or in two, and swaps them
+// back later.
 func swappedDisks(w *world) {
 	disks := shuffled(w, w.disks())
 	a, b := disks[0], disks[1]
@@ -175,7 +181,8 @@ func swappedDisks(w *world) {
 	w.startInAnyOrder()
 }
 
-// removedPartition removes the directory of a replica or only its segments, or puts an older copy in its place.
+// removedPartition removes the directory of a replica or only its segments, or puts an older copy
+// in its place.
 func removedPartition(w *world) {
 	t := pick(w, w.ledger.allTopics())
 	index := w.random.IntN(len(t.replicas))
@@ -213,7 +220,8 @@ func (m *machine) logOf(name partitionName) string {
 	return ""
 }
 
-// partitionsWithoutLog returns the partitions for which no broker has a directory, or perhaps none that was in sync at the end.
+// partitionsWithoutLog returns the partitions for which no broker has a directory, or perhaps none
+// that was in sync at the end.
 func (w *world) partitionsWithoutLog() (lost []partitionName) {
 	for _, t := range w.ledger.allTopics() {
 		for i := range t.replicas {
@@ -227,13 +235,15 @@ func (w *world) partitionsWithoutLog() (lost []partitionName) {
 	return lost
 }
 
-// mayHaveServedAlone reports whether the replicas of a partition that match may have acknowledged records without the others.
+// mayHaveServedAlone reports whether the replicas of a partition that match may have acknowledged
+// records without the others.
 func (w *world) mayHaveServedAlone(t *topic, index int, match func(*machine) bool) bool {
 	replicas := w.machinesThat(func(m *machine) bool { return slices.Contains(t.replicas[index], m.id) })
 	return countOf(replicas, match) >= t.minISR && len(without(replicas, w.known.interrupted...)) == 0
 }
 
-// removedMetaProperties removes meta.properties from one directory of a node, or from all. The node must start all the same.
+// removedMetaProperties removes meta.properties from one directory of a node, or from all. The node
+// must start all the same.
 func removedMetaProperties(w *world) {
 	p := pick(w, w.disks())
 	dirs := pick(w, [][]string{{p.dir}, p.machine.allDirs()})
@@ -244,7 +254,8 @@ func removedMetaProperties(w *world) {
 	w.startInAnyOrder()
 }
 
-// restoredNode replaces one disk of a node, or all, by a backup. The backup is taken while the node runs, or while it does not.
+// restoredNode replaces one disk of a node, or all, by a backup. The backup is taken while the node
+// runs, or while it does not.
 func restoredNode(w *world) {
 	p := pick(w, w.replaceableDisks())
 	m := p.machine
@@ -282,7 +293,8 @@ func (w *world) clonableBrokers() []*machine { return slices.DeleteFunc(w.broker
 
 func hasClonableBroker(w *world) bool { return len(w.clonableBrokers()) > 0 }
 
-// clonedBroker starts a copy of a running broker at another address. The broker must stay, and the clone must not serve.
+// clonedBroker starts a copy of a running broker at another address. The broker must stay, and the
+// clone must not serve.
 func clonedBroker(w *world) {
 	m := pick(w, w.clonableBrokers())
 	clone := newMachine("clone", m.id, 50)

@@ -60,7 +60,8 @@ func (w *world) stall(m *machine) {
 	w.isolate()
 }
 
-// killDuringStart restarts a server, and kills it between two changes of its disk. Half of the time the power fails then.
+// killDuringStart restarts a server, and kills it between two changes of its disk. Half of the time
+// the power fails then.
 func (w *world) killDuringStart(m *machine) {
 	w.halt(m)
 	w.startToBeKilled(m)
@@ -126,8 +127,8 @@ func (w *world) leaderEpochs() (epochs string) {
 	return epochs
 }
 
-// fewDescriptors gives a broker too few file descriptors, while topics of one name come and go. When it has enough again, a
-// topic of that name must work, with or without a restart.
+// fewDescriptors gives a broker too few file descriptors, while topics of one name come and go.
+// When it has enough again, a topic of that name must work, with or without a restart.
 func fewDescriptors(w *world) {
 	m := pick(w, w.brokers())
 	disk := m.process.disk
@@ -139,7 +140,8 @@ func fewDescriptors(w *world) {
 	t.replicas = slices.Repeat(t.replicas, 3)
 	for range 1 + w.random.IntN(2) {
 		pause := w.upTo(time.Second)
-		// Nothing is written to these topics, and they may stay if the broker exits. So the ledger does not know them.
+		// Nothing is written to these topics, and they may stay if the broker exits. So the ledger
+		// does not know them.
 		_, err := w.client.createTopic(m.brokerAddress(), t)
 		w.logf("create topic %s: %v", t.name, err)
 		w.pause(pause)

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// losses are mistakes that take data from a node, after which the cluster must need little or no help.
+// losses are mistakes that take data from a node, after which the cluster must need little or no
+// help.
 var losses = []mistake{
 	{"removed-segments", hasSeveralBrokers, func(w *world) { removedSegments(w, false) }},
 	{"removed-segments-and-killed-start", hasSeveralBrokers, func(w *world) { removedSegments(w, true) }},
@@ -18,7 +19,8 @@ var losses = []mistake{
 
 func hasThreeDynamicVoters(w *world) bool { return hasThreeVoters(w) && w.dynamic }
 
-// removedSegments removes an old segment of one replica. The replica must get those records again, and keep no second copy of the rest.
+// removedSegments removes an old segment of one replica. The replica must get those records again,
+// and keep no second copy of the rest.
 func removedSegments(w *world, killsStart bool) {
 	t := w.newTopicWith(len(w.brokers()))
 	t.settings = map[string]string{"segment.ms": "100"}
@@ -46,7 +48,8 @@ func removedSegments(w *world, killsStart bool) {
 	w.checkNothingSetAside(t)
 }
 
-// removedAllReplicas removes all logs of a partition whose topic allows unclean elections. It must take records again by itself.
+// removedAllReplicas removes all logs of a partition whose topic allows unclean elections. It must
+// take records again by itself.
 func removedAllReplicas(w *world) {
 	t := w.newTopic()
 	t.replicas = t.replicas[:1]
@@ -65,8 +68,9 @@ func removedAllReplicas(w *world) {
 	w.deleteTopic(t) // with that setting, any later fault may lose records
 }
 
-// uncleanElection leaves only a stale replica of a topic that allows unclean elections. It must lead. The records that the other
-// replica sets aside when it returns must not stay longer than their topic keeps records.
+// uncleanElection leaves only a stale replica of a topic that allows unclean elections. It must
+// lead. The records that the other replica sets aside when it returns must not stay longer than
+// their topic keeps records.
 func uncleanElection(w *world) {
 	pair := shuffled(w, w.brokers())[:2]
 	ahead, stale := pair[0], pair[1]
@@ -88,8 +92,9 @@ func uncleanElection(w *world) {
 	w.deleteTopic(t)
 }
 
-// emptiedVoter restarts a voter of a dynamic quorum at once with empty disks. It joins by itself if its file says so. Otherwise it
-// must allow no further restart until the operator has made it a voter.
+// emptiedVoter restarts a voter of a dynamic quorum at once with empty disks. It joins by itself if
+// its file says so. Otherwise it must allow no further restart until the operator has made it a
+// voter.
 func emptiedVoter(w *world) {
 	m := pick(w, w.controllers())
 	w.stop(m)

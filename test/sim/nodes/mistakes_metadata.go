@@ -12,7 +12,8 @@ func removedMetadataLog(w *world) {
 	w.replaceMetadataLog(m, func(metadataLog place) { w.erase(m, metadataLog.dir) })
 }
 
-// restoredMetadataLog replaces the metadata log of one node by an older copy, and leaves its other files as they are.
+// restoredMetadataLog replaces the metadata log of one node by an older copy, and leaves its other
+// files as they are.
 func restoredMetadataLog(w *world) {
 	m := pick(w, w.nodes())
 	w.logf("back up the metadata log of %v", m)
@@ -43,7 +44,8 @@ func (w *world) replaceMetadataLog(m *machine, replace func(metadataLog place)) 
 	w.blame(m)
 	since := w.history.end()
 	w.liveWithMistake()
-	// A log that is less than a second old may pass for the right one. Once the voter has led with it, there are two histories.
+	// A log that is less than a second old may pass for the right one. Once the voter has led with
+	// it, there are two histories.
 	if w.oneIn(2) && !m.process.started.Load() {
 		w.undo(func() { w.restore(metadataLog, right) }, m)
 	} else {
@@ -51,7 +53,8 @@ func (w *world) replaceMetadataLog(m *machine, replace func(metadataLog place)) 
 	}
 }
 
-// lostVoters gives two of three voters empty disks, and perhaps formats them. The operator recovers from the third.
+// lostVoters gives two of three voters empty disks, and perhaps formats them. The operator recovers
+// from the third.
 func lostVoters(w *world) {
 	voters := shuffled(w, w.controllers())
 	survivor, emptied := voters[0], voters[1:]
@@ -78,13 +81,15 @@ func lostVoters(w *world) {
 		}
 	}
 	w.startInAnyOrder()
-	// No new topic: a formatted majority cannot know that it is not a new cluster, and its metadata will be given up.
+	// No new topic: a formatted majority cannot know that it is not a new cluster, and its metadata
+	// will be given up.
 	w.liveWithFault()
 	w.recoverMetadata(survivor, since)
 	w.giveUp(lost)
 }
 
-// lostMetadata gives the only controller, or ZooKeeper, an empty disk. The operator recovers from what the brokers have.
+// lostMetadata gives the only controller, or ZooKeeper, an empty disk. The operator recovers from
+// what the brokers have.
 func lostMetadata(w *world) {
 	server := w.metadataServers()[0]
 	w.syncDisks()
@@ -122,8 +127,9 @@ func (w *world) recoveringNode() *machine {
 	return pick(w, w.controllers())
 }
 
-// restoredMetadata restores all controllers, or ZooKeeper, from a backup. Perhaps the operator also removes the brokers' copies
-// of the metadata. Then the operator returns to the newer data, or recovers.
+// restoredMetadata restores all controllers, or ZooKeeper, from a backup. Perhaps the operator also
+// removes the brokers' copies of the metadata. Then the operator returns to the newer data, or
+// recovers.
 func restoredMetadata(w *world) {
 	servers := w.metadataServers()
 	w.stop(w.brokers()...)
@@ -141,7 +147,8 @@ func restoredMetadata(w *world) {
 	since := w.history.end()
 	w.liveWithMistake()
 	hasServed := slices.ContainsFunc(w.brokers(), func(m *machine) bool { return m.process.started.Load() })
-	// On ZooKeeper a broker goes on by itself if nothing but epochs is missing. The newer data is then no longer the newest.
+	// On ZooKeeper a broker goes on by itself if nothing but epochs is missing. The newer data is
+	// then no longer the newest.
 	if w.oneIn(2) && !(hasServed && w.onZooKeeper()) {
 		w.halt(w.serversAndWaitingBrokers()...)
 		w.restoreAll(servers, newer)

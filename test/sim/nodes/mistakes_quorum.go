@@ -6,8 +6,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// votersToBootstrap replaces controller.quorum.voters by controller.quorum.bootstrap.servers without upgrading kraft.version, on
-// one node or on all, and undoes that.
+// votersToBootstrap replaces controller.quorum.voters by controller.quorum.bootstrap.servers
+// without upgrading kraft.version, on one node or on all, and undoes that.
 func votersToBootstrap(w *world) {
 	machines := pick(w, [][]*machine{w.nodes(), {pick(w, w.controllers())}})
 	w.halt(machines...)
@@ -24,7 +24,8 @@ func votersToBootstrap(w *world) {
 	}, machines...)
 }
 
-// wrongVoterList gives one voter a list with only itself, without one other voter, or with the addresses of the others mixed up.
+// wrongVoterList gives one voter a list with only itself, without one other voter, or with the
+// addresses of the others mixed up.
 func wrongVoterList(w *world) {
 	voters := shuffled(w, w.controllers())
 	m := voters[0]
@@ -34,15 +35,17 @@ func wrongVoterList(w *world) {
 			m.setQuorum(false, voters[:2])
 			w.isolate(voters[2]) // the misconfigured voter, if elected, sends nothing to voters[2]
 		case 1:
-			m.setQuorum(false, []*machine{m, {id: voters[1].id, settings: voters[2].settings}, {id: voters[2].id, settings: voters[1].settings}})
+			m.setQuorum(false, []*machine{
+				m, {id: voters[1].id, settings: voters[2].settings}, {id: voters[2].id, settings: voters[1].settings},
+			})
 		default:
 			m.setQuorum(false, voters[:1])
 		}
 	})
 }
 
-// foreignVoter installs one voter anew as a cluster of its own, and restarts healthy nodes beside it. They must start. Later the
-// voter gets its disks back.
+// foreignVoter installs one voter anew as a cluster of its own, and restarts healthy nodes beside
+// it. They must start. Later the voter gets its disks back.
 func foreignVoter(w *world) {
 	m := pick(w, w.controllers())
 	w.halt(m)
@@ -99,7 +102,8 @@ func grownQuorum(w *world) {
 	w.tellAllTheQuorum(true)
 }
 
-// restartFirstVoter restarts the first voter of a grown quorum with the file from when it was alone, and perhaps with empty disks.
+// restartFirstVoter restarts the first voter of a grown quorum with the file from when it was
+// alone, and perhaps with empty disks.
 func (w *world) restartFirstVoter(m *machine) {
 	w.halt(m)
 	if m.settings["controller.quorum.voters"] != "" || w.oneIn(2) {
@@ -135,8 +139,9 @@ func (w *world) tellAllTheQuorum(bootstrap bool) {
 	}
 }
 
-// movedController restarts a controller at another address. A dynamic quorum of three must learn that by itself, so that it can
-// then do without another voter. In other quorums the operator changes all files.
+// movedController restarts a controller at another address. A dynamic quorum of three must learn
+// that by itself, so that it can then do without another voter. In other quorums the operator
+// changes all files.
 func movedController(w *world) {
 	voters := shuffled(w, w.controllers())
 	m := voters[0]

@@ -17,7 +17,8 @@ func (w *world) tryFile(m *machine, change func()) {
 	w.undo(putBack, m)
 }
 
-// droppedLogDir takes the second entry out of log.dirs. The operator puts it back, or gives its partitions up.
+// droppedLogDir takes the second entry out of log.dirs. The operator puts it back, or gives its
+// partitions up.
 func droppedLogDir(w *world) {
 	m := pick(w, w.brokersWithTwoDisks())
 	dropped := m.logDirs()[1]
@@ -41,7 +42,8 @@ func droppedLogDir(w *world) {
 	w.giveUp(lost)
 }
 
-// reorderedLogDirs reverses log.dirs, or puts a new disk at its front. The operator puts the old file back, or follows the advice.
+// reorderedLogDirs reverses log.dirs, or puts a new disk at its front. The operator puts the old
+// file back, or follows the advice.
 func reorderedLogDirs(w *world) {
 	m := pick(w, w.brokers())
 	dirs := m.logDirs()
@@ -74,8 +76,8 @@ func changedNodeID(w *world) {
 	w.tryFile(m, func() { m.settings["node.id"] = strconv.Itoa(int(id)) })
 }
 
-// changedRoles takes a role from a node or gives it one. A controller that becomes a mere broker is pointed at the other
-// controllers, or at a new one of another cluster if there are none.
+// changedRoles takes a role from a node or gives it one. A controller that becomes a mere broker is
+// pointed at the other controllers, or at a new one of another cluster if there are none.
 func changedRoles(w *world) {
 	m := pick(w, w.nodes())
 	roles := pick(w, slices.DeleteFunc([]string{"broker", "controller", combined}, func(roles string) bool { return roles == m.roles() }))
@@ -123,7 +125,8 @@ func movedBroker(w *world) {
 	w.startInAnyOrder()
 }
 
-// wrongChroot starts a broker with another path in zookeeper.connect, with or without cluster.id in its file.
+// wrongChroot starts a broker with another path in zookeeper.connect, with or without cluster.id in
+// its file.
 func wrongChroot(w *world) {
 	m := pick(w, w.brokers())
 	w.tryFile(m, func() {

@@ -25,7 +25,8 @@ const (
 	deleteDelay = 13 * autoInterval
 )
 
-// automaticBalancing turns the automatic mode on, adds a broker, and then lets one more thing happen.
+// automaticBalancing turns the automatic mode on, adds a broker, and then lets one more thing
+// happen.
 func automaticBalancing(world *world) {
 	w := world.beginMoves()
 	w.unregisterFormerBrokers()
@@ -44,8 +45,8 @@ func automaticBalancing(world *world) {
 	w.endMoves()
 }
 
-// unregisterFormerBrokers does what the automatic mode advises. A controller that has been a broker by mistake counts as a broker
-// that is down.
+// unregisterFormerBrokers does what the automatic mode advises. A controller that has been a broker
+// by mistake counts as a broker that is down.
 func (w *moveWorld) unregisterFormerBrokers() {
 	for _, m := range without(w.controllers(), w.brokers()...) {
 		w.await("a former broker cannot be unregistered", func() error {
@@ -53,7 +54,8 @@ func (w *moveWorld) unregisterFormerBrokers() {
 				return nil
 			}
 			req := &kmsg.UnregisterBrokerRequest{BrokerID: m.id}
-			return errors.Join(fmt.Errorf("%v is still registered", m), w.client.exchange(w.brokers()[0].brokerAddress(), req, req.ResponseKind()))
+			return errors.Join(fmt.Errorf("%v is still registered", m),
+				w.client.exchange(w.brokers()[0].brokerAddress(), req, req.ResponseKind()))
 		})
 	}
 }
@@ -181,7 +183,8 @@ func (w *moveWorld) twoDeadBrokers(first *machine) {
 	w.pause(2 * autoInterval)
 }
 
-// emptiedBroker moves all replicas off a broker by hand. It must stay empty, also when no process remembers why it is.
+// emptiedBroker moves all replicas off a broker by hand. It must stay empty, also when no process
+// remembers why it is.
 func (w *moveWorld) emptiedBroker(m *machine) {
 	for _, name := range w.ledger.partitions() {
 		replicas := slices.Clone(w.image().Partition(name.topic, name.index).Replicas)

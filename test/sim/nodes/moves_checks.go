@@ -84,7 +84,8 @@ func (v *moveWatch) checkInSync(topic metadata.UUID, name partitionName, p *meta
 		}
 	}
 	if len(p.ISR) < needed && !v.allExcused {
-		v.world.violate("a move has cost an in-sync replica: %v has the replicas %v and the ISR %v, want %d in sync", name, p.Replicas, p.ISR, needed)
+		v.world.violate("a move has cost an in-sync replica: %v has the replicas %v and the ISR %v, want %d in sync",
+			name, p.Replicas, p.ISR, needed)
 	}
 }
 
@@ -132,7 +133,8 @@ func (v *moveWatch) endExcuses() {
 	v.allExcused = false
 }
 
-// withoutMoves runs steps during which no reassignment may begin. when says why, such as "in a settled cluster".
+// withoutMoves runs steps during which no reassignment may begin. when says why, such as "in a
+// settled cluster".
 func (w *moveWorld) withoutMoves(when string, steps func()) {
 	forbid := func(when string) {
 		w.watch.look()
@@ -171,7 +173,8 @@ func (w *moveWorld) nothingIsLeft() error {
 	return nil
 }
 
-// wantedSettings returns the settings that the operator has given to a broker, or to a topic that is still there.
+// wantedSettings returns the settings that the operator has given to a broker, or to a topic that
+// is still there.
 func (w *moveWorld) wantedSettings(resource metadata.ConfigResource) map[string]string {
 	if resource.Kind == metadata.TopicConfig && w.image().Topic(resource.Name) == nil {
 		return nil

@@ -121,7 +121,9 @@ func (r toolRequestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Resp
 func (w *moveWorld) startCommand(c command) *tool {
 	parallel := 1 + w.random.IntN(3)
 	return w.startTool(c.name, func(ctx context.Context, client run.Client, say func(string)) error {
-		return c.execute(ctx, client, run.Options{Throttle: moveThrottle, RaiseThrottle: true, Parallel: parallel, WaitTimeout: 15 * time.Second, Say: say})
+		return c.execute(ctx, client, run.Options{
+			Throttle: moveThrottle, RaiseThrottle: true, Parallel: parallel, WaitTimeout: 15 * time.Second, Say: say,
+		})
 	})
 }
 
@@ -143,7 +145,8 @@ func (w *world) runTool(name string, do func(context.Context, run.Client, func(s
 	w.await(name+" fails", func() error { return w.awaitTool(w.startTool(name, do)) })
 }
 
-// runDisturbed runs a command, and mostly disturbs it. It reports whether the command may have left work.
+// runDisturbed runs a command, and mostly disturbs it. It reports whether the command may have left
+// work.
 func (w *moveWorld) runDisturbed(c command) (disturbed bool) {
 	before := w.watch.begun()
 	t := w.startCommand(c)
@@ -182,7 +185,8 @@ func (w *moveWorld) runDisturbed(c command) (disturbed bool) {
 	return true
 }
 
-// cancelCommand runs the command with --cancel, beside the running one or after its death. That must leave nothing behind.
+// cancelCommand runs the command with --cancel, beside the running one or after its death. That
+// must leave nothing behind.
 func (w *moveWorld) cancelCommand(c command, running *tool) {
 	if w.oneIn(2) {
 		running.port.close(false)

@@ -70,7 +70,8 @@ func changeReplicationFactor(world *world) {
 	}
 }
 
-// decommissionLogDir empties a directory of a broker that has two, and takes it out of log.dirs unless it has the metadata log.
+// decommissionLogDir empties a directory of a broker that has two, and takes it out of log.dirs
+// unless it has the metadata log.
 func decommissionLogDir(world *world) {
 	w := world.beginMoves()
 	m := pick(world, w.machinesThat(func(m *machine) bool { return m.isBroker() && len(m.logDirs()) == 2 }))
@@ -98,7 +99,8 @@ func decommissionLogDir(world *world) {
 	w.endMoves()
 }
 
-// decommission adds a broker, and takes any broker out that the quorum can do without. Sometimes that broker is dead.
+// decommission adds a broker, and takes any broker out that the quorum can do without. Sometimes
+// that broker is dead.
 func decommission(world *world) {
 	w := world.beginMoves()
 	w.addBroker()
@@ -110,7 +112,8 @@ func decommission(world *world) {
 	if replicaCounts(w.image())[leaving.id] == 0 {
 		w.moveBulkTo(leaving)
 	}
-	remove := decommissionCommand(fmt.Sprint("gregor decommission --id ", leaving.id), leave.Task{Nodes: []int32{leaving.id}, IfPresent: true})
+	remove := decommissionCommand(fmt.Sprint("gregor decommission --id ", leaving.id),
+		leave.Task{Nodes: []int32{leaving.id}, IfPresent: true})
 	if w.oneIn(3) && !w.hasOnlyReplica(leaving) {
 		w.end(leaving)
 		w.awaitDown(leaving)

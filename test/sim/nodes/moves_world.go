@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// bulkBytes is the size of a partition of the topic that makes moves take time, at moveThrottle bytes per second.
+	// bulkBytes is the size of a partition of the topic that makes moves take time, at moveThrottle
+	// bytes per second.
 	bulkBytes    = 8 << 10
 	moveThrottle = 8 << 10
 )
@@ -33,7 +34,8 @@ type moveWorld struct {
 	reassignedByHand bool
 }
 
-// beginMoves adds a topic with more partitions and bytes than the others have, and begins to watch the metadata.
+// beginMoves adds a topic with more partitions and bytes than the others have, and begins to watch
+// the metadata.
 func (w *world) beginMoves() *moveWorld {
 	w.waitsForFailover = false // the ledger does not know where the replicas move; moveWatch checks the ISRs instead
 	m := &moveWorld{world: w}
@@ -45,7 +47,8 @@ func (w *world) beginMoves() *moveWorld {
 	w.createTopic(m.bulk)
 	m.writeBulk("bulk", bulkBytes)
 	if w.oneIn(3) { // an operator's own throttle, too high to matter
-		m.setSettings(metadata.BrokerConfig, strconv.Itoa(int(pick(w, w.brokers()).id)), map[string]string{"follower.replication.throttled.rate": "900000000"})
+		m.setSettings(metadata.BrokerConfig, strconv.Itoa(int(pick(w, w.brokers()).id)),
+			map[string]string{"follower.replication.throttled.rate": "900000000"})
 		m.setSettings(metadata.TopicConfig, m.bulk.name, map[string]string{"leader.replication.throttled.replicas": "0:1"})
 	}
 	for _, name := range w.ledger.partitions() {
@@ -57,7 +60,8 @@ func (w *world) beginMoves() *moveWorld {
 	return m
 }
 
-// writeBulk writes a record of this size to each partition of the bulk topic. name makes the values unique.
+// writeBulk writes a record of this size to each partition of the bulk topic. name makes the values
+// unique.
 func (w *moveWorld) writeBulk(name string, bytes int) {
 	p := w.newProducer(name)
 	p.key = make([]byte, bytes)
@@ -229,8 +233,8 @@ func (w *moveWorld) deleteBulk() {
 
 func isServingBroker(m *machine) bool { return m.isBroker() && m.hasStarted() }
 
-// reassignByHand moves a partition that is not being reassigned to other running brokers, as kafka-reassign-partitions
-// does.
+// reassignByHand moves a partition that is not being reassigned to other running brokers, as
+// kafka-reassign-partitions does.
 func (w *moveWorld) reassignByHand() {
 	name := pick(w.world, w.ledger.partitions())
 	brokers := nodeIDs(shuffled(w.world, w.machinesThat(isServingBroker)))

@@ -50,12 +50,14 @@ func TestMutationsFitTheSource(t *testing.T) {
 	}
 }
 
-// failedCheck matches a world that has failed. A panic does not count: it shows that the mutation is wrong.
+// failedCheck matches a world that has failed. A panic does not count: it shows that the mutation
+// is wrong.
 var failedCheck = regexp.MustCompile(`seed \d+: .*`)
 
 var failedBeforeMistake = regexp.MustCompile(`\([a-z-]+: ; \w+\)$`)
 
-// TestMutants runs the simulation with one mutation at a time, and looks whether the right check fails. It takes minutes.
+// TestMutants runs the simulation with one mutation at a time, and looks whether the right check
+// fails. It takes minutes.
 func TestMutants(t *testing.T) {
 	if *mutantWorlds == 0 {
 		t.Skip("needs -nodes.mutants=N")
@@ -66,7 +68,8 @@ func TestMutants(t *testing.T) {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
 			s := searches[m.Name]
-			out, _ := program.Test(t, m.Name, "test/sim/nodes", append(s.flags, "-nodes.brief", fmt.Sprint("-nodes.seeds=", *mutantWorlds))...)
+			out, _ := program.Test(t, m.Name, "test/sim/nodes",
+				append(s.flags, "-nodes.brief", fmt.Sprint("-nodes.seeds=", *mutantWorlds))...)
 			found := failedCheck.FindString(out)
 			switch {
 			case found == "":

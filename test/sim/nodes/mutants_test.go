@@ -6,8 +6,9 @@ import (
 	"gregor/test/source/mutants"
 )
 
-// mutation takes the guards against one mistake of an operator out of the program. Most mistakes have several guards, and a
-// world that passes with one of them gone shows only that the next one holds.
+// mutation takes the guards against one mistake of an operator out of the program. Most mistakes
+// have several guards, and a world that passes with one of them gone shows only that the next one
+// holds.
 type mutation struct {
 	name     string
 	mistakes string // for -nodes.mistakes
@@ -35,7 +36,8 @@ var (
 
 	forgetWhatWasSeen = slices.Concat(
 		change("node/controlplane/quorum.go", "q.o.Member.Seen(),", "journal.Mark{},"),
-		change("node/membership/decide_metadata.go", "func (s *situation) whyOlder() string {", `func (s *situation) whyOlder() string { if true { return "" }`))
+		change("node/membership/decide_metadata.go", "func (s *situation) whyOlder() string {",
+			`func (s *situation) whyOlder() string { if true { return "" }`))
 
 	beginEmptyMetadataLog = slices.Concat(forgetWhatWasSeen,
 		withoutCases("metadataLogElsewhere", "twoMetadataLogs", "onlyVoterWithoutLog", "onlyVoterWithOlderLog"))
@@ -84,11 +86,13 @@ var mutations = []mutation{
 	{"formatted voters overwrite the survivor", "lost-voters", "", slices.Concat(forgetWhatWasSeen,
 		change("controller/journal/raft/guard.go", "return e.log.Contradicts(b, e.committedEnd()) ||", "return false &&"))},
 	{"brokers accept restored controllers", "restored-metadata", "controller-and-broker,controller-and-brokers", forgetWhatWasSeen},
-	{"brokers accept a restored ZooKeeper", "restored-metadata", "zookeeper-and-broker,zookeeper-and-brokers", withoutCases("olderZooKeeperDiffers")},
+	{"brokers accept a restored ZooKeeper",
+		"restored-metadata", "zookeeper-and-broker,zookeeper-and-brokers", withoutCases("olderZooKeeperDiffers")},
 	{"producer ids repeat after a restore", "restored-metadata", "zookeeper-and-broker,zookeeper-and-brokers", slices.Concat(
 		change("storage/replica/report_log.go", "if next <= image.NextProducerID() {", "if true {"),
 		change("storage/replica/report_log.go", "return l != nil && l.LatestEpoch() > mp.LeaderEpoch", "return false"))},
-	{"a broker founds a cluster under a wrong chroot", "wrong-chroot", "", slices.Concat(withoutCases("zooKeeperHasNoCluster"), forgetWhatWasSeen)},
+	{"a broker founds a cluster under a wrong chroot",
+		"wrong-chroot", "", slices.Concat(withoutCases("zooKeeperHasNoCluster"), forgetWhatWasSeen)},
 
 	{"sessions follow the wall clock", "clock-step", "",
 		change("base/clock/clock.go", "return originMs + c.now().Sub(c.origin).Milliseconds()", "return c.WallMs()")},

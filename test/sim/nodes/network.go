@@ -26,8 +26,9 @@ const (
 	redialAfter = time.Second
 )
 
-// network is TCP in memory. Its addresses look like loopback addresses, so that code which ignores the hooks of a node cannot
-// reach another computer. A write never blocks, and a dial blocks only while the other machine is silent.
+// network is TCP in memory. Its addresses look like loopback addresses, so that code which ignores
+// the hooks of a node cannot reach another computer. A write never blocks, and a dial blocks only
+// while the other machine is silent.
 type network struct {
 	seed uint64
 
@@ -96,7 +97,8 @@ func (p *port) close(powerLost bool) {
 	}
 }
 
-// oneWay is a fault of one direction between a host and all other servers. The zero value is no fault.
+// oneWay is a fault of one direction between a host and all other servers. The zero value is no
+// fault.
 type oneWay struct {
 	host    string
 	inbound bool
@@ -207,7 +209,8 @@ func (p *port) connect(to netip.AddrPort) (*conn, error) {
 	if l == nil || l.port.foreign && p.host == clientHost {
 		return nil, os.NewSyscallError("connect", syscall.ECONNREFUSED)
 	}
-	// Each connection draws its delays by itself, so that they do not depend on the order in which goroutines run.
+	// Each connection draws its delays by itself, so that they do not depend on the order in which
+	// goroutines run.
 	route := [2]string{p.host, to.String()}
 	n.dials[route]++
 	name := fnv.New64a()

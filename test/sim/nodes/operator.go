@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// start starts the servers that do not run, at once. Now and then a start is killed halfway, and repeated.
+// start starts the servers that do not run, at once. Now and then a start is killed halfway, and
+// repeated.
 func (w *world) start(machines ...*machine) {
 	for _, m := range machines {
 		if !m.isRunning() {
@@ -85,7 +86,8 @@ func (w *world) kill(machines ...*machine) {
 	}
 }
 
-// cutPower takes the power from machines until their next start. Their disks lose some of what was not synced.
+// cutPower takes the power from machines until their next start. Their disks lose some of what was
+// not synced.
 func (w *world) cutPower(machines ...*machine) {
 	w.logf("the power fails at %v", machines)
 	w.interrupt(machines...)
@@ -117,7 +119,8 @@ func (w *world) halt(machines ...*machine) {
 	}
 }
 
-// haltOneByOne ends the brokers in this order and then the others, mostly cleanly. Clients write between two of them.
+// haltOneByOne ends the brokers in this order and then the others, mostly cleanly. Clients write
+// between two of them.
 func (w *world) haltOneByOne(machines []*machine) {
 	brokers := slices.DeleteFunc(slices.Clone(machines), func(m *machine) bool { return !m.isBroker() })
 	for i, m := range slices.Concat(brokers, without(machines, brokers...)) {
@@ -171,7 +174,8 @@ func (w *world) edit(m *machine, change func()) (undo func()) {
 	}
 }
 
-// liveWithMistake starts all servers while a mistake is in effect, and lets clients use whatever serves.
+// liveWithMistake starts all servers while a mistake is in effect, and lets clients use whatever
+// serves.
 func (w *world) liveWithMistake() {
 	w.startInAnyOrder()
 	w.perhapsCheckAvailability()
@@ -182,8 +186,9 @@ func (w *world) liveWithMistake() {
 	w.tryToWrite()
 }
 
-// undo ends the servers that a mistake concerns, takes the mistake back, and starts all servers. A power failure
-// may have taken the directory of a new partition meanwhile, which its broker then could not tell from one on a missing disk.
+// undo ends the servers that a mistake concerns, takes the mistake back, and starts all servers. A
+// power failure may have taken the directory of a new partition meanwhile, which its broker then
+// could not tell from one on a missing disk.
 func (w *world) undo(takeBack func(), machines ...*machine) {
 	w.halt(machines...)
 	takeBack()
@@ -208,7 +213,8 @@ func (w *world) awaitStart(m *machine) {
 	})
 }
 
-// waitForRefusals gives the nodes time to act on answers that are under way, before they are forgiven.
+// waitForRefusals gives the nodes time to act on answers that are under way, before they are
+// forgiven.
 func (w *world) waitForRefusals() { w.pause(time.Second) }
 
 // anyView returns the metadata of the first broker that answers.

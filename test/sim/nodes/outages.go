@@ -28,7 +28,8 @@ func hasTwoBrokers(w *world) bool         { return len(w.brokers()) == 2 }
 func hasThreeBrokers(w *world) bool       { return len(w.brokers()) == 3 }
 func hasBrokersOnZooKeeper(w *world) bool { return hasSeveralBrokers(w) && w.onZooKeeper() }
 
-// liveWithOutage checks that the cluster comes to serve, and still does when all timeouts have passed.
+// liveWithOutage checks that the cluster comes to serve, and still does when all timeouts have
+// passed.
 func (w *world) liveWithOutage() {
 	settled := time.Now().Add(failoverLimit)
 	w.checkAvailability()
@@ -86,8 +87,9 @@ func hungDisk(w *world) {
 
 func fullDisk(w *world) { w.liveWithDisk(&diskFault{full: true}) }
 
-// liveWithDisk gives any disk of a node a fault for a while. That must harm only what is on this disk, and the node must come back by
-// itself. Meanwhile the node may get many new replicas, or SIGTERM.
+// liveWithDisk gives any disk of a node a fault for a while. That must harm only what is on this
+// disk, and the node must come back by itself. Meanwhile the node may get many new replicas, or
+// SIGTERM.
 func (w *world) liveWithDisk(f *diskFault) {
 	w.awaitReadiness()
 	m := w.pickVictim()
@@ -120,7 +122,8 @@ func (w *world) liveWithDisk(f *diskFault) {
 	}
 }
 
-// burden asks for a topic with many partitions on one broker, and does not wait for the answer. Nobody writes to that topic.
+// burden asks for a topic with many partitions on one broker, and does not wait for the answer.
+// Nobody writes to that topic.
 func (w *world) burden(m *machine) *topic {
 	t := w.newTopicWith(1)
 	t.replicas = slices.Repeat([][]int32{{m.id}}, 12)
@@ -150,7 +153,8 @@ func silentMachine(w *world) {
 	w.start(m)
 }
 
-// allKilled kills all brokers or all servers at once. The machine of one broker stays silent, and the others start again.
+// allKilled kills all brokers or all servers at once. The machine of one broker stays silent, and
+// the others start again.
 func allKilled(w *world, killsStart bool) {
 	silent := pick(w, w.brokers())
 	killed := pick(w, [][]*machine{w.brokers(), w.machines})
@@ -172,8 +176,8 @@ func staleReplica(w *world) {
 	w.cutPower(stale)
 	w.checkAvailability()
 	w.checkApplicationWorks()
-	// Each partition that can serve without that broker has now acknowledged a record without it. If the others lost that record
-	// again, the stale replica might be the most complete one.
+	// Each partition that can serve without that broker has now acknowledged a record without it.
+	// If the others lost that record again, the stale replica might be the most complete one.
 	w.syncDisks()
 	w.known.notAhead = []*machine{stale}
 	w.pause(w.upTo(sessionTimeout))
@@ -198,7 +202,8 @@ func oneWayLink(w *world) {
 // firewall blocks all incoming connections from other servers.
 var firewall = oneWay{inbound: true, byConnection: true}
 
-// unreachableBroker puts a broker behind a firewall. Its heartbeats arrive, but nobody can fetch from it.
+// unreachableBroker puts a broker behind a firewall. Its heartbeats arrive, but nobody can fetch
+// from it.
 func unreachableBroker(w *world) {
 	brokers := w.brokers()
 	if w.onZooKeeper() { // unreachableController covers the active controller
@@ -209,7 +214,8 @@ func unreachableBroker(w *world) {
 	w.known.leaderStays = false
 }
 
-// unreachableController puts the active controller behind a firewall, through which it still reaches ZooKeeper.
+// unreachableController puts the active controller behind a firewall, through which it still
+// reaches ZooKeeper.
 func unreachableController(w *world) {
 	w.awaitReadiness()
 	m := pick(w, w.activeControllers())
@@ -230,8 +236,8 @@ func (w *world) liveWithLink(m *machine, link oneWay) {
 	w.isolate()
 }
 
-// crashedLeader kills a leader that has records which no follower has. It truncates them on a slow disk, while the scrub reads them.
-// They were never committed, so nothing of them may stay.
+// crashedLeader kills a leader that has records which no follower has. It truncates them on a slow
+// disk, while the scrub reads them. They were never committed, so nothing of them may stay.
 func crashedLeader(w *world) {
 	brokers := shuffled(w, w.brokers())
 	m := brokers[0]
@@ -259,7 +265,8 @@ func crashedLeader(w *world) {
 	w.checkNothingSetAside(t)
 }
 
-// missedDeletion deletes a topic while one of its brokers is away. That broker must free the space when it returns.
+// missedDeletion deletes a topic while one of its brokers is away. That broker must free the space
+// when it returns.
 func missedDeletion(w *world) {
 	t := w.newTopicWith(len(w.brokers()))
 	w.createTopic(t)

@@ -2,7 +2,8 @@ package nodes
 
 import "slices"
 
-// outageMutations lose no record. They make a cluster wait, waste its disks, or say what is not true.
+// outageMutations lose no record. They make a cluster wait, waste its disks, or say what is not
+// true.
 var outageMutations = []mutation{
 	{"the controller waits for the disks of its broker", "hung-disk,slow-disk", "combined,zookeeper-and-brokers", slices.Concat(
 		change("controller/publishing.go", "if p.stepped {", "if true || p.stepped {"),
@@ -16,7 +17,8 @@ var outageMutations = []mutation{
 	{"readiness believes metadata that stands still", "one-way-link", "controller-and-brokers",
 		change("node/monitoring/readiness.go", "h.parts.InService(); err != nil {", "h.parts.InService(); false && err != nil {")},
 	{"a restart is allowed without a voter", "emptied-voter", "",
-		change("node/monitoring/readiness.go", "if err == nil && h.parts.Probes.SilentVoter", "if false && err == nil && h.parts.Probes.SilentVoter")},
+		change("node/monitoring/readiness.go", "if err == nil && h.parts.Probes.SilentVoter",
+			"if false && err == nil && h.parts.Probes.SilentVoter")},
 	{"intact replicas wait for a silent one", "all-killed", "",
 		change("controller/completeness.go", "&& c.isProvenComplete(id) {", "&& c.isProvenComplete(id) && false {")},
 	{"an election waits for a stale replica", "stale-replica", "",
@@ -30,7 +32,8 @@ var outageMutations = []mutation{
 	{"set-aside data never expires", "unclean-election", "",
 		change("storage/log/logdirs/set_aside_review.go", "if !rule.Expires ||", "if true || !rule.Expires ||")},
 	{"a repair makes a second copy", "removed-segments", "",
-		change("storage/replica/follower_hole.go", "err := l.FillHole(records, f.epoch)", "err := log.ErrNoFit; if false { err = l.FillHole(records, f.epoch) }")},
+		change("storage/replica/follower_hole.go", "err := l.FillHole(records, f.epoch)",
+			"err := log.ErrNoFit; if false { err = l.FillHole(records, f.epoch) }")},
 	{"the scrub takes a truncation for damage", "crashed-leader", "",
 		change("storage/log/truncate.go", "defer l.damage.rewrites.Add(1)", "if false { defer l.damage.rewrites.Add(1) }")},
 	{"a leader that nobody reaches stays", "unreachable-broker", "controller-and-brokers",

@@ -23,7 +23,8 @@ var (
 	crashes    = regexp.MustCompile(`(?ms)^(panic|fatal error): .*`)
 )
 
-// shareSeeds runs seeds in child processes. It reports failures without their histories, and goes on after a panic.
+// shareSeeds runs seeds in child processes. It reports failures without their histories, and goes
+// on after a panic.
 func shareSeeds(t *testing.T, first uint64, count int) {
 	end := first + uint64(count)
 	starts := make(chan uint64)
@@ -44,7 +45,8 @@ func shareSeeds(t *testing.T, first uint64, count int) {
 	workers.Wait()
 }
 
-// runChild runs the seeds from first to before end, and returns the first one that it has not begun.
+// runChild runs the seeds from first to before end, and returns the first one that it has not
+// begun.
 func runChild(t *testing.T, first, end uint64) (next uint64) {
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-nodes.brief",
 		fmt.Sprint("-nodes.seed=", first), fmt.Sprint("-nodes.seeds=", end-first),

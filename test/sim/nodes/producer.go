@@ -36,7 +36,8 @@ func (w *world) newProducer(name string) *producer {
 // restart makes the producer ask for a new id.
 func (p *producer) restart() { p.id = -1 }
 
-// write writes one record to the leader that a view names, and notes it in the ledger if it is acknowledged.
+// write writes one record to the leader that a view names, and notes it in the ledger if it is
+// acknowledged.
 func (p *producer) write(v view, name partitionName) error {
 	addr, epoch, err := v.leader(name)
 	if err != nil {
@@ -106,7 +107,9 @@ func produceRequest(name partitionName, acks int16, batch []byte) *kmsg.ProduceR
 	req.Version = 9
 	req.Acks = acks
 	req.TimeoutMillis = int32(requestTimeout.Milliseconds())
-	req.Topics = []kmsg.ProduceRequestTopic{{Topic: name.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: name.index, Records: batch}}}}
+	req.Topics = []kmsg.ProduceRequestTopic{
+		{Topic: name.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: name.index, Records: batch}}},
+	}
 	return req
 }
 

@@ -31,13 +31,15 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// ranRebuilt runs a test in a program that is built for it, with the same flags of the simulation. It returns false, and does nothing,
-// if this program is the right one.
+// ranRebuilt runs a test in a program that is built for it, with the same flags of the simulation.
+// It returns false, and does nothing, if this program is the right one.
 func ranRebuilt(t *testing.T) bool {
 	if mutexesAreIdle && !*exact {
 		return false
 	}
-	args := []string{"-test.run=^" + t.Name() + "$", fmt.Sprint("-test.v=", testing.Verbose()), fmt.Sprint("-nodes.runtime-is-exact=", *exact)}
+	args := []string{
+		"-test.run=^" + t.Name() + "$", fmt.Sprint("-test.v=", testing.Verbose()), fmt.Sprint("-nodes.runtime-is-exact=", *exact),
+	}
 	flag.Visit(func(f *flag.Flag) {
 		if strings.HasPrefix(f.Name, "nodes.") && f.Name != "nodes.exact" || f.Name == "test.failfast" || f.Name == "test.timeout" {
 			args = append(args, "-"+f.Name+"="+f.Value.String())
@@ -52,8 +54,8 @@ func ranRebuilt(t *testing.T) bool {
 	return true
 }
 
-// rebuild builds these tests with buildFlags, once. For -nodes.exact the go command gets the changed runtime as an overlay, so the
-// installation of Go stays as it is.
+// rebuild builds these tests with buildFlags, once. For -nodes.exact the go command gets the
+// changed runtime as an overlay, so the installation of Go stays as it is.
 func rebuild(t *testing.T) string {
 	if rebuiltProgram != "" {
 		return rebuiltProgram

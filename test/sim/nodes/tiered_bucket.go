@@ -154,8 +154,8 @@ func (b *bucket) prefixOf(t *topic) string {
 	return b.layout.TopicPrefix(cmp.Or(t.firstName, t.name), t.id)
 }
 
-// keysOf returns the keys of a topic's objects. It leaves out those whose write has arrived after their deletion: no broker can
-// prevent that, and `gregor tiered check` is there to find them.
+// keysOf returns the keys of a topic's objects. It leaves out those whose write has arrived after
+// their deletion: no broker can prevent that, and `gregor tiered check` is there to find them.
 func (b *bucket) keysOf(t *topic) (keys []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -189,7 +189,8 @@ func cutBodies(random *rand.Rand, _ storetest.Request) storetest.Fault {
 }
 
 func wrongBytes(random *rand.Rand, _ storetest.Request) storetest.Fault {
-	// The first bytes of a batch have its offset, its length and its epoch, which its checksum does not cover.
+	// The first bytes of a batch have its offset, its length and its epoch, which its checksum does
+	// not cover.
 	return storetest.Fault{Corrupt: random.IntN(2) == 0, CorruptAt: random.IntN([]int{16, 4096}[random.IntN(2)])}
 }
 

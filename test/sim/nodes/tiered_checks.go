@@ -62,8 +62,8 @@ func (l *ledger) giveUp(name partitionName, isLost func(*ackedRecord) bool) {
 	}
 }
 
-// needed returns the records of a partition that nobody may delete: they are owed, not expired, and not below a start that the operator
-// has set.
+// needed returns the records of a partition that nobody may delete: they are owed, not expired, and
+// not below a start that the operator has set.
 func (w *tierWorld) needed(name partitionName) []*ackedRecord {
 	t := w.topicOf(name)
 	if t == nil {
@@ -127,20 +127,23 @@ func (r leaderReader) start() (int64, error) {
 	}
 	for _, needed := range r.needed(r.name) {
 		if needed.offset < start {
-			r.violate("the log start is too high: %v begins at %d at %s, but record %s is at %d", r.name, start, r.addr, needed.value, needed.offset)
+			r.violate("the log start is too high: %v begins at %d at %s, but record %s is at %d",
+				r.name, start, r.addr, needed.value, needed.offset)
 		}
 	}
 	return start, nil
 }
 
-// read fetches from an offset below the high watermark, and returns the offset after what it has got.
+// read fetches from an offset below the high watermark, and returns the offset after what it has
+// got.
 func (r leaderReader) read(offset int64) (next int64, err error) {
 	destructions := r.ledger.destructionCount()
 	batches, _, err := r.client.fetchWithin(r.addr, r.name, r.epoch, offset, time.Second)
 	undisturbed := destructions == r.ledger.destructionCount()
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		if start, startErr := r.start(); startErr == nil && start <= offset && undisturbed {
-			r.violate("a consumer is sent away: %s says that offset %d of %v is out of range, but its log begins at %d", r.addr, offset, r.name, start)
+			r.violate("a consumer is sent away: %s says that offset %d of %v is out of range, but its log begins at %d",
+				r.addr, offset, r.name, start)
 		}
 	}
 	if err != nil {
@@ -159,7 +162,8 @@ func (r leaderReader) read(offset int64) (next int64, err error) {
 		}
 		for at, value := range recordsOf(batches[:len(batches)-len(rest)]) {
 			if at != next || owed[at] != "" && owed[at] != value && undisturbed {
-				r.violate("a wrong record is served: %s has %s at offset %d of %v, want %q at %d", r.addr, value, at, r.name, owed[next], next)
+				r.violate("a wrong record is served: %s has %s at offset %d of %v, want %q at %d",
+					r.addr, value, at, r.name, owed[next], next)
 			}
 			next++
 		}
@@ -171,16 +175,19 @@ func (r leaderReader) read(offset int64) (next int64, err error) {
 	return next, nil
 }
 
-// search looks a record up by its time. The answer may be an earlier record, because two producers write.
+// search looks a record up by its time. The answer may be an earlier record, because two producers
+// write.
 func (r leaderReader) search(wanted *ackedRecord) error {
 	offset, err := r.client.listOffset(r.addr, r.name, r.epoch, wanted.sentAt.UnixMilli())
 	if err == nil && (offset < 0 || offset > wanted.offset) && slices.Contains(r.needed(r.name), wanted) {
-		r.violate("a search by time skips records: %s finds offset %d of %v, but record %s is at %d", r.addr, offset, r.name, wanted.value, wanted.offset)
+		r.violate("a search by time skips records: %s finds offset %d of %v, but record %s is at %d",
+			r.addr, offset, r.name, wanted.value, wanted.offset)
 	}
 	return err
 }
 
-// keepReading looks up and reads any record through any broker, a few times a second, until ctx ends.
+// keepReading looks up and reads any record through any broker, a few times a second, until ctx
+// ends.
 func (w *tierWorld) keepReading(ctx context.Context, random *rand.Rand) {
 	c := w.newClient()
 	for sleep(ctx, time.Duration(random.Int64N(int64(time.Second)))) {
@@ -234,7 +241,8 @@ func (w *tierWorld) endFaults() {
 	w.bucket.setFaults(nil)
 }
 
-// checkCluster ends all faults. Then all records must be readable, and the brokers must copy and delete what is due.
+// checkCluster ends all faults. Then all records must be readable, and the brokers must copy and
+// delete what is due.
 func (w *tierWorld) checkCluster() {
 	w.endFaults()
 	w.logf("check the records and the store")
@@ -259,7 +267,8 @@ func (w *tierWorld) checkTieredRecords(name partitionName) {
 		if err != nil {
 			return err
 		}
-		// A new leader's high watermark may lag. It covers all earlier records once a new one has been acknowledged.
+		// A new leader's high watermark may lag. It covers all earlier records once a new one has
+		// been acknowledged.
 		needed := w.needed(name)
 		if err := w.producer.write(v, name); err != nil {
 			return err
@@ -308,7 +317,8 @@ func (w *tierWorld) checkRepeatedRecord(name partitionName) {
 		p.sequences[name] = 0
 		offset, err := p.produce(addr, name, needed[i].value)
 		if err == nil && offset != needed[i].offset && slices.Contains(w.needed(name), needed[i]) {
-			w.fail("a producer is forgotten: %s has record %s of %v at the offsets %d and %d", addr, needed[i].value, name, needed[i].offset, offset)
+			w.fail("a producer is forgotten: %s has record %s of %v at the offsets %d and %d",
+				addr, needed[i].value, name, needed[i].offset, offset)
 		}
 		return err
 	})
@@ -325,7 +335,8 @@ func (w *tierWorld) checkNobodyWaits() {
 		if err == nil {
 			err = w.producer.write(v, name)
 		}
-		// After a crash, a sole replica first reads the catalog. That needs no store, so it must fit into the same time.
+		// After a crash, a sole replica first reads the catalog. That needs no store, so it must
+		// fit into the same time.
 		replicas := v.partitions[name].Replicas
 		readsCatalog := len(replicas) == 1 && time.Since(w.broker(replicas[0]).process.began) < 10*time.Second
 		for errors.Is(err, kerr.NotLeaderForPartition) && readsCatalog && time.Since(began) < localLatency {
@@ -356,7 +367,8 @@ func (w *tierWorld) remoteSegments(name partitionName) (segments []tiered.Segmen
 	for _, key := range keys {
 		s, kind, _ := b.layout.ParseKey(key)
 		all := b.layout.Keys(s)
-		if kind != objects.ManifestObject || s.Partition.Index != name.index || !slices.Contains(keys, all.Log) || !slices.Contains(keys, all.Indexes) {
+		if kind != objects.ManifestObject || s.Partition.Index != name.index ||
+			!slices.Contains(keys, all.Log) || !slices.Contains(keys, all.Indexes) {
 			continue
 		}
 		if _, known := b.segments[key]; !known {
@@ -389,7 +401,8 @@ func (w *tierWorld) checkLocalStarts() {
 	}
 }
 
-// awaitCopies waits until all records so far have left the disks, and the store has lost the segments below the log starts.
+// awaitCopies waits until all records so far have left the disks, and the store has lost the
+// segments below the log starts.
 func (w *tierWorld) awaitCopies() {
 	ends := map[partitionName]int64{}
 	starts := map[partitionName]int64{}
@@ -403,7 +416,8 @@ func (w *tierWorld) awaitCopies() {
 			keys := w.bucket.keysOf(w.topicOf(name))
 			for _, s := range w.remoteSegments(name) {
 				// A leader that was elected since may have an earlier start.
-				if s.Last < starts[name] && slices.Contains(keys, w.bucket.layout.Keys(s).Manifest) && s.Last < w.awaitOffset(name, earliestOffset) {
+				if s.Last < starts[name] && slices.Contains(keys, w.bucket.layout.Keys(s).Manifest) &&
+					s.Last < w.awaitOffset(name, earliestOffset) {
 					return fmt.Errorf("%v begins at %d, and has the segment %v from %d to %d", name, starts[name], s.ID, s.First, s.Last)
 				}
 			}

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/storage/objstore/storetest"
 )
 
-// The store counts as a replica: whatever happens to the disks, a record that was copied stays owed.
+// The store counts as a replica: whatever happens to the disks, a record that was copied stays
+// owed.
 
 // latestTieredOffset is the timestamp with which ListOffsets asks for the last copied record.
 const latestTieredOffset = -5
@@ -54,7 +55,8 @@ func (w *tierWorld) losePartition() {
 	w.deleteTieredTopic(t) // the other troubles expect more replicas
 }
 
-// disturbComparison plays an election, during which the store may be down, and after which the candidates may die.
+// disturbComparison plays an election, during which the store may be down, and after which the
+// candidates may die.
 func (w *tierWorld) disturbComparison(candidates []*machine, elect func()) {
 	if w.oneIn(2) {
 		elect()
@@ -75,8 +77,9 @@ func (w *tierWorld) disturbComparison(candidates []*machine, elect func()) {
 	w.failStore("works again", nil)
 }
 
-// electUncleanly elects a replica that lacks records which its leader has copied. It must continue after them, unless the store is down
-// and the operator does not want to wait. The store then has two records for some offsets.
+// electUncleanly elects a replica that lacks records which its leader has copied. It must continue
+// after them, unless the store is down and the operator does not want to wait. The store then has
+// two records for some offsets.
 func (w *tierWorld) electUncleanly() {
 	if w.brokers()[0].isController() {
 		return // two of three voters would be down
@@ -131,7 +134,9 @@ func (w *tierWorld) electUncleanly() {
 	}
 	w.start(leader)
 	w.awaitService()
-	w.setSettings(metadata.TopicConfig, t.name, map[string]string{"unclean.leader.election.enable": "false", config.RecoveryTimeoutKey: "-1"})
+	w.setSettings(metadata.TopicConfig, t.name, map[string]string{
+		"unclean.leader.election.enable": "false", config.RecoveryTimeoutKey: "-1",
+	})
 	w.checkCluster()
 	w.stop(follower) // so that the loser serves the records of the winner
 	w.checkTieredRecords(name)

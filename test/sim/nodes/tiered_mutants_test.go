@@ -6,7 +6,8 @@ import (
 	"gregor/test/source/mutants"
 )
 
-// tieredMutation is a fault of tiered storage, the troubles in which it shows, and the check that must find it.
+// tieredMutation is a fault of tiered storage, the troubles in which it shows, and the check that
+// must find it.
 type tieredMutation struct {
 	name     string
 	troubles string   // for -nodes.mistakes
@@ -17,8 +18,10 @@ type tieredMutation struct {
 var tieredMutations = []tieredMutation{
 	{"local retention does not wait for the copy", "store-down", []string{"deleted without a copy"},
 		change("storage/log/remote_retention.go", "return max(floor(list, max(stored, l.start.Load())), 0)", "return len(list) - 1")},
-	{"a copy is committed although its upload has failed", "store-faults", []string{"deleted without a copy", "does not serve", "records stay on a disk"},
-		slices.Concat(ignoreLook, change("tiered/tasks/copy.go", "s.Custom, err = t.upload(ctx, s, source)", "s.Custom, _ = t.upload(ctx, s, source)"))},
+	{"a copy is committed although its upload has failed",
+		"store-faults", []string{"deleted without a copy", "does not serve", "records stay on a disk"},
+		slices.Concat(ignoreLook, change("tiered/tasks/copy.go", "s.Custom, err = t.upload(ctx, s, source)",
+			"s.Custom, _ = t.upload(ctx, s, source)"))},
 	{"remote bytes are not checked", "store-faults", []string{"wrong bytes are served", "a wrong record is served", "a search by time"},
 		change("tiered/layout/records.go", "if r.o.trailer != nil && checksum(block) !=", "if false && checksum(block) !=")},
 	{"the segments of an unclean election's loser count", "unclean-election",

@@ -17,7 +17,8 @@ import (
 	objects "gregor/internal/tiered/layout"
 )
 
-// stopWithoutStore is how long a broker may take to stop while the store hangs. Requests to the store have longer timeouts.
+// stopWithoutStore is how long a broker may take to stop while the store hangs. Requests to the
+// store have longer timeouts.
 const stopWithoutStore = 10 * time.Second
 
 func (w *tierWorld) failStore(how string, faults faultSource) {
@@ -25,13 +26,15 @@ func (w *tierWorld) failStore(how string, faults faultSource) {
 	w.bucket.setFaults(faults)
 }
 
-// storeIsDown lets the store refuse connections, reject the credentials, or hang. Local records must be served as always.
+// storeIsDown lets the store refuse connections, reject the credentials, or hang. Local records
+// must be served as always.
 func (w *tierWorld) storeIsDown() {
 	switch w.random.IntN(3) {
 	case 0:
 		w.failStore("is down", everyRequest(storetest.Fault{Err: storetest.ErrDown}))
 	case 1:
-		w.failStore("says that the credentials have expired", everyRequest(storetest.Fault{Err: fmt.Errorf("%w: ExpiredToken", objstore.ErrRefused)}))
+		w.failStore("says that the credentials have expired",
+			everyRequest(storetest.Fault{Err: fmt.Errorf("%w: ExpiredToken", objstore.ErrRefused)}))
 		w.blame(w.brokers()...) // such a start is refused
 	default:
 		// A real store ends a request that makes no progress.
@@ -66,7 +69,8 @@ func (w *tierWorld) storeIsDownForAnHour() {
 	}
 }
 
-// storeHasFaults lets some requests go wrong. A restart empties a cache, and a lost replica must begin from the store.
+// storeHasFaults lets some requests go wrong. A restart empties a cache, and a lost replica must
+// begin from the store.
 func (w *tierWorld) storeHasFaults() {
 	kinds := []struct {
 		how    string
@@ -100,7 +104,8 @@ func (w *tierWorld) dieInCopy() {
 	}
 }
 
-// dieInDeletion ends the broker that deletes segments below the log start, or those of a deleted topic.
+// dieInDeletion ends the broker that deletes segments below the log start, or those of a deleted
+// topic.
 func (w *tierWorld) dieInDeletion() {
 	kind := pick(w.world, []objects.Kind{objects.ManifestObject, objects.LogObject})
 	if w.oneIn(2) {
@@ -110,8 +115,9 @@ func (w *tierWorld) dieInDeletion() {
 	t := pick(w.world, w.ledger.allTopics())
 	w.dieAt(storetest.OpDelete, kind, func() {
 		w.deleteTieredTopic(t)
-		// The request in the trap may belong to an earlier deletion. A broker waits up to 2 s for a slow store before it records that
-		// the topic is deleted. If no broker outlives that, the objects stay, as the manual says.
+		// The request in the trap may belong to an earlier deletion. A broker waits up to 2 s for a
+		// slow store before it records that the topic is deleted. If no broker outlives that, the
+		// objects stay, as the manual says.
 		if len(w.brokers()) == 1 {
 			w.pause(3 * time.Second)
 		}
@@ -294,11 +300,13 @@ func (w *tierWorld) forgetStore() {
 	w.forgive()
 }
 
-// nameWrongBucket gives one broker an empty bucket, as a wrong address or a directory that is not mounted does.
+// nameWrongBucket gives one broker an empty bucket, as a wrong address or a directory that is not
+// mounted does.
 func (w *tierWorld) nameWrongBucket() {
 	m := pick(w.world, w.brokers())
 	w.stop(m)
-	// If the only broker of a cluster without remote segments gets another bucket, the cluster has moved there. That is allowed.
+	// If the only broker of a cluster without remote segments gets another bucket, the cluster has
+	// moved there. That is allowed.
 	hasCopies := func(name partitionName) bool { return len(w.remoteSegments(name)) > 0 }
 	isMove := len(w.brokers()) == 1 && !slices.ContainsFunc(w.ledger.partitions(), hasCopies)
 	w.logf("%v gets another bucket", m)

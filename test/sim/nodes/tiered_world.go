@@ -18,7 +18,9 @@ const (
 )
 
 // tieredLayouts are the layouts of worlds with tiered storage.
-var tieredLayouts = []string{"controller-and-brokers", "single", "combined", "zookeeper-and-brokers", "controller-and-brokers", "zookeeper-and-broker"}
+var tieredLayouts = []string{
+	"controller-and-brokers", "single", "combined", "zookeeper-and-brokers", "controller-and-brokers", "zookeeper-and-broker",
+}
 
 // tieredVariations are settings that some clusters with tiered storage have.
 var tieredVariations = []map[string]string{
@@ -28,7 +30,8 @@ var tieredVariations = []map[string]string{
 	{"rlmm.config.remote.log.metadata.topic.num.partitions": "1"},
 }
 
-// tierWorld is a world whose topics keep only their newest records on the brokers. A producer and a consumer run all the time.
+// tierWorld is a world whose topics keep only their newest records on the brokers. A producer and a
+// consumer run all the time.
 type tierWorld struct {
 	*world
 	starts    allowedStarts
@@ -36,8 +39,9 @@ type tierWorld struct {
 	repeaters map[partitionName]*producer // producers that wrote one record each, for checkRepeatedRecord
 }
 
-// trouble is something that happens to a cluster with tiered storage. It begins with a cluster in full service. When play returns,
-// the operator ends the faults of the store and starts all servers.
+// trouble is something that happens to a cluster with tiered storage. It begins with a cluster in
+// full service. When play returns, the operator ends the faults of the store and starts all
+// servers.
 type trouble struct {
 	name    string
 	brokers int // the minimum number of brokers
@@ -68,7 +72,8 @@ func TroubleNames() (names []string) {
 	return names
 }
 
-// playTiered lets a few troubles happen, and checks the cluster after each. In the end it deletes all topics.
+// playTiered lets a few troubles happen, and checks the cluster after each. In the end it deletes
+// all topics.
 func (w *world) playTiered(seed uint64, result *Result) {
 	t := &tierWorld{world: w, repeaters: map[partitionName]*producer{}}
 	w.bucket = newBucket(seed)
@@ -152,7 +157,8 @@ func (w *tierWorld) buildTiered(name string) map[string]string {
 	return settings
 }
 
-// newTieredTopic draws a topic whose segments have a few records, and leave the brokers within a second of their copy.
+// newTieredTopic draws a topic whose segments have a few records, and leave the brokers within a
+// second of their copy.
 func (w *tierWorld) newTieredTopic() *topic {
 	t := w.newTopicWith(min(len(w.brokers()), 2+w.random.IntN(2)))
 	t.settings = map[string]string{

@@ -9,8 +9,8 @@ import (
 	"gregor/internal/node/recovery"
 )
 
-// runRecover runs gregor recover --config FILE --execute on a stopped node, with the exports of other stopped nodes. Sometimes the
-// tool is killed in the middle, and the operator runs it again.
+// runRecover runs gregor recover --config FILE --execute on a stopped node, with the exports of
+// other stopped nodes. Sometimes the tool is killed in the middle, and the operator runs it again.
 func (w *world) runRecover(m *machine, exports []string) {
 	if w.oneIn(4) {
 		w.logf("run gregor recover on %v, to be killed soon", m)
@@ -31,7 +31,8 @@ func (w *world) runRecover(m *machine, exports []string) {
 	})
 }
 
-// exportTo runs gregor recover --export on all other nodes, copies the files to a machine, and returns their paths there.
+// exportTo runs gregor recover --export on all other nodes, copies the files to a machine, and
+// returns their paths there.
 func (w *world) exportTo(m *machine) (paths []string) {
 	for _, other := range without(w.nodes(), m) {
 		paths = append(paths, w.export(other, m))

@@ -16,7 +16,9 @@ import (
 func (w *world) describeQuorum() (*kmsg.DescribeQuorumResponseTopicPartition, error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Version = 2
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{
+		{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}},
+	}
 	resp, err := askAnyBroker[*kmsg.DescribeQuorumResponse](w, req)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
@@ -36,7 +38,8 @@ func askAnyBroker[R kmsg.Response](w *world, req kmsg.Request) (resp R, err erro
 	return ask[R](w.client, servers[0], req)
 }
 
-// quorumIsWhole returns an error unless each controller is a voter, each other node an observer, and all have the whole metadata log.
+// quorumIsWhole returns an error unless each controller is a voter, each other node an observer,
+// and all have the whole metadata log.
 func (w *world) quorumIsWhole() error {
 	if w.onZooKeeper() {
 		return nil
@@ -79,8 +82,8 @@ func findReplica(replicas []quorumReplica, m *machine) (found *quorumReplica) {
 	return found
 }
 
-// makeVoter makes a controller a voter of a dynamic quorum, as the manual says: it removes the entry of a former disk, and adds
-// the controller with its present one.
+// makeVoter makes a controller a voter of a dynamic quorum, as the manual says: it removes the
+// entry of a former disk, and adds the controller with its present one.
 func (w *world) makeVoter(m *machine) {
 	w.await(fmt.Sprintf("%v cannot be made a voter", m), func() error {
 		meta, err := logfile.ReadMetaProperties(m.disk, m.metadataDir())

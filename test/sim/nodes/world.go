@@ -36,7 +36,8 @@ type Result struct {
 	History  fmt.Stringer
 }
 
-// world is a cluster with its clients and its operator. The operator is the goroutine that calls Run.
+// world is a cluster with its clients and its operator. The operator is the goroutine that calls
+// Run.
 type world struct {
 	options Options
 	random  *rand.Rand // the operator's choices
@@ -73,7 +74,8 @@ type world struct {
 
 // overlaps is implemented by worlds in which faults persist while the operator does other things.
 type overlaps interface {
-	// removeObstacle is called when the operator has waited for obstaclePatience. It returns false if nothing is left to wait for.
+	// removeObstacle is called when the operator has waited for obstaclePatience. It returns false
+	// if nothing is left to wait for.
 	removeObstacle(cause error) bool
 	// judgeLoss replaces world.destroy in such a world.
 	judgeLoss(step func())
@@ -135,7 +137,8 @@ func (w *world) play(seed uint64, result *Result) {
 	}
 }
 
-// playMistakes sets up a cluster and makes one or two mistakes. The cluster must serve all records after each.
+// playMistakes sets up a cluster and makes one or two mistakes. The cluster must serve all records
+// after each.
 func (w *world) playMistakes(seed uint64, result *Result) {
 	first := w.chooseFirstMistake()
 	result.Layout = w.layout
@@ -155,7 +158,9 @@ func (w *world) playMistakes(seed uint64, result *Result) {
 	w.goroutines.Go(func() { w.newProducer("b").keepWriting(w.failed, rand.New(rand.NewPCG(seed, 2))) })
 	w.make(first, result)
 	if w.oneIn(4) && !slices.Contains(movingMistakes, first.name) {
-		possible := slices.DeleteFunc(w.allowedMistakes(), func(m mistake) bool { return !m.applies(w) || hasApplication && !m.keepsData() })
+		possible := slices.DeleteFunc(w.allowedMistakes(), func(m mistake) bool {
+			return !m.applies(w) || hasApplication && !m.keepsData()
+		})
 		if len(possible) > 0 {
 			w.make(pick(w, possible), result)
 		}
@@ -198,7 +203,8 @@ func (w *world) close() {
 	}
 	w.clientPort.close(false)
 	w.goroutines.Wait()
-	// ZooKeeper's client library ends its goroutines only after a pause, and the clock of a bubble stops with its test.
+	// ZooKeeper's client library ends its goroutines only after a pause, and the clock of a bubble
+	// stops with its test.
 	time.Sleep(5 * time.Second)
 }
 

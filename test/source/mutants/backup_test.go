@@ -1,6 +1,7 @@
 package mutants
 
-// backups has mistakes with which a damaged cluster would spoil its backup, or give a schema id twice.
+// backups has mistakes with which a damaged cluster would spoil its backup, or give a schema id
+// twice.
 var backups = []mutation{{
 	name: "the generation before a loss is thinned out",
 	file: "tiered/backup/thin.go",

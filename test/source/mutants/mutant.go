@@ -1,7 +1,8 @@
-// Package mutants checks the tests: it puts a known mistake into the program, and a test must notice it. The mistakes
-// are in this package's tests, and those for the simulations in test/sim and test/sim/nodes. The sources stay as they are, because
-// the go command gets the changed files as an overlay. A build takes much longer than a test, so one build has all mistakes, and
-// an environment variable switches one of them on.
+// Package mutants checks the tests: it puts a known mistake into the program, and a test must
+// notice it. The mistakes are in this package's tests, and those for the simulations in test/sim
+// and test/sim/nodes. The sources stay as they are, because the go command gets the changed files
+// as an overlay. A build takes much longer than a test, so one build has all mistakes, and an
+// environment variable switches one of them on.
 //
 //	go test ./test/source/mutants                                   # each mutation still fits the source, and its test exists
 //	go test ./test/source/mutants -run TestMutants -mutants         # play all of them
@@ -16,7 +17,8 @@ import (
 	"strings"
 )
 
-// Mutant is one mistake. It has several changes if the program has several guards against the fault.
+// Mutant is one mistake. It has several changes if the program has several guards against the
+// fault.
 type Mutant struct {
 	Name    string
 	Changes []Change

@@ -22,7 +22,8 @@ type mutation struct {
 	test     string
 }
 
-var mutations = slices.Concat(balancing, backups, durability, folders, outages, ownership, permissions, protection, remoteData, resumption, schemas, toControllers, trash)
+var mutations = slices.Concat(balancing, backups, durability, folders, outages,
+	ownership, permissions, protection, remoteData, resumption, schemas, toControllers, trash)
 
 func allMutants() (all []Mutant) {
 	for _, m := range mutations {

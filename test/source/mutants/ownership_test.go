@@ -1,6 +1,7 @@
 package mutants
 
-// ownership has mistakes with which a copy of a cluster would write to the store, or the catalog would lose what a reader needs.
+// ownership has mistakes with which a copy of a cluster would write to the store, or the catalog
+// would lose what a reader needs.
 var ownership = []mutation{
 	{"admit a process of a copy", "tiered/owner/claim.go",
 		"if registered(p) {", "if true {",

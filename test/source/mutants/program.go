@@ -46,12 +46,14 @@ func (p *Program) Test(t *testing.T, mutant, pkg string, flags ...string) (outpu
 	binary := p.build(t, pkg, "test", "-c", "-vet=off")
 	cmd := exec.CommandContext(t.Context(), binary, append([]string{"-test.failfast", "-test.timeout=10m"}, flags...)...)
 	cmd.Dir = filepath.Join(p.root, pkg)
-	// A test that starts the program as a process must get the mutant too. The process inherits the switch.
+	// A test that starts the program as a process must get the mutant too. The process inherits the
+	// switch.
 	cmd.Env = append(cmd.Environ(), switchVariable+"="+mutant, "GREGOR_BINARY="+p.build(t, "cmd/gregor", "build"))
 	// Some mutants are caught only with certain seeds, so always use the default seeds and sizes,
 	// even in the soak.
 	cmd.Env = append(cmd.Env, "GREGOR_SOAK=", "GREGOR_SEED=", "RAPID_SEED=1")
-	// A property test would otherwise save the mutant's failure among the sources, where later runs read it.
+	// A property test would otherwise save the mutant's failure among the sources, where later runs
+	// read it.
 	cmd.Env = append(cmd.Env, "RAPID_NOFAILFILE=true")
 	out, err := cmd.CombinedOutput()
 	output = string(out)

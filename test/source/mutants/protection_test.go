@@ -1,6 +1,7 @@
 package mutants
 
-// protection has mistakes in deletion.protection, and in the positions that groups keep for a topic in the trash.
+// protection has mistakes in deletion.protection, and in the positions that groups keep for a topic
+// in the trash.
 var protection = []mutation{
 	{"take an unlimited retention for the shortest", "config/removal.go",
 		"was < 0 || ", "",

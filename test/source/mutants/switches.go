@@ -35,8 +35,9 @@ type switchedFile struct {
 	switches map[int]string // the code to insert, by byte offset
 }
 
-// WithSwitches returns the sources, by their paths, of one program that has all mutants, each behind a switch. It returns an error if a
-// change does not fit. root is the directory of the module.
+// WithSwitches returns the sources, by their paths, of one program that has all mutants, each
+// behind a switch. It returns an error if a change does not fit. root is the directory of the
+// module.
 func WithSwitches(root string, all []Mutant) (map[string]string, error) {
 	files := map[string]*switchedFile{}
 	names := map[string]bool{}
@@ -106,8 +107,9 @@ func (f *switchedFile) add(name string, changed source) error {
 	return nil
 }
 
-// callInPlace returns statements that run the body of a function and return. The body becomes a function literal with the same
-// parameters and results, so that its labels, defers and short declarations mean what they meant.
+// callInPlace returns statements that run the body of a function and return. The body becomes a
+// function literal with the same parameters and results, so that its labels, defers and short
+// declarations mean what they meant.
 func (s source) callInPlace(function *ast.FuncDecl) string {
 	var parameters, arguments []string
 	for _, field := range function.Type.Params.List {

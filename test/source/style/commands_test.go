@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// People paste the commands that the program prints. A path or a name that is not quoted then breaks the command, or changes it.
+// People paste the commands that the program prints. A path or a name that is not quoted then
+// breaks the command, or changes it.
 func TestValuesInPrintedCommandsAreQuoted(t *testing.T) {
 	for _, path := range goFiles(t, "internal") {
 		if strings.HasSuffix(path, "_test.go") {
@@ -63,14 +64,16 @@ var (
 		program + options + option + `[ =]` + value,
 		program + ` ` + value + option,
 		`(^|\b([Aa]dd|[Gg]ive|[Uu]se|with|for|or))` + options + option + `[ =]` + value,
-		`\b(-server-start(\.sh)?|zookeeper-shell(\.sh)?|gregor (check|links|trash \w+)|kinit|(chown|chmod)( -R)?( \S+)?|(rm|mv|cp|mkdir)( -\w+)?) ` + value,
+		`\b(-server-start(\.sh)?|zookeeper-shell(\.sh)?|gregor (check|links|trash \w+)|kinit|(chown|chmod)( -R)?( \S+)?|(rm|mv|cp|mkdir)( -\w+)?) ` +
+			value,
 	}, "|"))
 	verb = regexp.MustCompile(`%[-+# 0-9.]*(?:\[(\d+)\])?([a-zA-Z%])`)
 	// A function with "command" in its name returns one, and is checked where it is written.
 	quotes = regexp.MustCompile(`(?i)command|^strconv\.(Itoa|FormatInt)$`)
 )
 
-// unquotedValues looks at all formats and concatenations. If source is nil, it reads the file at path.
+// unquotedValues looks at all formats and concatenations. If source is nil, it reads the file at
+// path.
 func unquotedValues(t *testing.T, path string, source any) (found []string) {
 	t.Helper()
 	files, file := parse(t, path, source)

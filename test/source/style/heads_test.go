@@ -9,11 +9,14 @@ import (
 	"testing"
 )
 
-// A reader takes the head of an if or a switch for its condition, and overlooks any other work that is done there.
+// A reader takes the head of an if or a switch for its condition, and overlooks any other work that
+// is done there.
 func TestHeadsOnlySetWhatTheyTest(t *testing.T) {
 	for _, path := range goFiles(t, ".") {
 		for _, at := range hiddenStatements(t, path, nil) {
-			t.Errorf("%s: put this statement on a line of its own; a head only declares what it tests, or assigns an err or ok that it tests", at)
+			t.Errorf(
+				"%s: put this statement on a line of its own; a head only declares what it tests, or assigns an err or ok that it tests",
+				at)
 		}
 	}
 }
@@ -40,7 +43,8 @@ func TestHiddenStatementsAreFound(t *testing.T) {
 	}
 }
 
-// hiddenStatements returns the heads that break the rule. If source is nil, it reads the file at path.
+// hiddenStatements returns the heads that break the rule. If source is nil, it reads the file at
+// path.
 func hiddenStatements(t *testing.T, path string, source any) (found []token.Position) {
 	t.Helper()
 	files, file := parse(t, path, source)
@@ -52,7 +56,8 @@ func hiddenStatements(t *testing.T, path string, source any) (found []token.Posi
 	return found
 }
 
-// head returns the statement before the semicolon of an if or a switch, and the expressions that choose the branch.
+// head returns the statement before the semicolon of an if or a switch, and the expressions that
+// choose the branch.
 func head(node ast.Node) (statement ast.Stmt, conditions []ast.Node) {
 	switch n := node.(type) {
 	case *ast.IfStmt:

@@ -80,7 +80,8 @@ func (b *Balancer) cleanUpAbandoned() bool {
 		_, err = run.Execute(b.ctx, client, plan.Goal{}, runOptions(b.o.Live.Load()))
 	}
 	if err != nil {
-		b.o.Logger.Info("the throttles of an unfinished balancing stay for now; gregor balance --cancel removes them", "reason", err.Error())
+		b.o.Logger.Info("the throttles of an unfinished balancing stay for now; gregor balance --cancel removes them",
+			"reason", err.Error())
 		return false
 	}
 	b.o.Logger.Info("removed the throttles of an interrupted balancing, because its moves have ended")

@@ -35,7 +35,8 @@ func (w *worker) act(d policy.Decision) {
 	failure := ""
 	switch {
 	case err == nil:
-		log.Info("automatic balancing has finished", "partitions", result.Moves, "copied_replicas", result.Copies, "copied_bytes", result.Bytes)
+		log.Info("automatic balancing has finished",
+			"partitions", result.Moves, "copied_replicas", result.Copies, "copied_bytes", result.Bytes)
 	case errors.As(err, new(objection)) || errors.Is(err, run.ErrBusy):
 		outcome = policy.Interrupted
 		failure = err.Error()

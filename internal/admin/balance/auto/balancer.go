@@ -102,8 +102,8 @@ func (b *Balancer) Publish(delta *metadata.Delta, image *metadata.Image) {
 
 func (b *Balancer) nowMs() int64 { return time.Since(b.origin).Milliseconds() }
 
-// withPolicy calls use with the policy and the current image, unless automatic balancing is off. use
-// runs under b.mu and must not block.
+// withPolicy calls use with the policy and the current image, unless automatic balancing is off.
+// use runs under b.mu and must not block.
 func (b *Balancer) withPolicy(use func(*policy.Policy, *metadata.Image)) {
 	controller := b.o.Controller()
 	b.mu.Lock()

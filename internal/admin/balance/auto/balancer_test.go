@@ -83,7 +83,9 @@ func (s surveyed) Request(_ context.Context, req kmsg.Request) (kmsg.Response, e
 		if s.id == 2 {
 			setting.Value = s.enabledAt2.Load()
 		}
-		return &kmsg.DescribeConfigsResponse{Resources: []kmsg.DescribeConfigsResponseResource{{Configs: []kmsg.DescribeConfigsResponseResourceConfig{setting}}}}, nil
+		return &kmsg.DescribeConfigsResponse{
+			Resources: []kmsg.DescribeConfigsResponseResource{{Configs: []kmsg.DescribeConfigsResponseResourceConfig{setting}}},
+		}, nil
 	}
 	s.t.Errorf("broker %d got %s, want only surveys", s.id, kmsg.NameForKey(req.Key()))
 	return nil, context.Canceled
@@ -124,7 +126,8 @@ func (f *fixture) createTopic(name string, leader int32, replicas ...int32) {
 	}
 }
 
-// hasProblem checks, after two hours, that the only problem has this text, or that there is none for "".
+// hasProblem checks, after two hours, that the only problem has this text, or that there is none
+// for "".
 func (f *fixture) hasProblem(text string) {
 	f.t.Helper()
 	time.Sleep(2 * time.Hour)
@@ -227,7 +230,9 @@ func TestTopicThatWouldRefuseWritesDuringAMoveStays(t *testing.T) {
 	f.createTopic("lenient", 1, 1)
 	f.createTopic("replicated", 1, 1, 2)
 	f.createTopic("single", 1, 1)
-	f.publish(&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "lenient", Name: "min.insync.replicas", Value: new("1")})
+	f.publish(&metadata.ConfigRecord{
+		ResourceType: int8(metadata.TopicConfig), ResourceName: "lenient", Name: "min.insync.replicas", Value: new("1"),
+	})
 	if got := topicsThatStayWritable(f.image, 2); !slices.Equal(got, []string{"lenient", "replicated"}) {
 		t.Errorf("got %q, want all but the topic single", got)
 	}
@@ -258,7 +263,8 @@ func TestTallyFollowsTheMetadata(t *testing.T) {
 			fallthrough
 		default:
 			id := ident.NewUUID()
-			records = append(records, &metadata.TopicRecord{Name: name, TopicID: id}, &metadata.PartitionRecord{TopicID: id, Replicas: replicas})
+			records = append(records, &metadata.TopicRecord{Name: name, TopicID: id},
+				&metadata.PartitionRecord{TopicID: id, Replicas: replicas})
 		}
 		var delta *metadata.Delta
 		delta, image = apply(t, image, records...)

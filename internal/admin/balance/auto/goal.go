@@ -36,7 +36,8 @@ func (w *worker) prepare(d policy.Decision) (goal, error) {
 	g := goal{Goal: plan.Goal{Relieve: d.Action == policy.Relieve, Fill: d.Brokers}}
 	topics := topicsThatStayWritable(image, w.o.Live.Load().Int("min.insync.replicas"))
 	if len(topics) == 0 && image.NumTopics() > 0 {
-		return goal{}, errors.New("no topic can move: each has fewer replicas than its min.insync.replicas, and would refuse acks=all during the copy")
+		return goal{}, errors.New(
+			"no topic can move: each has fewer replicas than its min.insync.replicas, and would refuse acks=all during the copy")
 	}
 	if len(topics) < image.NumTopics() {
 		g.Topics = topics
@@ -114,9 +115,12 @@ func replaceableTopics(image *metadata.Image, dead int32) (movable []string, lef
 			factor := len(p.Replicas) - len(p.Removing)
 			switch {
 			case p.Leader == metadata.NoLeader:
-				obstacle = fmt.Errorf("partition %s-%d has no leader to copy from; start broker %d, or see gregor recover", topic.Name, index, dead)
+				obstacle = fmt.Errorf("partition %s-%d has no leader to copy from; start broker %d, or see gregor recover",
+					topic.Name, index, dead)
 			case factor > running:
-				obstacle = fmt.Errorf("topic %s has the replication factor %d, which is more than the number of running brokers; add a broker", topic.Name, factor)
+				obstacle = fmt.Errorf(
+					"topic %s has the replication factor %d, which is more than the number of running brokers; add a broker",
+					topic.Name, factor)
 			}
 		}
 		if obstacle != nil && left == nil {

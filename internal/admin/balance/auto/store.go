@@ -60,7 +60,8 @@ func storedReplacements(image *metadata.Image) map[int32]int {
 	return counts
 }
 
-// store changes a dynamic setting of a broker, or of the cluster for run.AnyBroker. An empty value deletes it.
+// store changes a dynamic setting of a broker, or of the cluster for run.AnyBroker. An empty value
+// deletes it.
 func (w *worker) store(broker int32, key, value string) error {
 	ctx, cancel := context.WithTimeout(w.ctx, requestTimeout)
 	defer cancel()

@@ -69,7 +69,8 @@ func leftovers(image *metadata.Image) (found []string) {
 
 // errOtherProgram blocks automatic balancing during a migration or upgrade, when brokers are empty
 // or stopped on purpose.
-var errOtherProgram = errors.New("it runs Apache Kafka or an older gregor; automatic balancing begins when the migration or upgrade is complete")
+var errOtherProgram = errors.New(
+	"it runs Apache Kafka or an older gregor; automatic balancing begins when the migration or upgrade is complete")
 
 // surveyBroker adds the directories of a broker that are nearly full to a survey.
 func (w *worker) surveyBroker(b *metadata.Broker, s *policy.Survey) error {
@@ -110,7 +111,8 @@ func (w *worker) isEnabledAt(ctx context.Context, id int32) (bool, error) {
 	}
 	for _, setting := range configs {
 		switch {
-		case setting.Name != EnableKey || setting.Value == nil: // a broker hides the value of a setting that it does not know
+		case setting.Name != EnableKey || setting.Value == nil:
+			// A broker hides the value of a setting that it does not know.
 		case setting.Source == kmsg.ConfigSourceDefaultConfig:
 			return w.o.Live.Load().BalancingOfController(EnableKey) == true, nil
 		default:
@@ -120,7 +122,8 @@ func (w *worker) isEnabledAt(ctx context.Context, id int32) (bool, error) {
 	return false, errOtherProgram
 }
 
-var errTurnedOffThere = errors.New("it does not have " + EnableKey + "=true; set that for the whole cluster with kafka-configs --entity-default")
+var errTurnedOffThere = errors.New("it does not have " + EnableKey +
+	"=true; set that for the whole cluster with kafka-configs --entity-default")
 
 // checkResponsible reports a health problem if broker id, which should run automatic balancing for
 // the cluster, has it turned off or does not support it. Otherwise enabling it on only some brokers

@@ -109,7 +109,9 @@ func (t *tally) observe(image *metadata.Image) policy.Observation {
 	}
 	for id, count := range t.replicas {
 		if image.Broker(id) == nil {
-			o.Brokers = append(o.Brokers, policy.Broker{ID: id, Epoch: -1, Down: true, Replicas: count, Lost: t.lost[id], Replaced: replaced[id]})
+			o.Brokers = append(o.Brokers, policy.Broker{
+				ID: id, Epoch: -1, Down: true, Replicas: count, Lost: t.lost[id], Replaced: replaced[id],
+			})
 		}
 	}
 	slices.SortFunc(o.Brokers, func(a, b policy.Broker) int { return cmp.Compare(a.ID, b.ID) })

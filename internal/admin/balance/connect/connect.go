@@ -43,7 +43,8 @@ type oneBroker struct {
 	id    int32
 }
 
-// Request tries twice, because a broker that has restarted has closed its connections, and may have another address.
+// Request tries twice, because a broker that has restarted has closed its connections, and may have
+// another address.
 func (b oneBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	broker := b.kafka.Broker(int(b.id))
 	resp, err := broker.Request(ctx, req)

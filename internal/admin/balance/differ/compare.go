@@ -84,7 +84,8 @@ func (t Topic) harm(expiryKey string, from, to Broker) *plan.Harm {
 	if expiryKey != "" && isKnown && config.BrokerRemovesSooner(expiryKey, from.Cleanup, to.Cleanup) {
 		return harmOfBroker(expiryKey, from, to)
 	}
-	if harm := harmOfBroker(config.CleanerKey, from, to); harm != nil && isKnown && strings.Contains(before.Settings()[policyKey], "compact") {
+	if harm := harmOfBroker(config.CleanerKey, from, to); harm != nil &&
+		isKnown && strings.Contains(before.Settings()[policyKey], "compact") {
 		return harm
 	}
 	removal := config.RemovesSooner(before, after)
@@ -149,7 +150,8 @@ func BrokerKey(topicKey string) string {
 	return config.Lookup(config.ScopeTopic, topicKey).Inherits[0].Name
 }
 
-// Origin returns the broker setting from which a topic setting is inherited, with its value, such as "log.retention.hours=168".
+// Origin returns the broker setting from which a topic setting is inherited, with its value, such
+// as "log.retention.hours=168".
 func Origin(topicKey string, broker map[string]string) string {
 	origin := ""
 	for _, inherited := range config.Lookup(config.ScopeTopic, topicKey).Inherits {

@@ -28,7 +28,8 @@ func TestHarmNamesTheSettingThatTheTopicInherits(t *testing.T) {
 		tiered = "remote.storage.enable=true"
 		on     = "remote.log.storage.system.enable=true "
 		url    = on + "remote.log.storage.url="
-		aiven  = on + "rsm.config.storage.backend.class=io.aiven.kafka.tieredstorage.storage.s3.S3Storage rsm.config.storage.s3.bucket.name=b "
+		aiven  = on +
+			"rsm.config.storage.backend.class=io.aiven.kafka.tieredstorage.storage.s3.S3Storage rsm.config.storage.s3.bucket.name=b "
 		apache = on + "rsm.config.storage.backend.class rsm.config.storage.s3.bucket.name "
 		key    = " rsm.config.encryption.key.pairs=k"
 	)
@@ -93,13 +94,16 @@ func TestBrokerTellsWhatItsSettingsDoNotShow(t *testing.T) {
 		4: told(setup.Identity{Place: "/a/", Encrypts: "false", Keys: map[string]string{"k": "1"}}),
 	}, map[string]Topic{"t": {"remote.storage.enable": "true", "deletion.protection": "true"}})["t"]
 	if d.Between(1, 2) != nil || d.Between(1, 3) == nil || d.Between(1, 4) == nil {
-		t.Errorf("got %v for a link, %v for other keys and %v without encryption, want only the last two", d.Between(1, 2), d.Between(1, 3), d.Between(1, 4))
+		t.Errorf("got %v for a link, %v for other keys and %v without encryption, want only the last two",
+			d.Between(1, 2), d.Between(1, 3), d.Between(1, 4))
 	}
 }
 
 func TestTheRetentionOfACoordinatorCountsOnlyForItsTopic(t *testing.T) {
 	topics := map[string]Topic{"__consumer_offsets": {}, "__transaction_state": {}, "t": {}}
-	for topic, key := range map[string]string{"__consumer_offsets": "offsets.retention.minutes", "__transaction_state": "transactional.id.expiration.ms"} {
+	for topic, key := range map[string]string{
+		"__consumer_offsets": "offsets.retention.minutes", "__transaction_state": "transactional.id.expiration.ms",
+	} {
 		all := Compare(map[int32]Broker{1: {}, 2: ReadBroker(answer(key+"=1", 0))}, topics)
 		harm := all[topic].Between(1, 2)
 		if len(all) != 1 || harm == nil || !strings.Contains(harm.Has, key+"=1 ") || all[topic].Between(2, 1) != nil {

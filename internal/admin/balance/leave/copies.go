@@ -45,8 +45,9 @@ func checkCopies(ctx context.Context, client run.Client, c *plan.Cluster, nodes 
 	}
 	first := leaderless[0]
 	broker := replicas[first][slices.IndexFunc(replicas[first], leaves)]
-	return refuse("%s cannot be copied for lack of a leader, such as %s. Broker %d may have the only complete copy, so start it with its disks if you can. "+
-		"If they are lost for good, gregor recover --bootstrap-server HOST:PORT shows what can be saved.",
+	return refuse(
+		"%s cannot be copied for lack of a leader, such as %s. Broker %d may have the only complete copy, so start it with its disks if you can. "+
+			"If they are lost for good, gregor recover --bootstrap-server HOST:PORT shows what can be saved.",
 		words.Count(len(leaderless), "partition"), first, broker)
 }
 

@@ -245,5 +245,6 @@ func Uncordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
 func UncordonCommand(id int32) string { return uncordonCommand("--bootstrap-server", id) }
 
 func uncordonCommand(bootstrap string, id int32) string {
-	return fmt.Sprintf("kafka-configs %s HOST:PORT --alter --entity-type brokers --entity-name %d --delete-config %s", bootstrap, id, config.CordonKey)
+	return fmt.Sprintf("kafka-configs %s HOST:PORT --alter --entity-type brokers --entity-name %d --delete-config %s",
+		bootstrap, id, config.CordonKey)
 }

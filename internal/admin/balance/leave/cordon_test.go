@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// describe returns the settings of a broker with three directories, from the cordon in its file and its dynamic settings.
+// describe returns the settings of a broker with three directories, from the cordon in its file and
+// its dynamic settings.
 func describe(inFile string, dynamic map[string]string) settings {
 	synonyms := []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{{Value: &inFile, Source: kmsg.ConfigSourceStaticBrokerConfig}}
 	s := settings{"log.dirs": {Value: new("/a, /b,/c")}, config.CordonKey: {Value: &inFile, ConfigSynonyms: synonyms}}
@@ -68,7 +69,8 @@ func TestCordonIsTakenBackToWhatTheOperatorHad(t *testing.T) {
 	}
 }
 
-// Apache Kafka shows such a cordon only as a synonym, and applies no other dynamic setting of the broker until it is gone.
+// Apache Kafka shows such a cordon only as a synonym, and applies no other dynamic setting of the
+// broker until it is gone.
 func TestCordonThatIsNotInForceIsRemoved(t *testing.T) {
 	dynamic := map[string]string{config.CordonKey: "/b,/gone", markOf("/gone"): "true"}
 	stored := kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Value: new("/b,/gone"), Source: kmsg.ConfigSourceDynamicBrokerConfig}

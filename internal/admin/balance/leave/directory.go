@@ -59,7 +59,8 @@ func findDirectory(t Task, b plan.Broker, s settings, m *members) (*directory, e
 	d := &directory{broker: b.ID, entry: entries[0]}
 	d.others = slices.DeleteFunc(s.logDirs(), func(entry string) bool { return entry == d.entry })
 	if len(d.others) == 0 {
-		return nil, refuse("%s is the only log directory of broker %d. Add another one to its log.dirs, or decommission the whole broker.", d.entry, b.ID)
+		return nil, refuse("%s is the only log directory of broker %d. Add another one to its log.dirs, or decommission the whole broker.",
+			d.entry, b.ID)
 	}
 	i := slices.IndexFunc(b.Dirs, func(dir plan.Dir) bool { return slices.Contains(entriesFor(s.logDirs(), dir.Path), d.entry) })
 	if i < 0 {
@@ -79,8 +80,9 @@ func (d *directory) advice() []string {
 	restart := fmt.Sprintf("Set %s on broker %d, and restart it.", logDirs, d.broker)
 	if d.hasMetadata {
 		// Copying preserves the directory id, which is part of a voter's identity.
-		restart = fmt.Sprintf("The directory also has the metadata log of node %d. Stop the node, copy the whole directory to a disk that stays, "+
-			"set metadata.log.dir to the copy and %s, and start the node.", d.broker, logDirs)
+		restart = fmt.Sprintf(
+			"The directory also has the metadata log of node %d. Stop the node, copy the whole directory to a disk that stays, "+
+				"set metadata.log.dir to the copy and %s, and start the node.", d.broker, logDirs)
 	}
 	if !d.canCordon {
 		return []string{restart}
@@ -88,7 +90,8 @@ func (d *directory) advice() []string {
 	return []string{
 		restart + " Then run the same command again, to remove the cordon.",
 		"If the broker is Apache Kafka, it would start without all its dynamic settings, also those for retention, because the cordon names " +
-			"a directory outside log.dirs. So remove its cordon while it is stopped: " + uncordonCommand("--bootstrap-controller", d.broker),
+			"a directory outside log.dirs. So remove its cordon while it is stopped: " +
+			uncordonCommand("--bootstrap-controller", d.broker),
 	}
 }
 

@@ -49,7 +49,15 @@ func Execute(ctx context.Context, client run.Client, t Task, o run.Options) (Out
 	if err != nil {
 		return Outcome{}, err
 	}
-	d := &decommission{client: client, task: t, options: o, timing: timingOf(o), goal: p.goal, dir: p.dir, votedUntil: map[int32]time.Time{}}
+	d := &decommission{
+		client:     client,
+		task:       t,
+		options:    o,
+		timing:     timingOf(o),
+		goal:       p.goal,
+		dir:        p.dir,
+		votedUntil: map[int32]time.Time{},
+	}
 	switch {
 	case t.LogDir == "":
 		err = d.removeNodes(ctx, p)
@@ -61,7 +69,8 @@ func Execute(ctx context.Context, client run.Client, t Task, o run.Options) (Out
 	// A move copies only the leader's local records. If the remote store has lost older records,
 	// the disk of a former replica may hold their last copy.
 	if err == nil && slices.ContainsFunc(p.Cluster.Topics, func(t plan.Topic) bool { return t.Tiered }) {
-		d.conclude("Keep the disks until gregor tiered check finds no missing segment. They may have the last copy of records that the remote store has lost.")
+		d.conclude(
+			"Keep the disks until gregor tiered check finds no missing segment. They may have the last copy of records that the remote store has lost.")
 	}
 	return d.outcome, err
 }
@@ -120,8 +129,9 @@ func (d *decommission) empty(ctx context.Context) error {
 	for {
 		d.rounds++
 		if d.rounds > maxRounds {
-			return fmt.Errorf("%s still has replicas after they were moved away %d times; stop what creates topics or reassigns partitions, "+
-				"and run the same command again", named("broker", d.task.Nodes), maxRounds)
+			return fmt.Errorf(
+				"%s still has replicas after they were moved away %d times; stop what creates topics or reassigns partitions, "+
+					"and run the same command again", named("broker", d.task.Nodes), maxRounds)
 		}
 		err := d.cordonRunning(ctx)
 		if err != nil {

@@ -12,7 +12,8 @@ import (
 	"gregor/internal/config"
 )
 
-// Prepare returns what Execute would do, and changes nothing. If the cluster does not allow the task, the error is a *plan.Refusal.
+// Prepare returns what Execute would do, and changes nothing. If the cluster does not allow the
+// task, the error is a *plan.Refusal.
 func Prepare(ctx context.Context, client run.Client, t Task) (*Preview, error) {
 	t, err := t.validated()
 	if err != nil {
@@ -101,7 +102,8 @@ func (p *Preview) makePlan() (err error) {
 // unknown returns the refusal for a node id that the cluster does not know.
 func (m *members) unknown(id int32) error {
 	known := m.ids(func(n member) bool { return n.registered || n.votes })
-	return refuse("Node %d is not part of the cluster: it has been removed already, or the id is wrong. The cluster has the %s.", id, named("node", known))
+	return refuse("Node %d is not part of the cluster: it has been removed already, or the id is wrong. The cluster has the %s.",
+		id, named("node", known))
 }
 
 // isOpen reports whether a broker has a directory for new replicas.
@@ -188,7 +190,8 @@ func (p *Preview) prepareDirectory(ctx context.Context, client run.Client, t Tas
 	case b == nil:
 		return p.members.unknown(id)
 	case b.Down:
-		return refuse("Broker %d is down, and only it knows which replicas are in %s. Start it, or decommission the whole broker.", id, t.LogDir)
+		return refuse("Broker %d is down, and only it knows which replicas are in %s. Start it, or decommission the whole broker.",
+			id, t.LogDir)
 	}
 	var s settings
 	err = previewTiming.retry(ctx, fmt.Sprintf("read the settings of broker %d", id), func() error {
@@ -224,13 +227,16 @@ func (p *Preview) addDirectorySteps(t Task, s settings) {
 	if CanCordon(p.members.features) {
 		p.addStep("Cordon %s against new replicas.", p.dir.entry)
 	} else {
-		p.Notes = append(p.Notes, fmt.Sprintf("This cluster cannot cordon a directory: %v. Create no topics or partitions until it has left log.dirs.", ErrNoCordon))
+		p.Notes = append(p.Notes, fmt.Sprintf(
+			"This cluster cannot cordon a directory: %v. Create no topics or partitions until it has left log.dirs.", ErrNoCordon))
 	}
 	if len(p.Plan.Moves) > 0 {
 		p.addStep("Move %s out of %s.", words.Count(len(p.Plan.Moves), "replica"), p.dir.entry)
 	}
 	p.addStep("You take it out of log.dirs, and restart broker %d.", p.dir.broker)
 	if p.dir.hasMetadata {
-		p.Notes = append(p.Notes, fmt.Sprintf("%s also has the metadata log of node %d. You copy that to another disk while the node is stopped.", p.dir.entry, p.dir.broker))
+		p.Notes = append(p.Notes,
+			fmt.Sprintf("%s also has the metadata log of node %d. You copy that to another disk while the node is stopped.",
+				p.dir.entry, p.dir.broker))
 	}
 }

@@ -24,7 +24,8 @@ const (
 	previewTimeout = 15 * time.Second
 )
 
-// withTimeout returns a requestor that gives up on a broker that does not respond within requestTimeout.
+// withTimeout returns a requestor that gives up on a broker that does not respond within
+// requestTimeout.
 func withTimeout(to kmsg.Requestor) kmsg.Requestor { return request.WithTimeout(to, requestTimeout) }
 
 // needing returns an ErrorFunc that reports an authorization failure as the lack of the given

@@ -46,7 +46,8 @@ func checkKeepers(topics []trash.Topic, nodes []int32) error {
 		return words.Command("gregor", "trash", verb, names[0], "--bootstrap-server", "HOST:PORT", "--execute")
 	}
 	return refuse("The last copy of records of the deleted %s is in the trash of %s, from where it cannot be moved. Wait until %s, "+
-		"bring the topic back with `%s`, or give it up with `%s`.", words.SomeNamed("topic", slices.Compact(names), 5), named("broker", nodes),
+		"bring the topic back with `%s`, or give it up with `%s`.",
+		words.SomeNamed("topic", slices.Compact(names), 5), named("broker", nodes),
 		time.UnixMilli(expiresMs).UTC().Format(time.RFC3339), command("restore"), command("empty"))
 }
 

@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// observerDelay is how long a voter that was removed may take to fetch the metadata log as an observer.
+// observerDelay is how long a voter that was removed may take to fetch the metadata log as an
+// observer.
 const observerDelay = 10 * time.Second
 
 // unregisterStopped unregisters the nodes that have stopped, and completes the outcome. It returns
@@ -37,7 +38,8 @@ func (d *decommission) unregisterStopped(ctx context.Context, p *Preview) (done 
 		}
 	}
 	for _, id := range running {
-		d.conclude("Node %d has no replicas and does not vote. It may be stopped now. Then run the same command again, to unregister it.", id)
+		d.conclude("Node %d has no replicas and does not vote. It may be stopped now. Then run the same command again, to unregister it.",
+			id)
 	}
 	d.outcome.MayStop = running
 	d.outcome.Removed = slices.DeleteFunc(d.outcome.Removed, func(id int32) bool { return slices.Contains(running, id) })
@@ -134,7 +136,9 @@ func (d *decommission) unregister(ctx context.Context, m *members, id int32, p *
 	wasBroker := slices.Contains(p.goal.Empty, id)
 	cordonStays := false
 	if CanCordon(m.features) && (wasBroker || m.nodes[id].registered) {
-		err := d.timing.retry(ctx, fmt.Sprintf("remove the cordon of broker %d", id), func() error { return m.forgetCordon(ctx, d.client, id) })
+		err := d.timing.retry(ctx, fmt.Sprintf("remove the cordon of broker %d", id), func() error {
+			return m.forgetCordon(ctx, d.client, id)
+		})
 		cordonStays = IsFinal(err)
 		if err != nil && !cordonStays {
 			return err

@@ -25,7 +25,9 @@ func (b observedBroker) Request(_ context.Context, req kmsg.Request) (kmsg.Respo
 		keys := []kmsg.ApiVersionsResponseApiKey{{ApiKey: int16(kmsg.DescribeQuorum)}, {ApiKey: int16(kmsg.DescribeCluster), MaxVersion: 2}}
 		return &kmsg.ApiVersionsResponse{ApiKeys: keys}, nil
 	case *kmsg.DescribeClusterRequest:
-		return &kmsg.DescribeClusterResponse{Brokers: []kmsg.DescribeClusterResponseBroker{{NodeID: 2, IsFenced: !now.Before(b.fencedAt)}}}, nil
+		return &kmsg.DescribeClusterResponse{
+			Brokers: []kmsg.DescribeClusterResponseBroker{{NodeID: 2, IsFenced: !now.Before(b.fencedAt)}},
+		}, nil
 	}
 	type replicas = []kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 	quorum := kmsg.DescribeQuorumResponseTopicPartition{
@@ -33,7 +35,9 @@ func (b observedBroker) Request(_ context.Context, req kmsg.Request) (kmsg.Respo
 		CurrentVoters: replicas{{ReplicaID: 1, LastFetchTimestamp: now.UnixMilli()}},
 		Observers:     replicas{{ReplicaID: 2, LastFetchTimestamp: min(now.UnixMilli(), b.stoppedAt.UnixMilli())}},
 	}
-	return &kmsg.DescribeQuorumResponse{Topics: []kmsg.DescribeQuorumResponseTopic{{Partitions: []kmsg.DescribeQuorumResponseTopicPartition{quorum}}}}, nil
+	return &kmsg.DescribeQuorumResponse{
+		Topics: []kmsg.DescribeQuorumResponseTopic{{Partitions: []kmsg.DescribeQuorumResponseTopicPartition{quorum}}},
+	}, nil
 }
 
 type unreachable struct{}

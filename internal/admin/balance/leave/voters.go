@@ -53,7 +53,8 @@ func (m *members) checkQuorum(nodes []int32) error {
 		return nil
 	}
 	if len(staying) == 0 {
-		return refuse("Without %s the cluster would have no controller. First add another one with kafka-metadata-quorum add-controller.", named("node", leaving))
+		return refuse("Without %s the cluster would have no controller. First add another one with kafka-metadata-quorum add-controller.",
+			named("node", leaving))
 	}
 	// With static voters, Apache Kafka reports no directory id even for the leader, and cannot
 	// remove voters.
@@ -64,13 +65,16 @@ func (m *members) checkQuorum(nodes []int32) error {
 	down := slices.DeleteFunc(slices.Clone(staying), m.voterRuns)
 	if len(staying)-len(down) <= len(staying)/2 {
 		return refuse("Without %s the quorum would have no majority: of the %s that would stay, it lacks %s. "+
-			"Start what is down, or decommission that first.", named("node", leaving), words.Count(len(staying), "voter"), named("node", down))
+			"Start what is down, or decommission that first.", named("node", leaving),
+			words.Count(len(staying), "voter"), named("node", down))
 	}
 	// The first change of the voter set writes all remaining voters to the metadata log, so their
 	// directory ids must be known.
 	for _, id := range m.voters() {
 		if id != leaving[0] && m.nodes[id].directory.IsZero() {
-			return refuse("The voters cannot be changed while the active controller has not heard from voter %d. Start it, or first decommission it alone.", id)
+			return refuse(
+				"The voters cannot be changed while the active controller has not heard from voter %d. Start it, or first decommission it alone.",
+				id)
 		}
 	}
 	return nil
@@ -105,10 +109,12 @@ func (m *members) quorumNotes(nodes []int32) (notes []string) {
 		return nil
 	}
 	if len(staying) < 3 {
-		notes = append(notes, fmt.Sprintf("With %s the quorum survives no failure. kafka-metadata-quorum add-controller adds one.", words.Count(len(staying), "voter")))
+		notes = append(notes, fmt.Sprintf("With %s the quorum survives no failure. kafka-metadata-quorum add-controller adds one.",
+			words.Count(len(staying), "voter")))
 	}
 	if m.features[metadata.KRaftVersionFeature] == 0 {
-		notes = append(notes, "The voters will be stored in the metadata log (kraft.version 1) in place of controller.quorum.voters. That cannot be undone.")
+		notes = append(notes,
+			"The voters will be stored in the metadata log (kraft.version 1) in place of controller.quorum.voters. That cannot be undone.")
 	}
 	return notes
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// quorumOf returns voters with the ids from 1 on, of which 1 leads. Each letter is a voter: it runs, is down, is fenced as a broker, or
-// has never been heard from.
+// quorumOf returns voters with the ids from 1 on, of which 1 leads. Each letter is a voter: it
+// runs, is down, is fenced as a broker, or has never been heard from.
 func quorumOf(states string) *members {
 	m := &members{nodes: map[int32]member{}, leader: 1, nowMs: 1_000_000}
 	for i, state := range states {

@@ -73,7 +73,8 @@ func (l largeCase) build(brokers, partitions int) (*Cluster, Goal) {
 	return c.withDisks(10_000 * gib), goal
 }
 
-// BenchmarkMake plans for 1,000 brokers and a million partitions. Each case is to take less than 10 s and 2 GB.
+// BenchmarkMake plans for 1,000 brokers and a million partitions. Each case is to take less than 10
+// s and 2 GB.
 func BenchmarkMake(b *testing.B) {
 	for _, l := range largeCases() {
 		b.Run(l.name, func(b *testing.B) {
@@ -137,7 +138,8 @@ func inARing(brokers, used, partitions int) *Cluster {
 	return c
 }
 
-// The work of a search is limited, so one that looks at each broker for each copy leaves most of a large cluster as it is.
+// The work of a search is limited, so one that looks at each broker for each copy leaves most of a
+// large cluster as it is.
 func TestTheWorkForACopyDoesNotGrowWithTheBrokers(t *testing.T) {
 	newRacks := inARing(600, 600, 600)
 	for i := range newRacks.Brokers {

@@ -70,7 +70,8 @@ func (m *model) addDisk(b *broker, d *disk) {
 	}
 }
 
-// addUnlistedBrokers adds the brokers that have replicas but are missing from the cluster's list. They count as down.
+// addUnlistedBrokers adds the brokers that have replicas but are missing from the cluster's list.
+// They count as down.
 func (m *model) addUnlistedBrokers() {
 	for _, t := range m.cluster.Topics {
 		for _, p := range t.Partitions {

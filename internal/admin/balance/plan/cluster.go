@@ -35,7 +35,8 @@ type Dir struct {
 	Offline  bool
 }
 
-// NearlyFull reports whether the file system is so full that Relieve and Even move replicas away from it.
+// NearlyFull reports whether the file system is so full that Relieve and Even move replicas away
+// from it.
 func (d Dir) NearlyFull() bool {
 	return d.Total > 0 && d.Free >= 0 && float64(d.Total-d.Free) > nearlyFull*float64(d.Total)
 }

@@ -72,13 +72,16 @@ func (m *model) harmOn(p int32, b *broker) (harm *Harm, from int32) {
 	return nil, Unknown
 }
 
-// referenceReplicas returns the existing replicas whose retention settings a new replica must match.
+// referenceReplicas returns the existing replicas whose retention settings a new replica must
+// match.
 func (m *model) referenceReplicas(p int32) []Replica {
 	given := m.given(p)
 	if !m.isRepair(p) {
 		return given.Replicas
 	}
-	return slices.DeleteFunc(slices.Clone(given.Replicas), func(r Replica) bool { return r.Broker != given.Leader && !m.givenDisk(r).leaving })
+	return slices.DeleteFunc(slices.Clone(given.Replicas), func(r Replica) bool {
+		return r.Broker != given.Leader && !m.givenDisk(r).leaving
+	})
 }
 
 // isRepair reports whether a partition has a leader and must replace an offline replica, and the
@@ -217,8 +220,10 @@ func (m *model) notesOnDifferences(brokers []*broker) (notes []string) {
 	for _, f := range findings {
 		slices.Sort(f.brokers)
 		slices.Sort(f.topics)
-		notes = append(notes, fmt.Sprintf("Replicas and leaders of %s are kept from %s, which would not keep the records as they are kept now. %s",
-			words.SomeNamed("topic", slices.Compact(f.topics), 5), brokersNamed(slices.Compact(f.brokers)), f.harm.Explain(f.from, f.brokers[0])))
+		notes = append(notes,
+			fmt.Sprintf("Replicas and leaders of %s are kept from %s, which would not keep the records as they are kept now. %s",
+				words.SomeNamed("topic", slices.Compact(f.topics), 5),
+				brokersNamed(slices.Compact(f.brokers)), f.harm.Explain(f.from, f.brokers[0])))
 	}
 	return notes
 }

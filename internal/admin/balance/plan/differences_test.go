@@ -32,7 +32,8 @@ func TestBrokerThatDiffersGetsOnlyTheTopicsThatItKeepsAlike(t *testing.T) {
 					t.Errorf("%+v goes to the broker with the short retention", m)
 				}
 			}
-			if p.After[2].Replicas == 0 || !strings.Contains(p.Notes[0], "broker 3 has a short retention. Raise it.") || (p.Withheld == "") != g.Even {
+			if p.After[2].Replicas == 0 || !strings.Contains(p.Notes[0], "broker 3 has a short retention. Raise it.") ||
+				(p.Withheld == "") != g.Even {
 				t.Errorf("%+v: got %+v, %q and %q, want the other topic on broker 3, and the setting", g, p.After, p.Notes, p.Withheld)
 			}
 		}
@@ -41,7 +42,8 @@ func TestBrokerThatDiffersGetsOnlyTheTopicsThatItKeepsAlike(t *testing.T) {
 
 func TestOtherBrokersAreEvenedOutBesideOneThatDiffers(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	c := withoutRacks(20).withPlacedTopic(random, 7000, 3, sizesBetween(random, mib, gib), nil).withBroker("").withBroker("").withShortRetention(22)
+	c := withoutRacks(20).withPlacedTopic(random, 7000, 3, sizesBetween(random, mib, gib), nil).withBroker("").withBroker("").
+		withShortRetention(22)
 	p := mustMake(t, c, Goal{Even: true})
 	counts := column(p.After, replicasIn)
 	if spread(counts[:21]) > 1 || counts[21] != 0 || p.Copies > 1200 || strings.Contains(strings.Join(p.Notes, ""), "too large") {
@@ -122,7 +124,8 @@ func TestNoPlanGivesRecordsToABrokerThatKeepsThemWorse(t *testing.T) {
 			before := c.partition(move)
 			checkMove(t, c, g, move, after.partition(move))
 			standards := slices.Clone(move.From)
-			if slices.ContainsFunc(before.Replicas, func(r Replica) bool { return !r.InSync }) { // in a repair the followers that stay do not count
+			// in a repair the followers that stay do not count
+			if slices.ContainsFunc(before.Replicas, func(r Replica) bool { return !r.InSync }) {
 				standards = slices.DeleteFunc(standards, func(from Place) bool {
 					return from.Broker != before.Leader && indexOfBroker(after.partition(move).Replicas, from.Broker) >= 0
 				})

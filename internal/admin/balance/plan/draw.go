@@ -12,7 +12,8 @@ func (m *model) sampleSize() int {
 	return min(forCluster, max(1_200_000/max(m.neededSteps, 1), 1))
 }
 
-// draw returns a number from 0 to n-1. The numbers look random, but each round of each plan gets the same sequence.
+// draw returns a number from 0 to n-1. The numbers look random, but each round of each plan gets
+// the same sequence.
 func (m *model) draw(n int) int {
 	m.draws++
 	x := m.draws * 0x9e3779b97f4a7c15 // SplitMix64

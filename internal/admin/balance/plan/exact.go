@@ -82,7 +82,8 @@ func (m *model) searchExactly(countsAsCopy func(p int32, d *disk) bool) {
 	}
 }
 
-// findChoices lists the placements of each partition. It returns false if there are too many replicas.
+// findChoices lists the placements of each partition. It returns false if there are too many
+// replicas.
 func (e *exactSearch) findChoices() bool {
 	var partitions []int32
 	replicas := 0

@@ -17,13 +17,15 @@ type Goal struct {
 	// Successors maps a broker in Empty to the broker that takes over its replicas where possible,
 	// regardless of racks.
 	Successors map[int32]int32
-	// FewerRacks lets Empty and EmptyDirs leave a partition in fewer racks than before. Without it such a goal is refused.
+	// FewerRacks lets Empty and EmptyDirs leave a partition in fewer racks than before. Without it
+	// such a goal is refused.
 	FewerRacks bool
 	// Partial lets Empty and EmptyDirs skip a partition if the possible targets have harmful
 	// settings. Otherwise such a goal is refused. Partial must not be combined with
 	// ReplicationFactor.
 	Partial bool
-	// EmptyDirs are the directories that must keep no replica. Other directories of the same broker are the first choice.
+	// EmptyDirs are the directories that must keep no replica. Other directories of the same broker
+	// are the first choice.
 	EmptyDirs []DirName
 	// Fill lists brokers that receive their share of the replicas and leaders. Filling moves no
 	// replicas to other brokers.

@@ -8,7 +8,8 @@ import (
 	"gregor/test/kit"
 )
 
-// placedCluster returns a cluster whose partitions are cut into topics at random, and placed as a controller would.
+// placedCluster returns a cluster whose partitions are cut into topics at random, and placed as a
+// controller would.
 func placedCluster(random *rand.Rand, c *Cluster, partitions, factor int, size func() int64) *Cluster {
 	largest := []int{1, 3, 10, partitions / 2, partitions}[random.IntN(5)]
 	dirCounts := map[Place]int{}
@@ -49,8 +50,8 @@ func TestAFourthBrokerGetsSixtyOf240Replicas(t *testing.T) {
 	}
 }
 
-// These clusters are too large for an exhaustive search. But no plan with the same result can copy less than the disks gain, and with
-// racks or several disks none may reach that.
+// These clusters are too large for an exhaustive search. But no plan with the same result can copy
+// less than the disks gain, and with racks or several disks none may reach that.
 func TestANewBrokerCostsLittleMoreThanItsShare(t *testing.T) {
 	shapes := []struct {
 		racks        []string // the last is that of the new broker
@@ -147,7 +148,8 @@ func TestANewTopicCausesNoCopiesInAnEmptyCluster(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(30, 1000)) {
 		random := rand.New(rand.NewPCG(seed, 5))
 		brokers := 3 + random.IntN(8)
-		c := withoutRacks(brokers).withPlacedTopic(random, brokers*(1+random.IntN(5)), 1+random.IntN(3), sizesBetween(random, 1, 9*kib), nil)
+		c := withoutRacks(brokers).withPlacedTopic(random, brokers*(1+random.IntN(5)),
+			1+random.IntN(3), sizesBetween(random, 1, 9*kib), nil)
 		plan := mustMake(t, c, Goal{Even: true})
 		if len(plan.Moves) > 0 || len(plan.Notes) > 0 {
 			t.Errorf("seed %d: got the moves %v and the notes %q", seed, plan.Moves, plan.Notes)

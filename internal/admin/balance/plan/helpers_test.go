@@ -24,7 +24,8 @@ type failer interface {
 	Fatalf(format string, args ...any)
 }
 
-// newCluster returns a cluster with one broker for each rack name, numbered from 1. Each has one directory of unknown size.
+// newCluster returns a cluster with one broker for each rack name, numbered from 1. Each has one
+// directory of unknown size.
 func newCluster(racks ...string) *Cluster {
 	c := &Cluster{}
 	for _, rack := range racks {
@@ -48,8 +49,8 @@ func dirs(n int) []Dir {
 	return list
 }
 
-// withTopic adds a topic. A partition is written as "1 2b 3?": on the brokers 1, 2 and 3, in the second directory of 2, and out of
-// sync on 3.
+// withTopic adds a topic. A partition is written as "1 2b 3?": on the brokers 1, 2 and 3, in the
+// second directory of 2, and out of sync on 3.
 func (c *Cluster) withTopic(name string, bytes int64, partitions ...string) *Cluster {
 	t := Topic{Name: name, MinISR: 1}
 	for _, text := range partitions {
@@ -73,7 +74,8 @@ func (c *Cluster) withTopic(name string, bytes int64, partitions ...string) *Clu
 
 func times(n int, partitions ...string) []string { return slices.Repeat(partitions, n) }
 
-// withPlacedTopic adds a topic as a controller would place it. Each broker puts a replica into the directory that has the fewest.
+// withPlacedTopic adds a topic as a controller would place it. Each broker puts a replica into the
+// directory that has the fewest.
 func (c *Cluster) withPlacedTopic(random *rand.Rand, partitions, factor int, size func() int64, dirCounts map[Place]int) *Cluster {
 	var brokers []controller.Broker
 	for _, b := range c.Brokers {
@@ -107,7 +109,8 @@ func sizesBetween(random *rand.Rand, least, most float64) func() int64 {
 	return func() int64 { return int64(least * math.Pow(most/least, random.Float64())) }
 }
 
-// withDisks gives each directory a file system of its own that holds only its replicas. The last size is for all further ones.
+// withDisks gives each directory a file system of its own that holds only its replicas. The last
+// size is for all further ones.
 func (c *Cluster) withDisks(totals ...int64) *Cluster {
 	for i, load := range Loads(c) {
 		for j, dir := range load.Dirs {
@@ -141,7 +144,8 @@ func (c *Cluster) partition(m Move) *Partition {
 	return &c.Topics[i].Partitions[m.Partition]
 }
 
-// after returns the cluster that some moves leave. Each directory counts as a file system of its own.
+// after returns the cluster that some moves leave. Each directory counts as a file system of its
+// own.
 func (c *Cluster) after(moves []Move) *Cluster {
 	next := c.clone()
 	for _, move := range moves {

@@ -7,7 +7,8 @@ import (
 	"gregor/test/kit"
 )
 
-// drawUnevenCluster returns a cluster of up to four brokers whose replicas are anywhere, except perhaps on the last broker.
+// drawUnevenCluster returns a cluster of up to four brokers whose replicas are anywhere, except
+// perhaps on the last broker.
 func drawUnevenCluster(random *rand.Rand) *Cluster {
 	c := newCluster([][]string{{"", "", ""}, {"", "", "", ""}, {"a", "a", "b", "b"}}[random.IntN(3)]...)
 	used := len(c.Brokers) - random.IntN(2)
@@ -28,8 +29,9 @@ func drawUnevenCluster(random *rand.Rand) *Cluster {
 	return c
 }
 
-// Large clusters get only the local search, and only small ones can be searched exhaustively. So here the local search alone plans
-// for small ones. One replica is a large part of such a plan, so it is the sum of the plans that must be within a tenth.
+// Large clusters get only the local search, and only small ones can be searched exhaustively. So
+// here the local search alone plans for small ones. One replica is a large part of such a plan, so
+// it is the sum of the plans that must be within a tenth.
 func TestTheLocalSearchAloneCopiesLittleMoreThanAnExhaustiveSearch(t *testing.T) {
 	var copied, needed int64
 	var compared, dear, balanceable, missed int

@@ -14,7 +14,8 @@ const (
 	largeModel     = 1_000_000
 )
 
-// Make returns the moves that take a cluster to a goal. The same input gives the same plan. The error is a *Refusal.
+// Make returns the moves that take a cluster to a goal. The same input gives the same plan. The
+// error is a *Refusal.
 func Make(c *Cluster, g Goal) (*Plan, error) {
 	m, err := newModel(c, g)
 	if err != nil {

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// brokersOf returns the replicas of a cluster's partitions in the notation of withTopic, without the marks for being out of sync.
+// brokersOf returns the replicas of a cluster's partitions in the notation of withTopic, without
+// the marks for being out of sync.
 func brokersOf(c *Cluster) []string {
 	var partitions []string
 	for _, t := range c.Topics {

@@ -75,7 +75,9 @@ func (m *model) noteOnBrokers(sentence string, holds func(b *broker) bool) strin
 }
 
 func (m *model) noteOnMoving() string {
-	return m.noteOnPartitions("The plan skips partitions that are already being moved: %s.", func(p int32) bool { return m.given(p).Moving })
+	return m.noteOnPartitions("The plan skips partitions that are already being moved: %s.", func(p int32) bool {
+		return m.given(p).Moving
+	})
 }
 
 func (m *model) noteOnLeaderless() string {
@@ -107,7 +109,8 @@ func (m *model) notesOnRacks() []string {
 	missing := m.noteOnBrokers("The brokers without broker.rack count as one rack: %s.", func(b *broker) bool {
 		return b.open && m.rackName(b) == ""
 	})
-	spread := m.noteOnPartitions("Disk space, a broker's settings or a replica that cannot move prevents a better spread over the racks for %s.",
+	spread := m.noteOnPartitions(
+		"Disk space, a broker's settings or a replica that cannot move prevents a better spread over the racks for %s.",
 		func(p int32) bool {
 			for i := range m.replicasOf(p) {
 				if !m.partitions[p].frozen && m.isBadlySpread(m.partitions[p].first+int32(i)) {
@@ -212,7 +215,8 @@ func (m *model) noteOnLeaders(after []Load) string {
 	if least == nil || after[most.index].Leaders-after[least.index].Leaders <= 1 {
 		return ""
 	}
-	return fmt.Sprintf("Broker %d will lead %s and broker %d will lead %d, because a broker can only lead partitions for which it is in sync.",
+	return fmt.Sprintf(
+		"Broker %d will lead %s and broker %d will lead %d, because a broker can only lead partitions for which it is in sync.",
 		most.id, words.Count(after[most.index].Leaders, "partition"), least.id, after[least.index].Leaders)
 }
 

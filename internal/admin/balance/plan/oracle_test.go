@@ -10,8 +10,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// oracle tries every placement of a small cluster. It shares no code with the planner, and takes its rules from the package's comment.
-// The brokers have one directory each, and their racks, if any, are equally large, so that all shares are equal.
+// oracle tries every placement of a small cluster. It shares no code with the planner, and takes
+// its rules from the package's comment. The brokers have one directory each, and their racks, if
+// any, are equally large, so that all shares are equal.
 type oracle struct {
 	cluster *Cluster
 	brokers int // those that remain; they come first
@@ -144,7 +145,8 @@ func (o *oracle) judge(sets []uint) verdict {
 	return v
 }
 
-// cheapest returns the fewest bytes that must be copied for a placement that is no worse than a verdict, or false if there is none.
+// cheapest returns the fewest bytes that must be copied for a placement that is no worse than a
+// verdict, or false if there is none.
 func (o *oracle) cheapest(wanted verdict) (int64, bool) {
 	var spreadSets []uint
 	for set := range uint(1) << o.brokers {
@@ -191,7 +193,8 @@ func (o *oracle) cheapest(wanted verdict) (int64, bool) {
 	return best, best != math.MaxInt64
 }
 
-// drawSmallCluster returns a cluster with replicas anywhere, and a goal that may empty its last broker.
+// drawSmallCluster returns a cluster with replicas anywhere, and a goal that may empty its last
+// broker.
 func drawSmallCluster(t *rapid.T) (*Cluster, Goal) {
 	racks := rapid.SampledFrom([][]string{{"", ""}, {"", "", ""}, {"", "", "", ""}, {"a", "a", "b", "b"}, {"a", "b", "c"}}).Draw(t, "racks")
 	c := newCluster(racks...)
@@ -226,8 +229,9 @@ func drawSmallCluster(t *rapid.T) (*Cluster, Goal) {
 	return c, goal
 }
 
-// If any placement keeps all rules, the plan must reach one, and is compared with the cheapest of them. If the sizes allow none, it
-// is compared with the cheapest placement that is at least as even as its own.
+// If any placement keeps all rules, the plan must reach one, and is compared with the cheapest of
+// them. If the sizes allow none, it is compared with the cheapest placement that is at least as
+// even as its own.
 func TestCopiesAtMostATenthMoreThanAnExhaustiveSearch(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c, goal := drawSmallCluster(t)

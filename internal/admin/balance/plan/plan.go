@@ -12,7 +12,8 @@ type Plan struct {
 	Withheld string
 }
 
-// Move is the change of one partition. If only the order of its replicas changes, nothing is copied.
+// Move is the change of one partition. If only the order of its replicas changes, nothing is
+// copied.
 type Move struct {
 	Topic     string
 	Partition int32

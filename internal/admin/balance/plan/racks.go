@@ -2,7 +2,8 @@ package plan
 
 import "math"
 
-// findRacks numbers the racks. As in Kafka, the running brokers without a rack are one rack together.
+// findRacks numbers the racks. As in Kafka, the running brokers without a rack are one rack
+// together.
 func (m *model) findRacks() {
 	hasRacks := false
 	for _, b := range m.cluster.Brokers {
@@ -61,7 +62,8 @@ func (m *model) rackChange(r int32, to *broker) int {
 	return m.othersInRack(r, to.rack) + m.othersInRack(r, none) - m.othersInRack(r, rack)
 }
 
-// pairsInRacks counts the pairs of a partition's replicas that share a rack. The fewer there are, the better it is spread.
+// pairsInRacks counts the pairs of a partition's replicas that share a rack. The fewer there are,
+// the better it is spread.
 func (m *model) pairsInRacks(p int32) int {
 	replicas := m.replicasOf(p)
 	pairs := 0

@@ -2,7 +2,8 @@ package plan
 
 import "math"
 
-// triesPerPartition is the number of variations that refine tries for each partition that the round has changed.
+// triesPerPartition is the number of variations that refine tries for each partition that the round
+// has changed.
 const triesPerPartition = 400
 
 // maxTries returns the limit on the variations that refine tries. The limit is lower in a large
@@ -203,9 +204,9 @@ func (m *model) drawMovable(d *disk) int32 {
 	return d.movable[m.draw(len(d.movable))].replica
 }
 
-// stepPreferringHome returns the step that moves r to the given disk. If r would return to a broker that held
-// the partition at the start of the round, the step uses the original disk instead, which avoids a
-// copy.
+// stepPreferringHome returns the step that moves r to the given disk. If r would return to a broker
+// that held the partition at the start of the round, the step uses the original disk instead, which
+// avoids a copy.
 func (m *model) stepPreferringHome(r int32, to *disk) step {
 	if r == none || m.replicas[r].broker == to.broker.index {
 		return step{r, to}

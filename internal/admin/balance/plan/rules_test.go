@@ -10,9 +10,11 @@ import (
 	"gregor/test/kit"
 )
 
-// The tests of this file judge plans as an operator would: by the cluster that the moves leave, with nothing of the planner's model.
+// The tests of this file judge plans as an operator would: by the cluster that the moves leave,
+// with nothing of the planner's model.
 
-// skews returns ways to give the partitions of a cluster sizes. Each returns the bytes of one partition of a topic.
+// skews returns ways to give the partitions of a cluster sizes. Each returns the bytes of one
+// partition of a topic.
 func skews(random *rand.Rand, topics int) []func(topic int) int64 {
 	largest := random.IntN(topics)
 	anyOrder := sizesBetween(random, kib, gib)
@@ -30,7 +32,8 @@ func skews(random *rand.Rand, topics int) []func(topic int) int64 {
 	}
 }
 
-// usersCluster places 80 partitions as a controller would, half of the time with 50 of them in one topic, and gives them sizes.
+// usersCluster places 80 partitions as a controller would, half of the time with 50 of them in one
+// topic, and gives them sizes.
 func usersCluster(random *rand.Rand, c *Cluster, factor, skew int) *Cluster {
 	empty := func() int64 { return 0 }
 	internal := 50 * random.IntN(2)
@@ -54,7 +57,8 @@ func (c *Cluster) withDirs(n int) *Cluster {
 	return c
 }
 
-// brokenRules returns what is uneven in a sound cluster whose racks are equally large. Bytes and topics may be, if a note says so.
+// brokenRules returns what is uneven in a sound cluster whose racks are equally large. Bytes and
+// topics may be, if a note says so.
 func brokenRules(c *Cluster, notes []string) []string {
 	var broken []string
 	replicas := make([]int, len(c.Brokers))
@@ -134,7 +138,8 @@ func TestAFourthBrokerGetsSixtyReplicasHoweverSkewedTheSizesAre(t *testing.T) {
 	}
 }
 
-// If sizes differ by orders of magnitude, a few replicas must sometimes change the directory within an old broker as well.
+// If sizes differ by orders of magnitude, a few replicas must sometimes change the directory within
+// an old broker as well.
 func TestAFourthBrokerWithTwoDirectoriesCostsFewCopiesMore(t *testing.T) {
 	plans := kit.Size(6, 100)
 	copies := 0
@@ -199,7 +204,8 @@ func TestNewDisksWithAFewReplicasAreNotTakenForOneFileSystem(t *testing.T) {
 	}
 }
 
-// The new broker needs one large partition. The others then have two, two and one, whatever happens to the small ones.
+// The new broker needs one large partition. The others then have two, two and one, whatever happens
+// to the small ones.
 func TestTinyTopicsStaySpreadWhenBytesCannotBeEven(t *testing.T) {
 	c := withoutRacks(4).withTopic("large", gib, times(2, "1", "2", "3")...)
 	c.withTopic("small", 900*kib, times(20, "1", "2", "3")...).withTopic("empty", 0, times(20, "1", "2", "3")...)

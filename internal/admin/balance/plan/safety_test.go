@@ -12,8 +12,8 @@ import (
 
 func rarely(t *rapid.T, label string) bool { return rapid.IntRange(0, 9).Draw(t, label) == 7 }
 
-// drawTroubledCluster returns a cluster with anything that can be in the way: brokers that are down, cordons, full and offline
-// disks, missing racks, replicas that are out of sync or move.
+// drawTroubledCluster returns a cluster with anything that can be in the way: brokers that are
+// down, cordons, full and offline disks, missing racks, replicas that are out of sync or move.
 func drawTroubledCluster(t *rapid.T) *Cluster {
 	c := &Cluster{}
 	racks := rapid.SampledFrom([][]string{{""}, {"a", "b"}, {"a", "b", "c", ""}}).Draw(t, "racks")
@@ -114,7 +114,8 @@ func TestEveryPlanIsSafeAndFinal(t *testing.T) {
 		}
 		checkDemands(t, after, g)
 		isRoomy := checkSpace(t, c, g, plan)
-		// Only the next plan uses the space that old copies give back, or a broker that has lost a replica that was out of sync.
+		// Only the next plan uses the space that old copies give back, or a broker that has lost a
+		// replica that was out of sync.
 		again := mustMake(t, after, g)
 		dropsOutOfSync := g.ReplicationFactor > 0 || emptiesOfflineDir(c, g)
 		if len(again.Moves) > 0 && isRoomy && !(g.Even && dropsOutOfSync) {
@@ -206,7 +207,8 @@ func checkDemands(t *rapid.T, after *Cluster, g Goal) {
 	}
 }
 
-// checkSpace checks that all copies fit before anything is deleted. It reports whether that limit is far away.
+// checkSpace checks that all copies fit before anything is deleted. It reports whether that limit
+// is far away.
 func checkSpace(t *rapid.T, c *Cluster, g Goal, plan *Plan) bool {
 	incoming := map[Place]int64{}
 	for _, move := range plan.Moves {

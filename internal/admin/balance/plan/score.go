@@ -19,9 +19,11 @@ const (
 )
 
 const (
-	// copyOverhead is added to the bytes of each copy, so that an empty partition is not moved without a reason.
+	// copyOverhead is added to the bytes of each copy, so that an empty partition is not moved
+	// without a reason.
 	copyOverhead = 4 << 10
-	// maxPricePerByte is the most bytes that are copied to bring a broker or disk one byte nearer to its share.
+	// maxPricePerByte is the most bytes that are copied to bring a broker or disk one byte nearer
+	// to its share.
 	maxPricePerByte = 10
 )
 

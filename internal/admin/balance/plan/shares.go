@@ -211,7 +211,8 @@ func (c *census) boundsOf(b *bin) (count, bytes bounds) {
 	return bounds{fixed.count, math.Inf(1)}, bounds{fixed.bytes + largest, b.capacity()}
 }
 
-// divide returns each broker's share of a total. The shares are as equal as the bounds of racks and brokers allow.
+// divide returns each broker's share of a total. The shares are as equal as the bounds of racks and
+// brokers allow.
 func (m *model) divide(total float64, racks, brokers []bounds) []float64 {
 	inRack := func(rack int, level float64) float64 {
 		sum := 0.0

@@ -106,8 +106,8 @@ func (f *fileSystem) excess(more float64) float64 {
 	return max(f.used+more-f.limit, 0)
 }
 
-// canReceive reports whether there is room for a copy even if nothing has been deleted yet, so that the moves of a plan are safe in
-// any order.
+// canReceive reports whether there is room for a copy even if nothing has been deleted yet, so that
+// the moves of a plan are safe in any order.
 func (f *fileSystem) canReceive(bytes float64) bool {
 	if f.total == 0 {
 		return true
@@ -169,7 +169,8 @@ func (m *model) relieveDisks() {
 	}
 }
 
-// relieve moves one replica off a disk: to another disk of its broker, or else to the broker with the fewest bytes for its share.
+// relieve moves one replica off a disk: to another disk of its broker, or else to the broker with
+// the fewest bytes for its share.
 func (m *model) relieve(from *disk, targets *ranking) bool {
 	if m.relieveTo(from, from.broker) {
 		return true

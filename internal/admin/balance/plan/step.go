@@ -43,7 +43,8 @@ func (m *model) wasDroppedOutOfSync(p int32, b *broker) bool {
 	return m.partitions[p].factor < m.partitions[p].slots && m.isOutOfSync(p, b)
 }
 
-// isOutOfSync reports whether a broker had a replica of a partition before the plan that was not in sync.
+// isOutOfSync reports whether a broker had a replica of a partition before the plan that was not in
+// sync.
 func (m *model) isOutOfSync(p int32, b *broker) bool {
 	if m.partitions[p].isInSync {
 		return false
@@ -142,7 +143,8 @@ func (m *model) stepTo(r int32, to *bin, demanded bool) (step, bool) {
 	return step{r, best}, best != nil
 }
 
-// isBetterFor reports whether a disk is a better place for some bytes than another disk of its broker.
+// isBetterFor reports whether a disk is a better place for some bytes than another disk of its
+// broker.
 func (d *disk) isBetterFor(bytes float64, other *disk) bool {
 	excess := d.fileSystem.excess(bytes) - d.fileSystem.excess(0)
 	otherExcess := other.fileSystem.excess(bytes) - other.fileSystem.excess(0)
@@ -193,7 +195,8 @@ func (m *model) addDiskChange(s *score, p int32, d, other *disk, sign float64) {
 // maxSteps is the maximum number of steps that effectOf evaluates together.
 const maxSteps = 3
 
-// effectOf returns how some steps of different partitions would change the score, or false if they are not allowed.
+// effectOf returns how some steps of different partitions would change the score, or false if they
+// are not allowed.
 func (m *model) effectOf(steps ...step) (score, bool) {
 	var from [maxSteps]*disk
 	for i, s := range steps {

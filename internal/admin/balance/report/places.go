@@ -9,7 +9,8 @@ import (
 	"gregor/internal/base/words"
 )
 
-// Row is a broker, or one of its log directories, before and after a plan. A figure that changes reads "80 -> 60".
+// Row is a broker, or one of its log directories, before and after a plan. A figure that changes
+// reads "80 -> 60".
 type Row struct {
 	Broker   int32
 	Dir      string // Dir is empty in the row of the broker itself.

@@ -18,7 +18,9 @@ func TestThrottleAcceptsByteUnitsAndRefusesOthers(t *testing.T) {
 			t.Errorf("%q: got %d, %v; want %d", text, got, err, want)
 		}
 	}
-	for _, text := range []string{"", "0", "-1", "0.1", "MB", "50Mb", "50Mbit", "1e9", "NaN", "1.2.3", "1,000", "9223372036854775808", "99999999999GiB"} {
+	for _, text := range []string{
+		"", "0", "-1", "0.1", "MB", "50Mb", "50Mbit", "1e9", "NaN", "1.2.3", "1,000", "9223372036854775808", "99999999999GiB",
+	} {
 		got, err := ParseThrottle(text)
 		if err == nil {
 			t.Errorf("%q: got %d, want an error", text, got)
@@ -28,7 +30,8 @@ func TestThrottleAcceptsByteUnitsAndRefusesOthers(t *testing.T) {
 
 func TestLongerEstimatesAreRoundedMoreCoarsely(t *testing.T) {
 	for d, want := range map[time.Duration]string{
-		time.Millisecond: "1 s", 99 * time.Second: "99 s", 100 * time.Second: "2 min", 125 * time.Minute: "2 h 5 min", 70 * time.Hour: "3 days",
+		time.Millisecond: "1 s", 99 * time.Second: "99 s", 100 * time.Second: "2 min",
+		125 * time.Minute: "2 h 5 min", 70 * time.Hour: "3 days",
 	} {
 		got := Time(d)
 		if got != want {

@@ -39,7 +39,8 @@ func Summary(p *plan.Plan, throttle int64) []string {
 	sentences := []string{"The plan " + words.Enumerate(parts) + "."}
 	switch {
 	case p.Bytes > 0 && throttle > 0:
-		sentences = append(sentences, fmt.Sprintf("With a throttle of %s for each broker, copying takes about %s.", Rate(throttle), Time(copyTime(p, throttle))))
+		sentences = append(sentences, fmt.Sprintf("With a throttle of %s for each broker, copying takes about %s.",
+			Rate(throttle), Time(copyTime(p, throttle))))
 	case p.Bytes > 0:
 		sentences = append(sentences, "Without a throttle, copying may slow down the clients.")
 	}
@@ -100,7 +101,8 @@ func (p Pending) Sentences() []string {
 		sentences = append(sentences, fmt.Sprintf("The figures count the running moves of %s as done.", words.Count(p.Moving, "partition")))
 	}
 	if p.Elections > 0 {
-		sentences = append(sentences, fmt.Sprintf("An election gives %s back to the preferred leader.", words.Count(p.Elections, "partition")))
+		sentences = append(sentences,
+			fmt.Sprintf("An election gives %s back to the preferred leader.", words.Count(p.Elections, "partition")))
 	}
 	return sentences
 }
@@ -111,7 +113,8 @@ func NothingToMove(p *plan.Plan, g plan.Goal) string {
 	switch {
 	case len(p.Notes) > 0:
 	case g.ReplicationFactor > 0:
-		return fmt.Sprintf("Nothing to move: each partition of %s has %s.", words.Enumerate(g.Topics), words.Count(g.ReplicationFactor, "replica"))
+		return fmt.Sprintf("Nothing to move: each partition of %s has %s.",
+			words.Enumerate(g.Topics), words.Count(g.ReplicationFactor, "replica"))
 	case g.Even && len(g.Topics) == 0:
 		return "Nothing to move: the cluster is balanced."
 	}

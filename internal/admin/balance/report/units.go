@@ -13,7 +13,8 @@ import (
 // NoThrottle is what a user types for moves without a limit.
 const NoThrottle = "none"
 
-// ParseThrottle reads bytes per second: 50000000, 50MB or 50MiB, also with "/s". It returns 0 for NoThrottle.
+// ParseThrottle reads bytes per second: 50000000, 50MB or 50MiB, also with "/s". It returns 0 for
+// NoThrottle.
 func ParseThrottle(text string) (int64, error) {
 	rate := strings.TrimSuffix(strings.TrimSpace(text), "/s")
 	if strings.EqualFold(rate, NoThrottle) {
@@ -23,7 +24,8 @@ func ParseThrottle(text string) (int64, error) {
 	number, err := strconv.ParseFloat(strings.TrimSuffix(rate, unit), 64)
 	bytes := number * bytesOf(strings.TrimSpace(unit))
 	if err != nil || bytes < 1 || bytes >= math.MaxInt64 {
-		return 0, fmt.Errorf("the throttle %q is not a rate; write bytes per second, such as 50000000, 50MB or 50MiB, or %s for no limit", text, NoThrottle)
+		return 0, fmt.Errorf("the throttle %q is not a rate; write bytes per second, such as 50000000, 50MB or 50MiB, or %s for no limit",
+			text, NoThrottle)
 	}
 	return int64(math.Round(bytes)), nil
 }

@@ -197,7 +197,8 @@ func (k *marker) release(ctx context.Context, edits ...request.ConfigEdit) error
 	if k.off {
 		return nil
 	}
-	return k.client.editBroker(ctx, allBrokers, slices.Concat(edits, deleteMarks(k.stale), []request.ConfigEdit{request.DeleteConfig(k.claim.name())}))
+	return k.client.editBroker(ctx, allBrokers,
+		slices.Concat(edits, deleteMarks(k.stale), []request.ConfigEdit{request.DeleteConfig(k.claim.name())}))
 }
 
 // awaitRelease waits briefly until the brokers have applied the release, so that the next command

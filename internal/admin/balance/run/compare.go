@@ -82,7 +82,9 @@ func (c Client) describeBroker(ctx context.Context, broker int32, topics map[str
 }
 
 // describeAt sends DescribeConfigs to a broker. It fails unless all resources are described.
-func (c Client) describeAt(ctx context.Context, broker int32, questions ...kmsg.DescribeConfigsRequestResource) ([]kmsg.DescribeConfigsResponseResource, error) {
+func (c Client) describeAt(
+	ctx context.Context, broker int32, questions ...kmsg.DescribeConfigsRequestResource,
+) ([]kmsg.DescribeConfigsResponseResource, error) {
 	req := kmsg.DescribeConfigsRequest{Resources: questions}
 	resp, err := req.RequestWith(ctx, c.to(broker))
 	if err != nil {

@@ -12,16 +12,22 @@ import (
 
 func TestMarkOfAMoveIsReadBackWhateverItsTopicIsCalled(t *testing.T) {
 	for _, topic := range []string{"t", "a.b.c", "x.0.from-1.to-2", ".x..", "-1"} {
-		m := &move{TopicPartition: ident.TopicPartition{Topic: topic, Partition: 7}, from: []int32{0, 2}, to: []int32{1000, 2}, followerEntries: []int32{1000}}
+		m := &move{
+			TopicPartition: ident.TopicPartition{Topic: topic, Partition: 7},
+			from:           []int32{0, 2}, to: []int32{1000, 2}, followerEntries: []int32{1000},
+		}
 		got := parseMarks(settings{m.markName(): ""}).moves
-		if len(got) != 1 || got[0].TopicPartition != m.TopicPartition || !slices.Equal(got[0].to, m.to) || !slices.Equal(got[0].followerEntries, m.followerEntries) {
+		if len(got) != 1 || got[0].TopicPartition != m.TopicPartition ||
+			!slices.Equal(got[0].to, m.to) || !slices.Equal(got[0].followerEntries, m.followerEntries) {
 			t.Errorf("%s is read as %+v", m.markName(), got)
 		}
 	}
 }
 
 func FuzzMarkThatIsTakenCanBeRemoved(f *testing.F) {
-	for _, seed := range []string{"", "run.1.ab.ordinary", "run.01.ab.x", "stamp.a.1", "rate.-1.send.-1.5", "rate.1.x.1.1", "move.t.0.from.to.dirs.leader.follower"} {
+	for _, seed := range []string{
+		"", "run.1.ab.ordinary", "run.01.ab.x", "stamp.a.1", "rate.-1.send.-1.5", "rate.1.x.1.1", "move.t.0.from.to.dirs.leader.follower",
+	} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, rest string) {
@@ -88,7 +94,10 @@ func TestMoveBeginsOnlyIfItStillFitsAndCannotShrinkTheISR(t *testing.T) {
 func TestThrottleListFitsIntoASettingWithAnyParallel(t *testing.T) {
 	var queue []*move
 	for i := range int32(5000) {
-		m := &move{TopicPartition: ident.TopicPartition{Topic: "t", Partition: 10_000 + i}, from: []int32{1001, 1002, 1003}, to: []int32{1001, 1004 + i%2, 1006 + i%2}}
+		m := &move{
+			TopicPartition: ident.TopicPartition{Topic: "t", Partition: 10_000 + i},
+			from:           []int32{1001, 1002, 1003}, to: []int32{1001, 1004 + i%2, 1006 + i%2},
+		}
 		m.chooseEntries(nil, nil)
 		queue = append(queue, m)
 	}
@@ -103,7 +112,9 @@ func TestThrottleListFitsIntoASettingWithAnyParallel(t *testing.T) {
 func TestOneBrokerDoesNotGetAllSlotsOfARun(t *testing.T) {
 	var queue []*move
 	for i := range int32(30) {
-		queue = append(queue, &move{TopicPartition: ident.TopicPartition{Topic: "t", Partition: i}, from: []int32{1}, to: []int32{2 + i/10}})
+		queue = append(queue, &move{
+			TopicPartition: ident.TopicPartition{Topic: "t", Partition: i}, from: []int32{1}, to: []int32{2 + i/10},
+		})
 	}
 	next, rest := pick(queue, nil, 10, map[int32]bool{2: true, 4: true})
 	var got []int32

@@ -299,11 +299,14 @@ func (r *runner) forgetUnregistered(ctx context.Context, marked []rateMark, down
 	}
 	var edits []request.ConfigEdit
 	for _, mark := range marked {
-		registered := slices.ContainsFunc(cluster.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return b.NodeID == mark.broker })
+		registered := slices.ContainsFunc(cluster.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool {
+			return b.NodeID == mark.broker
+		})
 		switch {
 		case !slices.Contains(down, mark.broker):
 		case registered || cluster.Version < 2:
-			r.note("Broker %d is down, so its throttled rates cannot be set back. When it is up, the next run or --cancel does that.", mark.broker)
+			r.note("Broker %d is down, so its throttled rates cannot be set back. When it is up, the next run or --cancel does that.",
+				mark.broker)
 		default:
 			edits = append(edits, request.DeleteConfig(mark.name()))
 		}

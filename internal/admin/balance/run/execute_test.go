@@ -16,7 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// emptyThird has one solution with four brokers, so the tests do not depend on the planner's choices.
+// emptyThird has one solution with four brokers, so the tests do not depend on the planner's
+// choices.
 var emptyThird = plan.Goal{Empty: []int32{3}}
 
 // slow makes a partition of 100 MiB take 10 s alone.
@@ -75,7 +76,8 @@ func TestRunMovesAFewPartitionsAtATimeThrottledAndLeavesNothing(t *testing.T) {
 				j := begin(f.client, emptyThird, slow()).end(t, nil)
 				f.wantDone()
 				if f.unthrottled > 0 || f.mostAtOnce != 2 {
-					t.Errorf("old %v, lag %v: %d bytes were not throttled, and %d partitions moved at once", old, lag, f.unthrottled, f.mostAtOnce)
+					t.Errorf("old %v, lag %v: %d bytes were not throttled, and %d partitions moved at once",
+						old, lag, f.unthrottled, f.mostAtOnce)
 				}
 				if j.result.Copies != 6 || j.result.Bytes != 600*mib || len(j.said) > 0 {
 					t.Errorf("old %v, lag %v: got %+v and %q, want 6 copies of 100 MiB without a word", old, lag, j.result, j.said)
@@ -217,7 +219,8 @@ func TestOperatorsThrottlesAreNeverRaisedAndComeBack(t *testing.T) {
 }
 
 func TestRateOfAPropertiesFileIsNotRaised(t *testing.T) {
-	// A rate for all brokers that the operator has set overrides the file, so then the file's rate does not count.
+	// A rate for all brokers that the operator has set overrides the file, so then the file's rate
+	// does not count.
 	for shared, want := range map[string]int64{"": 5000000, "900000000": 10 * mib} {
 		kit.Bubble(t, func(t *testing.T) {
 			f := newFake(t, 4, 2, 100*mib)
@@ -278,7 +281,8 @@ func failing(f *fake, fail func(write int) (request, response bool)) Client {
 	}
 }
 
-// forEachWrite runs a test for each write that a run makes, on a cluster with the operator's own throttles.
+// forEachWrite runs a test for each write that a run makes, on a cluster with the operator's own
+// throttles.
 func forEachWrite(t *testing.T, test func(t *testing.T, f *fake, before []string, write int)) {
 	writes := 1
 	for write := 0; write <= writes; write++ {
@@ -366,7 +370,8 @@ func TestInterruptedMovesGoOnThrottledAndTheZeroGoalFinishesThem(t *testing.T) {
 	})
 }
 
-// foreignMove starts a very slow reassignment of the topic other, as kafka-reassign-partitions does, and returns what it has set.
+// foreignMove starts a very slow reassignment of the topic other, as kafka-reassign-partitions
+// does, and returns what it has set.
 func foreignMove(f *fake, to ...int32) []string {
 	f.prepare(func() {
 		f.createTopic("other", 1, 1000*mib)
@@ -621,7 +626,9 @@ func TestErrorOfAllowLetsTheRunningMovesEndAndStartsNoMore(t *testing.T) {
 }
 
 func TestMissingPermissionIsFoundBeforeAnyChange(t *testing.T) {
-	for _, missing := range []Denied{{Operation: toAlter}, {Operation: toAlterConfigs}, {toAlterConfigs, "secret"}, {toDescribe, "secret"}} {
+	for _, missing := range []Denied{
+		{Operation: toAlter}, {Operation: toAlterConfigs}, {toAlterConfigs, "secret"}, {toDescribe, "secret"},
+	} {
 		kit.Bubble(t, func(t *testing.T) {
 			f := newFake(t, 4, 2, mib)
 			f.prepare(func() { f.createTopic("secret", 1, mib) })
@@ -719,7 +726,8 @@ func TestThrottleBelowTheProducersIsHonouredAndEndsTheRunWithAdvice(t *testing.T
 		f := withProducers(t, 1, 20*mib)
 		start := time.Now()
 		j := begin(f.client, emptyThird, slow()).end(t, ErrStalled)
-		j.wantSaid(t, "producers write 20.0 MiB/s to t-0, and 10.0 MiB/s are copied", "the throttle of 10.0 MiB/s is too low", "--throttle 8")
+		j.wantSaid(t, "producers write 20.0 MiB/s to t-0, and 10.0 MiB/s are copied",
+			"the throttle of 10.0 MiB/s is too low", "--throttle 8")
 		f.wantReplicas(4, 0)
 		f.wantRemains()
 		if took := time.Since(start); took > DefaultWaitTimeout+10*time.Second || f.unthrottled > 0 {

@@ -27,8 +27,9 @@ const (
 	fakeSpeed = 1000 * mib // bytes per second of an unthrottled copy
 )
 
-// fake is a cluster on the clock of a bubble. It follows Kafka's rules for reassignments and throttles, and its brokers answer from
-// metadata that is lag old. It fails the test if a request shrinks an ISR below what it was before the move.
+// fake is a cluster on the clock of a bubble. It follows Kafka's rules for reassignments and
+// throttles, and its brokers answer from metadata that is lag old. It fails the test if a request
+// shrinks an ISR below what it was before the move.
 type fake struct {
 	t *testing.T
 
@@ -81,9 +82,12 @@ type fakeFuture struct {
 	bytes int64
 }
 
-// newFake returns brokers 1 to n, and the topic t with three replicas of each partition on the first three.
+// newFake returns brokers 1 to n, and the topic t with three replicas of each partition on the
+// first three.
 func newFake(t *testing.T, brokers int32, partitions int, bytes int64) *fake {
-	f := &fake{t: t, now: time.Now(), lag: 30 * time.Millisecond, dirs: []string{"/a"}, denied: map[Denied]bool{}, cordons: map[string]bool{}}
+	f := &fake{
+		t: t, now: time.Now(), lag: 30 * time.Millisecond, dirs: []string{"/a"}, denied: map[Denied]bool{}, cordons: map[string]bool{},
+	}
 	f.up = map[int32]bool{}
 	f.topics = map[string]*fakeTopic{}
 	f.brokers = map[int32]settings{allBrokers: {}}
@@ -124,7 +128,8 @@ func (f *fake) prepare(do func()) {
 	})
 }
 
-// remember keeps the metadata for the brokers that lag. The slices of a partition are never changed in place.
+// remember keeps the metadata for the brokers that lag. The slices of a partition are never changed
+// in place.
 func (f *fake) remember() {
 	s := fakeState{at: f.now, up: maps.Clone(f.up), topics: map[string]*fakeTopic{}, brokers: map[int32]settings{}}
 	for id, own := range f.brokers {
@@ -367,7 +372,9 @@ func (f *fake) describeCluster() kmsg.Response {
 	if f.old {
 		resp.Version = 1
 	}
-	for name, operation := range map[string]kmsg.ACLOperation{toAlter: kmsg.ACLOperationAlter, toAlterConfigs: kmsg.ACLOperationAlterConfigs} {
+	for name, operation := range map[string]kmsg.ACLOperation{
+		toAlter: kmsg.ACLOperationAlter, toAlterConfigs: kmsg.ACLOperationAlterConfigs,
+	} {
 		if f.denied[Denied{Operation: name}] {
 			resp.ClusterAuthorizedOperations &^= 1 << operation
 		}
@@ -413,7 +420,9 @@ func (f *fake) metadata(req *kmsg.MetadataRequest) kmsg.Response {
 		default:
 			t.TopicID = view.topics[name].id
 			for i, p := range view.topics[name].partitions {
-				t.Partitions = append(t.Partitions, kmsg.MetadataResponseTopicPartition{Partition: int32(i), Leader: p.leader, Replicas: p.replicas, ISR: p.isr})
+				t.Partitions = append(t.Partitions, kmsg.MetadataResponseTopicPartition{
+					Partition: int32(i), Leader: p.leader, Replicas: p.replicas, ISR: p.isr,
+				})
 			}
 		}
 		resp.Topics = append(resp.Topics, t)
@@ -508,7 +517,9 @@ func (f *fake) describeConfigs(req *kmsg.DescribeConfigsRequest) kmsg.Response {
 		}
 		if req.IncludeSynonyms && r.ResourceType == kmsg.ConfigResourceTypeBroker && r.ResourceName != "" {
 			for name, value := range f.files[int32(number(r.ResourceName))] {
-				inFile := kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Name: name, Value: &value, Source: kmsg.ConfigSourceStaticBrokerConfig}
+				inFile := kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{
+					Name: name, Value: &value, Source: kmsg.ConfigSourceStaticBrokerConfig,
+				}
 				config := kmsg.DescribeConfigsResponseResourceConfig{Name: name}
 				config.ConfigSynonyms = append(config.ConfigSynonyms, inFile)
 				result.Configs = append(result.Configs, config)
@@ -688,7 +699,8 @@ func (f *fake) wantReplicas(broker int32, want int) {
 	}
 }
 
-// wantDone checks that broker 3 is empty, that all leaders are the preferred ones, and that only these settings are left.
+// wantDone checks that broker 3 is empty, that all leaders are the preferred ones, and that only
+// these settings are left.
 func (f *fake) wantDone(remains ...string) {
 	f.t.Helper()
 	f.wantReplicas(3, 0)

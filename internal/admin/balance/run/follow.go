@@ -248,7 +248,8 @@ func (r *runner) followStall(ctx context.Context, copying []*move, f *facts, now
 	limit := r.limiter.lowest()
 	throttled := r.meter.isLimitedBy(limit)
 	copied, written := r.meter.rates()
-	diagnosis := fmt.Sprintf("producers write %s to %s, and %s are copied", perSecond(written), someOf(partitionsOf(copying)), perSecond(copied))
+	diagnosis := fmt.Sprintf("producers write %s to %s, and %s are copied",
+		perSecond(written), someOf(partitionsOf(copying)), perSecond(copied))
 	advice := ""
 	switch {
 	case throttled && limit < r.limiter.throttle:
@@ -291,7 +292,8 @@ func (r *runner) keepOnlyNearest(ctx context.Context, copying []*move) error {
 	return r.takeBack(ctx, copying[1:])
 }
 
-// unthrottleEnded removes the throttle entries of the moves that are over. A new replica that stayed throttled could fall out of sync.
+// unthrottleEnded removes the throttle entries of the moves that are over. A new replica that
+// stayed throttled could fall out of sync.
 func (r *runner) unthrottleEnded(ctx context.Context, f *facts) error {
 	err := r.limiter.removeEntries(ctx, r.ended, r.running, f.reassignments)
 	if err != nil {
@@ -315,8 +317,8 @@ func (r *runner) unthrottleAgain(ctx context.Context) error {
 	return r.limiter.removeEntries(ctx, notReassigning(r.unthrottled, reassignments), nil, nil)
 }
 
-// notReassigning returns the moves whose partitions are not being reassigned. Another tool's reassignment
-// may need the same throttle entries.
+// notReassigning returns the moves whose partitions are not being reassigned. Another tool's
+// reassignment may need the same throttle entries.
 func notReassigning(moves []*move, reassignments map[ident.TopicPartition]reassignment) []*move {
 	return slices.DeleteFunc(slices.Clone(moves), func(m *move) bool {
 		_, reassigning := reassignments[m.TopicPartition]

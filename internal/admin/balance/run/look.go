@@ -55,8 +55,9 @@ func (c Client) survey(ctx context.Context) (*survey, error) {
 	}
 	s := &survey{registered: registered.Brokers}
 
-	// The metadata of a partition that is being reassigned has the old and the new replicas together. Only the list of
-	// reassignments tells them apart, so it is read before and after: a reassignment may end or begin in between.
+	// The metadata of a partition that is being reassigned has the old and the new replicas
+	// together. Only the list of reassignments tells them apart, so it is read before and after: a
+	// reassignment may end or begin in between.
 	s.reassignments, err = c.reassignments(ctx)
 	if err != nil {
 		return nil, err

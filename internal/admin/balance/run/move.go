@@ -19,7 +19,8 @@ type move struct {
 	// places lists the target directories of new replicas and of moves within a broker. It is empty
 	// for a move taken over from another run.
 	places []plan.Place
-	// leaderEntries and followerEntries are the brokers whose entries in the throttle lists belong to this move.
+	// leaderEntries and followerEntries are the brokers whose entries in the throttle lists belong
+	// to this move.
 	leaderEntries, followerEntries []int32
 
 	marked       bool // marked is set once the move is recorded in a cluster-wide setting.

@@ -15,24 +15,26 @@ const (
 	DefaultWaitTimeout = 2 * time.Minute
 )
 
-// MaxParallel is the most partitions that are copied at a time. With more, the throttle lists of one topic could outgrow the 32,767
-// bytes that the value of a setting may have.
+// MaxParallel is the most partitions that are copied at a time. With more, the throttle lists of
+// one topic could outgrow the 32,767 bytes that the value of a setting may have.
 const MaxParallel = 500
 
 // Options configures a run. Execute calls the callbacks from a single goroutine. Any callback may
 // be nil.
 type Options struct {
-	// Throttle is the bytes per second that each broker may send, and receive, for the moves. 0 means no limit.
+	// Throttle is the bytes per second that each broker may send, and receive, for the moves. 0
+	// means no limit.
 	Throttle int64
-	// RaiseThrottle lets the run raise Throttle while producers write faster than that. Set it if the user has not chosen a throttle.
+	// RaiseThrottle lets the run raise Throttle while producers write faster than that. Set it if
+	// the user has not chosen a throttle.
 	RaiseThrottle bool
 	// Parallel is the number of partitions copied at a time. 0 means DefaultParallel. The value is
 	// capped at MaxParallel.
 	Parallel int
 	// Interval is the longest time between two polls of the running moves. 0 means DefaultInterval.
 	Interval time.Duration
-	// WaitTimeout is how long the run waits for a broker that is down, or for a blocked move. It does
-	// not limit the run as a whole. 0 means DefaultWaitTimeout.
+	// WaitTimeout is how long the run waits for a broker that is down, or for a blocked move. It
+	// does not limit the run as a whole. 0 means DefaultWaitTimeout.
 	WaitTimeout time.Duration
 	// StallTimeout is how long the run waits for copies that make no progress. 0 means WaitTimeout.
 	StallTimeout time.Duration
@@ -127,7 +129,8 @@ type Result struct {
 var (
 	// ErrCancelled says that somebody else has cancelled or changed a move of the run.
 	ErrCancelled = errors.New("somebody else has cancelled the moves")
-	// ErrBusy says that another run is alive, or has taken over. That run looks after the moves and the throttles.
+	// ErrBusy says that another run is alive, or has taken over. That run looks after the moves and
+	// the throttles.
 	ErrBusy = errors.New("another run is moving replicas in this cluster; wait for it to finish, or stop it with --cancel")
 	// ErrStalled reports that moves made no progress, and were cancelled.
 	ErrStalled = errors.New("the moves make no progress")

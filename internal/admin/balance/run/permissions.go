@@ -39,7 +39,8 @@ func (d *Denied) Error() string {
 		what = "all topics"
 	}
 	const grant = "kafka-acls --bootstrap-server HOST:PORT --add --allow-principal User:NAME"
-	return fmt.Sprintf("This user lacks the permission %s on %s. To grant it: %s --operation %s %s", d.Operation, what, grant, words.Command(d.Operation), resource)
+	return fmt.Sprintf("This user lacks the permission %s on %s. To grant it: %s --operation %s %s",
+		d.Operation, what, grant, words.Command(d.Operation), resource)
 }
 
 func isDenied(err error) bool { return errors.As(err, new(*Denied)) }

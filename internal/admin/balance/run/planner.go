@@ -81,7 +81,9 @@ func (p *planner) plan(c *plan.Cluster) (*plan.Plan, error) {
 		whole = changed || p.disturbed
 	}
 	if whole && p.plans >= maxEvenPlans && asksForMoves(plan.Goal{Even: goal.Even, Relieve: goal.Relieve, Fill: goal.Fill}) {
-		p.notes = []string{"The cluster has changed again and again during the run, so it may not be even. Run the command again when the cluster is stable."}
+		p.notes = []string{
+			"The cluster has changed again and again during the run, so it may not be even. Run the command again when the cluster is stable.",
+		}
 		whole = false
 	}
 	if !whole {
@@ -108,7 +110,8 @@ func (p *planner) queue(next *plan.Plan, now time.Time, timeout time.Duration) (
 	for _, planned := range next.Moves {
 		m := newMove(planned, p.cluster)
 		if len(m.to) != len(m.from) && len(m.to) != p.goal.ReplicationFactor {
-			return nil, false, fmt.Errorf("the plan would change the number of replicas of %s from %d to %d", m.TopicPartition, len(m.from), len(m.to))
+			return nil, false, fmt.Errorf("the plan would change the number of replicas of %s from %d to %d",
+				m.TopicPartition, len(m.from), len(m.to))
 		}
 		var earlier failure
 		if len(p.failed) > 0 {
@@ -128,7 +131,8 @@ func (p *planner) queue(next *plan.Plan, now time.Time, timeout time.Duration) (
 		p.plans++
 	}
 	if p.plans > maxPlans {
-		return nil, false, fmt.Errorf("%w: after %d plans there are still replicas to move, such as those of %s", ErrStalled, maxPlans, moves[0].TopicPartition)
+		return nil, false, fmt.Errorf("%w: after %d plans there are still replicas to move, such as those of %s",
+			ErrStalled, maxPlans, moves[0].TopicPartition)
 	}
 	p.disturbed = err != nil
 	return moves, isNew, nil

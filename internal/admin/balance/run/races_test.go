@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// changingBefore returns a client that lets somebody else change the cluster right before the request with a key and a count.
+// changingBefore returns a client that lets somebody else change the cluster right before the
+// request with a key and a count.
 func changingBefore(f *fake, key kmsg.Key, count int, change func()) Client {
 	return func(broker int32) kmsg.Requestor {
 		return requestor(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
@@ -92,7 +93,8 @@ func TestThrottleThatArrivesAfterItsMoveIsRemoved(t *testing.T) {
 	})
 }
 
-// A broker that is behind shows entries that are gone. The run then subtracts the last entries, and does not delete the list.
+// A broker that is behind shows entries that are gone. The run then subtracts the last entries, and
+// does not delete the list.
 func TestListThatASubtractionHasEmptiedIsRemoved(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFake(t, 4, 1, 100*mib)

@@ -33,7 +33,8 @@ func (c Client) someTopics(ctx context.Context, names []string) (*kmsg.MetadataR
 	return existingTopics(request.Metadata(ctx, c.to(AnyBroker), names...))
 }
 
-// existingTopics removes the topics that do not exist from a response. Any other error of a topic is returned.
+// existingTopics removes the topics that do not exist from a response. Any other error of a topic
+// is returned.
 func existingTopics(resp *kmsg.MetadataResponse, err error) (*kmsg.MetadataResponse, error) {
 	if err != nil {
 		return nil, err
@@ -53,7 +54,8 @@ func existingTopics(resp *kmsg.MetadataResponse, err error) (*kmsg.MetadataRespo
 // reassignment is a running reassignment: the replicas before it and after it.
 type reassignment struct{ from, to []int32 }
 
-// reassignments returns all running reassignments. The answer is the controller's, so it is never stale.
+// reassignments returns all running reassignments. The answer is the controller's, so it is never
+// stale.
 func (c Client) reassignments(ctx context.Context) (map[ident.TopicPartition]reassignment, error) {
 	listed, err := request.ListReassignments(ctx, c.to(AnyBroker), controllerTimeoutMs, needing(toDescribe))
 	running := map[ident.TopicPartition]reassignment{}
@@ -136,7 +138,8 @@ func (c Client) reassign(ctx context.Context, changes []change, anyFactor bool) 
 	return refused, nil
 }
 
-// chooseDir moves a replica to a directory of its broker. If the broker has no such replica yet, it will create it there.
+// chooseDir moves a replica to a directory of its broker. If the broker has no such replica yet, it
+// will create it there.
 func (c Client) chooseDir(ctx context.Context, p ident.TopicPartition, place plan.Place) error {
 	req := kmsg.NewPtrAlterReplicaLogDirsRequest()
 	topic := kmsg.AlterReplicaLogDirsRequestDirTopic{Topic: p.Topic, Partitions: []int32{p.Partition}}

@@ -47,7 +47,8 @@ func Running(ctx context.Context, client Client) ([]Move, error) {
 		}
 		m.total, m.copied = m.measure(f)
 		ours := slices.ContainsFunc(marked, func(mark *move) bool {
-			return mark.TopicPartition == m.TopicPartition && sameBrokers(mark.to, m.to) && (reassigning || overlap(mark.betweenDirs, m.betweenDirs))
+			return mark.TopicPartition == m.TopicPartition && sameBrokers(mark.to, m.to) &&
+				(reassigning || overlap(mark.betweenDirs, m.betweenDirs))
 		})
 		running = append(running, m.public(ours))
 	}

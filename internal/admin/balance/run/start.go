@@ -163,8 +163,9 @@ func (r *runner) admit(moves []*move, f *facts) []*move {
 	return admitted
 }
 
-// chooseDirs tells the brokers which directories to use, and returns the moves for which they have agreed. It comes before the
-// reassignment, so that a new replica is not created in one directory and then copied to another.
+// chooseDirs tells the brokers which directories to use, and returns the moves for which they have
+// agreed. It comes before the reassignment, so that a new replica is not created in one directory
+// and then copied to another.
 func (r *runner) chooseDirs(ctx context.Context, moves []*move) ([]*move, error) {
 	var agreed []*move
 	for _, m := range moves {
@@ -230,7 +231,8 @@ func (r *runner) reassign(ctx context.Context, moves []*move) error {
 	return nil
 }
 
-// isOutdated reports whether the controller has refused a move because the cluster is no longer as the plan has found it.
+// isOutdated reports whether the controller has refused a move because the cluster is no longer as
+// the plan has found it.
 func isOutdated(err error) bool {
 	return errors.Is(err, kerr.UnknownTopicOrPartition) ||
 		errors.Is(err, kerr.InvalidReplicaAssignment) ||

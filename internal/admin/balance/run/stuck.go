@@ -16,8 +16,8 @@ import (
 // Options.Parallel. The limit matters because all stuck moves may resume at once.
 const movesPerSlot = 4
 
-// flagStuckMoves flags moves without recent progress as stuck, so that queued moves can start. Stuck moves
-// keep running, and keep the data that they have copied.
+// flagStuckMoves flags moves without recent progress as stuck, so that queued moves can start.
+// Stuck moves keep running, and keep the data that they have copied.
 func (r *runner) flagStuckMoves(now time.Time) {
 	// While the throttle is saturated, an idle move may just be waiting for bandwidth, and starting
 	// more moves would not help.
@@ -112,8 +112,12 @@ func (c Client) reportedCause(ctx context.Context, moves []*move, f *facts) stri
 			problems[broker] = a.Problems
 		}
 	})
-	ofReplica := []health.Kind{health.ReplicationFailed, health.ReplicaOffline, health.LogMoveFailed, health.DamagedRecords, health.ControllerRefuses}
-	ofBroker := []health.Kind{health.DiskFull, health.LogDirHung, health.LogDirOffline, health.RemoteReadFailed, health.RemoteMetadataUnavailable}
+	ofReplica := []health.Kind{
+		health.ReplicationFailed, health.ReplicaOffline, health.LogMoveFailed, health.DamagedRecords, health.ControllerRefuses,
+	}
+	ofBroker := []health.Kind{
+		health.DiskFull, health.LogDirHung, health.LogDirOffline, health.RemoteReadFailed, health.RemoteMetadataUnavailable,
+	}
 	general := ""
 	for _, broker := range sortedKeys(problems) {
 		for _, t := range problems[broker] {

@@ -78,7 +78,9 @@ func addEntries(moves []*move, topics map[string]settings) request.ConfigEdits {
 // removeEntries returns the edits that remove the entries of ended moves from the
 // throttled-replicas lists. topics must reflect the run's last edit. A list that would become empty
 // is deleted instead.
-func removeEntries(ended, running []*move, topics map[string]settings, reassignments map[ident.TopicPartition]reassignment) request.ConfigEdits {
+func removeEntries(
+	ended, running []*move, topics map[string]settings, reassignments map[ident.TopicPartition]reassignment,
+) request.ConfigEdits {
 	edits := request.ConfigEdits{}
 	for topic, lists := range topics {
 		shared := sharedEntries(ended, topic, lists, reassignments)

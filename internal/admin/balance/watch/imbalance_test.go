@@ -46,9 +46,12 @@ func after(t *testing.T, image *metadata.Image, records ...metadata.Record) *met
 func TestImbalanceIsCountedOnceForEachImage(t *testing.T) {
 	topic := metadata.UUID{1}
 	image := after(t, metadata.NewImage("c"),
-		&metadata.RegisterBrokerRecord{BrokerID: 1}, &metadata.RegisterBrokerRecord{BrokerID: 2}, &metadata.TopicRecord{Name: "t", TopicID: topic})
+		&metadata.RegisterBrokerRecord{BrokerID: 1}, &metadata.RegisterBrokerRecord{BrokerID: 2},
+		&metadata.TopicRecord{Name: "t", TopicID: topic})
 	add := func(partition, broker int32) {
-		image = after(t, image, &metadata.PartitionRecord{TopicID: topic, PartitionID: partition, Replicas: []int32{broker}, ISR: []int32{broker}, Leader: broker})
+		image = after(t, image, &metadata.PartitionRecord{
+			TopicID: topic, PartitionID: partition, Replicas: []int32{broker}, ISR: []int32{broker}, Leader: broker,
+		})
 	}
 	for partition := range int32(minIdleGap) {
 		add(partition, 1)

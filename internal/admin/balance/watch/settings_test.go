@@ -17,7 +17,9 @@ func registration(id int32, file string) *metadata.RegisterBrokerRecord {
 		name, value, _ := strings.Cut(setting, "=")
 		settings[name] = value
 	}
-	r := &metadata.RegisterBrokerRecord{BrokerID: id, EndPoints: []metadata.RecordEndpoint{{Name: "A", SecurityProtocol: int16(metadata.SASLSSL)}}}
+	r := &metadata.RegisterBrokerRecord{
+		BrokerID: id, EndPoints: []metadata.RecordEndpoint{{Name: "A", SecurityProtocol: int16(metadata.SASLSSL)}},
+	}
 	for _, name := range Features(settings, setup.IdentifyDescribed(settings)) {
 		r.Features = append(r.Features, metadata.RecordFeature{Name: name, MaxSupportedVersion: 1})
 	}
@@ -48,7 +50,8 @@ func TestOnlyTheBrokerThatDiffersReports(t *testing.T) {
 		{"", store + "s3://b", "3 remote.log.storage.url"},
 		{store + "s3://b/p", store + "s3://b/p/", ""},
 		{"", "offsets.retention.minutes=1 log.cleaner.enable=TRUE", "3 offsets.retention.minutes"},
-		{"schema.registry.listener=a", "schema.registry.listener=b schema.registry.authentication=optional", "3 schema.registry.authentication"},
+		{"schema.registry.listener=a", "schema.registry.listener=b schema.registry.authentication=optional",
+			"3 schema.registry.authentication"},
 		{"schema.registry.listener=a schema.registry.authentication=required web.console=login", "", ""},
 		{"web.console=login", "web.console=insecure", "3 web.console"},
 		{"audit.log.file=/a", "audit.log.file=/b", ""},
@@ -59,7 +62,8 @@ func TestOnlyTheBrokerThatDiffersReports(t *testing.T) {
 		{"sasl.enabled.mechanisms=PLAIN", "listener.name.a.sasl.enabled.mechanisms=PLAIN", ""},
 		{"listener.name.a.ssl.client.auth=required", "ssl.client.auth=required", "3 listener.name.a.ssl.client.auth"},
 	} {
-		wantDifferences(t, after(t, metadata.NewImage("c"), registration(1, c.others), registration(2, c.others), registration(3, c.third)), c.want)
+		wantDifferences(t,
+			after(t, metadata.NewImage("c"), registration(1, c.others), registration(2, c.others), registration(3, c.third)), c.want)
 	}
 	open := registration(3, "")
 	open.EndPoints = append(open.EndPoints, metadata.RecordEndpoint{Name: "B"})
@@ -71,7 +75,9 @@ func TestBothOfTwoBrokersReportUntilADynamicSettingMakesThemAlike(t *testing.T) 
 	image := after(t, metadata.NewImage("c"), registration(1, "log.retention.hours=1"), registration(2, ""), apache)
 	wantDifferences(t, image, "1 log.retention.ms, 2 log.retention.ms")
 	for _, resource := range []string{"", "2"} {
-		change := &metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: resource, Name: "log.retention.ms", Value: new("3600000")}
+		change := &metadata.ConfigRecord{
+			ResourceType: int8(metadata.BrokerConfig), ResourceName: resource, Name: "log.retention.ms", Value: new("3600000"),
+		}
 		wantDifferences(t, after(t, image, change), "")
 	}
 }
@@ -79,7 +85,10 @@ func TestBothOfTwoBrokersReportUntilADynamicSettingMakesThemAlike(t *testing.T) 
 func TestRegistrationHasNothingThatIsMadeFromASecret(t *testing.T) {
 	with := func(secret string) []string {
 		file := map[string]string{}
-		for _, name := range []string{"delegation.token.secret.key", "ssl.key.password", "listener.name.a.plain.sasl.jaas.config", "sasl.oauthbearer.jwks.endpoint.url"} {
+		for _, name := range []string{
+			"delegation.token.secret.key", "ssl.key.password", "listener.name.a.plain.sasl.jaas.config",
+			"sasl.oauthbearer.jwks.endpoint.url",
+		} {
 			file[name] = secret
 		}
 		return Features(file, nil)

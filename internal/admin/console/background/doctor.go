@@ -39,7 +39,14 @@ type Doctor struct {
 // NewDoctor returns a Doctor that bootstraps from the broker at addr. Its checks stop when ctx
 // ends. trust must not include a client certificate.
 func NewDoctor(ctx context.Context, addr string, trust func() (*tls.Client, error)) *Doctor {
-	options := doctor.Options{Seeds: []string{addr}, TLS: trust, Explain: explain, Interval: checkInterval, Timeout: checkTimeout, Progress: io.Discard}
+	options := doctor.Options{
+		Seeds:    []string{addr},
+		TLS:      trust,
+		Explain:  explain,
+		Interval: checkInterval,
+		Timeout:  checkTimeout,
+		Progress: io.Discard,
+	}
 	return &Doctor{ctx: ctx, options: options, slots: make(chan struct{}, maxCheckups)}
 }
 

@@ -40,7 +40,8 @@ func TestOneRunAtATime(t *testing.T) {
 
 		start(endless, nil)
 		status := start(Job{}, ErrBusy)
-		if !status.Running || status.Progress.Moves != 7 || len(status.Messages) != keptMessages || status.Messages[keptMessages-1] != "999" {
+		if !status.Running || status.Progress.Moves != 7 ||
+			len(status.Messages) != keptMessages || status.Messages[keptMessages-1] != "999" {
 			t.Errorf("got %+v, want the first run with its progress and its last messages", status)
 		}
 		r.Stop()

@@ -89,7 +89,8 @@ func (c *Client) At(id int32) kmsg.Requestor {
 	})
 }
 
-// AskAll sends a request to each of some brokers, and returns the responses of those that answer in time.
+// AskAll sends a request to each of some brokers, and returns the responses of those that answer in
+// time.
 func AskAll[R kmsg.Response](ctx context.Context, c *Client, ids []int32, build func(id int32) kmsg.Request) (map[int32]R, error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
@@ -111,7 +112,9 @@ func AskAll[R kmsg.Response](ctx context.Context, c *Client, ids []int32, build 
 // Produce writes a record, and sets its partition and offset. If r.Partition is negative, the
 // partition is chosen from the key, as by Kafka's Java producer.
 func (c *Client) Produce(ctx context.Context, r *kgo.Record) error {
-	options := []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0), kgo.RecordRetries(10), kgo.MetadataMinAge(200 * time.Millisecond)}
+	options := []kgo.Opt{
+		kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0), kgo.RecordRetries(10), kgo.MetadataMinAge(200 * time.Millisecond),
+	}
 	if r.Partition >= 0 {
 		options = append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	}

@@ -14,7 +14,8 @@ const (
 	// Rates are averaged over one to two rateWindows, or over the time since the previous State if
 	// that is longer.
 	rateWindow = 4 * time.Second
-	// firstSampleGap is the pause between the two offset samples taken when there is no previous State.
+	// firstSampleGap is the pause between the two offset samples taken when there is no previous
+	// State.
 	firstSampleGap = 250 * time.Millisecond
 	// maxGap is the age at which the previous State is too old for computing rates.
 	maxGap = 2 * time.Minute

@@ -21,7 +21,9 @@ func batchOf(g Listing) batch { return batch{g.Coordinator, g.Type, []string{g.N
 
 // askGroups calls ask for batches of groups. It returns the results received before the timeout,
 // and the first error.
-func askGroups[T any](ctx context.Context, s *State, groups []Listing, ask func(context.Context, *State, batch) (map[string]T, error)) (map[string]T, error) {
+func askGroups[T any](
+	ctx context.Context, s *State, groups []Listing, ask func(context.Context, *State, batch) (map[string]T, error),
+) (map[string]T, error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 	alike := map[Listing][]string{}
@@ -70,7 +72,12 @@ func (c *Client) Readings(ctx context.Context, s *State) (Readings, error) {
 		members, membersErr := askGroups(ctx, s, withMembers, c.members)
 		all := Readings{ByTopic: map[string][]*Reading{}}
 		for i, g := range s.Groups {
-			r := &Reading{Listing: g, Members: len(members[g.Name]), Topics: topicsOf(positions[g.Name], members[g.Name]), Lag: lagOf(positions[g.Name])}
+			r := &Reading{
+				Listing: g,
+				Members: len(members[g.Name]),
+				Topics:  topicsOf(positions[g.Name], members[g.Name]),
+				Lag:     lagOf(positions[g.Name]),
+			}
 			if i < maxTrends {
 				r.Trend = c.remember(g.Name, s.at, r.Lag)
 			}

@@ -19,7 +19,8 @@ const (
 	maxBatchBytes = 16 << 20 // maxBatchBytes limits the decompressed size of a batch.
 )
 
-// Scan reads records until its budget of bytes or time is spent. It joins no group, and reads as read_uncommitted does.
+// Scan reads records until its budget of bytes or time is spent. It joins no group, and reads as
+// read_uncommitted does.
 type Scan struct {
 	client    *Client
 	bytesLeft int
@@ -57,8 +58,9 @@ func (s *Scan) Read(ctx context.Context, p *Partition, offset, end int64, visit 
 		for ; err == nil; batch, data, err = record.Next(data) { // the last batch of a response may be incomplete
 			for r, err := range batch.RecordsWithin(maxBatchBytes) {
 				if err != nil {
-					return batch.NextOffset(), fmt.Errorf("skipped the offsets %d to %d of partition %d, which kafka-console-consumer may read: %w",
-						batch.BaseOffset(), batch.LastOffset(), p.Partition, err)
+					return batch.NextOffset(),
+						fmt.Errorf("skipped the offsets %d to %d of partition %d, which kafka-console-consumer may read: %w",
+							batch.BaseOffset(), batch.LastOffset(), p.Partition, err)
 				}
 				if r.Offset >= end {
 					return end, nil
@@ -106,7 +108,10 @@ func (c *Client) DeleteRecords(ctx context.Context, topic *Topic, offsets map[in
 	var failed error
 	done := 0
 	for leader, partitions := range led {
-		req := kmsg.DeleteRecordsRequest{Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: topic.Name, Partitions: partitions}}, TimeoutMillis: timeoutMs}
+		req := kmsg.DeleteRecordsRequest{
+			Topics:        []kmsg.DeleteRecordsRequestTopic{{Topic: topic.Name, Partitions: partitions}},
+			TimeoutMillis: timeoutMs,
+		}
 		resp, err := req.RequestWith(ctx, c.At(leader))
 		if err != nil {
 			failed = cmp.Or(failed, err)

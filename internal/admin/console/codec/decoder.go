@@ -29,7 +29,8 @@ const registryTimeout = 2500 * time.Millisecond
 const Auto = "auto"
 
 // ErrNoRegistry reports that no schema registry is configured.
-var ErrNoRegistry = errors.New("this console has no schema registry; set schema.registry.listener on its broker, or web.console.schema.registry.url")
+var ErrNoRegistry = errors.New(
+	"this console has no schema registry; set schema.registry.listener on its broker, or web.console.schema.registry.url")
 
 // Choices are the names of the decoders.
 func Choices() []string {
@@ -63,7 +64,13 @@ type Decoder struct {
 // NewDecoder returns a Decoder for a topic. keyAs and valueAs must each be one of Choices, or empty
 // for Auto.
 func NewDecoder(ctx context.Context, schemas *serde.Serde, topic, keyAs, valueAs string) (*Decoder, error) {
-	d := &Decoder{topic: topic, keyAs: cmp.Or(keyAs, Auto), valueAs: cmp.Or(valueAs, Auto), types: recordjson.TypesOf(topic), schemas: schemas}
+	d := &Decoder{
+		topic:   topic,
+		keyAs:   cmp.Or(keyAs, Auto),
+		valueAs: cmp.Or(valueAs, Auto),
+		types:   recordjson.TypesOf(topic),
+		schemas: schemas,
+	}
 	for _, choice := range []string{d.keyAs, d.valueAs} {
 		if !slices.Contains(Choices(), choice) {
 			return nil, fmt.Errorf("there is no decoder %q; choose one from the list", choice)

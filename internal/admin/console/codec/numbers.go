@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// Numbers are the formats of Kafka's ShortSerializer, IntegerSerializer and so on. All are big-endian.
+// Numbers are the formats of Kafka's ShortSerializer, IntegerSerializer and so on. All are
+// big-endian.
 func Numbers() []string { return []string{"short", "integer", "long", "float", "double"} }
 
 func sizeOf(format string) int {
@@ -71,7 +72,8 @@ func EncodeNumber(format, text string) ([]byte, error) {
 // decodeUUID reads 16 bytes, or the text that Kafka's UUIDSerializer writes.
 func decodeUUID(data []byte) (string, error) {
 	if len(data) == 36 {
-		data, _ = hex.DecodeString(strings.ReplaceAll(string(data), "-", "")) // Invalid hex fails the length check below.
+		// Invalid hex fails the length check below.
+		data, _ = hex.DecodeString(strings.ReplaceAll(string(data), "-", ""))
 	}
 	if len(data) != 16 {
 		return "", errors.New("the decoder UUID needs 16 bytes, or a UUID as text")
@@ -94,7 +96,8 @@ func guessByLength(data []byte) string {
 		return "double"
 	case len(data) == 8:
 		return "long"
-	case len(data) == 16 && data[6]>>4 >= 1 && data[6]>>4 <= 8 && data[8]>>6 == 2: // the version and the variant of RFC 9562
+	case len(data) == 16 && data[6]>>4 >= 1 && data[6]>>4 <= 8 && data[8]>>6 == 2:
+		// The version and the variant of RFC 9562.
 		return "UUID"
 	}
 	return ""

@@ -29,12 +29,14 @@ func questions(kind kmsg.ACLResourceType, name string) (all []question) {
 	configs := []kmsg.ACLOperation{kmsg.ACLOperationDescribe, kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs}
 	switch kind {
 	case kmsg.ACLResourceTypeTopic:
-		ops = append(configs, kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationCreate, kmsg.ACLOperationDelete, kmsg.ACLOperationAlter)
+		ops = append(configs, kmsg.ACLOperationRead, kmsg.ACLOperationWrite,
+			kmsg.ACLOperationCreate, kmsg.ACLOperationDelete, kmsg.ACLOperationAlter)
 	case kmsg.ACLResourceTypeGroup:
 		ops = append(configs, kmsg.ACLOperationRead, kmsg.ACLOperationDelete)
 	case kmsg.ACLResourceTypeCluster:
 		name = acl.ClusterName
-		ops = append(configs, kmsg.ACLOperationCreate, kmsg.ACLOperationAlter, kmsg.ACLOperationClusterAction, kmsg.ACLOperationIdempotentWrite)
+		ops = append(configs, kmsg.ACLOperationCreate, kmsg.ACLOperationAlter,
+			kmsg.ACLOperationClusterAction, kmsg.ACLOperationIdempotentWrite)
 	case kmsg.ACLResourceTypeTransactionalId:
 		ops = append(ops, kmsg.ACLOperationWrite, acl.TwoPhaseCommit)
 	case kmsg.ACLResourceTypeUser:
@@ -113,7 +115,9 @@ func access(ctx context.Context, r *Request, p *view.Page) error {
 	}
 	section.Table = view.Paged(r.Query, "permissions", "Resource, Operation, Answer, Why", asked, func(q question) view.Row {
 		allowed, why := j.decide(q)
-		return view.Row{view.Text(strings.ToLower(q.kind.String()) + " " + q.name), view.Text(acl.OperationName(q.op)), verdict(allowed), why}
+		return view.Row{
+			view.Text(strings.ToLower(q.kind.String()) + " " + q.name), view.Text(acl.OperationName(q.op)), verdict(allowed), why,
+		}
 	})
 	p.Add(section)
 	return nil

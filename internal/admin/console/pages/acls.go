@@ -111,7 +111,8 @@ func acls(ctx context.Context, r *Request, p *view.Page) error {
 		}
 	})
 	p.Add(view.Section{Table: table},
-		view.Act("create-acl", "Add ACL", "An ACL that denies wins over all that allow. For a subject, name the topic "+acl.SubjectPrefix+"NAME.",
+		view.Act("create-acl", "Add ACL",
+			"An ACL that denies wins over all that allow. For a subject, name the topic "+acl.SubjectPrefix+"NAME.",
 			view.Input("principal", "Principal", "", "User:alice"), view.Choice("permission", "Permission", "", "allow", "deny"),
 			view.Choice("operation", "Operation", "READ", operationNames()...), resourceChoice(""),
 			view.Input("resource", "Resource name", "", "orders, or *"), view.Choice("pattern", "Name is", "", "literal", "prefixed"),
@@ -128,10 +129,15 @@ func operationNames() (names []string) {
 }
 
 func createACL(ctx context.Context, r *Request) error {
-	c := kmsg.CreateACLsRequestCreation{ResourceName: r.field("resource"), Principal: r.field("principal"), Host: cmp.Or(r.field("host"), "*")}
+	c := kmsg.CreateACLsRequestCreation{
+		ResourceName: r.field("resource"),
+		Principal:    r.field("principal"),
+		Host:         cmp.Or(r.field("host"), "*"),
+	}
 	operation := slices.Index(operationNames(), r.field("operation"))
 	if operation < 0 || c.ResourceType.UnmarshalText([]byte(r.field("type"))) != nil ||
-		c.ResourcePatternType.UnmarshalText([]byte(r.field("pattern"))) != nil || c.PermissionType.UnmarshalText([]byte(r.field("permission"))) != nil {
+		c.ResourcePatternType.UnmarshalText([]byte(r.field("pattern"))) != nil ||
+		c.PermissionType.UnmarshalText([]byte(r.field("permission"))) != nil {
 		return invalid("choose the permission, the operation and the kind of resource from the lists")
 	}
 	c.Operation = kmsg.ACLOperationAll + kmsg.ACLOperation(operation)
@@ -163,8 +169,10 @@ func deleteACL(ctx context.Context, r *Request) error {
 		return err
 	}
 	req := kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{
-		ResourceType: kmsg.ACLResourceType(e.ResourceType), ResourceName: &e.ResourceName, ResourcePatternType: kmsg.ACLResourcePatternType(e.PatternType),
-		Principal: &e.Principal, Host: &e.Host, Operation: kmsg.ACLOperation(e.Operation), PermissionType: kmsg.ACLPermissionType(e.PermissionType),
+		ResourceType: kmsg.ACLResourceType(e.ResourceType), ResourceName: &e.ResourceName,
+		ResourcePatternType: kmsg.ACLResourcePatternType(e.PatternType),
+		Principal:           &e.Principal, Host: &e.Host, Operation: kmsg.ACLOperation(e.Operation),
+		PermissionType: kmsg.ACLPermissionType(e.PermissionType),
 	}}}
 	resp, err := req.RequestWith(ctx, r.Kafka)
 	if err != nil {

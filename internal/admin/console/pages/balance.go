@@ -38,7 +38,8 @@ func balance(ctx context.Context, r *Request, page *view.Page) error {
 		const note = "Nothing is changed yet. The run plans again when it starts, and goes on when you leave this page."
 		page.Add(view.Act("balance", "Balance", note).Confirmed(balanceWord))
 	} else {
-		page.Add(view.Act("clean-up", "Remove throttles", "Cancels a run that was interrupted, so that it leaves no throttle. Other throttles stay."))
+		page.Add(view.Act("clean-up", "Remove throttles",
+			"Cancels a run that was interrupted, so that it leaves no throttle. Other throttles stay."))
 	}
 	showMoves(r, page, b.plan)
 	return nil

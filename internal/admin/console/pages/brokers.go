@@ -35,7 +35,8 @@ func brokerRow(b cluster.Broker) view.Row {
 	}
 	return view.Row{
 		name, state, view.Text(net.JoinHostPort(b.Host, fmt.Sprint(b.Port))), view.Text(text(b.Rack)),
-		view.Count(b.Leads).To("/partitions", "leader", id), view.Count(b.Replicas).To("/partitions", "broker", id), rateCell(b.Rate, false),
+		view.Count(b.Leads).To("/partitions", "leader", id),
+		view.Count(b.Replicas).To("/partitions", "broker", id), rateCell(b.Rate, false),
 	}
 }
 

@@ -39,7 +39,8 @@ func decommission(ctx context.Context, r *Request, page *view.Page) error {
 		page.Add(view.Section{Note: "No step is left to do.", List: d.preview.Notes})
 		return nil
 	}
-	start := view.Act("decommission", "Decommission", "Nothing is changed yet. The run takes these steps, and goes on when you leave this page.")
+	start := view.Act("decommission", "Decommission",
+		"Nothing is changed yet. The run takes these steps, and goes on when you leave this page.")
 	start.List = append(d.preview.Steps, d.preview.Notes...)
 	page.Add(start.Confirmed(nodeName(d.task)))
 	page.Add(view.Act("keep-node", "Keep the node", "Takes back a decommission: the moves stop, and the node gets new replicas again."))

@@ -37,7 +37,8 @@ func previewDeletion(ctx context.Context, r *Request, page *view.Page) error {
 		return err
 	}
 	ask := view.Ask("Preview", view.Hidden("name", t.Name), r.queryInput("partition", "Partition", "all"),
-		view.Choice("before", "Delete records before", r.Query.Get("before"), "offset", "time", "the end"), r.queryInput("at", "Offset or time", "42, 15m, 2026-01-31"))
+		view.Choice("before", "Delete records before", r.Query.Get("before"), "offset", "time", "the end"),
+		r.queryInput("at", "Offset or time", "42, 15m, 2026-01-31"))
 	ask.Note = "Records can be deleted only from the start of a partition. You see a preview first."
 	page.Add(ask)
 	if !r.Query.Has("before") {
@@ -51,16 +52,25 @@ func previewDeletion(ctx context.Context, r *Request, page *view.Page) error {
 	if err != nil {
 		return err
 	}
-	table := view.Paged(r.Query, "partitions", "Partition, First offset now, New first offset, Deleted, Kept", d.partitions, func(p *cluster.Partition) view.Row {
-		start, place := d.starts[p], d.places[p]
-		return view.Row{view.Text(p.Partition), offsetCell(start), offsetCell(place), view.Count(max(0, place-start)), view.Count(d.ends[p] - place)}
+	table := view.Paged(r.Query, "partitions", "Partition, First offset now, New first offset, Deleted, Kept",
+		d.partitions, func(p *cluster.Partition) view.Row {
+			start, place := d.starts[p], d.places[p]
+			return view.Row{
+				view.Text(p.Partition), offsetCell(start), offsetCell(place),
+				view.Count(max(0, place-start)), view.Count(d.ends[p] - place),
+			}
+		})
+	page.Add(view.Section{
+		Title: "Preview",
+		Note:  previewNote + " The numbers count offsets; with compaction or transactions there are fewer records.",
+		Table: table,
 	})
-	page.Add(view.Section{Title: "Preview", Note: previewNote + " The numbers count offsets; with compaction or transactions there are fewer records.", Table: table})
 	if d.countFrom(nil) == 0 {
 		page.Add(view.Section{Note: "There is no record before this place, so there is nothing to delete."})
 		return nil
 	}
-	loss := fmt.Sprintf("This deletes up to %s in %s. It cannot be undone.", words.Count(d.countFrom(nil), "record"), words.Count(len(d.partitions), "partition"))
+	loss := fmt.Sprintf("This deletes up to %s in %s. It cannot be undone.",
+		words.Count(d.countFrom(nil), "record"), words.Count(len(d.partitions), "partition"))
 	page.Add(d.unread(ctx, r), view.Act("delete-records", "Delete records", loss, planned).Confirmed(t.Name))
 	return nil
 }

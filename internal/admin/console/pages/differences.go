@@ -29,7 +29,8 @@ func differences(ctx context.Context, r *Request, p *view.Page) error {
 	to := cmp.Or(r.queried("to"), strconv.Itoa(versions[0]))
 	before := slices.IndexFunc(versions, func(n int) bool { return strconv.Itoa(n) == to }) + 1
 	from := cmp.Or(r.queried("from"), strconv.Itoa(versions[min(before, len(versions)-1)]))
-	p.Add(view.Ask("Compare", view.Hidden("name", r.name()), view.Input("from", "From version", from, ""), view.Input("to", "To version", to, "")))
+	p.Add(view.Ask("Compare", view.Hidden("name", r.name()),
+		view.Input("from", "From version", from, ""), view.Input("to", "To version", to, "")))
 	if len(versions) == 1 {
 		p.Add(view.Section{Note: "This subject has only one version."})
 		return nil
@@ -42,7 +43,8 @@ func differences(ctx context.Context, r *Request, p *view.Page) error {
 		}
 		texts[i] = comparedText(v.Schema)
 		if bytes.Count(texts[i], []byte("\n")) > maxComparedLines {
-			return invalid("version %s has more than %s lines; download both versions to compare them", wanted, view.Digits(maxComparedLines))
+			return invalid("version %s has more than %s lines; download both versions to compare them",
+				wanted, view.Digits(maxComparedLines))
 		}
 	}
 	unified := diff.Diff("version "+from, texts[0], "version "+to, texts[1])

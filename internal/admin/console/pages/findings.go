@@ -91,7 +91,8 @@ func checkupSection(c background.Checkup) view.Section {
 		return section
 	}
 	section.Note = fmt.Sprintf("The doctor found %s, %s and %s at %s UTC.", words.Count(c.Count(doctor.StatusError), "error"),
-		words.Count(c.Count(doctor.StatusWarning), "warning"), words.Count(c.Count(doctor.StatusNote), "note"), c.At.UTC().Format(time.TimeOnly))
+		words.Count(c.Count(doctor.StatusWarning), "warning"),
+		words.Count(c.Count(doctor.StatusNote), "note"), c.At.UTC().Format(time.TimeOnly))
 	if n := c.Incomplete(); n > 0 {
 		section.Note += fmt.Sprintf(" %d of %d checks could not run, or only in part.", n, len(c.Checks))
 	}
@@ -121,7 +122,9 @@ func findings(_ context.Context, r *Request, p *view.Page) error {
 		if c.Partial && check.Status == doctor.StatusOK {
 			outcome = view.Text("running").SortedAs(0)
 		}
-		return view.Row{view.Text(check.Name).As("nowrap"), outcome.As("nowrap"), view.Text(strings.Join(check.NotChecked, " ")).As(view.Muted)}
+		return view.Row{
+			view.Text(check.Name).As("nowrap"), outcome.As("nowrap"), view.Text(strings.Join(check.NotChecked, " ")).As(view.Muted),
+		}
 	})
 	p.Add(section, view.Section{Live: "checks", Title: "Checks", Table: checks})
 	return nil
@@ -141,7 +144,10 @@ func oneFinding(ctx context.Context, r *Request, p *view.Page) error {
 			}
 		}
 	}
-	p.Add(view.Section{Note: "Your recent checks do not have this finding.", Links: []view.Link{{Text: "All findings and checks", URL: "/findings"}}})
+	p.Add(view.Section{
+		Note:  "Your recent checks do not have this finding.",
+		Links: []view.Link{{Text: "All findings and checks", URL: "/findings"}},
+	})
 	return nil
 }
 

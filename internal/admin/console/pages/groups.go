@@ -33,7 +33,9 @@ func groupPage(ctx context.Context, r *Request, p *view.Page) (cluster.Listing, 
 	g, err := r.group(ctx)
 	if err == nil {
 		p.Title = g.Name
-		p.Tabs = []view.Link{r.tab("Members and lag", "/group"), r.tab("Reset offsets", "/group/reset"), r.tab("Settings", "/group/settings")}
+		p.Tabs = []view.Link{
+			r.tab("Members and lag", "/group"), r.tab("Reset offsets", "/group/reset"), r.tab("Settings", "/group/settings"),
+		}
 	}
 	return g, err
 }
@@ -87,12 +89,15 @@ func group(ctx context.Context, r *Request, p *view.Page) error {
 		view.NewFact("Trend", view.Trend(progress.Trend)),
 	}
 	memberTable := view.Paged(r.Query, "members", "Client, Host, Partitions, Member id", members, func(m cluster.Member) view.Row {
-		return view.Row{view.Text(m.ClientID), view.Text(strings.TrimPrefix(m.Host, "/")), assignment(m.Partitions), view.Text(m.ID).As(view.Muted)}
+		return view.Row{
+			view.Text(m.ClientID), view.Text(strings.TrimPrefix(m.Host, "/")), assignment(m.Partitions), view.Text(m.ID).As(view.Muted),
+		}
 	})
-	offsetTable := view.Paged(r.Query, "offsets", "Topic, Partition, Offset, End offset, Lag", progress.Positions, func(at cluster.Position) view.Row {
-		p := at.Partition
-		return view.Row{topicLink(p.Topic.Name), view.Text(p.Partition), offsetCell(at.Offset), offsetCell(p.End), view.Count(at.Lag)}
-	})
+	offsetTable := view.Paged(r.Query, "offsets", "Topic, Partition, Offset, End offset, Lag",
+		progress.Positions, func(at cluster.Position) view.Row {
+			p := at.Partition
+			return view.Row{topicLink(p.Topic.Name), view.Text(p.Partition), offsetCell(at.Offset), offsetCell(p.End), view.Count(at.Lag)}
+		})
 	p.Add(view.Section{Live: "summary", Facts: facts},
 		view.Section{Live: "members", Title: "Members", Problem: problem(membersErr), Table: memberTable},
 		view.Section{Live: "offsets", Title: "Offsets", Problem: problem(progressErr), Table: offsetTable},

@@ -26,7 +26,8 @@ func overview(ctx context.Context, r *Request, p *view.Page) error {
 		section.Note = "The picture shows a part of the cluster. Choose its topics below; the other pages list everything."
 	}
 	if len(matching) > drawnTopics {
-		section.Note = fmt.Sprintf("The picture shows the %d busiest of %s topics. Choose others below.", drawnTopics, view.Count(len(matching)).Text)
+		section.Note = fmt.Sprintf("The picture shows the %d busiest of %s topics. Choose others below.",
+			drawnTopics, view.Count(len(matching)).Text)
 		section.Links = []view.Link{{Text: "All topics by rate", URL: view.URL("/topics", "sort-topics", "-Records/s")}}
 	}
 	if len(matching) == 0 {

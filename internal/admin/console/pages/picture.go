@@ -36,7 +36,8 @@ func fitting[T any](d *drawing, items []T, n int) []T {
 	return first(items, n)
 }
 
-// busiest returns the n items with the highest load. They keep their order, so that they keep their places in the picture.
+// busiest returns the n items with the highest load. They keep their order, so that they keep their
+// places in the picture.
 func busiest[T comparable](d *drawing, items []T, n int, load func(T) float64) []T {
 	ranked := slices.Clone(items)
 	slices.SortStableFunc(ranked, func(a, b T) int { return cmp.Compare(load(b), load(a)) })
@@ -111,7 +112,12 @@ func (d *drawing) lanes(role func(*cluster.Partition) (string, bool)) (lanes []v
 
 func (d *drawing) brokers() (boxes []view.Box) {
 	for _, b := range fitting(d, d.state.Brokers, drawnBrokers) {
-		box := view.Box{ID: fmt.Sprint("broker-", b.NodeID), Name: view.Text(fmt.Sprint("Broker ", b.NodeID)).To("/brokers"), Down: b.Down, Detail: brokerDown(b.NodeID)}
+		box := view.Box{
+			ID:     fmt.Sprint("broker-", b.NodeID),
+			Name:   view.Text(fmt.Sprint("Broker ", b.NodeID)).To("/brokers"),
+			Down:   b.Down,
+			Detail: brokerDown(b.NodeID),
+		}
 		if !b.Down {
 			box.Detail = view.Text(view.Rate(b.Rate) + " records/s")
 		}
@@ -152,7 +158,8 @@ func (d *drawing) producers(ctx context.Context) (boxes []view.Box) {
 	active := only(d.partitions, func(p *cluster.Partition) bool { return p.Active })
 	producers := d.Kafka.Producers(ctx, d.state, active, time.Now().Add(-cluster.ActiveWindow))
 	others := active
-	for _, id := range busiest(d, slices.Sorted(maps.Keys(producers)), drawnProducers, func(id int64) float64 { return loadOf(producers[id]...) }) {
+	for _, id := range busiest(d, slices.Sorted(maps.Keys(producers)),
+		drawnProducers, func(id int64) float64 { return loadOf(producers[id]...) }) {
 		boxes = append(boxes, d.client(fmt.Sprint("Producer ", id), producers[id]))
 		others = only(others, func(p *cluster.Partition) bool { return !slices.Contains(producers[id], p) })
 	}

@@ -121,10 +121,14 @@ func planRow(row report.Row) view.Row {
 		state = view.Text(row.State).As(view.Bad).To("/partitions", "broker", fmt.Sprint(row.Broker), "state", "offline-replica")
 	}
 	figure := func(text string) view.Cell { return view.Text(strings.ReplaceAll(text, "->", "→")).As("nowrap") }
-	return view.Row{name, state, view.Text(row.Rack), figure(row.Replicas), figure(row.Leaders), figure(row.Size).SortedAs(leadingBytes(row.Size)), figure(row.Full)}
+	return view.Row{
+		name, state, view.Text(row.Rack), figure(row.Replicas), figure(row.Leaders),
+		figure(row.Size).SortedAs(leadingBytes(row.Size)), figure(row.Full),
+	}
 }
 
-// leadingBytes reads the size at the start of a text such as "1.5 GiB -> 900 MiB"; -1 if there is none.
+// leadingBytes reads the size at the start of a text such as "1.5 GiB -> 900 MiB"; -1 if there is
+// none.
 func leadingBytes(text string) float64 {
 	var n float64
 	var unit rune

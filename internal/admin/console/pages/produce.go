@@ -40,7 +40,10 @@ func produceForm(ctx context.Context, r *Request, p *view.Page) error {
 		})...))
 	for _, v := range []client.Version{key, value} {
 		if v.Text != "" {
-			p.Add(view.Section{Title: fmt.Sprintf("%s, version %d", v.Subject, v.Version), Code: view.Block(readable(v.Text), shownSchemaBytes/2)})
+			p.Add(view.Section{
+				Title: fmt.Sprintf("%s, version %d", v.Subject, v.Version),
+				Code:  view.Block(readable(v.Text), shownSchemaBytes/2),
+			})
 		}
 	}
 	return nil

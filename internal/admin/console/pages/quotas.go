@@ -50,9 +50,11 @@ func quotas(ctx context.Context, r *Request, p *view.Page) error {
 		return view.Row{view.Text(q.entity), view.Text(q.key), view.Text(limit).SortedAs(q.value)}
 	})
 	p.Add(view.Section{Table: table}, view.Act("set-quota", "Set quota",
-		"Name a user, a client id, both, or an address. "+defaultEntity+" stands for all without a quota of their own. The limit none removes a quota.",
+		"Name a user, a client id, both, or an address. "+defaultEntity+
+			" stands for all without a quota of their own. The limit none removes a quota.",
 		view.Input("user", "User", "", ""), view.Input("client-id", "Client id", "", ""), view.Input("ip", "Address", "", ""),
-		view.Choice("key", "Quota", "", "producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate", "connection_creation_rate"),
+		view.Choice("key", "Quota", "", "producer_byte_rate", "consumer_byte_rate",
+			"request_percentage", "controller_mutation_rate", "connection_creation_rate"),
 		view.Input("limit", "Limit", "", "a number, or none")))
 	return nil
 }

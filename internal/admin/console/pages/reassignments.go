@@ -37,23 +37,26 @@ func reassignments(ctx context.Context, r *Request, p *view.Page) error {
 		moves = append(moves, move{running[tp], tp.Topic})
 	}
 	sizes, err := replicaSizes(ctx, r, moves)
-	table := view.Paged(r.Query, "reassignments", "Topic, Partition, Replicas, Adding, Removing, Size, Copied", moves, func(m move) view.Row {
-		var whole, copied int64
-		for _, id := range m.Replicas {
-			whole = max(whole, sizes[replica{m.topic, m.Partition, id}])
-		}
-		for _, id := range m.AddingReplicas {
-			copied += sizes[replica{m.topic, m.Partition, id}]
-		}
-		return view.Row{
-			topicLink(m.topic), view.Text(m.Partition), view.Text(view.IDs(m.Replicas)), view.Text(view.IDs(m.AddingReplicas)),
-			view.Text(view.IDs(m.RemovingReplicas)), view.Bytes(whole), view.Bar(copied, whole*int64(len(m.AddingReplicas))),
-		}
-	})
+	table := view.Paged(r.Query, "reassignments", "Topic, Partition, Replicas, Adding, Removing, Size, Copied",
+		moves, func(m move) view.Row {
+			var whole, copied int64
+			for _, id := range m.Replicas {
+				whole = max(whole, sizes[replica{m.topic, m.Partition, id}])
+			}
+			for _, id := range m.AddingReplicas {
+				copied += sizes[replica{m.topic, m.Partition, id}]
+			}
+			return view.Row{
+				topicLink(m.topic), view.Text(m.Partition), view.Text(view.IDs(m.Replicas)), view.Text(view.IDs(m.AddingReplicas)),
+				view.Text(view.IDs(m.RemovingReplicas)), view.Bytes(whole), view.Bar(copied, whole*int64(len(m.AddingReplicas))),
+			}
+		})
 	topic, partition := view.Input("topic", "Topic", "", ""), view.Input("partition", "Partition", "", "")
 	p.Add(view.Section{Live: "reassignments", Problem: problem(err), Table: table},
-		view.Act("reassign", "Move partition", "The first broker is the preferred leader. Other replicas are deleted when these are in sync.",
-			topic, partition, view.Input("brokers", "Brokers", "", "1, 2, 3"), view.Input("confirm", "Type the topic again to confirm", "", "")),
+		view.Act("reassign", "Move partition",
+			"The first broker is the preferred leader. Other replicas are deleted when these are in sync.",
+			topic, partition, view.Input("brokers", "Brokers", "", "1, 2, 3"),
+			view.Input("confirm", "Type the topic again to confirm", "", "")),
 		view.Act("cancel-reassignment", "Cancel reassignment", "The partition keeps the replicas that it had before.", topic, partition))
 	return nil
 }

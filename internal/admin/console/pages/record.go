@@ -36,15 +36,20 @@ func oneRecord(ctx context.Context, r *Request, page *view.Page) error {
 		return err
 	}
 	defer decoder.Close()
-	place := []view.Field{view.Hidden("name", t.Name), view.Hidden("partition", fmt.Sprint(p.Partition)), view.Hidden("offset", fmt.Sprint(offset))}
+	place := []view.Field{
+		view.Hidden("name", t.Name), view.Hidden("partition", fmt.Sprint(p.Partition)), view.Hidden("offset", fmt.Sprint(offset)),
+	}
 	notFound := missing("record at offset", fmt.Sprint(offset))
 	_, err = r.Kafka.NewScan().Read(ctx, p, offset, min(offset+1, end), func(b record.Batch, rec record.Record) bool {
 		notFound = nil
 		key, value := decoder.Decode(rec)
-		page.Add(recordFacts(p, b, rec), view.Ask("Decode", append(place, r.decoderFields()...)...), recordPart(r, "Key", key), recordPart(r, "Value", value),
-			view.Section{Title: "Headers", Table: view.Paged(r.Query, "headers", "Name, Value", rec.Headers, func(h record.Header) view.Row {
-				return view.Row{view.Text(h.Key), view.Data(h.Value, 1000)}
-			})})
+		page.Add(recordFacts(p, b, rec), view.Ask("Decode", append(place, r.decoderFields()...)...),
+			recordPart(r, "Key", key), recordPart(r, "Value", value),
+			view.Section{
+				Title: "Headers", Table: view.Paged(r.Query, "headers", "Name, Value", rec.Headers, func(h record.Header) view.Row {
+					return view.Row{view.Text(h.Key), view.Data(h.Value, 1000)}
+				}),
+			})
 		return false
 	})
 	return cmp.Or(err, notFound)

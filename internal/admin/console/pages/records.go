@@ -23,7 +23,8 @@ func records(ctx context.Context, r *Request, p *view.Page) error {
 	from := cmp.Or(r.Query.Get("from"), "newest")
 	fields := []view.Field{
 		view.Hidden("name", t.Name),
-		view.Choice("from", "From", from, "newest", "oldest", "offset", "time"), r.queryInput("at", "Offset or time", "42, 15m, 2026-01-31"),
+		view.Choice("from", "From", from, "newest", "oldest", "offset", "time"),
+		r.queryInput("at", "Offset or time", "42, 15m, 2026-01-31"),
 		r.queryInput("partition", "Partition", "all"), r.queryInput("key", "Key is", ""), r.queryInput("text", "Contains text", ""),
 	}
 	p.Add(view.Ask("Show", append(fields, r.decoderFields()...)...))
@@ -117,7 +118,8 @@ func scanForward(ctx context.Context, r *Request, page *view.Page, partitions []
 			})
 		}
 		if err != nil || offset < ends.Of(p) || i == scannedPartitions {
-			section.Note = fmt.Sprintf("By partition and offset. The search has stopped before offset %d of partition %d.", offset, p.Partition)
+			section.Note = fmt.Sprintf("By partition and offset. The search has stopped before offset %d of partition %d.",
+				offset, p.Partition)
 			section.Links = []view.Link{{Text: "Continue", URL: view.With(r.Query, "resume", fmt.Sprintf("%d:%d", p.Partition, offset))}}
 			break
 		}

@@ -56,7 +56,8 @@ func subjectForms(ctx context.Context, r *Request, p *view.Page) error {
 		return err
 	}
 	level, _ := r.Schemas.Level(ctx, r.name()) // The level only preselects a choice, so ignore errors.
-	levels := view.Choice("level", "Level", level, "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE")
+	levels := view.Choice("level", "Level", level, "BACKWARD", "BACKWARD_TRANSITIVE",
+		"FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE")
 	how := view.Choice("how", "Delete", "", "softly", permanently)
 	const loss = "After a soft deletion, records can still be decoded. After a permanent one they may be unreadable."
 	p.Add(schemaForm(v.Schema),

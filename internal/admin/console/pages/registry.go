@@ -29,7 +29,8 @@ type Schemas struct {
 }
 
 // ErrSharedLogin refuses a change for which the registry cannot check the user's permission.
-var ErrSharedLogin = errors.New("all users of this console share one login at the schema registry, so a change needs the permission Alter on the cluster")
+var ErrSharedLogin = errors.New(
+	"all users of this console share one login at the schema registry, so a change needs the permission Alter on the cluster")
 
 func (r *Request) mayChangeSchemas() error {
 	if r.Schemas.SharedLogin && !r.state.May(kmsg.ACLOperationAlter) {
@@ -59,7 +60,9 @@ func explainRegistry(err error) (int, string) {
 
 // askEach calls ask for each key, concurrently and with an overall timeout. It stops at the first
 // error, but skips keys that are not found or forbidden.
-func askEach[K comparable](ctx context.Context, keys []K, ask func(context.Context, K) (client.Version, error)) (map[K]client.Version, error) {
+func askEach[K comparable](
+	ctx context.Context, keys []K, ask func(context.Context, K) (client.Version, error),
+) (map[K]client.Version, error) {
 	const parallel, timeout = 4, 3 * time.Second
 	ctx, stop := context.WithTimeoutCause(ctx, timeout, invalid("The list is too long to ask the registry about every row. Filter it."))
 	defer stop()

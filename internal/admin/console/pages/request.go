@@ -166,7 +166,8 @@ func Explain(err error) (int, string) {
 	refusal, ok := errors.AsType[*kerr.Error](err)
 	switch {
 	case !ok:
-		return http.StatusBadGateway, "The request to the cluster failed: " + err.Error() + ". See whether the brokers are up, and try again."
+		return http.StatusBadGateway, "The request to the cluster failed: " +
+			err.Error() + ". See whether the brokers are up, and try again."
 	case strings.HasSuffix(refusal.Message, "_AUTHORIZATION_FAILED"):
 		return http.StatusForbidden, "You may not do this (" + refusal.Message + "). Ask an administrator for an ACL."
 	case refusal == kerr.SaslAuthenticationFailed:

@@ -26,8 +26,10 @@ func previewReset(ctx context.Context, r *Request, page *view.Page) error {
 			current[at.Partition.Partition] = at.Offset
 		}
 	}
-	page.Add(view.Ask("Preview", view.Hidden("name", g.Name), view.Input("topic", "Topic", name, ""), r.queryInput("partition", "Partition", "all"),
-		view.Choice("to", "To", r.Query.Get("to"), "oldest", "newest", "offset", "time"), r.queryInput("at", "Offset or time", "42, 15m, 2026-01-31")))
+	page.Add(view.Ask("Preview", view.Hidden("name", g.Name),
+		view.Input("topic", "Topic", name, ""), r.queryInput("partition", "Partition", "all"),
+		view.Choice("to", "To", r.Query.Get("to"), "oldest", "newest", "offset", "time"),
+		r.queryInput("at", "Offset or time", "42, 15m, 2026-01-31")))
 	if !r.Query.Has("to") {
 		return nil
 	}
@@ -48,13 +50,14 @@ func previewReset(ctx context.Context, r *Request, page *view.Page) error {
 		return err
 	}
 	section := view.Section{Title: "Preview", Note: previewNote}
-	section.Table = view.Paged(r.Query, "partitions", "Partition, Offset now, New offset, New lag", partitions, func(p *cluster.Partition) view.Row {
-		now, committed := current[p.Partition]
-		if !committed {
-			now = -1
-		}
-		return view.Row{view.Text(p.Partition), offsetCell(now), offsetCell(places[p]), view.Count(ends[p] - places[p])}
-	})
+	section.Table = view.Paged(r.Query, "partitions", "Partition, Offset now, New offset, New lag",
+		partitions, func(p *cluster.Partition) view.Row {
+			now, committed := current[p.Partition]
+			if !committed {
+				now = -1
+			}
+			return view.Row{view.Text(p.Partition), offsetCell(now), offsetCell(places[p]), view.Count(ends[p] - places[p])}
+		})
 	if g.State != "Empty" {
 		section.Problem = stopMembers
 		section.ProblemURL = groupLink(g.Name).URL

@@ -36,7 +36,8 @@ func Routes() []Route {
 		{Path: "/", menu: "Overview", show: overview},
 		{Path: "/findings", menu: "Overview", show: findings},
 		{Path: "/finding", menu: "Overview", show: oneFinding},
-		{Path: "/topics", menu: "Topics", tab: "Topics", show: topics, actions: []action{{"create-topic", createTopic, "The topic is created."}}},
+		{Path: "/topics", menu: "Topics", tab: "Topics", show: topics,
+			actions: []action{{"create-topic", createTopic, "The topic is created."}}},
 		{Path: "/topic", menu: "Topics", show: topic, actions: []action{
 			{"add-partitions", addPartitions, "The partitions are added."},
 			{"delete-topic", deleteTopic, "The topic is deleted."},
@@ -44,7 +45,8 @@ func Routes() []Route {
 		{Path: "/topic/records", menu: "Topics", show: records, scans: true},
 		{Path: "/topic/record", menu: "Topics", show: oneRecord, scans: true},
 		{Path: "/topic/produce", menu: "Topics", show: produceForm, actions: []action{{"produce", produce, "The record is written."}}},
-		{Path: "/topic/delete-records", menu: "Topics", show: previewDeletion, actions: []action{{"delete-records", deleteRecords, "The records are deleted."}}},
+		{Path: "/topic/delete-records", menu: "Topics", show: previewDeletion,
+			actions: []action{{"delete-records", deleteRecords, "The records are deleted."}}},
 		{Path: "/topic/schemas", menu: "Topics", schemas: true, show: topicSubjects},
 		settingsRoute("Topics", topicSettings),
 		{Path: "/trash", menu: "Topics", tab: "Trash", show: trashedTopics},
@@ -85,7 +87,8 @@ func Routes() []Route {
 		}},
 		{Path: "/controllers", menu: "Cluster", tab: "Controllers", show: controllers},
 		{Path: "/transactions", menu: "Transactions", show: transactions},
-		{Path: "/users", menu: "Security", tab: "Users", show: users, actions: []action{{"create-user", createUser, "The user is created."}}},
+		{Path: "/users", menu: "Security", tab: "Users", show: users,
+			actions: []action{{"create-user", createUser, "The user is created."}}},
 		{Path: "/user", menu: "Security", show: user, actions: []action{
 			{"set-password", setPassword, "The password is set."},
 			{"delete-user", deleteUser, "The user is deleted."},
@@ -93,7 +96,8 @@ func Routes() []Route {
 		{Path: "/acls", menu: "Security", tab: "ACLs", show: acls, actions: []action{{"create-acl", createACL, "The ACL is added."}}},
 		{Path: "/acl", menu: "Security", show: oneACL, actions: []action{{"delete-acl", deleteACL, "The ACL is deleted."}}},
 		{Path: "/access", menu: "Security", tab: "Access", show: access},
-		{Path: "/quotas", menu: "Security", tab: "Quotas", show: quotas, actions: []action{{"set-quota", setQuota, "The quota is changed."}}},
+		{Path: "/quotas", menu: "Security", tab: "Quotas", show: quotas,
+			actions: []action{{"set-quota", setQuota, "The quota is changed."}}},
 	}
 }
 
@@ -142,7 +146,8 @@ func (route Route) Fill(ctx context.Context, r *Request, p *view.Page) (err erro
 	return route.show(ctx, r, p)
 }
 
-// Act runs the action that the form names, and returns the address of the page that shows the result.
+// Act runs the action that the form names, and returns the address of the page that shows the
+// result.
 func (route Route) Act(ctx context.Context, r *Request) (string, error) {
 	for _, a := range route.actions {
 		if a.name != r.Form.Get("action") || route.schemas && r.Schemas == nil {

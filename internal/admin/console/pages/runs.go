@@ -39,7 +39,8 @@ func showRun(ctx context.Context, r *Request, page *view.Page, command string) (
 	}
 	page.Add(section)
 	if status.Running || slices.ContainsFunc(moves, func(m run.Move) bool { return m.Ours }) {
-		page.Add(view.Act(cancelAction, "Cancel", "Stops the moves that gregor has started, here or elsewhere, and removes their throttles. Complete moves stay."))
+		page.Add(view.Act(cancelAction, "Cancel",
+			"Stops the moves that gregor has started, here or elsewhere, and removes their throttles. Complete moves stay."))
 	}
 	return !r.Live && !status.Running, nil
 }

@@ -60,7 +60,8 @@ func (s *search) find(scan *cluster.Scan, p *cluster.Partition, r record.Record)
 			scan.Charge(len(part.Text))
 		}
 		if part.Err != nil && s.failure == "" {
-			s.failure = fmt.Sprintf("Some records are not decoded, so a search sees only their bytes. At offset %d of partition %d: %v", r.Offset, p.Partition, part.Err)
+			s.failure = fmt.Sprintf("Some records are not decoded, so a search sees only their bytes. At offset %d of partition %d: %v",
+				r.Offset, p.Partition, part.Err)
 		}
 	}
 	inHeader := func(h record.Header) bool {

@@ -136,7 +136,8 @@ func (s settings) showOne(r *Request, p *view.Page, c setting) {
 // risky reports whether every change of a setting needs confirmation, because it can lock out
 // clients or disable a safeguard.
 func (s settings) risky(key string) bool {
-	return s == brokerSettings || key == "unclean.leader.election.enable" || key == config.DeletionProtectionKey || key == config.RecoveryTimeoutKey
+	return s == brokerSettings || key == "unclean.leader.election.enable" ||
+		key == config.DeletionProtectionKey || key == config.RecoveryTimeoutKey
 }
 
 // topicValues returns the effective settings of the request's topic.
@@ -149,7 +150,8 @@ func topicValues(ctx context.Context, r *Request) (map[string]string, error) {
 	return values, err
 }
 
-// confirmChange returns an error if a change needs a confirmation, and the request has none. value is nil for a removal.
+// confirmChange returns an error if a change needs a confirmation, and the request has none. value
+// is nil for a removal.
 func (s settings) confirmChange(ctx context.Context, r *Request, key string, value *string) error {
 	unconfirmed := r.confirmed(r.name())
 	switch {

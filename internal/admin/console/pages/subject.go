@@ -103,9 +103,10 @@ func contractOf(s client.Schema) (text string) {
 }
 
 func versionList(ctx context.Context, r *Request, versions []int) view.Section {
-	known, err := askEach(ctx, view.Needed(r.Query, "versions", versions, strconv.Itoa), func(ctx context.Context, n int) (client.Version, error) {
-		return r.Schemas.Version(ctx, r.name(), n, true)
-	})
+	known, err := askEach(ctx, view.Needed(r.Query, "versions", versions, strconv.Itoa),
+		func(ctx context.Context, n int) (client.Version, error) {
+			return r.Schemas.Version(ctx, r.name(), n, true)
+		})
 	table := view.Paged(r.Query, "versions", "Version, Format, Id, Registered (UTC), Changes", versions, func(n int) view.Row {
 		changes := view.Count(-1)
 		if n != versions[len(versions)-1] {
@@ -118,7 +119,9 @@ func versionList(ctx context.Context, r *Request, versions []int) view.Section {
 
 func referenceList(r *Request, v client.Version) view.Section {
 	table := view.Paged(r.Query, "references", "Name, Subject, Version", v.References, func(ref client.Reference) view.Row {
-		return view.Row{view.Text(ref.Name), versionLink(ref.Subject, client.InContextOf(r.name(), ref.Subject), ref.Version), view.Count(ref.Version)}
+		return view.Row{
+			view.Text(ref.Name), versionLink(ref.Subject, client.InContextOf(r.name(), ref.Subject), ref.Version), view.Count(ref.Version),
+		}
 	})
 	return view.Section{Title: "Refers to", Table: table}
 }

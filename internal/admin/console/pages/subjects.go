@@ -44,11 +44,12 @@ func subjectList(ctx context.Context, r *Request, keep func(string) bool) (view.
 	slices.SortStableFunc(names, view.CompareTexts)
 	needed := view.Needed(r.Query, "subjects", names, func(name string) string { return name })
 	latest, err := askEach(ctx, needed, r.Schemas.latest)
-	table := view.Paged(r.Query, "subjects", "Subject, Topic, Latest version, Format, Id, Registered (UTC)", names, func(name string) view.Row {
-		v := latest[name]
-		link := markDeleted(view.Text(name).To("/subject", "name", name), v)
-		return append(view.Row{link, subjectTopicCell(r.state, name), view.Count(cmp.Or(v.Version, -1))}, versionCells(v)...)
-	})
+	table := view.Paged(r.Query, "subjects", "Subject, Topic, Latest version, Format, Id, Registered (UTC)",
+		names, func(name string) view.Row {
+			v := latest[name]
+			link := markDeleted(view.Text(name).To("/subject", "name", name), v)
+			return append(view.Row{link, subjectTopicCell(r.state, name), view.Count(cmp.Or(v.Version, -1))}, versionCells(v)...)
+		})
 	toggle := view.Link{Text: "Show deleted subjects too", URL: view.With(r.Query, "deleted", fmt.Sprint(!withDeleted))}
 	if withDeleted {
 		toggle.Text = "Hide deleted subjects"

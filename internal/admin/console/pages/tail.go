@@ -44,7 +44,8 @@ func (t *tail) step(ctx context.Context, r *Request, partitions []*cluster.Parti
 	back := int64(shownRecords)
 	if !wanted.empty() {
 		back = searchedRecords
-		section.Note = fmt.Sprintf("Matches among the last %d records of each partition, as they arrive. To search all, choose From: oldest.", back)
+		section.Note = fmt.Sprintf(
+			"Matches among the last %d records of each partition, as they arrive. To search all, choose From: oldest.", back)
 	}
 	var due []*cluster.Partition
 	for i := 0; i < len(partitions) && len(due) < tailedPartitions; i++ {
@@ -59,12 +60,13 @@ func (t *tail) step(ctx context.Context, r *Request, partitions []*cluster.Parti
 		if scan.Spent() {
 			break
 		}
-		next, err := scan.Read(ctx, p, max(t.read[p.Partition], starts.Of(p), p.End-back), p.End, func(_ record.Batch, rec record.Record) bool {
-			if row := wanted.find(scan, p, rec); row != nil {
-				t.add(rec, row)
-			}
-			return true
-		})
+		next, err := scan.Read(ctx, p, max(t.read[p.Partition], starts.Of(p), p.End-back),
+			p.End, func(_ record.Batch, rec record.Record) bool {
+				if row := wanted.find(scan, p, rec); row != nil {
+					t.add(rec, row)
+				}
+				return true
+			})
 		t.read[p.Partition], t.turn = next, int(p.Partition)+1
 		section.Problem = cmp.Or(problem(err), section.Problem)
 	}

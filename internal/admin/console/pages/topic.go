@@ -51,7 +51,8 @@ func topicPage(ctx context.Context, r *Request, p *view.Page) (*cluster.Topic, e
 	if err == nil {
 		p.Title = t.Name
 		p.Tabs = []view.Link{
-			r.tab("Partitions", "/topic"), r.tab("Records", "/topic/records"), r.tab("Produce", "/topic/produce"), r.tab("Settings", "/topic/settings"),
+			r.tab("Partitions", "/topic"), r.tab("Records", "/topic/records"),
+			r.tab("Produce", "/topic/produce"), r.tab("Settings", "/topic/settings"),
 			r.tab("Delete records", "/topic/delete-records"),
 		}
 		if r.Schemas != nil {
@@ -123,7 +124,10 @@ func addPartitions(ctx context.Context, r *Request) error {
 	if err = cmp.Or(err, r.confirmed(r.name())); err != nil {
 		return err
 	}
-	req := kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: r.name(), Count: count}}, TimeoutMillis: changeTimeoutMs}
+	req := kmsg.CreatePartitionsRequest{
+		Topics:        []kmsg.CreatePartitionsRequestTopic{{Topic: r.name(), Count: count}},
+		TimeoutMillis: changeTimeoutMs,
+	}
 	resp, err := req.RequestWith(ctx, r.Kafka)
 	if err != nil {
 		return err

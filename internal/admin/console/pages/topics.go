@@ -82,7 +82,8 @@ func topicList(ctx context.Context, r *Request, listed []*cluster.Topic) view.Se
 	section.Table = view.Paged(r.Query, "topics", "Topic, Partitions, Replicas, Size on disk, Records/s, Read by, Replication", listed,
 		func(t *cluster.Topic) view.Row {
 			return view.Row{
-				topicLink(t.Name), view.Count(len(t.Partitions)), view.Count(len(t.Partitions[0].Replicas)), view.Bytes(sizes.Of(t.Partitions...)),
+				topicLink(t.Name), view.Count(len(t.Partitions)),
+				view.Count(len(t.Partitions[0].Replicas)), view.Bytes(sizes.Of(t.Partitions...)),
 				rateCell(t.Rate, t.Active), readersCell(readings, t.Name), health(t.Offline, t.UnderReplicated, "topic", t.Name),
 			}
 		})

@@ -34,7 +34,8 @@ func transactions(ctx context.Context, r *Request, p *view.Page) error {
 
 func transactionList(ctx context.Context, r *Request, keep func(id string) bool) view.Section {
 	all, err := readTransactions(ctx, r, keep)
-	table := view.Paged(r.Query, "transactions", "Transactional id, State, Producer id, Coordinator, Open for, Partitions", all, transactionRow)
+	table := view.Paged(r.Query, "transactions", "Transactional id, State, Producer id, Coordinator, Open for, Partitions",
+		all, transactionRow)
 	return view.Section{Live: "transactions", Problem: problem(err), Table: table}
 }
 
@@ -46,7 +47,10 @@ func transactionRow(t *transaction) view.Row {
 	if t.age > t.timeout {
 		age = age.As(view.Bad).To("/partitions", "transaction", t.TransactionalID)
 	}
-	return view.Row{view.Text(t.TransactionalID), view.Text(t.TransactionState), view.Text(t.ProducerID), view.Text(t.coordinator), age, assignment(t.partitions)}
+	return view.Row{
+		view.Text(t.TransactionalID), view.Text(t.TransactionState),
+		view.Text(t.ProducerID), view.Text(t.coordinator), age, assignment(t.partitions),
+	}
 }
 
 // readTransactions returns the transactions whose id satisfies keep, sorted by transactional id.
@@ -73,9 +77,10 @@ func describeTransactions(ctx context.Context, r *Request, open []*transaction) 
 		ids[t.coordinator] = append(ids[t.coordinator], t.TransactionalID)
 		byID[t.TransactionalID] = t
 	}
-	responses, failed := cluster.AskAll[*kmsg.DescribeTransactionsResponse](ctx, r.Kafka, slices.Collect(maps.Keys(ids)), func(id int32) kmsg.Request {
-		return &kmsg.DescribeTransactionsRequest{TransactionalIDs: ids[id]}
-	})
+	responses, failed := cluster.AskAll[*kmsg.DescribeTransactionsResponse](ctx,
+		r.Kafka, slices.Collect(maps.Keys(ids)), func(id int32) kmsg.Request {
+			return &kmsg.DescribeTransactionsRequest{TransactionalIDs: ids[id]}
+		})
 	for _, resp := range responses {
 		for _, d := range resp.TransactionStates {
 			failed = cmp.Or(failed, cluster.Refusal(d.ErrorCode, nil))

@@ -14,7 +14,8 @@ import (
 	"gregor/internal/metadata/trash"
 )
 
-// restoredLeaderTimeout is how long a restore waits for leaders. After that the topic's page shows which partitions have none.
+// restoredLeaderTimeout is how long a restore waits for leaders. After that the topic's page shows
+// which partitions have none.
 const restoredLeaderTimeout = 3 * time.Second
 
 func trashTable(r *Request, topics []trash.Topic) *view.Table {

@@ -34,7 +34,8 @@ func (f Field) node() g.Node {
 	case f.Type == "hidden":
 		return h.Input(h.Type(f.Type), h.Name(f.Name), h.Value(f.Value))
 	case f.Type == "area":
-		return h.Label(h.Class("wide"), g.Text(f.Label), h.Textarea(h.Name(f.Name), h.Rows(strconv.Itoa(cmp.Or(f.Rows, 2))), h.Placeholder(f.Hint), g.Text(f.Value)))
+		return h.Label(h.Class("wide"), g.Text(f.Label),
+			h.Textarea(h.Name(f.Name), h.Rows(strconv.Itoa(cmp.Or(f.Rows, 2))), h.Placeholder(f.Hint), g.Text(f.Value)))
 	}
 	return h.Label(g.Text(f.Label), h.Input(h.Type(f.Type), h.Name(f.Name), h.Value(f.Value), h.Placeholder(f.Hint)))
 }

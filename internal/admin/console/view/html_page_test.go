@@ -6,7 +6,9 @@ import (
 )
 
 func TestLinksHaveNoScheme(t *testing.T) {
-	for address, want := range map[string]int{"/topic?name=a": 4, "?skip=1": 4, "javascript:f()": 0, " JavaScript:f()": 0, "data:text/html,a": 0} {
+	for address, want := range map[string]int{
+		"/topic?name=a": 4, "?skip=1": 4, "javascript:f()": 0, " JavaScript:f()": 0, "data:text/html,a": 0,
+	} {
 		html := Section{
 			Links: []Link{{URL: address}},
 			Table: &Table{Rows: []Row{{{URL: address}}}, Range: "2 to 2 of 3", Previous: address, Next: address},

@@ -1,6 +1,7 @@
 package view
 
-// Picture is the cluster as the tutorial draws it: records flow from producers through brokers to groups.
+// Picture is the cluster as the tutorial draws it: records flow from producers through brokers to
+// groups.
 type Picture struct {
 	Producers []Box
 	Brokers   []Box

@@ -72,7 +72,8 @@ func Dump(b []byte) (kind, text string) {
 // Block is like Line, but keeps newlines and tabs.
 func Block(s string, maxBytes int) string { return visible(s, maxBytes, "\n\t") }
 
-// Indent returns JSON with a line for each value. Anything else, and JSON that would become too large, is returned as it is.
+// Indent returns JSON with a line for each value. Anything else, and JSON that would become too
+// large, is returned as it is.
 func Indent(b []byte) (text string, ok bool) {
 	const maxBytes = 4 << 20
 	var indented bytes.Buffer
@@ -82,7 +83,8 @@ func Indent(b []byte) (text string, ok bool) {
 	return indented.String(), true
 }
 
-// indentedBytes is about the size of JSON after indenting, which can grow with the square of its length.
+// indentedBytes is about the size of JSON after indenting, which can grow with the square of its
+// length.
 func indentedBytes(b []byte) int64 {
 	size, depth, inString := int64(len(b)), int64(0), false
 	for i := 0; i < len(b); i++ {

@@ -5,9 +5,12 @@ import (
 	"testing"
 )
 
-// FuzzForeignBytes checks that foreign bytes add no tag and no attribute to a page, and leave it small.
+// FuzzForeignBytes checks that foreign bytes add no tag and no attribute to a page, and leave it
+// small.
 func FuzzForeignBytes(f *testing.F) {
-	for _, seed := range []string{`"><script>`, "\xff\x00", "a\u202eb", strings.Repeat("[", 400) + strings.Repeat("]", 400), strings.Repeat(`"`, 50000)} {
+	for _, seed := range []string{
+		`"><script>`, "\xff\x00", "a\u202eb", strings.Repeat("[", 400) + strings.Repeat("]", 400), strings.Repeat(`"`, 50000),
+	} {
 		f.Add([]byte(seed))
 	}
 	render := func(b []byte) (page string, marks int) {

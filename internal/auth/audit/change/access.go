@@ -37,7 +37,8 @@ var NewACLs = kind(func(r *Record, req *kmsg.CreateACLsRequest) {
 	}
 })
 
-// DeletedACLs defines how to audit DeleteAcls. The request has filters, and the response has the ACLs that they have removed.
+// DeletedACLs defines how to audit DeleteAcls. The request has filters, and the response has the
+// ACLs that they have removed.
 var DeletedACLs = kind(func(r *Record, req *kmsg.DeleteACLsRequest) {
 	for i, f := range req.Filters {
 		r.ask(position("acl_filter", i), func(res *resource) { res.binding(f) })

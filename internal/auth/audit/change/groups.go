@@ -19,9 +19,9 @@ var DeletedGroups = kind(func(r *Record, req *kmsg.DeleteGroupsRequest) {
 	}
 })
 
-// RemovedMembers defines how to audit LeaveGroup. Only removals by an administrator are recorded, not
-// members that leave on their own. An admin request is recognized by several members, by an empty
-// member id, or by the reason that Java's admin client sends.
+// RemovedMembers defines how to audit LeaveGroup. Only removals by an administrator are recorded,
+// not members that leave on their own. An admin request is recognized by several members, by an
+// empty member id, or by the reason that Java's admin client sends.
 var RemovedMembers = frequent(kind(func(r *Record, req *kmsg.LeaveGroupRequest) {
 	byAdmin := func(m kmsg.LeaveGroupRequestMember) bool {
 		return m.MemberID == "" || strings.Contains(orEmpty(m.Reason), "by an admin")
@@ -40,8 +40,8 @@ var RemovedMembers = frequent(kind(func(r *Record, req *kmsg.LeaveGroupRequest) 
 	}
 }))
 
-// ResetOffsets defines how to audit OffsetCommit. The caller must not use it for the ordinary commits of
-// consumers.
+// ResetOffsets defines how to audit OffsetCommit. The caller must not use it for the ordinary
+// commits of consumers.
 var ResetOffsets = frequent(kind(func(r *Record, req *kmsg.OffsetCommitRequest) {
 	r.group = req.Group
 	for _, t := range req.Topics {

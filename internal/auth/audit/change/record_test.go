@@ -40,7 +40,8 @@ func TestMadeUpNamesDoNotHideAChange(t *testing.T) {
 	}
 	resources, omitted = DeletedGroups.Begin(Context{}, req).End(nil)
 	if resources[0].Result != audit.Unknown || len(resources)+omitted[audit.Unknown] != madeUp+1 {
-		t.Errorf("without a response %d groups are listed, the first as %s, and omitted are %v", len(resources), resources[0].Result, omitted)
+		t.Errorf("without a response %d groups are listed, the first as %s, and omitted are %v",
+			len(resources), resources[0].Result, omitted)
 	}
 }
 
@@ -55,7 +56,8 @@ func TestEachResourceHasItsOwnResult(t *testing.T) {
 	for _, r := range resources {
 		got = append(got, r.Result)
 	}
-	if want := []audit.Result{audit.Denied, audit.Success, audit.Unknown, audit.Failed, audit.Success, audit.Success, audit.Unknown}; !slices.Equal(got, want) {
+	if want := []audit.Result{audit.Denied, audit.Success, audit.Unknown, audit.Failed,
+		audit.Success, audit.Success, audit.Unknown}; !slices.Equal(got, want) {
 		t.Errorf("the results are %v, want %v", got, want)
 	}
 }
@@ -91,7 +93,8 @@ func TestSecretsAreHidden(t *testing.T) {
 
 func TestResourceWithManySettingsIsBounded(t *testing.T) {
 	ops := slices.Repeat([]kmsg.AlterClientQuotasRequestEntryOp{{Key: strings.Repeat("k", 5000), Value: math.NaN()}}, 1000)
-	resources, _ := Quotas.Begin(Context{}, &kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{{Ops: ops}}}).End(nil)
+	resources, _ := Quotas.Begin(Context{},
+		&kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{{Ops: ops}}}).End(nil)
 	if r, size := resources[0], len(text(t, resources)); size > audit.MaxResourceBytes || len(r.Settings)+r.OmittedSettings != len(ops) {
 		t.Errorf("%d bytes list %d settings and count %d", size, len(r.Settings), r.OmittedSettings)
 	}

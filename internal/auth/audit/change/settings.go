@@ -39,7 +39,8 @@ func (res *resource) setting(name, operation string, value *string) {
 
 var (
 	configTypes = map[kmsg.ConfigResourceType]string{
-		kmsg.ConfigResourceTypeTopic: "topic", kmsg.ConfigResourceTypeBroker: "broker", kmsg.ConfigResourceTypeBrokerLogger: "broker_logger",
+		kmsg.ConfigResourceTypeTopic: "topic", kmsg.ConfigResourceTypeBroker: "broker",
+		kmsg.ConfigResourceTypeBrokerLogger:  "broker_logger",
 		kmsg.ConfigResourceTypeClientMetrics: "client_metrics", kmsg.ConfigResourceTypeGroupConfig: "group",
 	}
 	configScopes = map[kmsg.ConfigResourceType]config.Scope{
@@ -66,7 +67,8 @@ func shownOf(kind kmsg.ConfigResourceType, name string, value *string) *string {
 	return new(hidden)
 }
 
-// AllSettings defines how to audit AlterConfigs, which also removes the settings that it does not name.
+// AllSettings defines how to audit AlterConfigs, which also removes the settings that it does not
+// name.
 var AllSettings = kind(func(r *Record, req *kmsg.AlterConfigsRequest) {
 	if req.ValidateOnly {
 		return

@@ -25,7 +25,9 @@ var NewTopics = kind(func(r *Record, req *kmsg.CreateTopicsRequest) {
 				res.value("accept_loss", strconv.FormatBool(trash.AcceptsLoss(&t)))
 			}
 			if len(t.ReplicaAssignment) > 0 {
-				res.value("replicas", list(t.ReplicaAssignment, ",", func(a kmsg.CreateTopicsRequestTopicReplicaAssignment) string { return list(a.Replicas, ":", id) }))
+				res.value("replicas", list(t.ReplicaAssignment, ",", func(a kmsg.CreateTopicsRequestTopicReplicaAssignment) string {
+					return list(a.Replicas, ":", id)
+				}))
 			}
 			for _, c := range t.Configs {
 				res.setting(c.Name, "set", shown(config.ScopeTopic, c.Name, c.Value))
@@ -91,7 +93,9 @@ var NewPartitions = kind(func(r *Record, req *kmsg.CreatePartitionsRequest) {
 		r.ask(named("topic", t.Topic), func(res *resource) {
 			res.number("partitions", int64(t.Count))
 			if len(t.Assignment) > 0 {
-				res.value("replicas", list(t.Assignment, ",", func(a kmsg.CreatePartitionsRequestTopicAssignment) string { return list(a.Replicas, ":", id) }))
+				res.value("replicas", list(t.Assignment, ",", func(a kmsg.CreatePartitionsRequestTopicAssignment) string {
+					return list(a.Replicas, ":", id)
+				}))
 			}
 		})
 	}
@@ -123,8 +127,8 @@ var Reassignments = kind(func(r *Record, req *kmsg.AlterPartitionAssignmentsRequ
 	}
 })
 
-// Elections defines how to audit ElectLeaders. A request for all partitions is recorded as the cluster
-// resource, plus the partitions that the response lists.
+// Elections defines how to audit ElectLeaders. A request for all partitions is recorded as the
+// cluster resource, plus the partitions that the response lists.
 var Elections = kind(func(r *Record, req *kmsg.ElectLeadersRequest) {
 	describe := func(res *resource) {
 		res.value("election", nameOf(req.ElectionType, map[int8]string{0: "preferred", 1: "unclean"}))
@@ -196,8 +200,8 @@ var DeletedRecords = kind(func(r *Record, req *kmsg.DeleteRecordsRequest) {
 	}
 })
 
-// Markers defines how to audit WriteTxnMarkers, with which an administrator aborts a transaction. The
-// caller must not use it for requests from transaction coordinators.
+// Markers defines how to audit WriteTxnMarkers, with which an administrator aborts a transaction.
+// The caller must not use it for requests from transaction coordinators.
 var Markers = kind(func(r *Record, req *kmsg.WriteTxnMarkersRequest) {
 	for _, m := range req.Markers {
 		marker := "abort"

@@ -41,7 +41,8 @@ type entry struct {
 	conditions     []func(Use) bool
 }
 
-// Parse reads the value of a property. It skips the entry "include jdk.disabled.namedCurves": the caller adds that list.
+// Parse reads the value of a property. It skips the entry "include jdk.disabled.namedCurves": the
+// caller adds that list.
 func Parse(property, value string) (List, error) {
 	var list List
 	for _, text := range Split(value) {
@@ -108,7 +109,8 @@ func parseCondition(words []string) (func(Use) bool, error) {
 			return slices.ContainsFunc(words[1:], func(usage string) bool { return containsFold(u.Usages, usage) })
 		}, nil
 	}
-	return nil, errors.New(`put commas between entries; after a name may stand "keySize < N", "jdkCA", "denyAfter DATE" and "usage NAME", joined by &`)
+	return nil, errors.New(
+		`put commas between entries; after a name may stand "keySize < N", "jdkCA", "denyAfter DATE" and "usage NAME", joined by &`)
 }
 
 func parseKeySize(operator, number string) (func(Use) bool, error) {

@@ -17,13 +17,18 @@ func TestEntryForbidsOnlyMatchingUses(t *testing.T) {
 		use             Use
 		forbids, allows string // entries
 	}{
-		{Suite(cbc), cbc + ", ECDHE_RSA, ECDHE, rsa, AES_128_CBC, CBC, AES, SHA1, HmacSHA1, TLS_ECDHE_*_SHA", "ECDH, DH, DES, NULL, anon, TLS_RSA_*, AES_128_GCM, RSA keySize < 2048"},
+		{Suite(cbc), cbc + ", ECDHE_RSA, ECDHE, rsa, AES_128_CBC, CBC, AES, SHA1, HmacSHA1, TLS_ECDHE_*_SHA",
+			"ECDH, DH, DES, NULL, anon, TLS_RSA_*, AES_128_GCM, RSA keySize < 2048"},
 		{Suite(chacha), "ChaCha20-Poly1305, SHA-256, HmacSHA256", "SHA1, AES, RSA"},
-		{Curve(256), "EC, secp256r1, NIST P-256, X9.62 prime256v1, EC keySize < 384, EC keySize <= 256, EC keySize == 256, EC keySize != 384, EC keySize >= 256, EC keySize > 224",
+		{Curve(256),
+			"EC, secp256r1, NIST P-256, X9.62 prime256v1, EC keySize < 384, EC keySize <= 256, EC keySize == 256, EC keySize != 384, EC keySize >= 256, EC keySize > 224",
 			"ECDH, secp256k1, EC keySize < 256, EC keySize != 256, EC keySize > 256, EC keySize == 384, RSA keySize < 2048"},
-		{sha1(TLSServer, true), "SHA1, SHA-1, SHA1withRSA, RSA, SHA1 jdkCA & usage TLSServer, SHA1 denyAfter 2019-01-01", "SHA1withDSA, SHA1 denyAfter 2999-01-01, RSA keySize < 9000"},
-		{sha1(TLSClient, true), "SHA1 usage tlsclient SignedJAR", "SHA1 jdkCA & usage TLSServer, SHA1 usage SignedJAR & denyAfter 2019-01-01"},
-		{sha1(CertificateSignature, false), "rsa_pkcs1_sha1 usage CertificateSignature", "SHA1 jdkCA, rsa_pkcs1_sha1 usage HandshakeSignature"},
+		{sha1(TLSServer, true), "SHA1, SHA-1, SHA1withRSA, RSA, SHA1 jdkCA & usage TLSServer, SHA1 denyAfter 2019-01-01",
+			"SHA1withDSA, SHA1 denyAfter 2999-01-01, RSA keySize < 9000"},
+		{sha1(TLSClient, true), "SHA1 usage tlsclient SignedJAR",
+			"SHA1 jdkCA & usage TLSServer, SHA1 usage SignedJAR & denyAfter 2019-01-01"},
+		{sha1(CertificateSignature, false), "rsa_pkcs1_sha1 usage CertificateSignature",
+			"SHA1 jdkCA, rsa_pkcs1_sha1 usage HandshakeSignature"},
 	} {
 		for want, entries := range map[bool]string{true: c.forbids, false: c.allows} {
 			for _, entry := range Split(entries) {
@@ -38,7 +43,10 @@ func TestEntryForbidsOnlyMatchingUses(t *testing.T) {
 
 // An entry that is not understood might ask for protection, so it is refused, as in Java.
 func TestInvalidEntriesAreRefused(t *testing.T) {
-	for _, entry := range []string{"TLSv1 TLSv1.1", "RSA keySize<2048", "RSA keySize = 2048", "RSA keySize < many", "SHA1 denyAfter 2019-13-01", "SHA1 jdkCA &", "*_CBC_*", "include other"} {
+	for _, entry := range []string{
+		"TLSv1 TLSv1.1", "RSA keySize<2048", "RSA keySize = 2048", "RSA keySize < many",
+		"SHA1 denyAfter 2019-13-01", "SHA1 jdkCA &", "*_CBC_*", "include other",
+	} {
 		if _, err := Parse("property", "MD5, "+entry); err == nil || !strings.Contains(err.Error(), entry) {
 			t.Errorf("%q: the error is %v, want one with the entry", entry, err)
 		}

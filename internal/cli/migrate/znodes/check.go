@@ -74,7 +74,8 @@ func (r *run) checkTopicIDs(c *conversion) {
 			for i := range t.Partitions {
 				file := filepath.Join(dir, fmt.Sprintf("%s-%d", t.Name, i), logfile.PartitionMetadataFile)
 				if text, _ := os.ReadFile(file); len(text) > 0 && !slices.Contains(strings.Fields(string(text)), t.ID.String()) {
-					c.problem(file, "ZooKeeper has another topic id, %s; if the records belong to this topic, write that id into the file", t.ID)
+					c.problem(file, "ZooKeeper has another topic id, %s; if the records belong to this topic, write that id into the file",
+						t.ID)
 				}
 			}
 		}
@@ -108,8 +109,10 @@ func (c *conversion) summary() string {
 		settings += len(values)
 	}
 	return strings.Join([]string{
-		words.Count(len(c.brokers), "broker"), words.Count(i.NumTopics(), "topic"), words.Count(i.NumPartitions(), "partition"), words.Count(settings, "setting"),
-		words.Count(count(i.Quotas()), "quota"), words.Count(count(i.ScramCredentials()), "SCRAM credential"), words.Count(count(i.ACLs()), "ACL"),
+		words.Count(len(c.brokers), "broker"), words.Count(i.NumTopics(), "topic"),
+		words.Count(i.NumPartitions(), "partition"), words.Count(settings, "setting"),
+		words.Count(count(i.Quotas()), "quota"),
+		words.Count(count(i.ScramCredentials()), "SCRAM credential"), words.Count(count(i.ACLs()), "ACL"),
 		words.Count(count(i.DelegationTokens()), "delegation token"),
 	}, ", ")
 }

@@ -15,7 +15,11 @@ import (
 
 // Command returns the command `gregor migrate zookeeper`.
 func Command() tool.Command {
-	return tool.Command{Name: "migrate zookeeper", Summary: "Check a cluster of Apache Kafka 3 on ZooKeeper, and take it over", Build: build}
+	return tool.Command{
+		Name:    "migrate zookeeper",
+		Summary: "Check a cluster of Apache Kafka 3 on ZooKeeper, and take it over",
+		Build:   build,
+	}
 }
 
 func build(f *tool.Flags) tool.Action {
@@ -23,7 +27,8 @@ func build(f *tool.Flags) tool.Action {
 	overrides := f.String("override", "property=value", "Set a property, as with kafka-server-start.").Repeatable()
 	execute := f.Switch("execute", "Migrate. Without it the cluster is only checked.")
 	rollback := f.Switch("rollback", "Undo the steps so far. Possible until the metadata is imported.")
-	timeout := f.Int("stop-timeout-ms", "ms", "How long to wait for the brokers of Apache Kafka to stop. They have no controller meanwhile.").Default("300000")
+	timeout := f.Int("stop-timeout-ms",
+		"ms", "How long to wait for the brokers of Apache Kafka to stop. They have no controller meanwhile.").Default("300000")
 	return func(ctx context.Context, io tool.IO) error {
 		if err := tool.Require(file); err != nil {
 			return err
@@ -44,7 +49,8 @@ func build(f *tool.Flags) tool.Action {
 		case err != nil:
 			return err
 		case st.ClusterID == "":
-			return fmt.Errorf("there is no cluster in ZooKeeper at %s; correct zookeeper.connect, with its path", r.settings.ZooKeeper().Connect)
+			return fmt.Errorf("there is no cluster in ZooKeeper at %s; correct zookeeper.connect, with its path",
+				r.settings.ZooKeeper().Connect)
 		case rollback.Seen():
 			return r.rollback(ctx)
 		case st.Phase == zk.PhaseDone:

@@ -32,14 +32,18 @@ type site struct {
 }
 
 func newSite(t *testing.T) *site {
-	zoo, err := zookeeper.Start(t.Context(), zookeeper.Config{DataDir: t.TempDir(), ClientPortAddress: "127.0.0.1", TickTime: time.Second, PreAllocBytes: -1}, nil)
+	zoo, err := zookeeper.Start(t.Context(), zookeeper.Config{
+		DataDir: t.TempDir(), ClientPortAddress: "127.0.0.1", TickTime: time.Second, PreAllocBytes: -1,
+	}, nil)
 	kit.Must(t, err)
 	t.Cleanup(func() { _ = zoo.Close(context.Background()) })
 	conn, _, err := gozk.Connect([]string{zoo.Addr().String()}, time.Minute, gozk.WithLogger(log.New(io.Discard, "", 0)))
 	kit.Must(t, err)
 	defer conn.Close()
-	for _, line := range []string{"/cluster", `/cluster/id {"version":"1","id":"abc"}`, "/controller_epoch 3", "/brokers", "/brokers/topics",
-		orders + ` {` + ordersID + `,"partitions":{"0":[0,1]}}`} {
+	for _, line := range []string{
+		"/cluster", `/cluster/id {"version":"1","id":"abc"}`, "/controller_epoch 3", "/brokers", "/brokers/topics",
+		orders + ` {` + ordersID + `,"partitions":{"0":[0,1]}}`,
+	} {
 		path, data, _ := strings.Cut(line, " ")
 		_, err := conn.Create(path, []byte(data), 0, gozk.WorldACL(gozk.PermAll))
 		kit.Must(t, err)
@@ -48,7 +52,8 @@ func newSite(t *testing.T) *site {
 	for id := range s.addrs {
 		s.addrs[id] = fmt.Sprint("127.0.0.1:", kit.FreePort(t))
 		s.write(id, "data/meta.properties", fmt.Sprintf("version=0\ncluster.id=abc\nbroker.id=%d\n", id))
-		s.write(id, "server.properties", fmt.Sprintf("zookeeper.connect=%s\nlisteners=PLAINTEXT://%s\nlog.dirs=%s\n", zoo.Addr(), s.addrs[id], filepath.ToSlash(s.path(id, "data"))))
+		s.write(id, "server.properties", fmt.Sprintf("zookeeper.connect=%s\nlisteners=PLAINTEXT://%s\nlog.dirs=%s\n",
+			zoo.Addr(), s.addrs[id], filepath.ToSlash(s.path(id, "data"))))
 	}
 	return s
 }
@@ -66,7 +71,8 @@ func (s *site) migrate(ctx context.Context, args ...string) (says func(string)) 
 	kit.Must(s.t, err)
 	go func() {
 		defer out.Close()
-		fmt.Fprintln(out, "exit", Command().Exec(ctx, append(args, "--config", s.path(0, "server.properties")), tool.IO{Out: out, Err: out}))
+		fmt.Fprintln(out,
+			"exit", Command().Exec(ctx, append(args, "--config", s.path(0, "server.properties")), tool.IO{Out: out, Err: out}))
 	}()
 	return func(want string) {
 		s.t.Helper()

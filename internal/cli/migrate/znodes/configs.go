@@ -24,7 +24,8 @@ func (c *conversion) config(name string) {
 		return
 	}
 	kind := parts[0]
-	if !(len(parts) == 2 && (kind == "topics" || kind == "brokers" || quotaTypes[kind] != "") || len(parts) == 4 && kind == "users" && parts[2] == "clients") {
+	if !(len(parts) == 2 && (kind == "topics" || kind == "brokers" || quotaTypes[kind] != "") ||
+		len(parts) == 4 && kind == "users" && parts[2] == "clients") {
 		c.note(path, "Apache Kafka on ZooKeeper has no such configuration; it is not carried over")
 		return
 	}
@@ -48,7 +49,8 @@ func (c *conversion) topicConfig(path, topic string, values map[string]string) {
 		return
 	}
 	if config.IsTiered(values) && !c.settings.HasTiering() {
-		c.problem(path, "the topic uses tiered storage, but this properties file does not have %s=true; give the file of a running broker", config.TieringKey)
+		c.problem(path, "the topic uses tiered storage, but this properties file does not have %s=true; give the file of a running broker",
+			config.TieringKey)
 	} else if _, err := config.Topic(c.settings, values); err != nil {
 		c.problem(path, "%v; change it with kafka-configs", err)
 	}
@@ -65,9 +67,11 @@ func (c *conversion) brokerConfig(path, broker string, values map[string]string)
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		switch {
 		case strings.Contains(values[key], "encryptedPassword:"):
-			c.problem(path, "%s is encrypted with password.encoder.secret; put it into the properties file, and delete it with kafka-configs", key)
+			c.problem(path,
+				"%s is encrypted with password.encoder.secret; put it into the properties file, and delete it with kafka-configs", key)
 		case key == "listeners" || key == "advertised.listeners" || key == "listener.security.protocol.map":
-			c.problem(path, "gregor needs %s before it has the metadata; put it into the properties file, and delete it with kafka-configs", key)
+			c.problem(path, "gregor needs %s before it has the metadata; put it into the properties file, and delete it with kafka-configs",
+				key)
 		default:
 			continue
 		}
@@ -97,7 +101,8 @@ func (c *conversion) addConfig(path string, scope config.Scope, r metadata.Confi
 // quotaTypes maps znode names to quota entity types.
 var quotaTypes = map[string]string{"users": "user", "clients": "client-id", "ips": "ip"}
 
-// clientConfig converts quotas and SCRAM credentials. parts are pairs of a type and a URL-encoded name.
+// clientConfig converts quotas and SCRAM credentials. parts are pairs of a type and a URL-encoded
+// name.
 func (c *conversion) clientConfig(path string, parts []string, values map[string]string) {
 	var entity []metadata.QuotaEntity
 	for pair := range slices.Chunk(parts, 2) {

@@ -33,7 +33,13 @@ type conversion struct {
 // standbys describes the gregor processes waiting to replace the brokers, and is nil while Apache
 // Kafka's brokers are still running.
 func convert(znodes zk.Znodes, settings *config.Values, standbys map[int32]zk.Standby) *conversion {
-	c := &conversion{znodes: znodes, paths: slices.Sorted(maps.Keys(znodes)), settings: settings, standbys: standbys, delta: metadata.NewDelta(metadata.NewImage(""))}
+	c := &conversion{
+		znodes:   znodes,
+		paths:    slices.Sorted(maps.Keys(znodes)),
+		settings: settings,
+		standbys: standbys,
+		delta:    metadata.NewDelta(metadata.NewImage("")),
+	}
 	for _, r := range controlplane.BootstrapOnZooKeeper() {
 		c.add("/", r.Record)
 	}
@@ -109,7 +115,8 @@ func (c *conversion) decode(path string, newest int, v any) bool {
 
 func (c *conversion) unfinishedWork() {
 	if c.has("/migration") {
-		c.problem("/migration", "a migration to KRaft has begun; finish it and migrate the KRaft cluster, or revert it and delete this znode")
+		c.problem("/migration",
+			"a migration to KRaft has begun; finish it and migrate the KRaft cluster, or revert it and delete this znode")
 	}
 	for _, name := range c.below("/admin/delete_topics") {
 		c.problem("/admin/delete_topics/"+name, "the topic is being deleted; wait until it is gone")
@@ -144,14 +151,18 @@ func (c *conversion) registrations() {
 		case ok:
 			// A broker epoch must be an offset within the imported snapshot. i+1 qualifies, because
 			// the snapshot has a record for each broker.
-			c.add(path, &metadata.RegisterBrokerRecord{BrokerID: id, IncarnationID: b.Incarnation, BrokerEpoch: int64(i) + 1, EndPoints: b.Endpoints})
+			c.add(path, &metadata.RegisterBrokerRecord{
+				BrokerID: id, IncarnationID: b.Incarnation, BrokerEpoch: int64(i) + 1, EndPoints: b.Endpoints,
+			})
 			if !b.Clean {
 				c.note(path, "broker %d did not shut down cleanly; it checks its logs, and others lead its partitions where they can", id)
 			}
 		case c.standbys != nil:
 			c.problem(path, "no broker of gregor stands by for broker %d; start one", id)
 		case !c.has(path):
-			c.note(path, "broker %d has replicas and does not run; gregor must start on its directories too, or its replicas must be moved first", id)
+			c.note(path,
+				"broker %d has replicas and does not run; gregor must start on its directories too, or its replicas must be moved first",
+				id)
 		}
 	}
 }

@@ -41,7 +41,8 @@ func (c *conversion) resourceACLs(path, resource string) {
 		return
 	}
 	if !json.Valid(data) && strings.Contains(string(data), `\`) {
-		c.problem(path, "a release before 1.1 may have written these ACLs; add one to the resource with kafka-acls and remove it, which writes all as valid JSON")
+		c.problem(path,
+			"a release before 1.1 may have written these ACLs; add one to the resource with kafka-acls and remove it, which writes all as valid JSON")
 		return
 	}
 	var v struct {
@@ -58,11 +59,14 @@ func (c *conversion) resourceACLs(path, resource string) {
 		operation, _ := kmsg.ParseACLOperation(a.Operation)
 		permission, _ := kmsg.ParseACLPermissionType(a.PermissionType)
 		switch {
-		case pattern < kmsg.ACLResourcePatternTypeLiteral || kind <= kmsg.ACLResourceTypeAny || operation <= kmsg.ACLOperationAny || permission <= kmsg.ACLPermissionTypeAny ||
+		case pattern < kmsg.ACLResourcePatternTypeLiteral || kind <= kmsg.ACLResourceTypeAny ||
+			operation <= kmsg.ACLOperationAny || permission <= kmsg.ACLPermissionTypeAny ||
 			!strings.Contains(a.Principal, ":") || a.Host == "":
 			c.problem(path, "the ACL %v is invalid; correct it with zookeeper-shell", a)
 		case strings.Contains(a.Host, "/"):
-			c.problem(path, "the host of the ACL %v matches nobody in Apache Kafka 3, and would be a range of addresses in gregor; remove it with kafka-acls", a)
+			c.problem(path,
+				"the host of the ACL %v matches nobody in Apache Kafka 3, and would be a range of addresses in gregor; remove it with kafka-acls",
+				a)
 		default:
 			r := &metadata.AccessControlEntryRecord{ResourceType: int8(kind), ResourceName: parts[2], PatternType: int8(pattern),
 				Principal: a.Principal, Host: a.Host, Operation: int8(operation), PermissionType: int8(permission)}
@@ -74,7 +78,8 @@ func (c *conversion) resourceACLs(path, resource string) {
 	}
 }
 
-// tokens converts delegation tokens. Their HMAC is not stored: it follows from the id and the brokers' secret.
+// tokens converts delegation tokens. Their HMAC is not stored: it follows from the id and the
+// brokers' secret.
 func (c *conversion) tokens() {
 	for _, id := range c.below("/delegation_token/tokens") {
 		path := "/delegation_token/tokens/" + id
@@ -86,8 +91,10 @@ func (c *conversion) tokens() {
 		if !c.decode(path, 3, &t) {
 			continue
 		}
-		r := &metadata.DelegationTokenRecord{TokenID: id, Owner: c.unescape(path, t.Owner), Requester: c.unescape(path, cmp.Or(t.TokenRequester, t.Owner)),
-			IssueTimestamp: t.IssueTimestamp, MaxTimestamp: t.MaxTimestamp, ExpirationTimestamp: t.ExpiryTimestamp}
+		r := &metadata.DelegationTokenRecord{
+			TokenID: id, Owner: c.unescape(path, t.Owner), Requester: c.unescape(path, cmp.Or(t.TokenRequester, t.Owner)),
+			IssueTimestamp: t.IssueTimestamp, MaxTimestamp: t.MaxTimestamp, ExpirationTimestamp: t.ExpiryTimestamp,
+		}
 		for _, renewer := range t.Renewers {
 			r.Renewers = append(r.Renewers, c.unescape(path, renewer))
 		}

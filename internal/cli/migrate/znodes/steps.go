@@ -124,7 +124,8 @@ func (r *run) awaitStops(ctx context.Context, frozen zk.MigrationState, brokers 
 		}
 		running := without(brokers, ready)
 		if len(running) > 0 && time.Since(began) > r.stopTimeout {
-			return nil, fmt.Errorf("broker %s of Apache Kafka did not stop within %v (--stop-timeout-ms)", tool.Join(running, ", "), r.stopTimeout)
+			return nil, fmt.Errorf("broker %s of Apache Kafka did not stop within %v (--stop-timeout-ms)",
+				tool.Join(running, ", "), r.stopTimeout)
 		}
 		return running, nil
 	})
@@ -181,7 +182,8 @@ func (r *run) giveUp(ctx context.Context, frozen zk.MigrationState, cause error)
 	case st.Phase == zk.PhaseDone:
 		r.say("Stopped. The metadata is imported, and gregor's brokers start without this command.")
 	case st.Phase == zk.PhaseWaiting:
-		r.say("Stopped. The cluster is still Apache Kafka's, and its brokers can be started. --execute continues, and --rollback goes back.")
+		r.say(
+			"Stopped. The cluster is still Apache Kafka's, and its brokers can be started. --execute continues, and --rollback goes back.")
 	}
 	if ctx.Err() != nil {
 		return tool.Exit(tool.Interrupted)
@@ -193,6 +195,7 @@ func (r *run) rollback(ctx context.Context) error {
 	if err := r.m.Rollback(ctx); err != nil {
 		return fmt.Errorf("cannot roll back: %w", err)
 	}
-	r.say("The cluster is Apache Kafka's, and nothing of gregor is in ZooKeeper. gregor's brokers stop. Start those of Apache Kafka that do not run.")
+	r.say(
+		"The cluster is Apache Kafka's, and nothing of gregor is in ZooKeeper. gregor's brokers stop. Start those of Apache Kafka that do not run.")
 	return nil
 }

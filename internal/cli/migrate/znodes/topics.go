@@ -28,7 +28,8 @@ func (c *conversion) topic(name string) {
 	case invalid != nil:
 		c.problem(path, "%v; delete the topic", invalid)
 	case t.ID == "":
-		c.problem(path, "the topic has no id; Apache Kafka assigns one when all brokers run with inter.broker.protocol.version=2.8 or later")
+		c.problem(path,
+			"the topic has no id; Apache Kafka assigns one when all brokers run with inter.broker.protocol.version=2.8 or later")
 	case err != nil || id.IsReserved():
 		c.problem(path, "topic_id %q is invalid; the right one is in the files partition.metadata", t.ID)
 	case len(t.Partitions) == 0:
@@ -90,6 +91,7 @@ func (c *conversion) partitionState(path string, r *metadata.PartitionRecord) {
 	if !slices.Contains(r.ISR, r.Leader) {
 		r.Leader = r.ISR[0]
 	}
-	// The version of the znode is the partition epoch. A new leader epoch makes followers compare their logs.
+	// The version of the znode is the partition epoch. A new leader epoch makes followers compare
+	// their logs.
 	r.LeaderEpoch, r.PartitionEpoch, r.LeaderRecoveryState = s.Epoch+1, c.znodes[path].Version+1, s.Recovery
 }

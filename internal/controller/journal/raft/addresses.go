@@ -115,7 +115,8 @@ func (l *link) find(ctx context.Context) (voterConn, error) {
 		if err == nil {
 			first.Close()
 		}
-		e.o.Logger.Info("found a voter at another address than the metadata log has", "voter", l.id, "address", conn.Addr(), "stored", at.stored)
+		e.o.Logger.Info("found a voter at another address than the metadata log has",
+			"voter", l.id, "address", conn.Addr(), "stored", at.stored)
 		return voterConn{Conn: conn, stored: at.stored}, nil
 	}
 	if err == nil && first.Err() != nil {

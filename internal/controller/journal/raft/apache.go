@@ -113,7 +113,8 @@ func (e *eventLoop) serveApache() error {
 			if s.LeadTransferee == 0 && e.voters.Find(p.id) != nil && !p.follows(e.quorum.LeaderEpoch) {
 				e.announce(p)
 			}
-		case e.guard.refused[p.id] != nil: // This node has refused that leader, and a fetch would acknowledge its batches.
+		case e.guard.refused[p.id] != nil:
+			// This node has refused that leader, and a fetch would acknowledge its batches.
 		case s.Lead == raftID(p.id) || s.Lead == 0: // If no leader is known, fetch from every voter to find it.
 			e.fetchFromApache(p)
 		}
@@ -150,7 +151,8 @@ func (e *eventLoop) call(p *apacheVoter, req kmsg.Request, handle func(apacheRes
 			}
 			if a.isUnexpected() && p.logged != a.err {
 				p.logged = a.err
-				e.o.Logger.Error("a voter that runs Apache Kafka refuses a request of this node; see its log", "voter", p.id, "request", kmsg.NameForKey(req.Key()), "error", a.err)
+				e.o.Logger.Error("a voter that runs Apache Kafka refuses a request of this node; see its log",
+					"voter", p.id, "request", kmsg.NameForKey(req.Key()), "error", a.err)
 			}
 			return handle(a)
 		})

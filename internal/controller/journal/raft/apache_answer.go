@@ -35,7 +35,8 @@ func (e *eventLoop) answerApache(req kmsg.Request, reply func(kmsg.Response)) er
 	if err := e.drain(); err != nil {
 		return err
 	}
-	if _, vote := req.(*kmsg.VoteRequest); refused == nil && vote && e.voters.Find(e.o.NodeID) == nil && !e.removalPending() && q.toDirectory == (journal.DirectoryID{}) {
+	if _, vote := req.(*kmsg.VoteRequest); refused == nil && vote && e.voters.Find(e.o.NodeID) == nil &&
+		!e.removalPending() && q.toDirectory == (journal.DirectoryID{}) {
 		// The candidate addresses an earlier voter with this node id, whose disk is gone; see
 		// checkRequest.
 		refused = kerr.InconsistentVoterSet
@@ -77,7 +78,11 @@ func (e *eventLoop) answerApache(req kmsg.Request, reply func(kmsg.Response)) er
 // only if this node leads. This node may still take a restarted Apache Kafka voter for the leader,
 // and Apache Kafka halts if a response wrongly names it as the leader.
 func (e *eventLoop) answerIn(epoch int32) apacheResponse {
-	a := apacheResponse{epoch: max(e.quorum.LeaderEpoch, e.log.LastEpoch()), leader: -1, read: journal.LogRead{HighWatermark: -1, StartOffset: -1}}
+	a := apacheResponse{
+		epoch:  max(e.quorum.LeaderEpoch, e.log.LastEpoch()),
+		leader: -1,
+		read:   journal.LogRead{HighWatermark: -1, StartOffset: -1},
+	}
 	if e.isLeader {
 		a.leader = e.o.NodeID
 	}

@@ -48,11 +48,16 @@ func (e *eventLoop) askForVote(p *apacheVoter, m *pb.Message, at Offsets) {
 
 // announce sends BeginQuorumEpoch to notify a voter that this node leads.
 func (e *eventLoop) announce(p *apacheVoter) {
-	b := kmsg.BeginQuorumEpochRequestTopicPartition{VoterDirectoryID: e.directoryOf(p.id), LeaderID: e.o.NodeID, LeaderEpoch: e.quorum.LeaderEpoch}
+	b := kmsg.BeginQuorumEpochRequestTopicPartition{
+		VoterDirectoryID: e.directoryOf(p.id), LeaderID: e.o.NodeID, LeaderEpoch: e.quorum.LeaderEpoch,
+	}
 	req := &kmsg.BeginQuorumEpochRequest{ClusterID: new(e.o.ClusterID), VoterID: p.id}
-	req.Topics = []kmsg.BeginQuorumEpochRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.BeginQuorumEpochRequestTopicPartition{b}}}
+	req.Topics = []kmsg.BeginQuorumEpochRequestTopic{
+		{Topic: ident.MetadataTopic, Partitions: []kmsg.BeginQuorumEpochRequestTopicPartition{b}},
+	}
 	for _, at := range e.ownEndpoints(e.voters) {
-		req.LeaderEndpoints = append(req.LeaderEndpoints, kmsg.BeginQuorumEpochRequestLeaderEndpoint{Name: at.Name, Host: at.Host, Port: at.Port})
+		req.LeaderEndpoints = append(req.LeaderEndpoints,
+			kmsg.BeginQuorumEpochRequestLeaderEndpoint{Name: at.Name, Host: at.Host, Port: at.Port})
 	}
 	p.busy = true
 	e.call(p, req, func(a apacheResponse) error {
@@ -70,12 +75,17 @@ func (e *eventLoop) announce(p *apacheVoter) {
 // successor campaign, and frees the other voters to vote for it.
 func (e *eventLoop) endEpoch(successor *apacheVoter, epoch int32) {
 	end := kmsg.EndQuorumEpochRequestTopicPartition{LeaderID: e.o.NodeID, LeaderEpoch: epoch, PreferredSuccessors: []int32{successor.id}}
-	end.PreferredCandidates = []kmsg.EndQuorumEpochRequestTopicPartitionPreferredCandidate{{CandidateID: successor.id, CandidateDirectoryID: e.directoryOf(successor.id)}}
+	end.PreferredCandidates = []kmsg.EndQuorumEpochRequestTopicPartitionPreferredCandidate{
+		{CandidateID: successor.id, CandidateDirectoryID: e.directoryOf(successor.id)},
+	}
 	for _, p := range e.apache {
 		req := &kmsg.EndQuorumEpochRequest{ClusterID: new(e.o.ClusterID)}
-		req.Topics = []kmsg.EndQuorumEpochRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.EndQuorumEpochRequestTopicPartition{end}}}
+		req.Topics = []kmsg.EndQuorumEpochRequestTopic{
+			{Topic: ident.MetadataTopic, Partitions: []kmsg.EndQuorumEpochRequestTopicPartition{end}},
+		}
 		for _, at := range e.ownEndpoints(e.voters) {
-			req.LeaderEndpoints = append(req.LeaderEndpoints, kmsg.EndQuorumEpochRequestLeaderEndpoint{Name: at.Name, Host: at.Host, Port: at.Port})
+			req.LeaderEndpoints = append(req.LeaderEndpoints,
+				kmsg.EndQuorumEpochRequestLeaderEndpoint{Name: at.Name, Host: at.Host, Port: at.Port})
 		}
 		e.call(p, req, func(apacheResponse) error { return nil })
 	}
@@ -142,7 +152,8 @@ func (e *eventLoop) handleApacheFetch(p *apacheVoter, epoch int32, from journal.
 		e.failures.Note(health.QuorumDegraded, fmt.Sprintf("leader %d", p.id), "it runs Apache Kafka, and sends invalid metadata records")
 		if p.logged != errAnswer {
 			p.logged = errAnswer
-			e.o.Logger.Error("the leader, which runs Apache Kafka, sends invalid metadata records", "leader", p.id, "offset", from.Offset, "error", err)
+			e.o.Logger.Error("the leader, which runs Apache Kafka, sends invalid metadata records",
+				"leader", p.id, "offset", from.Offset, "error", err)
 		}
 		return nil
 	}

@@ -12,11 +12,14 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// amongApache is voter 1 of three, with a committed batch of epoch 1 and another of epoch 2. The others run Apache Kafka.
+// amongApache is voter 1 of three, with a committed batch of epoch 1 and another of epoch 2. The
+// others run Apache Kafka.
 func amongApache(t testing.TB) *Stepped {
 	e := stepped(t)
 	t.Cleanup(func() { e.Close() })
-	app := &pb.Message{Type: new(pb.MsgApp), Term: new(uint64(2)), Commit: new(uint64(1)), Entries: []*pb.Entry{entryOf(1, 0, 1), entryOf(2, 1, 2)}}
+	app := &pb.Message{
+		Type: new(pb.MsgApp), Term: new(uint64(2)), Commit: new(uint64(1)), Entries: []*pb.Entry{entryOf(1, 0, 1), entryOf(2, 1, 2)},
+	}
 	if err := e.Receive(encoded(t, 0, 1, app)); err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +39,11 @@ func askStepped(e *Stepped, req kmsg.Request) (a apacheResponse) {
 
 func voteFor(id, epoch int32, end int64, pre bool) *kmsg.VoteRequest {
 	p := kmsg.VoteRequestTopicPartition{CandidateID: id, CandidateEpoch: epoch, LastOffset: end, LastOffsetEpoch: int32(end), PreVote: pre}
-	return &kmsg.VoteRequest{Version: 2, VoterID: 1, Topics: []kmsg.VoteRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.VoteRequestTopicPartition{p}}}}
+	return &kmsg.VoteRequest{
+		Version: 2, VoterID: 1, Topics: []kmsg.VoteRequestTopic{
+			{Topic: ident.MetadataTopic, Partitions: []kmsg.VoteRequestTopicPartition{p}},
+		},
+	}
 }
 
 func TestVoterGrantsApacheOneDurableVotePerEpoch(t *testing.T) {
@@ -81,7 +88,8 @@ func TestOnlyAMatchingApacheFetchCommits(t *testing.T) {
 		t.Fatalf("on disk: %+v, %v", s, err)
 	}
 	fetch := func(offset int64, epoch int32) journal.LogRead {
-		return askStepped(e, fetchRequest(&Options{ClusterID: "c", NodeID: 2}, 3, journal.FetchPosition{Offset: offset, LastEpoch: epoch}, 0)).read
+		return askStepped(e,
+			fetchRequest(&Options{ClusterID: "c", NodeID: 2}, 3, journal.FetchPosition{Offset: offset, LastEpoch: epoch}, 0)).read
 	}
 	for _, end := range []int64{3, 9} {
 		if r := fetch(end, 2); r.Diverging == nil || r.Diverging.Offset != 2 || e.Status().Committed != 1 {

@@ -157,10 +157,14 @@ func (a apacheResponse) responseTo(req kmsg.Request) kmsg.Response {
 		r.Topics = []kmsg.VoteResponseTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.VoteResponseTopicPartition{p}}}
 	case *kmsg.BeginQuorumEpochResponse:
 		p := kmsg.BeginQuorumEpochResponseTopicPartition{ErrorCode: code, LeaderID: a.leader, LeaderEpoch: a.epoch}
-		r.Topics = []kmsg.BeginQuorumEpochResponseTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.BeginQuorumEpochResponseTopicPartition{p}}}
+		r.Topics = []kmsg.BeginQuorumEpochResponseTopic{
+			{Topic: ident.MetadataTopic, Partitions: []kmsg.BeginQuorumEpochResponseTopicPartition{p}},
+		}
 	case *kmsg.EndQuorumEpochResponse:
 		p := kmsg.EndQuorumEpochResponseTopicPartition{ErrorCode: code, LeaderID: a.leader, LeaderEpoch: a.epoch}
-		r.Topics = []kmsg.EndQuorumEpochResponseTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.EndQuorumEpochResponseTopicPartition{p}}}
+		r.Topics = []kmsg.EndQuorumEpochResponseTopic{
+			{Topic: ident.MetadataTopic, Partitions: []kmsg.EndQuorumEpochResponseTopicPartition{p}},
+		}
 	case *kmsg.FetchResponse:
 		p := kmsg.NewFetchResponseTopicPartition()
 		p.ErrorCode, p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = code, a.leader, a.epoch
@@ -174,7 +178,9 @@ func (a apacheResponse) responseTo(req kmsg.Request) kmsg.Response {
 		if s := a.read.Snapshot; s != nil {
 			p.SnapshotID.Epoch, p.SnapshotID.EndOffset = s.Epoch, s.End
 		}
-		r.Topics = []kmsg.FetchResponseTopic{{Topic: ident.MetadataTopic, TopicID: topicID, Partitions: []kmsg.FetchResponseTopicPartition{p}}}
+		r.Topics = []kmsg.FetchResponseTopic{
+			{Topic: ident.MetadataTopic, TopicID: topicID, Partitions: []kmsg.FetchResponseTopicPartition{p}},
+		}
 	}
 	return resp
 }

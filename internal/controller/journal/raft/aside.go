@@ -37,7 +37,8 @@ func (a *asideCopier) ensure(o *Options, l *metalog.Log, why string) bool {
 	if err != nil {
 		a.left = backoff.Doubled(electionTicks, maxAsidePause, a.failures)
 		a.failures++
-		o.Logger.Warn("cannot set a copy of the metadata log aside; this node keeps the log unchanged, and tries again", "directory", dir, "cause", why,
+		o.Logger.Warn("cannot set a copy of the metadata log aside; this node keeps the log unchanged, and tries again",
+			"directory", dir, "cause", why,
 			"error", err, "action", "if the disk is full, make room for a copy of the log in "+o.Dir)
 		return false
 	}

@@ -18,7 +18,8 @@ import (
 	"gregor/test/kit"
 )
 
-// replacedLog is a former voter's log on a simulated disk, and a leader that has replaced its last record.
+// replacedLog is a former voter's log on a simulated disk, and a leader that has replaced its last
+// record.
 type replacedLog struct {
 	disk   *vfstest.Mem
 	files  map[string]string // files contains the log's files as the voter left them.
@@ -81,8 +82,8 @@ func dirsEndingIn(t *testing.T, disk vfs.FS, suffix string) (names []string) {
 	return names
 }
 
-// After a power failure at any step of a takeover, the next start follows the leader. It leaves a complete copy of the voter's log,
-// and no incomplete one.
+// After a power failure at any step of a takeover, the next start follows the leader. It leaves a
+// complete copy of the voter's log, and no incomplete one.
 func TestTakeoverSurvivesPowerFailures(t *testing.T) {
 	r := newReplacedLog(t)
 	rnd := rand.New(rand.NewPCG(1, 2))
@@ -111,7 +112,8 @@ func TestTakeoverSurvivesPowerFailures(t *testing.T) {
 	}
 }
 
-// An observer that has no space for the copy leaves the log as it is and no part of a copy. It goes on when there is space.
+// An observer that has no space for the copy leaves the log as it is and no part of a copy. It goes
+// on when there is space.
 func TestTakeoverWaitsOnFullDisk(t *testing.T) {
 	t.Parallel()
 	r := newReplacedLog(t)

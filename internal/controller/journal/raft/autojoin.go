@@ -53,7 +53,8 @@ func (m *Member) AutoJoin(ctx context.Context) {
 			continue
 		}
 		if problem.isDue() && ctx.Err() == nil {
-			o.o.Logger.Warn("this controller cannot add itself to the voters yet; it follows as an observer, and tries again", "error", err.Error())
+			o.o.Logger.Warn("this controller cannot add itself to the voters yet; it follows as an observer, and tries again",
+				"error", err.Error())
 		}
 		due = time.Now().Add(pauses.Next())
 	}
@@ -63,7 +64,8 @@ func (m *Member) AutoJoin(ctx context.Context) {
 // set. The voter set alone is not enough, because the local log may predate this node's removal.
 // The caller must hold shared.mu.
 func (e *Engine) isConfirmedVoter() bool {
-	return isCurrent(e.shared.status) && e.shared.voters.Offset <= e.shared.status.Committed && e.shared.voters.Has(e.o.NodeID, e.o.DirectoryID)
+	return isCurrent(e.shared.status) && e.shared.voters.Offset <= e.shared.status.Committed &&
+		e.shared.voters.Has(e.o.NodeID, e.o.DirectoryID)
 }
 
 // isCurrent reports whether a node has a leader and has reached that leader's high watermark.
@@ -75,8 +77,8 @@ func isCurrent(s journal.Status) bool {
 // raise the version irreversibly, so the upgrade is left to the operator.
 var errStaticQuorum = errors.New("the voters are fixed in controller.quorum.voters; run kafka-features upgrade --feature kraft.version=1")
 
-// askToJoin sends the requests that make this observer a voter. It does nothing before the observer has caught up, because the voters
-// in its log may be outdated until then.
+// askToJoin sends the requests that make this observer a voter. It does nothing before the observer
+// has caught up, because the voters in its log may be outdated until then.
 func (e *Observer) askToJoin(ctx context.Context) error {
 	e.mu.Lock()
 	status, set := e.status, metalog.VoterSet{Voters: e.voters}
@@ -119,7 +121,8 @@ func (e *Observer) askToJoin(ctx context.Context) error {
 // copy of the voter's configuration.
 func (e *Observer) checkVoterIsGone(ctx context.Context, leader *peer.Conn, old journal.Voter) error {
 	addr := old.Addr(e.o.Listener)
-	runs := fmt.Errorf("voter %d with directory id %s still runs at %s; stop that process if this one replaces it, or give this one its own node.id",
+	runs := fmt.Errorf(
+		"voter %d with directory id %s still runs at %s; stop that process if this one replaces it, or give this one its own node.id",
 		old.ID, ident.UUID(old.DirectoryID), addr)
 	who, err := e.o.identify(ctx, addr)
 	switch {
@@ -157,14 +160,17 @@ func (e *Observer) checkVoterIsGone(ctx context.Context, leader *peer.Conn, old 
 // removeOldVoter asks the leader to remove the voter old. It also succeeds if that voter is already
 // removed.
 func (e *Observer) removeOldVoter(ctx context.Context, leader *peer.Conn, old journal.Voter) error {
-	resp, err := leader.Do(ctx, &kmsg.RemoveRaftVoterRequest{ClusterID: new(e.o.ClusterID), VoterID: old.ID, VoterDirectoryID: old.DirectoryID})
+	resp, err := leader.Do(ctx, &kmsg.RemoveRaftVoterRequest{
+		ClusterID: new(e.o.ClusterID), VoterID: old.ID, VoterDirectoryID: old.DirectoryID,
+	})
 	if err != nil {
 		return err
 	}
 	answer := resp.(*kmsg.RemoveRaftVoterResponse)
 	switch answer.ErrorCode {
 	case 0:
-		e.o.Logger.Info("removed the voter that had this node id and another directory", "old_directory_id", ident.UUID(old.DirectoryID).String())
+		e.o.Logger.Info("removed the voter that had this node id and another directory",
+			"old_directory_id", ident.UUID(old.DirectoryID).String())
 	case kerr.VoterNotFound.Code: // An earlier attempt has removed the voter.
 	default:
 		return refusedChange("remove the voter with this node's old directory", answer.ErrorCode, answer.ErrorMessage)

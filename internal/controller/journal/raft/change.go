@@ -72,9 +72,10 @@ func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 // committed (done), or may have been replaced by a later leader (lost).
 func (e *eventLoop) outcome(index uint64, epoch int32) (done, lost bool) {
 	if index < e.log.FirstIndex() {
-		// A snapshot covers the index, so some entry is committed there. It is certainly this node's
-		// entry only if no other leader was elected since. Otherwise the caller must ask again: an
-		// operator who trusts a false success might switch off a voter that is still needed.
+		// A snapshot covers the index, so some entry is committed there. It is certainly this
+		// node's entry only if no other leader was elected since. Otherwise the caller must ask
+		// again: an operator who trusts a false success might switch off a voter that is still
+		// needed.
 		sameEpoch := e.quorum.LeaderEpoch == epoch
 		return sameEpoch, !sameEpoch
 	}
@@ -123,7 +124,8 @@ func (e *Engine) awaitCaughtUp(ctx context.Context, v journal.Voter, paused bool
 		if ctx.Err() == nil {
 			return err
 		}
-		return fmt.Errorf("%w: node %d with directory id %s does not fetch up to offset %d: is it running, with controller.quorum.bootstrap.servers set?",
+		return fmt.Errorf(
+			"%w: node %d with directory id %s does not fetch up to offset %d: is it running, with controller.quorum.bootstrap.servers set?",
 			journal.ErrNotCaughtUp, v.ID, ident.UUID(v.DirectoryID), began.Committed)
 	}
 	return nil
@@ -218,7 +220,11 @@ func (e *eventLoop) proposeVoters(next metalog.VoterSet) (uint64, error) {
 	// could block elections if the change is never committed.
 	before := e.config
 	e.configure(next)
-	m := &pb.Message{Type: new(pb.MsgProp), From: new(raftID(e.o.NodeID)), Entries: []*pb.Entry{{Type: new(pb.EntryConfChangeV2), Data: data}}}
+	m := &pb.Message{
+		Type:    new(pb.MsgProp),
+		From:    new(raftID(e.o.NodeID)),
+		Entries: []*pb.Entry{{Type: new(pb.EntryConfChangeV2), Data: data}},
+	}
 	if err := e.node.Step(m); err != nil {
 		e.configure(before)
 		return 0, fmt.Errorf("%w: %v", journal.ErrNotLeader, err)
@@ -250,7 +256,8 @@ func (e *eventLoop) votersForLog(removed *journal.VoterKey) (metalog.VoterSet, e
 			return set, fmt.Errorf("%w: the directory id of voter %d is not known yet: is it running?", journal.ErrInvalidVoter, v.ID)
 		}
 		if len(v.Endpoints) == 0 {
-			return set, fmt.Errorf("%w: the controller endpoint of voter %d is not known; name it in controller.quorum.voters", journal.ErrInvalidVoter, v.ID)
+			return set, fmt.Errorf("%w: the controller endpoint of voter %d is not known; name it in controller.quorum.voters",
+				journal.ErrInvalidVoter, v.ID)
 		}
 	}
 	return set, nil

@@ -63,7 +63,8 @@ func (e *Engine) checkMajority(ctx context.Context, voters []journal.Voter, adde
 		}
 	}
 	if total := len(voters) + added; total-len(silent) <= total/2 {
-		return fmt.Errorf("%w: after this change the quorum would have no majority, because the voters %v do not answer; start them, or remove them first",
+		return fmt.Errorf(
+			"%w: after this change the quorum would have no majority, because the voters %v do not answer; start them, or remove them first",
 			journal.ErrInvalidVoter, silent)
 	}
 	return nil
@@ -98,10 +99,12 @@ func (e *Engine) identifyVoter(ctx context.Context, v journal.Voter) (identity, 
 	addr := v.Addr(e.o.Listener)
 	who, err := e.o.identify(ctx, addr)
 	if err != nil {
-		return who, fmt.Errorf("%w: the active controller cannot connect to controller %d at %s (%v); %s", journal.ErrInvalidVoter, v.ID, addr, err, advice)
+		return who, fmt.Errorf("%w: the active controller cannot connect to controller %d at %s (%v); %s",
+			journal.ErrInvalidVoter, v.ID, addr, err, advice)
 	}
 	if !e.o.isVoter(who, v) {
-		return who, fmt.Errorf("%w: the process at %s is not controller %d with directory id %s, but node %d of cluster %s with directory id %s; %s",
+		return who, fmt.Errorf(
+			"%w: the process at %s is not controller %d with directory id %s, but node %d of cluster %s with directory id %s; %s",
 			journal.ErrInvalidVoter, addr, v.ID, ident.UUID(v.DirectoryID), who.NodeID, who.ClusterID, ident.UUID(who.DirectoryID), advice)
 	}
 	return who, nil

@@ -56,8 +56,9 @@ func leadAlone(t *testing.T, e *Engine) *keeper {
 	return k
 }
 
-// A controller of Apache Kafka that adds itself fetches nothing until it has the answer. It gets that although the log has grown since
-// its last fetch, and although the change cannot be committed without it.
+// A controller of Apache Kafka that adds itself fetches nothing until it has the answer. It gets
+// that although the log has grown since its last fetch, and although the change cannot be committed
+// without it.
 func TestVoterThatAddsItselfIsAnsweredBeforeTheCommit(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		e, k := leadingAlone(t)
@@ -88,10 +89,13 @@ func TestFirstMessageToANewVoterNamesItsDirectory(t *testing.T) {
 	}
 }
 
-// A voter with a new disk asks for pre-votes, and learns that it is only an observer. A late answer must not make it a voter again.
+// A voter with a new disk asks for pre-votes, and learns that it is only an observer. A late answer
+// must not make it a voter again.
 func TestOnlyARequestMakesAnObserverAVoter(t *testing.T) {
 	m, err := OpenMember(ObserverOptions{
-		Options:   Options{FS: vfstest.NewMem(nil), Dir: "/data", NodeID: addedVoter.ID, DirectoryID: addedVoter.DirectoryID, Dial: reachNobody},
+		Options: Options{
+			FS: vfstest.NewMem(nil), Dir: "/data", NodeID: addedVoter.ID, DirectoryID: addedVoter.DirectoryID, Dial: reachNobody,
+		},
 		Bootstrap: []string{"c1:1"},
 	})
 	if err != nil {

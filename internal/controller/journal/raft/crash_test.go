@@ -70,8 +70,8 @@ func byNumber(a, b string) int {
 	return 1
 }
 
-// live opens the log and writes to it until the disk fails; it returns everything that was handed over, or nil if the
-// disk failed before the log could be replayed.
+// live opens the log and writes to it until the disk fails; it returns everything that was handed
+// over, or nil if the disk failed before the log could be replayed.
 func live(t *testing.T, rnd *rand.Rand, disk vfs.FS, sent *int) []string {
 	e, err := Open(Options{Dir: "/data", NodeID: 1, FS: disk, SegmentBytes: 700, RetentionBytes: 2000})
 	if err != nil {

@@ -72,7 +72,8 @@ func (e *eventLoop) electSoon(gone int32) {
 	}
 }
 
-// yield delays this node's election when another voter has started one, so that they do not depose each other.
+// yield delays this node's election when another voter has started one, so that they do not depose
+// each other.
 func (e *eventLoop) yield(m *pb.Message) {
 	if t := m.GetType(); t == pb.MsgVote || t == pb.MsgPreVote {
 		e.quick.turn = 0
@@ -106,7 +107,8 @@ func (e *eventLoop) campaignAlone() error {
 // node may not lead.
 func (e *eventLoop) campaign() {
 	s := e.node.BasicStatus()
-	if e.join != nil || e.awaitsLog() || e.voters.Find(e.o.NodeID) == nil || s.Lead != 0 || s.RaftState == etcd.StateLeader || s.RaftState == etcd.StateCandidate {
+	if e.join != nil || e.awaitsLog() || e.voters.Find(e.o.NodeID) == nil || s.Lead != 0 ||
+		s.RaftState == etcd.StateLeader || s.RaftState == etcd.StateCandidate {
 		return
 	}
 	if err := e.node.Campaign(); err != nil {
@@ -156,14 +158,18 @@ func (e *eventLoop) noteRemoved(by int32) {
 	}
 	e.wasRemoved = true
 	if e.join != nil {
-		e.o.Problems.Set(health.QuorumDegraded, leftOut, "the other voters do not count it as a voter since its disk was replaced or the quorum was recovered, "+
-			"so it follows as an observer; if it is not added by itself, remove the old voter and add this one")
+		e.o.Problems.Set(health.QuorumDegraded, leftOut,
+			"the other voters do not count it as a voter since its disk was replaced or the quorum was recovered, "+
+				"so it follows as an observer; if it is not added by itself, remove the old voter and add this one")
 	}
 	if e.join != nil && e.voters.Version == 0 {
-		e.o.Logger.Warn("the other voters do not count this node as a voter; it follows as an observer", "by", by, "directory_id", ident.UUID(e.o.DirectoryID).String(),
-			"action", "after gregor recover it is added again by itself; if its disk was replaced, remove the old voter and add this one (kafka-metadata-quorum remove-controller, add-controller)")
+		e.o.Logger.Warn("the other voters do not count this node as a voter; it follows as an observer",
+			"by", by, "directory_id", ident.UUID(e.o.DirectoryID).String(),
+			"action",
+			"after gregor recover it is added again by itself; if its disk was replaced, remove the old voter and add this one (kafka-metadata-quorum remove-controller, add-controller)")
 	} else if e.join != nil {
-		e.o.Logger.Warn("the other voters know this node with another directory id, since its disk was replaced: remove the old voter and add this one (kafka-metadata-quorum remove-controller, add-controller); until then it follows as an observer",
+		e.o.Logger.Warn(
+			"the other voters know this node with another directory id, since its disk was replaced: remove the old voter and add this one (kafka-metadata-quorum remove-controller, add-controller); until then it follows as an observer",
 			"by", by, "directory_id", ident.UUID(e.o.DirectoryID).String())
 	} else {
 		e.o.Logger.Info("this node is no longer a voter; it follows as an observer", "by", by, "epoch", e.quorum.LeaderEpoch)
@@ -249,7 +255,8 @@ func (e *eventLoop) transfer() bool {
 		// Raft clears RecentActive once per election timeout, and an Apache Kafka voter sets it
 		// again only with its next fetch. So check the time of that voter's last fetch too.
 		a := e.apacheVoter(nodeID(id))
-		if active := p.RecentActive || a != nil && a.follows(e.quorum.LeaderEpoch); id != raftID(e.o.NodeID) && active && (best == 0 || p.Match > match) {
+		if active := p.RecentActive ||
+			a != nil && a.follows(e.quorum.LeaderEpoch); id != raftID(e.o.NodeID) && active && (best == 0 || p.Match > match) {
 			best, match = id, p.Match
 		}
 	})

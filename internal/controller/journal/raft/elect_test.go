@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// A node that the voters in its log do not name stays an engine until a candidate has asked for its vote again, which takes
-// up to two election timeouts. Only then does it go back to observing.
+// A node that the voters in its log do not name stays an engine until a candidate has asked for its
+// vote again, which takes up to two election timeouts. Only then does it go back to observing.
 func TestNewVoterOutwaitsACandidate(t *testing.T) {
 	removed := false
 	e, err := OpenStepped(Options{

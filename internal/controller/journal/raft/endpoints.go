@@ -94,8 +94,10 @@ func (s *links) keepEndpoints(ctx context.Context) {
 			return
 		case err != nil:
 			if problem.isDue() && ctx.Err() == nil {
-				e.o.Logger.Warn("the metadata log does not have the endpoints of this voter yet", "endpoints", endpointsText(e.ownEndpoints(set)), "error", err.Error(),
-					"action", "make sure that a majority of the controllers runs, and that they can connect to the controller listener in advertised.listeners")
+				e.o.Logger.Warn("the metadata log does not have the endpoints of this voter yet",
+					"endpoints", endpointsText(e.ownEndpoints(set)), "error", err.Error(),
+					"action",
+					"make sure that a majority of the controllers runs, and that they can connect to the controller listener in advertised.listeners")
 			}
 			if !clock.Sleep(ctx, updatePause) {
 				return
@@ -143,7 +145,9 @@ func (s *links) updateEndpoints(ctx context.Context, view quorumView, set metalo
 		return nil
 	}
 	if view.leader == e.o.NodeID {
-		return e.ChangeVoters(ctx, journal.VoterChange{Update: &journal.Voter{ID: e.o.NodeID, DirectoryID: e.o.DirectoryID, Endpoints: own}})
+		return e.ChangeVoters(ctx, journal.VoterChange{
+			Update: &journal.Voter{ID: e.o.NodeID, DirectoryID: e.o.DirectoryID, Endpoints: own},
+		})
 	}
 	if view.leader >= 0 {
 		return s.requestUpdate(ctx, view.leader, view.epoch, own)
@@ -192,9 +196,10 @@ func (e *Engine) chooseEndpoints(ctx context.Context, stored journal.Voter) (own
 			own[0].Host, own[0].Port = at.Host, at.Port
 		}
 	case !who.apache && e.o.isVoter(who, stored):
-		return nil, false, fmt.Errorf("%w: another process answers at %s as controller %d with directory id %s, so %s is a copy of its directory. "+
-			"To move the controller, stop it first and copy its directory afterwards. To add a controller, give this node another node.id and empty directories",
-			ErrVoterRuns, at.Addr(), stored.ID, ident.UUID(stored.DirectoryID), e.o.Dir)
+		return nil, false,
+			fmt.Errorf("%w: another process answers at %s as controller %d with directory id %s, so %s is a copy of its directory. "+
+				"To move the controller, stop it first and copy its directory afterwards. To add a controller, give this node another node.id and empty directories",
+				ErrVoterRuns, at.Addr(), stored.ID, ident.UUID(stored.DirectoryID), e.o.Dir)
 	}
 	return own, true, nil
 }

@@ -20,8 +20,8 @@ import (
 	"gregor/test/kit"
 )
 
-// knownByLog returns controllers that answer Hello. The first ones are formatted as the voters. Each has an endpoint of another
-// listener first, at which nobody listens.
+// knownByLog returns controllers that answer Hello. The first ones are formatted as the voters.
+// Each has an endpoint of another listener first, at which nobody listens.
 func knownByLog(t *testing.T, all, voters int) []*voterProcess {
 	t.Helper()
 	nodes := cluster(t, all)
@@ -52,7 +52,8 @@ func (p *voterProcess) awaitVoters(t *testing.T, want ...int32) {
 	})
 }
 
-// Voters reach each other at the endpoint of their own listener, and an observer learns the voters from the log.
+// Voters reach each other at the endpoint of their own listener, and an observer learns the voters
+// from the log.
 func TestVotersOfTheFirstSnapshotGetIntoTheLog(t *testing.T) {
 	t.Parallel()
 	nodes := knownByLog(t, 3, 2)
@@ -64,7 +65,8 @@ func TestVotersOfTheFirstSnapshotGetIntoTheLog(t *testing.T) {
 	nodes[2].awaitVoters(t, 0, 1)
 }
 
-// The leader does not give the place of a running voter to a copy of it, nor to an address at which the voter is not.
+// The leader does not give the place of a running voter to a copy of it, nor to an address at which
+// the voter is not.
 func TestUpdateOfARunningVoterIsRefused(t *testing.T) {
 	t.Parallel()
 	nodes := knownByLog(t, 3, 2)
@@ -95,7 +97,8 @@ func TestUpdateOfARunningVoterIsRefused(t *testing.T) {
 	}
 }
 
-// The voters that a recovery has left out vote again when they run. One that an operator removes afterwards does not return.
+// The voters that a recovery has left out vote again when they run. One that an operator removes
+// afterwards does not return.
 func TestFormerVotersAreTakenBack(t *testing.T) {
 	t.Parallel()
 	nodes := knownByLog(t, 3, 1)
@@ -125,7 +128,8 @@ func TestFormerVotersAreTakenBack(t *testing.T) {
 	recovered.awaitVoters(t, 0, 2)
 }
 
-// A controller that the leader cannot reach learns from the log that it was added. Otherwise it would never tell where it is.
+// A controller that the leader cannot reach learns from the log that it was added. Otherwise it
+// would never tell where it is.
 func TestObserverLearnsFromTheLogThatItVotes(t *testing.T) {
 	t.Parallel()
 	nodes := knownByLog(t, 3, 2)
@@ -143,14 +147,16 @@ func TestObserverLearnsFromTheLogThatItVotes(t *testing.T) {
 	kit.Until(t, "the added controller votes", added.votes)
 }
 
-// The name of a pod resolves only some time after its start. Its voter must not replace that name with one that follows from listeners.
+// The name of a pod resolves only some time after its start. Its voter must not replace that name
+// with one that follows from listeners.
 func TestStoredAddressThatAnswersLateIsKept(t *testing.T) {
 	t.Parallel()
 	t.Run("as the leader", func(t *testing.T) { checkLateAddressIsKept(t, 0) })
 	t.Run("as a follower", func(t *testing.T) { checkLateAddressIsKept(t, 1) })
 }
 
-// checkLateAddressIsKept lets the stored address of voter 0 answer late. Only one of the two voters can be elected.
+// checkLateAddressIsKept lets the stored address of voter 0 answer late. Only one of the two voters
+// can be elected.
 func checkLateAddressIsKept(t *testing.T, leader int) {
 	nodes := knownByLog(t, 2, 2)
 	nodes[1-leader].o.ElectionTimeout = time.Hour

@@ -144,7 +144,8 @@ type logReader interface {
 
 // sharedState is the state that the event loop shares with other goroutines.
 type sharedState struct {
-	// mu guards all fields. It is never held during I/O, so a hung disk cannot block Status or Append.
+	// mu guards all fields. It is never held during I/O, so a hung disk cannot block Status or
+	// Append.
 	mu sync.Mutex
 
 	// queue is the pending work of the event loop, in order. An error stops the engine.
@@ -245,7 +246,8 @@ func newEventLoop(o Options, l *metalog.Log) (*eventLoop, error) {
 func explainCorrupt(o *Options, err error) error {
 	if others := configured(o).Others(o.NodeID); len(others) > 0 && errors.Is(err, journal.ErrCorrupt) {
 		ids := metalog.VoterSet{Voters: others}.IDs()
-		return fmt.Errorf("%w; this node is one of several voters: if the others (%v) work, move %s out of %s, and this node fetches the log from them",
+		return fmt.Errorf(
+			"%w; this node is one of several voters: if the others (%v) work, move %s out of %s, and this node fetches the log from them",
 			err, ids, o.logDir(), o.Dir)
 	}
 	return err
@@ -304,8 +306,8 @@ func (e *eventLoop) openRaft() (err error) {
 		CheckQuorum:               true,
 		PreVote:                   true,
 		DisableProposalForwarding: true,
-		// proposeChange makes sure that changes of the voters do not overlap. The library would replace a change that it
-		// refuses with an empty entry.
+		// proposeChange makes sure that changes of the voters do not overlap. The library would
+		// replace a change that it refuses with an empty entry.
 		DisableConfChangeValidation: true,
 		Logger:                      raftLogger{e.o.Logger},
 	})
@@ -365,7 +367,8 @@ func (e *eventLoop) propose(b record.Batch, turn uint64) {
 	// right to append since, even briefly and within the same epoch, it has discarded that state,
 	// and the batch must not enter the log. Dropping the batch silently is safe, because the
 	// handler receives Follow.
-	if status := e.node.BasicStatus(); !current || !e.handlerLeads || status.GetTerm() != uint64(b.LeaderEpoch()) || b.BaseOffset() != e.tail {
+	if status := e.node.BasicStatus(); !current || !e.handlerLeads ||
+		status.GetTerm() != uint64(b.LeaderEpoch()) || b.BaseOffset() != e.tail {
 		return
 	}
 	if err := e.node.Propose(b); err != nil {

@@ -13,8 +13,8 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 )
 
-// Whatever the files hold, opening the log ends with a log or with an error that says that it is corrupt. A log that
-// opened keeps what it is given.
+// Whatever the files hold, opening the log ends with a log or with an error that says that it is
+// corrupt. A log that opened keeps what it is given.
 func FuzzOpen(f *testing.F) {
 	dir := f.TempDir()
 	e, fol, next := start(&testing.T{}, Options{Dir: dir, NodeID: 1})

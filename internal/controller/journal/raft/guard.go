@@ -90,8 +90,9 @@ const (
 func (e *eventLoop) openGuard() error {
 	l, seen := e.log, e.o.Seen
 	if len(e.voters.Voters) == 1 && e.voters.Find(e.o.NodeID) != nil && l.Lacks(seen) {
-		return fmt.Errorf("%w: %s ends at offset %d, and does not have the record at offset %d of epoch %d. This node is the only voter, and has changed nothing. "+
-			"Put the newest copy of that directory back. If it is gone, run gregor recover --config FILE, with --from for the log directories of other nodes",
+		return fmt.Errorf(
+			"%w: %s ends at offset %d, and does not have the record at offset %d of epoch %d. This node is the only voter, and has changed nothing. "+
+				"Put the newest copy of that directory back. If it is gone, run gregor recover --config FILE, with --from for the log directories of other nodes",
 			ErrOlderLog, e.dir, l.EndOffset(), seen.Offset, seen.Epoch)
 	}
 	e.guard = guard{
@@ -200,9 +201,12 @@ func (e *eventLoop) isOutsider(m *pb.Message) bool {
 	}
 	if m.GetType() == pb.MsgHeartbeat && m.GetTerm() != e.guard.outsiderTerm {
 		e.guard.outsiderTerm = m.GetTerm()
-		e.o.Logger.Warn("another node leads a quorum that counts this node as a voter, but this node is the only voter of its own metadata log", "leader", from,
+		e.o.Logger.Warn(
+			"another node leads a quorum that counts this node as a voter, but this node is the only voter of its own metadata log",
+			"leader", from,
 			"epoch", m.GetTerm(), "directory", e.dir,
-			"action", "if this node was formatted, restored or given another controller.quorum.voters by mistake, stop it and put its directories and properties back")
+			"action",
+			"if this node was formatted, restored or given another controller.quorum.voters by mistake, stop it and put its directories and properties back")
 	}
 	return true
 }
@@ -267,7 +271,8 @@ func (e *eventLoop) admitsLeader(m *pb.Message, at Offsets) (bool, error) {
 	}
 	// Replacing an uncommitted tail is normal. But records below guard.uncertain may have been
 	// committed, so copy the log first. If the copy fails, drop the message; the leader resends it.
-	if matches && replaced >= 0 && e.log.HasRecords(replaced, e.guard.uncertain) && !e.setAside("a leader replaces records that may have been committed") {
+	if matches && replaced >= 0 && e.log.HasRecords(replaced, e.guard.uncertain) &&
+		!e.setAside("a leader replaces records that may have been committed") {
 		return false, nil
 	}
 	if m.GetType() == pb.MsgHeartbeat && at.Report == nil {
@@ -298,7 +303,8 @@ func (e *eventLoop) refuse(m *pb.Message, why string) error {
 }
 
 func (e *eventLoop) warnOfRefusal(id int32, r *refusedLeader) {
-	e.o.Logger.Warn("the leader has an older or another metadata log; this voter keeps its own, and takes no part", "leader", id, "epoch", r.term,
+	e.o.Logger.Warn("the leader has an older or another metadata log; this voter keeps its own, and takes no part",
+		"leader", id, "epoch", r.term,
 		"cause", r.why, "directory", e.dir, "action", e.o.withResetAdvice(otherHistoryAction))
 }
 

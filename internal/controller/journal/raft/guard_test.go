@@ -22,12 +22,14 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// scene is a quorum whose voters an operator stops, restores and formats. It runs on the test's goroutine.
+// scene is a quorum whose voters an operator stops, restores and formats. It runs on the test's
+// goroutine.
 type scene struct {
 	t      *testing.T
 	nowMs  int64
 	voters []*sceneVoter
-	// older strips from the messages what an older version does not send: "" nothing, "reports", or "offsets" with the reports.
+	// older strips from the messages what an older version does not send: "" nothing, "reports", or
+	// "offsets" with the reports.
 	older string
 	drop  func(r *MessageRequest, m *pb.Message) bool // nil: nothing is lost
 }
@@ -263,8 +265,8 @@ func (v *sceneVoter) expectSaid(parts ...string) {
 	}
 }
 
-// A voter keeps its log, names no leader and says what to do if the two others were formatted again or restored. It does not
-// disturb them, and goes on when their newest directories are back.
+// A voter keeps its log, names no leader and says what to do if the two others were formatted again
+// or restored. It does not disturb them, and goes on when their newest directories are back.
 func TestVoterKeepsItsHistory(t *testing.T) {
 	type mistake struct {
 		restored, snapshot, unseen bool
@@ -343,7 +345,8 @@ func TestVoterKeepsItsHistory(t *testing.T) {
 	}
 }
 
-// One voter with another history and a later epoch does not keep the others from electing a leader, and does not change their logs.
+// One voter with another history and a later epoch does not keep the others from electing a leader,
+// and does not change their logs.
 func TestWrongVoterHarmsOnlyItself(t *testing.T) {
 	s, a, b, c := newScene(t, "")
 	s.start(a, b, c)
@@ -393,8 +396,8 @@ func TestVoterIsNotRemovedByAnotherHistory(t *testing.T) {
 	a.expectSaid("another node leads a quorum that counts this node as a voter")
 }
 
-// Records that a true leader replaces are set aside only if the voter does not remember what was committed. Without room for the
-// copy it waits.
+// Records that a true leader replaces are set aside only if the voter does not remember what was
+// committed. Without room for the copy it waits.
 func TestVoterSetsUncertainRecordsAside(t *testing.T) {
 	for _, c := range []struct {
 		seen, snapshot bool
@@ -460,7 +463,8 @@ func writeRecovered(t *testing.T, disk vfs.FS, dir string, voters metalog.VoterS
 	}
 }
 
-// If two of three voters have lost their logs, all three soon say that no leader can be elected, and what to do.
+// If two of three voters have lost their logs, all three soon say that no leader can be elected,
+// and what to do.
 func TestVotersWarnWhenMostHaveLostTheirLogs(t *testing.T) {
 	s, a, b, c := newScene(t, "")
 	s.start(a, b, c)
@@ -479,7 +483,8 @@ func TestVotersWarnWhenMostHaveLostTheirLogs(t *testing.T) {
 	kit.ExpectProblems(t, b.o.Problems.ReportTo)
 }
 
-// Empty voters that have heard of a log elect none of themselves, also if the voter with the log stops again.
+// Empty voters that have heard of a log elect none of themselves, also if the voter with the log
+// stops again.
 func TestEmptyVotersWaitForTheLog(t *testing.T) {
 	s, a, b, c := newScene(t, "")
 	s.start(a, b, c)
@@ -500,8 +505,8 @@ func TestEmptyVotersWaitForTheLog(t *testing.T) {
 	s.awaitState(b, "first")
 }
 
-// A quorum grows from one voter to three. The new ones elect the old one, and none of themselves before they have all its records,
-// also after a restart.
+// A quorum grows from one voter to three. The new ones elect the old one, and none of themselves
+// before they have all its records, also after a restart.
 func TestNewVotersElectOnlyTheOldOne(t *testing.T) {
 	s, a, b, c := newScene(t, "")
 	all := a.o.Voters
@@ -540,7 +545,8 @@ func TestNewVotersElectOnlyTheOldOne(t *testing.T) {
 	s.awaitState(c, "first", "second", "third", "fourth")
 }
 
-// A voter whose log is older than what its node has seen does not help a voter that lacks committed records to lead.
+// A voter whose log is older than what its node has seen does not help a voter that lacks committed
+// records to lead.
 func TestRestoredVoterDoesNotVote(t *testing.T) {
 	s, a, b, c := newScene(t, "")
 	s.start(a, b, c)
@@ -563,7 +569,8 @@ func TestRestoredVoterDoesNotVote(t *testing.T) {
 	s.until("it votes again", func() bool { return !b.e.Joining() })
 }
 
-// Two voters that were restored with all their memory let the third one lead if they hear that it has committed more.
+// Two voters that were restored with all their memory let the third one lead if they hear that it
+// has committed more.
 func TestRestoredVotersDeferToTheFullerOne(t *testing.T) {
 	s, a, b, c := newScene(t, "")
 	s.start(a, b, c)
@@ -583,7 +590,8 @@ func TestRestoredVotersDeferToTheFullerOne(t *testing.T) {
 	s.awaitState(b, "first", "second")
 }
 
-// The only voter does not start with a log that lacks what its node has seen, whether it is shorter or another one.
+// The only voter does not start with a log that lacks what its node has seen, whether it is shorter
+// or another one.
 func TestOnlyVoterRefusesAnOlderLog(t *testing.T) {
 	s, a, _, _ := newScene(t, "")
 	a.o.Voters = nil
@@ -606,7 +614,8 @@ func TestOnlyVoterRefusesAnOlderLog(t *testing.T) {
 	s.awaitState(a, "first")
 }
 
-// A follower reports the leader's own high watermark or none, never one that is limited to what the follower has.
+// A follower reports the leader's own high watermark or none, never one that is limited to what the
+// follower has.
 func TestFollowerReportsTheLeadersHighWatermark(t *testing.T) {
 	for _, older := range versions {
 		t.Run("without "+older, func(t *testing.T) {

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 )
 
-// Inspect tells a formatted directory from a used one, and finds the end of the log and the batch of a mark.
+// Inspect tells a formatted directory from a used one, and finds the end of the log and the batch
+// of a mark.
 func TestInspectDistinguishesFormattedUsedAndDamagedLogs(t *testing.T) {
 	disk := vfstest.NewMem(time.Now)
 	inspect := func(mark journal.Mark) metalog.Summary {

@@ -74,7 +74,8 @@ func (e *eventLoop) startJoining() error {
 // joinAgain stops this voter from voting until it has caught up. It is called when a heartbeat
 // shows that this voter once acknowledged entries that its log now lacks.
 func (e *eventLoop) joinAgain(heartbeat *pb.Message) error {
-	e.o.Logger.Error("acknowledged records are missing at the end of the metadata log: this node does not vote until it has caught up with a leader",
+	e.o.Logger.Error(
+		"acknowledged records are missing at the end of the metadata log: this node does not vote until it has caught up with a leader",
 		"directory", e.dir, "entries", e.log.LastIndex(), "acknowledged", heartbeat.GetCommit(), "offset", e.log.EndOffset())
 	if err := e.startJoining(); err != nil {
 		return err

@@ -37,9 +37,11 @@ func (e *eventLoop) tickLeaderless() {
 		e.leaderless.next = ticks + reminderTicks
 		e.o.Logger.Warn("no leader can be elected: too many voters have lost their metadata log, and do not vote", "voters", e.voters.IDs(),
 			"joining", joining, "with_log", e.votersWithLog(),
-			"action", e.o.withResetAdvice("put their directories back; if those are gone, stop all controllers and run gregor recover --config FILE on the voter that has the newest metadata log"))
+			"action", e.o.withResetAdvice(
+				"put their directories back; if those are gone, stop all controllers and run gregor recover --config FILE on the voter that has the newest metadata log"))
 	case !hopeless && ticks%reminderTicks == leaderlessTicks:
-		e.o.Logger.Warn("waiting for a leader of the metadata log; a majority of the voters must run, and have their logs", "voters", e.voters.IDs(),
+		e.o.Logger.Warn("waiting for a leader of the metadata log; a majority of the voters must run, and have their logs",
+			"voters", e.voters.IDs(),
 			"joining", joining, "with_log", e.votersWithLog(),
 			"action", leaderlessAction)
 	}

@@ -22,7 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// links are the connections of this node to the other voters. Messages may be lost; Raft sends them again.
+// links are the connections of this node to the other voters. Messages may be lost; Raft sends them
+// again.
 type links struct {
 	e      *Engine
 	ctx    context.Context
@@ -322,7 +323,8 @@ func coalesce(queue []*MessageRequest) (requests []*MessageRequest) {
 	size := 0
 	for _, r := range queue {
 		n := len(r.Messages[0])
-		if last := len(requests) - 1; last >= 0 && size+n <= maxBytes && len(requests[last].Messages) < maxMessages && requests[last].ToDirectory == r.ToDirectory {
+		if last := len(requests) - 1; last >= 0 && size+n <= maxBytes &&
+			len(requests[last].Messages) < maxMessages && requests[last].ToDirectory == r.ToDirectory {
 			requests[last].Messages = append(requests[last].Messages, r.Messages[0])
 			requests[last].Offsets = append(requests[last].Offsets, r.Offsets...)
 			size += n
@@ -358,7 +360,8 @@ func (l *link) answered(resp kmsg.Response, err error) {
 	case strings.HasSuffix(r.Text, doesNotVote): // This is normal just before a node becomes a voter.
 		l.s.e.o.Logger.Info("a node follows as an observer, and does not vote yet", "node", l.id)
 	default:
-		l.s.e.o.Logger.Error("a voter rejects the messages of this node", "voter", l.id, "error", kerr.ErrorForCode(r.ErrorCode), "reason", r.Text)
+		l.s.e.o.Logger.Error("a voter rejects the messages of this node",
+			"voter", l.id, "error", kerr.ErrorForCode(r.ErrorCode), "reason", r.Text)
 	}
 }
 

@@ -198,7 +198,8 @@ func fetchSnapshot(e process, req *kmsg.FetchSnapshotRequest) kmsg.Response {
 	p := kmsg.NewFetchSnapshotResponseTopicPartition()
 	p.Position = asked.Position
 	var err error
-	p.Bytes, p.Size, err = e.ReadSnapshot(journal.SnapshotID{End: asked.SnapshotID.EndOffset, Epoch: asked.SnapshotID.Epoch}, asked.Position, 1000)
+	p.Bytes, p.Size, err = e.ReadSnapshot(journal.SnapshotID{End: asked.SnapshotID.EndOffset, Epoch: asked.SnapshotID.Epoch},
+		asked.Position, 1000)
 	if err != nil {
 		p.ErrorCode = kerr.SnapshotNotFound.Code
 	}
@@ -300,7 +301,8 @@ func write(t *testing.T, nodes []*voterProcess, value string) (int64, *voterProc
 		p.change(func() {
 			at, epoch = p.next, p.epoch
 			if epoch > 0 {
-				err = p.e.Append(epoch, at, int64(crc32.ChecksumIEEE([]byte(value))), [][]byte{[]byte(value)}) // other values have other timestamps
+				// other values have other timestamps
+				err = p.e.Append(epoch, at, int64(crc32.ChecksumIEEE([]byte(value))), [][]byte{[]byte(value)})
 				p.next++
 			} else {
 				err = journal.ErrNotLeader
@@ -328,11 +330,15 @@ func cluster(t *testing.T, n int) []*voterProcess {
 	for id := range int32(n) {
 		s := listen(t, "127.0.0.1:0")
 		a := s.l.Addr().(*net.TCPAddr)
-		set = append(set, journal.Voter{ID: id, Endpoints: []journal.Endpoint{{Name: "CONTROLLER", Host: a.IP.String(), Port: uint16(a.Port)}}})
+		set = append(set, journal.Voter{
+			ID: id, Endpoints: []journal.Endpoint{{Name: "CONTROLLER", Host: a.IP.String(), Port: uint16(a.Port)}},
+		})
 		nodes = append(nodes, &voterProcess{s: s})
 	}
 	for id, p := range nodes {
-		p.o = Options{Dir: t.TempDir(), NodeID: int32(id), ClusterID: "c", DirectoryID: [16]byte{byte(id), 1}, Voters: set, RetentionBytes: 1}
+		p.o = Options{
+			Dir: t.TempDir(), NodeID: int32(id), ClusterID: "c", DirectoryID: [16]byte{byte(id), 1}, Voters: set, RetentionBytes: 1,
+		}
 		if os.Getenv("RAFT_TRACE") != "" {
 			p.o.Logger = slog.New(slog.NewTextHandler(os.Stdout, &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", id)
 		}
@@ -455,7 +461,9 @@ func TestThreeVotersSurviveTheLossOfTheirLeader(t *testing.T) {
 }
 
 func TestMessagesOfAnotherClusterAreRefused(t *testing.T) {
-	e, err := Open(Options{Dir: t.TempDir(), NodeID: 1, ClusterID: "ours", Voters: []journal.Voter{{ID: 0}, {ID: 1}}, Logger: slog.New(slog.DiscardHandler)})
+	e, err := Open(Options{
+		Dir: t.TempDir(), NodeID: 1, ClusterID: "ours", Voters: []journal.Voter{{ID: 0}, {ID: 1}}, Logger: slog.New(slog.DiscardHandler),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,8 @@ type eventLoop struct {
 	// config is the voter set that the Raft library uses. It differs from voters while a proposed
 	// change is not written yet, and while the log names no voters.
 	config metalog.VoterSet
-	// unlisted contains nodes that have sent Raft messages but are not voters according to this log.
+	// unlisted contains nodes that have sent Raft messages but are not voters according to this
+	// log.
 	unlisted []journal.Voter
 	// apache contains the other voters that run Apache Kafka.
 	apache []*apacheVoter
@@ -59,7 +60,8 @@ type eventLoop struct {
 	join       *joining
 	guard      guard
 	leaderless leaderless
-	// silentTicks counts the ticks without a message from a leader while this node may not campaign.
+	// silentTicks counts the ticks without a message from a leader while this node may not
+	// campaign.
 	silentTicks int
 
 	// fetch is the running download of a leader's snapshot, or nil.
@@ -332,12 +334,14 @@ func (e *eventLoop) batchesToStore(rd etcd.Ready) ([]record.Batch, error) {
 		b, err := batchOf(entry)
 		if err == nil && len(b) == 0 {
 			if e.leaderChange == nil || e.leaderChange.LeaderEpoch() != int32(entry.GetTerm()) {
-				e.leaderChange = metalog.LeaderChangeBatch(offset, int32(entry.GetTerm()), e.o.Now().UnixMilli(), e.o.NodeID, e.voters.IDs())
+				e.leaderChange = metalog.LeaderChangeBatch(offset, int32(entry.GetTerm()),
+					e.o.Now().UnixMilli(), e.o.NodeID, e.voters.IDs())
 			}
 			b = e.leaderChange
 		}
 		if err == nil && b.BaseOffset() != offset {
-			err = fmt.Errorf("offset %d, the log ends at %d: the logs of the voters do not begin with the same records", b.BaseOffset(), offset)
+			err = fmt.Errorf("offset %d, the log ends at %d: the logs of the voters do not begin with the same records",
+				b.BaseOffset(), offset)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%w: Raft entry %d: %w", journal.ErrCorrupt, entry.GetIndex(), err)
@@ -411,7 +415,8 @@ func (e *eventLoop) grantLead() {
 	// Winning the election is not enough. The log may end with batches of earlier leaders that
 	// commit only together with the first batch of this epoch. A handler that led before applying
 	// them would decide on stale metadata, and could, for example, create a topic twice.
-	if !e.isLeader || e.handlerLeads || e.applied != e.log.LastIndex() || e.log.LastEpoch() != e.quorum.LeaderEpoch || e.node.BasicStatus().LeadTransferee != 0 {
+	if !e.isLeader || e.handlerLeads || e.applied != e.log.LastIndex() ||
+		e.log.LastEpoch() != e.quorum.LeaderEpoch || e.node.BasicStatus().LeadTransferee != 0 {
 		return
 	}
 	e.tail = e.log.EndOffset()

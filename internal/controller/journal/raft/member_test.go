@@ -38,7 +38,11 @@ func (p *voterProcess) startWithoutCampaign(t *testing.T, bootstrap ...string) {
 
 func (p *voterProcess) voter() journal.Voter {
 	a := p.s.l.Addr().(*net.TCPAddr)
-	return journal.Voter{ID: p.o.NodeID, DirectoryID: p.o.DirectoryID, Endpoints: []journal.Endpoint{{Name: "CONTROLLER", Host: a.IP.String(), Port: uint16(a.Port)}}}
+	return journal.Voter{
+		ID: p.o.NodeID, DirectoryID: p.o.DirectoryID, Endpoints: []journal.Endpoint{
+			{Name: "CONTROLLER", Host: a.IP.String(), Port: uint16(a.Port)},
+		},
+	}
 }
 
 // change asks whoever leads for a change of the voters.
@@ -63,7 +67,8 @@ func (p *voterProcess) has(t *testing.T, at int64) {
 	until(t, fmt.Sprintf("offset %d at node %d", at, p.o.NodeID), []*voterProcess{p}, func(p *voterProcess) bool { return p.end > at })
 }
 
-// A quorum of one grows to three while it runs, loses the first, which goes on as an observer, and gets it back.
+// A quorum of one grows to three while it runs, loses the first, which goes on as an observer, and
+// gets it back.
 func TestQuorumGrowsAndShrinks(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3)

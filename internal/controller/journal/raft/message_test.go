@@ -34,7 +34,9 @@ func encoded(t testing.TB, from, to int32, messages ...*pb.Message) *MessageRequ
 // stepped returns one voter of a quorum of three. The other two voters do not run.
 func stepped(t testing.TB) *Stepped {
 	t.Helper()
-	e, err := OpenStepped(Options{Dir: "/data", NodeID: 1, FS: vfstest.NewMem(nil), ClusterID: "c", Voters: []journal.Voter{{ID: 0}, {ID: 1}, {ID: 2}}})
+	e, err := OpenStepped(Options{
+		Dir: "/data", NodeID: 1, FS: vfstest.NewMem(nil), ClusterID: "c", Voters: []journal.Voter{{ID: 0}, {ID: 1}, {ID: 2}},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,12 +51,14 @@ func entryOf(index uint64, offset int64, epoch int32) *pb.Entry {
 	return e
 }
 
-// Whatever another voter sends, decoding it ends with a request or an error, and handling it leaves the process alive. A
-// request that was decoded is the same when it is encoded again.
+// Whatever another voter sends, decoding it ends with a request or an error, and handling it leaves
+// the process alive. A request that was decoded is the same when it is encoded again.
 func FuzzMessageRequest(f *testing.F) {
 	add := func(messages ...*pb.Message) { f.Add(encoded(f, 0, 1, messages...).AppendTo(nil)) }
 	add()
-	withOffsets := encoded(f, 0, 1, &pb.Message{Type: new(pb.MsgApp), Term: new(uint64(2)), Index: new(uint64(5)), Entries: []*pb.Entry{entryOf(6, 0, 2)}})
+	withOffsets := encoded(f, 0, 1, &pb.Message{
+		Type: new(pb.MsgApp), Term: new(uint64(2)), Index: new(uint64(5)), Entries: []*pb.Entry{entryOf(6, 0, 2)},
+	})
 	withOffsets.Offsets = []Offsets{{End: 0, Commit: 1}}
 	f.Add(withOffsets.AppendTo(nil))
 	withOffsets.Offsets[0].Report = &Report{Flags: 0xff, Epoch: 1, CRC: 2, Committed: journal.Mark{Offset: 3, Epoch: 1}, HighWatermark: 4}
@@ -63,7 +67,10 @@ func FuzzMessageRequest(f *testing.F) {
 	add(&pb.Message{Type: new(pb.MsgHeartbeat), Term: new(uint64(1)), Commit: new(uint64(7))})
 	add(&pb.Message{Type: new(pb.MsgVote), Term: new(uint64(3)), Index: new(uint64(1)), LogTerm: new(uint64(1))})
 	app := func(entries ...*pb.Entry) *pb.Message {
-		return &pb.Message{Type: new(pb.MsgApp), Term: new(uint64(2)), Index: new(uint64(0)), LogTerm: new(uint64(0)), Commit: new(uint64(1)), Entries: entries}
+		return &pb.Message{
+			Type: new(pb.MsgApp), Term: new(uint64(2)), Index: new(uint64(0)),
+			LogTerm: new(uint64(0)), Commit: new(uint64(1)), Entries: entries,
+		}
 	}
 	add(app(entryOf(1, 0, 1), entryOf(2, 1, 2)))
 	add(app(entryOf(1, 5, 1)))
@@ -116,25 +123,36 @@ func TestInvalidMessagesDoNotReachRaft(t *testing.T) {
 	torn.Data = slices.Clone(torn.Data)
 	torn.Data[len(torn.Data)-1] ^= 1
 	for name, m := range map[string]*pb.Message{
-		"no term":         {Type: new(pb.MsgHeartbeat)},
-		"huge epoch":      {Type: new(pb.MsgHeartbeat), Term: new(uint64(1 << 40))},
-		"local":           {Type: new(pb.MsgHup), Term: new(uint64(1))},
-		"proposal":        {Type: new(pb.MsgProp), Term: new(uint64(1)), Entries: []*pb.Entry{entryOf(1, 0, 1)}},
-		"gap":             {Type: new(pb.MsgApp), Term: new(uint64(1)), Entries: []*pb.Entry{entryOf(2, 0, 1)}},
-		"later epoch":     {Type: new(pb.MsgApp), Term: new(uint64(1)), Entries: []*pb.Entry{entryOf(1, 0, 2)}},
-		"offsets":         {Type: new(pb.MsgApp), Term: new(uint64(1)), Entries: []*pb.Entry{entryOf(1, 0, 1), entryOf(2, 2, 1)}},
-		"checksum":        {Type: new(pb.MsgApp), Term: new(uint64(1)), Entries: []*pb.Entry{torn}},
-		"no batch":        {Type: new(pb.MsgApp), Term: new(uint64(1)), Entries: []*pb.Entry{{Index: new(uint64(1)), Term: new(uint64(1)), Data: []byte("x")}}},
-		"empty":           {Type: new(pb.MsgApp), Term: new(uint64(1)), Entries: []*pb.Entry{{Index: new(uint64(1)), Term: new(uint64(1))}}},
-		"snapshot":        {Type: new(pb.MsgSnap), Term: new(uint64(1))},
-		"vote, entries":   {Type: new(pb.MsgVote), Term: new(uint64(1)), Entries: []*pb.Entry{entryOf(1, 0, 1)}},
-		"change unmarked": {Type: new(pb.MsgApp), Term: new(uint64(1)), Entries: []*pb.Entry{{Index: new(uint64(1)), Term: new(uint64(1)), Data: metalog.VotersBatch(0, 1, 1, metalog.VoterSet{Version: 1, Voters: []journal.Voter{{ID: 1}}}, true)}}},
+		"no term":     {Type: new(pb.MsgHeartbeat)},
+		"huge epoch":  {Type: new(pb.MsgHeartbeat), Term: new(uint64(1 << 40))},
+		"local":       {Type: new(pb.MsgHup), Term: new(uint64(1))},
+		"proposal":    {Type: new(pb.MsgProp), Term: new(uint64(1)), Entries: []*pb.Entry{entryOf(1, 0, 1)}},
+		"gap":         {Type: new(pb.MsgApp), Term: new(uint64(1)), Entries: []*pb.Entry{entryOf(2, 0, 1)}},
+		"later epoch": {Type: new(pb.MsgApp), Term: new(uint64(1)), Entries: []*pb.Entry{entryOf(1, 0, 2)}},
+		"offsets":     {Type: new(pb.MsgApp), Term: new(uint64(1)), Entries: []*pb.Entry{entryOf(1, 0, 1), entryOf(2, 2, 1)}},
+		"checksum":    {Type: new(pb.MsgApp), Term: new(uint64(1)), Entries: []*pb.Entry{torn}},
+		"no batch": {
+			Type: new(pb.MsgApp), Term: new(uint64(1)),
+			Entries: []*pb.Entry{{Index: new(uint64(1)), Term: new(uint64(1)), Data: []byte("x")}},
+		},
+		"empty": {
+			Type: new(pb.MsgApp), Term: new(uint64(1)), Entries: []*pb.Entry{{Index: new(uint64(1)), Term: new(uint64(1))}},
+		},
+		"snapshot":      {Type: new(pb.MsgSnap), Term: new(uint64(1))},
+		"vote, entries": {Type: new(pb.MsgVote), Term: new(uint64(1)), Entries: []*pb.Entry{entryOf(1, 0, 1)}},
+		"change unmarked": {
+			Type: new(pb.MsgApp), Term: new(uint64(1)), Entries: []*pb.Entry{
+				{Index: new(uint64(1)), Term: new(uint64(1)),
+					Data: metalog.VotersBatch(0, 1, 1, metalog.VoterSet{Version: 1, Voters: []journal.Voter{{ID: 1}}}, true)},
+			},
+		},
 	} {
 		if err := e.Receive(encoded(t, 0, 1, m)); !errors.Is(err, errBadMessage) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if err := e.Receive(encoded(t, 0, 1, &pb.Message{Type: new(pb.MsgApp), Term: new(uint64(1)), LogTerm: new(uint64(0)), Entries: []*pb.Entry{entryOf(1, 0, 1)}})); err != nil {
+	if err := e.Receive(encoded(t, 0, 1, &pb.Message{Type: new(pb.MsgApp), Term: new(uint64(1)),
+		LogTerm: new(uint64(0)), Entries: []*pb.Entry{entryOf(1, 0, 1)}})); err != nil {
 		t.Error(err)
 	}
 }
@@ -152,7 +170,8 @@ func TestDamageErrorAdvisesFetchingFromOtherVoters(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = Open(Options{Dir: dir, NodeID: 1, Voters: []journal.Voter{{ID: 1}, {ID: 2}, {ID: 3}}})
-	if !errors.Is(err, journal.ErrCorrupt) || !strings.Contains(err.Error(), "[2 3]") || !strings.Contains(err.Error(), "move "+filepath.Join(dir, metalog.TopicDir)) {
+	if !errors.Is(err, journal.ErrCorrupt) || !strings.Contains(err.Error(), "[2 3]") ||
+		!strings.Contains(err.Error(), "move "+filepath.Join(dir, metalog.TopicDir)) {
 		t.Fatal(err)
 	}
 }

@@ -112,7 +112,8 @@ func OpenObserver(o ObserverOptions) (*Observer, error) {
 	var err error
 	if e.log, err = metalog.Open(o.FS, e.dir, o.SegmentBytes, e.configured(), o.Logger); err != nil {
 		if errors.Is(err, journal.ErrCorrupt) {
-			err = fmt.Errorf("%w; this node does not vote: if the controllers work, move %s out of %s, and it fetches the log from them", err, e.dir, o.Dir)
+			err = fmt.Errorf("%w; this node does not vote: if the controllers work, move %s out of %s, and it fetches the log from them",
+				err, e.dir, o.Dir)
 		}
 		return nil, err
 	}

@@ -234,7 +234,8 @@ func (e *Observer) handleOtherHistory(to target, how string) error {
 }
 
 func (e *Observer) warnOfOtherLog(how string) {
-	e.o.Logger.Warn("the metadata log of this node differs from that of the controllers; the node keeps it unchanged, and waits for a leader that has it",
+	e.o.Logger.Warn(
+		"the metadata log of this node differs from that of the controllers; the node keeps it unchanged, and waits for a leader that has it",
 		"directory", e.dir, "cause", "the leader's log is older or different: "+how, "action", e.waitAction())
 }
 
@@ -247,13 +248,15 @@ func (e *Observer) warnOfSnapshot() {
 		return
 	}
 	e.check.warnedOfSnapshot = true
-	e.o.Logger.Warn("cannot tell whether the leader has the metadata log of this node: it has only a snapshot of it, and the same epoch as the leader that differed",
+	e.o.Logger.Warn(
+		"cannot tell whether the leader has the metadata log of this node: it has only a snapshot of it, and the same epoch as the leader that differed",
 		"epoch", e.epoch, "action", "if the newest directories of the controllers are back, restart this node")
 }
 
 func (e *Observer) waitAction() string {
 	if e.takeover != nil {
-		return "if this node was a voter, start it with its previous process.roles and controller.quorum.voters; " + e.o.withResetAdvice(otherHistoryAction)
+		return "if this node was a voter, start it with its previous process.roles and controller.quorum.voters; " +
+			e.o.withResetAdvice(otherHistoryAction)
 	}
 	return e.o.withResetAdvice(otherHistoryAction)
 }
@@ -341,13 +344,17 @@ func (e *Observer) remind(round, times int) {
 				e.warnOfOtherLog(c.differs)
 			}
 		case c.behind >= behindAnswers:
-			e.o.Logger.Warn("a controller is behind the metadata log of this node, although it leads; the node keeps its log unchanged, and waits",
+			e.o.Logger.Warn(
+				"a controller is behind the metadata log of this node, although it leads; the node keeps its log unchanged, and waits",
 				"directory", e.dir, "end", e.log.EndOffset(), "epoch", e.lowestEpoch(), "action", e.waitAction())
 		case c.withheld:
-			e.o.Logger.Warn("the metadata log lacks records that this node has used; waiting for a leader that has them", "directory", e.dir,
-				"end", e.log.EndOffset(), "used_offset", c.seen.Offset, "action", "start the controllers; "+e.o.withResetAdvice(otherHistoryAction))
+			e.o.Logger.Warn("the metadata log lacks records that this node has used; waiting for a leader that has them",
+				"directory", e.dir,
+				"end", e.log.EndOffset(), "used_offset", c.seen.Offset,
+				"action", "start the controllers; "+e.o.withResetAdvice(otherHistoryAction))
 		case e.takeover != nil:
-			e.o.Logger.Warn("waiting for a leader that confirms this node's metadata log; the node does not vote, and keeps the log unchanged",
+			e.o.Logger.Warn(
+				"waiting for a leader that confirms this node's metadata log; the node does not vote, and keeps the log unchanged",
 				"directory", e.dir, "end", e.log.EndOffset(), "confirmed", e.takeover.from.Offset, "leader", e.leader,
 				"action", "start the controllers; if this node should be a voter, restore its process.roles and controller.quorum.voters")
 		case c.answered && times > 0:

@@ -41,7 +41,8 @@ func (w *watcher) restart(t *testing.T, controllers ...*voterProcess) {
 	w.start(t)
 }
 
-// expectWaiting checks that the observer runs, names no leader, and has handed over these values only.
+// expectWaiting checks that the observer runs, names no leader, and has handed over these values
+// only.
 func (w *watcher) expectWaiting(t *testing.T, want ...string) {
 	t.Helper()
 	w.mu.Lock()
@@ -69,7 +70,8 @@ func (p *voterProcess) seen() journal.Mark {
 	return p.last.Mark()
 }
 
-// An observer keeps its log and waits while its controller is restored from an old copy, and goes on when the right one is back.
+// An observer keeps its log and waits while its controller is restored from an old copy, and goes
+// on when the right one is back.
 func TestObserverWaitsForItsHistory(t *testing.T) {
 	for name, c := range map[string]struct {
 		restarts, records int
@@ -114,7 +116,8 @@ func TestObserverWaitsForItsHistory(t *testing.T) {
 	}
 }
 
-// A leader that has shown another history does not become the right one when retention has left only its snapshot.
+// A leader that has shown another history does not become the right one when retention has left
+// only its snapshot.
 func TestSnapshotDoesNotHideAnotherHistory(t *testing.T) {
 	t.Parallel()
 	w := observerOf(t, journal.Mark{}, soleVoter(t, "", "a", "b"))
@@ -139,7 +142,8 @@ func TestSnapshotDoesNotHideAnotherHistory(t *testing.T) {
 	w.expectWaiting(t, "a", "b")
 }
 
-// An observer without a log stores nothing from a leader that lacks what the node has seen, and finds the right one among others.
+// An observer without a log stores nothing from a leader that lacks what the node has seen, and
+// finds the right one among others.
 func TestEmptyObserverNeedsWhatWasSeen(t *testing.T) {
 	right, wrong := soleVoter(t, "", "a", "b"), soleVoter(t, "", "x", "y", "z")
 	w := observerOf(t, right.seen(), wrong)
@@ -152,8 +156,8 @@ func TestEmptyObserverNeedsWhatWasSeen(t *testing.T) {
 	w.until(t, []string{"a", "b"})
 }
 
-// An observer whose log lacks what the node has seen hands nothing over until a leader has that. It keeps the log if that is only
-// short, and sets it aside if it is of another history.
+// An observer whose log lacks what the node has seen hands nothing over until a leader has that. It
+// keeps the log if that is only short, and sets it aside if it is of another history.
 func TestObserverWithholdsALogThatLacksWhatWasSeen(t *testing.T) {
 	for name, c := range map[string]struct {
 		other  []string // nil: the log is a prefix of the right one
@@ -186,7 +190,8 @@ func TestObserverWithholdsALogThatLacksWhatWasSeen(t *testing.T) {
 	}
 }
 
-// An observer that only lags takes the leader's snapshot without a copy or a warning, also after elections.
+// An observer that only lags takes the leader's snapshot without a copy or a warning, also after
+// elections.
 func TestObserverThatLagsSaysNothing(t *testing.T) {
 	first := soleVoter(t, "", "a")
 	w := observerOf(t, journal.Mark{}, first)
@@ -203,8 +208,8 @@ func TestObserverThatLagsSaysNothing(t *testing.T) {
 	}
 }
 
-// After gregor recover all nodes follow the recovered voter by themselves, and set their logs aside: a broker, and former voters
-// that are a majority of the old list or have lost their disks.
+// After gregor recover all nodes follow the recovered voter by themselves, and set their logs
+// aside: a broker, and former voters that are a majority of the old list or have lost their disks.
 func TestNodesFollowARecoveredLog(t *testing.T) {
 	for _, empty := range []bool{false, true} {
 		t.Run(fmt.Sprint("empty=", empty), func(t *testing.T) {
@@ -253,7 +258,8 @@ func TestNodesFollowARecoveredLog(t *testing.T) {
 	}
 }
 
-// A voter that was told of its removal does not vote again because a leader from before the removal still counts it.
+// A voter that was told of its removal does not vote again because a leader from before the removal
+// still counts it.
 func TestRemovedVoterIgnoresItsOldQuorum(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3)
@@ -280,7 +286,8 @@ func TestRemovedVoterIgnoresItsOldQuorum(t *testing.T) {
 	}
 }
 
-// A controller whose log is of another history than its node has seen sets it aside, fetches the right one, and votes again.
+// A controller whose log is of another history than its node has seen sets it aside, fetches the
+// right one, and votes again.
 func TestVoterWithAWrongLogVotesAgain(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3)
@@ -324,7 +331,8 @@ func TestObserverReportsLeaderCommitted(t *testing.T) {
 	}
 }
 
-// An observer goes back to a leader that has once failed to answer in time, although the other voters name only that leader.
+// An observer goes back to a leader that has once failed to answer in time, although the other
+// voters name only that leader.
 func TestObserverAsksASlowLeaderAgain(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3)

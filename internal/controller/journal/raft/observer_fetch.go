@@ -76,7 +76,8 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	}
 	switch {
 	case f.ErrorCode == kerr.InconsistentClusterID.Code:
-		e.abandon("a controller belongs to another cluster than "+e.o.ClusterID+": correct its address in controller.quorum.voters or controller.quorum.bootstrap.servers", to, kerr.InconsistentClusterID)
+		e.abandon("a controller belongs to another cluster than "+e.o.ClusterID+
+			": correct its address in controller.quorum.voters or controller.quorum.bootstrap.servers", to, kerr.InconsistentClusterID)
 		return nil
 	case f.ErrorCode != 0, len(f.Topics) != 1 || len(f.Topics[0].Partitions) != 1:
 		e.abandon("a controller does not serve the metadata log", to, answerError(f.ErrorCode))
@@ -90,7 +91,8 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	switch p.ErrorCode {
 	case 0:
 	case kerr.NotLeaderForPartition.Code, kerr.FencedLeaderEpoch.Code, kerr.UnknownLeaderEpoch.Code:
-		if p.CurrentLeader.LeaderID == to.id && to.id >= 0 && p.ErrorCode == kerr.FencedLeaderEpoch.Code && p.CurrentLeader.LeaderEpoch > e.epoch {
+		if p.CurrentLeader.LeaderID == to.id && to.id >= 0 &&
+			p.ErrorCode == kerr.FencedLeaderEpoch.Code && p.CurrentLeader.LeaderEpoch > e.epoch {
 			e.follow(p.CurrentLeader.LeaderEpoch, to.id) // The same controller now leads a later epoch.
 			e.sendFetch()
 			return nil
@@ -216,7 +218,8 @@ func batchesAfter(records []byte, end int64, epoch int32) ([]record.Batch, error
 			continue // Skip batches that the log already contains.
 		}
 		if b.BaseOffset() != end || b.LeaderEpoch() < epoch || b.LeaderEpoch() > metalog.MaxEpoch {
-			return nil, fmt.Errorf("%w: batch at offset %d of epoch %d after offset %d of epoch %d", errAnswer, b.BaseOffset(), b.LeaderEpoch(), end, epoch)
+			return nil, fmt.Errorf("%w: batch at offset %d of epoch %d after offset %d of epoch %d",
+				errAnswer, b.BaseOffset(), b.LeaderEpoch(), end, epoch)
 		}
 		if _, _, err := metalog.VotersAfter(b, metalog.VoterSet{}); err != nil {
 			return nil, fmt.Errorf("%w: at offset %d: %w", errAnswer, end, err)
@@ -234,7 +237,8 @@ func (e *Observer) startSnapshot(conn *peer.Conn, to target, c metalog.Checkpoin
 		return e.handleOtherHistory(to, differsAt(metalog.IDOfEnd(c.End, c.Epoch)))
 	}
 	if c.End <= e.log.EndOffset() || c.Epoch < e.log.LastEpoch() || c.Epoch > metalog.MaxEpoch {
-		e.abandon("a controller offers a snapshot that is older than the log", to, fmt.Errorf("%w: %s, the log ends at %d", errAnswer, c.Name(), e.log.EndOffset()))
+		e.abandon("a controller offers a snapshot that is older than the log",
+			to, fmt.Errorf("%w: %s, the log ends at %d", errAnswer, c.Name(), e.log.EndOffset()))
 		return nil
 	}
 	if e.log.IsRecovered(c) && !e.setAside(conn, asideForRecovery) {

@@ -129,7 +129,8 @@ func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c metalog.Checkpo
 	t, id := e.takeover, metalog.IDOfEnd(c.End, c.Epoch)
 	switch {
 	case c.End <= t.from.Offset && c.Epoch <= t.from.LastEpoch:
-		e.abandon("a controller offers a snapshot that is older than the log", to, fmt.Errorf("%w: %s for offset %d", errAnswer, c.Name(), t.from.Offset))
+		e.abandon("a controller offers a snapshot that is older than the log",
+			to, fmt.Errorf("%w: %s for offset %d", errAnswer, c.Name(), t.from.Offset))
 		return nil
 	case c.End <= t.from.Offset || c.Epoch < t.from.LastEpoch:
 		return e.handleOtherHistory(to, differsAt(id))
@@ -184,7 +185,8 @@ func (e *Observer) endTakeover(conn *peer.Conn, highWatermark int64) error {
 		return err
 	}
 	e.takeover = nil
-	e.o.Logger.Info("a leader has confirmed the metadata log; this node follows as an observer", "leader", e.leader, "end", e.log.EndOffset())
+	e.o.Logger.Info("a leader has confirmed the metadata log; this node follows as an observer",
+		"leader", e.leader, "end", e.log.EndOffset())
 	if err := e.acceptLeader(highWatermark); err != nil {
 		return err
 	}

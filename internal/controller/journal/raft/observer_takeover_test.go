@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// soleVoter starts a quorum of one and writes values. Its directory begins as a copy of another one, unless that is empty.
+// soleVoter starts a quorum of one and writes values. Its directory begins as a copy of another
+// one, unless that is empty.
 func soleVoter(t *testing.T, copyOf string, values ...string) *voterProcess {
 	t.Helper()
 	nodes := cluster(t, 1)
@@ -39,7 +40,8 @@ func stoppedLog(p *voterProcess) string {
 	return filepath.Join(p.o.Dir, metalog.TopicDir)
 }
 
-// uncommittedEnd returns the log of a leader whose last value no other voter has got, and the log of such another voter.
+// uncommittedEnd returns the log of a leader whose last value no other voter has got, and the log
+// of such another voter.
 func uncommittedEnd(t *testing.T, committed []string, last string) (log, common string) {
 	t.Helper()
 	p := soleVoter(t, "", committed...)
@@ -98,7 +100,8 @@ func copiesOf(t *testing.T, log string, want int) []string {
 	return found
 }
 
-// A former voter changes nothing, hands over nothing and names no leader while no leader can confirm its log.
+// A former voter changes nothing, hands over nothing and names no leader while no leader can
+// confirm its log.
 func TestFormerVoterWaitsForConfirmation(t *testing.T) {
 	for name, prepare := range map[string]func(t *testing.T) (log string, leader *voterProcess){
 		"a leader of another cluster": func(t *testing.T) (string, *voterProcess) {
@@ -138,8 +141,8 @@ func TestFormerVoterWaitsForConfirmation(t *testing.T) {
 	}
 }
 
-// A former voter waits, with its log unchanged, if a leader with its cluster id has another history. That holds even if all
-// offsets and epochs are the same.
+// A former voter waits, with its log unchanged, if a leader with its cluster id has another
+// history. That holds even if all offsets and epochs are the same.
 func TestFormerVoterRefusesOtherHistory(t *testing.T) {
 	for name, leader := range map[string]func(t *testing.T) *voterProcess{
 		"shorter":              func(t *testing.T) *voterProcess { return soleVoter(t, "", "x") },
@@ -159,7 +162,8 @@ func TestFormerVoterRefusesOtherHistory(t *testing.T) {
 	}
 }
 
-// A former voter whose records the leader has follows it without a copy, and starts without a leader afterwards.
+// A former voter whose records the leader has follows it without a copy, and starts without a
+// leader afterwards.
 func TestFormerVoterFollowsTheSameHistory(t *testing.T) {
 	log := stoppedLog(soleVoter(t, "", "a", "b"))
 	leader := soleVoter(t, log, "c")
@@ -175,8 +179,8 @@ func TestFormerVoterFollowsTheSameHistory(t *testing.T) {
 	w.until(t, []string{"a", "b", "c"})
 }
 
-// A former voter whose last records a later leader has replaced follows that leader. It sets its log aside first, and a voter can
-// start from that copy.
+// A former voter whose last records a later leader has replaced follows that leader. It sets its
+// log aside first, and a voter can start from that copy.
 func TestFormerVoterSetsReplacedRecordsAside(t *testing.T) {
 	for name, snapshot := range map[string]bool{"by records": false, "by a snapshot": true} {
 		t.Run(name, func(t *testing.T) {
@@ -197,7 +201,8 @@ func TestFormerVoterSetsReplacedRecordsAside(t *testing.T) {
 	}
 }
 
-// A former voter follows a true leader although they have no record in common: its first records were never committed.
+// A former voter follows a true leader although they have no record in common: its first records
+// were never committed.
 func TestFormerVoterWithoutCommittedRecordsFollowsTheLeader(t *testing.T) {
 	log, common := uncommittedEnd(t, nil, "replaced")
 	w := observeFrom(t, log, soleVoter(t, common, "a"))

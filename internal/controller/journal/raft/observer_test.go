@@ -207,7 +207,11 @@ func TestObserverTakesSnapshots(t *testing.T) {
 	nodes[0].save(t)
 	put(2)
 	// It knows a bootstrap address alone, and learns from there who leads.
-	w := &watcher{o: ObserverOptions{Options: Options{Dir: t.TempDir(), NodeID: 100, ClusterID: "c", RetentionBytes: 1}, Bootstrap: []string{"127.0.0.1:1", addr}}}
+	w := &watcher{
+		o: ObserverOptions{
+			Options: Options{Dir: t.TempDir(), NodeID: 100, ClusterID: "c", RetentionBytes: 1}, Bootstrap: []string{"127.0.0.1:1", addr},
+		},
+	}
 	w.start(t)
 	w.until(t, all)
 	if w.loads != 1 {
@@ -249,13 +253,15 @@ func TestObserverTakesSnapshots(t *testing.T) {
 }
 
 func snapshotOfState(last journal.Batch, state []string) journal.Snapshot {
-	return journal.Snapshot{LastOffset: last.LastOffset, Epoch: last.Epoch, TimestampMs: last.TimestampMs, Values: func(yield func([]byte, error) bool) {
-		for _, v := range state {
-			if !yield([]byte(v), nil) {
-				return
+	return journal.Snapshot{
+		LastOffset: last.LastOffset, Epoch: last.Epoch, TimestampMs: last.TimestampMs, Values: func(yield func([]byte, error) bool) {
+			for _, v := range state {
+				if !yield([]byte(v), nil) {
+					return
+				}
 			}
-		}
-	}}
+		},
+	}
 }
 
 // A controller that answers wrongly neither stops the observer nor gets anything into its log.
@@ -311,7 +317,8 @@ func TestObserverSurvivesBadAnswers(t *testing.T) {
 		},
 		"what is not committed": func(q *kmsg.FetchRequest, r *kmsg.FetchResponse) {
 			p := &r.Topics[0].Partitions[0]
-			p.RecordBatches, p.HighWatermark = batch(q.Topics[0].Partitions[0].FetchOffset, 100, "evil"), q.Topics[0].Partitions[0].FetchOffset
+			p.RecordBatches, p.HighWatermark =
+				batch(q.Topics[0].Partitions[0].FetchOffset, 100, "evil"), q.Topics[0].Partitions[0].FetchOffset
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -320,7 +327,11 @@ func TestObserverSurvivesBadAnswers(t *testing.T) {
 			nodes[0].o.Voters = nil
 			nodes[0].start(t)
 			write(t, nodes, "a")
-			w := &watcher{o: ObserverOptions{Options: Options{Dir: t.TempDir(), NodeID: 100, ClusterID: "c"}, Bootstrap: []string{nodes[0].s.l.Addr().String()}}}
+			w := &watcher{
+				o: ObserverOptions{
+					Options: Options{Dir: t.TempDir(), NodeID: 100, ClusterID: "c"}, Bootstrap: []string{nodes[0].s.l.Addr().String()},
+				},
+			}
 			w.start(t)
 			w.until(t, []string{"a"})
 			var times atomic.Int32
@@ -371,8 +382,9 @@ func TestObserverKeepsWhereControllersAre(t *testing.T) {
 	}
 }
 
-// A leader that stands still takes connections and answers nothing. The observer goes to the one that the others elect,
-// although they name the old one for a while, and does not wait for the old one again and again.
+// A leader that stands still takes connections and answers nothing. The observer goes to the one
+// that the others elect, although they name the old one for a while, and does not wait for the old
+// one again and again.
 func TestObserverLeavesAHungLeader(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3)

@@ -4,9 +4,9 @@ import (
 	"testing"
 )
 
-// A follower ends between the write and the sync of a batch, or the sync fails. It comes back and acknowledges the batch,
-// which it finds in the page cache. The leader commits it and is gone; then the follower's power fails. What it acknowledged
-// must be on its disk.
+// A follower ends between the write and the sync of a batch, or the sync fails. It comes back and
+// acknowledges the batch, which it finds in the page cache. The leader commits it and is gone; then
+// the follower's power fails. What it acknowledged must be on its disk.
 func TestAcknowledgesWhatIsOnDisk(t *testing.T) {
 	for _, c := range []struct {
 		name string

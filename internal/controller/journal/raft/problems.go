@@ -28,12 +28,14 @@ func (e *eventLoop) tickProblems() {
 	e.noteProblem(health.MetadataLogDiffers, "", e.otherHistory())
 	noLeader := ""
 	if e.leader < 0 {
-		noLeader = fmt.Sprintf("a majority of the voters %v must run and have their logs; known to have a log: %v; known to have lost it: %v",
+		noLeader = fmt.Sprintf(
+			"a majority of the voters %v must run and have their logs; known to have a log: %v; known to have lost it: %v",
 			e.voters.IDs(), e.votersWithLog(), e.joiningVoters())
 	}
 	e.noteProblem(health.NoMetadataLeader, "", noLeader)
 	if e.guard.aside.left > 0 {
-		e.failures.Note(health.QuorumDegraded, "cannot set the metadata log aside", "this voter follows no leader until there is room for a copy in "+e.o.Dir)
+		e.failures.Note(health.QuorumDegraded, "cannot set the metadata log aside",
+			"this voter follows no leader until there is room for a copy in "+e.o.Dir)
 	}
 	joining := ""
 	if e.join != nil {

@@ -46,7 +46,8 @@ func (e *eventLoop) noteProgress(m *pb.Message) {
 	r.lastFetchMs = now
 }
 
-// Describe implements journal.Quorum. It waits for the engine's goroutine, so a Handler must not call it.
+// Describe implements journal.Quorum. It waits for the engine's goroutine, so a Handler must not
+// call it.
 func (e *Engine) Describe() journal.QuorumState {
 	q := journal.QuorumState{Leader: -1}
 	if err := e.do(context.Background(), func(loop *eventLoop) error { q = loop.describe(); return nil }); err != nil {
@@ -97,7 +98,13 @@ func (e *eventLoop) describe() journal.QuorumState {
 		if now-o.lastFetchMs > observerMs || v != nil && (v.DirectoryID == key.DirectoryID || v.DirectoryID == journal.DirectoryID{}) {
 			delete(e.shared.observers, key)
 		} else if e.isLeader {
-			q.Observers = append(q.Observers, journal.ReplicaState{ID: key.ID, DirectoryID: key.DirectoryID, LogEndOffset: o.offset, LastFetchMs: o.lastFetchMs, LastCaughtUpMs: o.lastCaughtUpMs})
+			q.Observers = append(q.Observers, journal.ReplicaState{
+				ID:             key.ID,
+				DirectoryID:    key.DirectoryID,
+				LogEndOffset:   o.offset,
+				LastFetchMs:    o.lastFetchMs,
+				LastCaughtUpMs: o.lastCaughtUpMs,
+			})
 		}
 	}
 	slices.SortFunc(q.Observers, func(a, b journal.ReplicaState) int { return int(a.ID) - int(b.ID) })

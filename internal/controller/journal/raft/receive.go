@@ -43,7 +43,8 @@ func (e *Engine) Receive(r *MessageRequest) error {
 		size += len(data)
 	}
 	e.shared.mu.Lock()
-	full := e.shared.inboxBytes > 0 && e.shared.inboxBytes+size > maxInboxBytes || !e.shared.stall.since.IsZero() && len(e.shared.queue) > maxStalledQueue
+	full := e.shared.inboxBytes > 0 && e.shared.inboxBytes+size > maxInboxBytes ||
+		!e.shared.stall.since.IsZero() && len(e.shared.queue) > maxStalledQueue
 	e.shared.stall.noteLeader(r.From, messages)
 	if !full {
 		e.shared.inboxBytes += size
@@ -106,13 +107,15 @@ func (e *Engine) checkRequest(r *MessageRequest) error {
 func checkAddressee(o *Options, r *MessageRequest) error {
 	switch {
 	case r.ClusterID != o.ClusterID:
-		return fmt.Errorf("%w: node %d says that its cluster is %q, that of node %d is %q: one of controller.quorum.voters leads to the wrong process, or one directory was formatted for another cluster",
+		return fmt.Errorf(
+			"%w: node %d says that its cluster is %q, that of node %d is %q: one of controller.quorum.voters leads to the wrong process, or one directory was formatted for another cluster",
 			kerr.InconsistentClusterID, r.From, r.ClusterID, o.NodeID, o.ClusterID)
 	case r.To != o.NodeID:
 		return fmt.Errorf("%w: a message for node %d came to node %d: controller.quorum.voters of node %d has the wrong address",
 			kerr.InconsistentVoterSet, r.To, o.NodeID, r.From)
 	case r.ToDirectory != (journal.DirectoryID{}) && r.ToDirectory != o.DirectoryID:
-		return fmt.Errorf("%w: node %d looks for the voter %d with directory id %s, this one has %s: its disk was replaced, so unless it has controller.quorum.auto.join.enable=true, remove the old voter and add this one (kafka-metadata-quorum remove-controller, add-controller)",
+		return fmt.Errorf(
+			"%w: node %d looks for the voter %d with directory id %s, this one has %s: its disk was replaced, so unless it has controller.quorum.auto.join.enable=true, remove the old voter and add this one (kafka-metadata-quorum remove-controller, add-controller)",
 			kerr.InconsistentVoterSet, r.From, r.To, ident.UUID(r.ToDirectory), ident.UUID(o.DirectoryID))
 	case r.From == o.NodeID || r.From < 0:
 		return fmt.Errorf("%w: a message for node %d says that it comes from node %d", kerr.InconsistentVoterSet, r.To, r.From)
@@ -158,7 +161,8 @@ func (e *Engine) decode(from int32, data []byte) (*pb.Message, error) {
 		return nil, fmt.Errorf("%w: epoch %d", errBadMessage, m.GetTerm())
 	}
 	if m.GetIndex() > 1<<62 || m.GetCommit() > 1<<62 || m.GetRejectHint() > 1<<62 || m.GetLogTerm() > metalog.MaxEpoch {
-		return nil, fmt.Errorf("%w: index %d, commit %d, hint %d of epoch %d", errBadMessage, m.GetIndex(), m.GetCommit(), m.GetRejectHint(), m.GetLogTerm())
+		return nil, fmt.Errorf("%w: index %d, commit %d, hint %d of epoch %d",
+			errBadMessage, m.GetIndex(), m.GetCommit(), m.GetRejectHint(), m.GetLogTerm())
 	}
 	switch m.GetType() {
 	case pb.MsgApp:
@@ -167,7 +171,8 @@ func (e *Engine) decode(from int32, data []byte) (*pb.Message, error) {
 		if c, ok := snapshotOf(m.GetSnapshot()); !ok {
 			return nil, fmt.Errorf("%w: snapshot %s, index %d", errBadMessage, c.Name(), c.Index)
 		}
-	case pb.MsgAppResp, pb.MsgVote, pb.MsgVoteResp, pb.MsgHeartbeat, pb.MsgHeartbeatResp, pb.MsgTimeoutNow, pb.MsgPreVote, pb.MsgPreVoteResp:
+	case pb.MsgAppResp, pb.MsgVote, pb.MsgVoteResp, pb.MsgHeartbeat,
+		pb.MsgHeartbeatResp, pb.MsgTimeoutNow, pb.MsgPreVote, pb.MsgPreVoteResp:
 	default:
 		return nil, fmt.Errorf("%w: type %s", errBadMessage, m.GetType())
 	}
@@ -183,7 +188,8 @@ func checkEntries(m *pb.Message) error {
 	for _, entry := range m.GetEntries() {
 		index++
 		if entry.GetIndex() != index || entry.GetTerm() < term || entry.GetTerm() > m.GetTerm() {
-			return fmt.Errorf("%w: entry %d of epoch %d after entry %d of epoch %d", errBadMessage, entry.GetIndex(), entry.GetTerm(), index-1, term)
+			return fmt.Errorf("%w: entry %d of epoch %d after entry %d of epoch %d",
+				errBadMessage, entry.GetIndex(), entry.GetTerm(), index-1, term)
 		}
 		term = entry.GetTerm()
 		b, err := batchOf(entry)

@@ -16,9 +16,11 @@ import (
 // the quorum would lack a voter that later elections may need. So until it knows that its removal
 // is committed, a voter keeps voting and accepting entries, but does not campaign.
 
-// removalPending reports whether the newest change in the log removes this node, and is not known to be committed.
+// removalPending reports whether the newest change in the log removes this node, and is not known
+// to be committed.
 func (e *eventLoop) removalPending() bool {
-	return e.voters.MayStillVote(e.o.NodeID, e.log.OffsetAfter(e.applied)) && metalog.VoterSet{Voters: e.voters.Removed}.Has(e.o.NodeID, e.o.DirectoryID)
+	return e.voters.MayStillVote(e.o.NodeID, e.log.OffsetAfter(e.applied)) &&
+		metalog.VoterSet{Voters: e.voters.Removed}.Has(e.o.NodeID, e.o.DirectoryID)
 }
 
 // opensAsVoter reports whether a controller with this log starts as a voter.
@@ -64,7 +66,8 @@ func (e *eventLoop) checkRemoval() {
 	}
 }
 
-// askWhetherLeftOut asks the other voters whether they have a committed set of voters without this node.
+// askWhetherLeftOut asks the other voters whether they have a committed set of voters without this
+// node.
 func (e *eventLoop) askWhetherLeftOut() {
 	if e.links == nil {
 		return

@@ -10,7 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// appendRemoval adds a stopped voter's own removal to its log, as a leader that runs Apache Kafka would have sent it.
+// appendRemoval adds a stopped voter's own removal to its log, as a leader that runs Apache Kafka
+// would have sent it.
 func (p *voterProcess) appendRemoval(t *testing.T) {
 	t.Helper()
 	o := p.o
@@ -71,7 +72,8 @@ func TestUncommittedRemovalDropsNoVoter(t *testing.T) {
 	}
 }
 
-// A voter that has its removal in its log learns from the others that it is committed, and follows as an observer.
+// A voter that has its removal in its log learns from the others that it is committed, and follows
+// as an observer.
 func TestCommittedRemovalEndsTheVote(t *testing.T) {
 	t.Parallel()
 	nodes := knownByLog(t, 3, 3)

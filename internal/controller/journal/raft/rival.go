@@ -21,9 +21,10 @@ var (
 // TwoLeadersAdvice returns the operator's instructions for a cluster that has split into two
 // quorums. logDir is the directory of this node's metadata log.
 func TwoLeadersAdvice(logDir string) string {
-	return fmt.Sprintf("keep only one metadata log: to keep the other node's, move %s out of this node's directories and start this node again; "+
-		"to keep this node's, stop the other node and do the same there; if both have served clients, first stop all nodes, "+
-		"and run gregor recover --config FILE on the one that you keep, with --from for the other", logDir)
+	return fmt.Sprintf(
+		"keep only one metadata log: to keep the other node's, move %s out of this node's directories and start this node again; "+
+			"to keep this node's, stop the other node and do the same there; if both have served clients, first stop all nodes, "+
+			"and run gregor recover --config FILE on the one that you keep, with --from for the other", logDir)
 }
 
 // checkRival returns errTwoLeaders if a former voter leads a quorum without this node, and
@@ -42,5 +43,6 @@ func (e *Engine) checkRival(who identity) error {
 	if wins && len(e.Voters()) == 1 {
 		err = errRivalWins
 	}
-	return fmt.Errorf("%w: this node was recovered, but node %d leads a quorum of its own, with the voters %v; %s", err, who.NodeID, who.Quorum, TwoLeadersAdvice(e.dir))
+	return fmt.Errorf("%w: this node was recovered, but node %d leads a quorum of its own, with the voters %v; %s",
+		err, who.NodeID, who.Quorum, TwoLeadersAdvice(e.dir))
 }

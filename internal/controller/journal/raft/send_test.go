@@ -23,7 +23,9 @@ func newSteppedVoters(t *testing.T) *steppedVoters {
 	v := &steppedVoters{t: t, engines: map[int32]*Stepped{}, keepers: map[int32]*keeper{}}
 	voters := []journal.Voter{{ID: 1}, {ID: 2}, {ID: 3}}
 	for _, voter := range voters {
-		e, err := OpenStepped(Options{Dir: t.TempDir(), NodeID: voter.ID, ClusterID: "c", Voters: voters, Logger: slog.New(slog.DiscardHandler)})
+		e, err := OpenStepped(Options{
+			Dir: t.TempDir(), NodeID: voter.ID, ClusterID: "c", Voters: voters, Logger: slog.New(slog.DiscardHandler),
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -43,7 +45,8 @@ func (v *steppedVoters) step(id int32) {
 	v.waiting = append(v.waiting, v.engines[id].Outgoing()...)
 }
 
-// deliver passes on the waiting messages from one voter to another. The receiver does not act on them yet.
+// deliver passes on the waiting messages from one voter to another. The receiver does not act on
+// them yet.
 func (v *steppedVoters) deliver(from, to int32) {
 	v.t.Helper()
 	v.waiting = slices.DeleteFunc(v.waiting, func(r *MessageRequest) bool {
@@ -57,7 +60,8 @@ func (v *steppedVoters) deliver(from, to int32) {
 	})
 }
 
-// campaignUntil lets a candidate and one other voter talk until a message of a type waits for the node to.
+// campaignUntil lets a candidate and one other voter talk until a message of a type waits for the
+// node to.
 func (v *steppedVoters) campaignUntil(candidate, other int32, kind pb.MessageType, to int32) {
 	v.t.Helper()
 	isWanted := func(r *MessageRequest) bool {
@@ -77,8 +81,9 @@ func (v *steppedVoters) campaignUntil(candidate, other int32, kind pb.MessageTyp
 	v.t.Fatalf("the campaign of node %d has caused no %v for node %d", candidate, kind, to)
 }
 
-// A voter that is elected by one message and deposed by the next, in the same turn, never has the first entry of its epoch in
-// its log. It must not send another entry in its place, and goes on as a follower.
+// A voter that is elected by one message and deposed by the next, in the same turn, never has the
+// first entry of its epoch in its log. It must not send another entry in its place, and goes on as
+// a follower.
 func TestElectedAndDeposedInOneTurn(t *testing.T) {
 	v := newSteppedVoters(t)
 	v.campaignUntil(1, 2, pb.MsgVoteResp, 1)

@@ -14,8 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// migration lets voters change their program at each start. One that stands for Apache Kafka is an engine that uses only Kafka's
-// requests, and has a snapshot without a Raft index. test/interop has the real one.
+// migration lets voters change their program at each start. One that stands for Apache Kafka is an
+// engine that uses only Kafka's requests, and has a snapshot without a Raft index. test/interop has
+// the real one.
 type migration struct {
 	events []event
 	seen   map[string]int // what has happened
@@ -89,7 +90,8 @@ func (n *simNode) postCalls() {
 		reply := func(resp kmsg.Response) {
 			a := parseApacheResponse(resp, nil)
 			for what, is := range map[string]bool{
-				kmsg.NameForKey(resp.Key()): true, "granted": a.granted, "records": len(a.read.Records) > 0, "diverging": a.read.Diverging != nil, "snapshot": a.read.Snapshot != nil,
+				kmsg.NameForKey(resp.Key()): true, "granted": a.granted, "records": len(a.read.Records) > 0,
+				"diverging": a.read.Diverging != nil, "snapshot": a.read.Snapshot != nil,
 			} {
 				if is {
 					w.migration.seen[what]++
@@ -137,7 +139,9 @@ func TestSimulationOfMigration(t *testing.T) {
 		})
 	}
 	t.Log(seen)
-	for _, what := range []string{"Vote", "BeginQuorumEpoch", "EndQuorumEpoch", "granted", "records", "diverging", "snapshot", "other indexes"} {
+	for _, what := range []string{
+		"Vote", "BeginQuorumEpoch", "EndQuorumEpoch", "granted", "records", "diverging", "snapshot", "other indexes",
+	} {
 		if seen[what] == 0 && played >= 20 {
 			t.Errorf("no world had %q", what)
 		}

@@ -22,8 +22,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// The simulation runs several engines on one goroutine, with a network that loses, delays, repeats and reorders messages
-// and is cut, one way or both, and with disks that lose what was not synced. All chance comes from the seed.
+// The simulation runs several engines on one goroutine, with a network that loses, delays, repeats
+// and reorders messages and is cut, one way or both, and with disks that lose what was not synced.
+// All chance comes from the seed.
 
 // world is one run.
 type world struct {
@@ -322,7 +323,8 @@ func (n *simNode) Lead(epoch int32, next int64) {
 		n.w.fatal("node %d leads from %d, was handed up to %d", n.id, next, n.end)
 	}
 	for at, b := range n.w.committed {
-		// Who leads a later epoch may have committed more. Nobody of this one or an earlier epoch may.
+		// Who leads a later epoch may have committed more. Nobody of this one or an earlier epoch
+		// may.
 		var end int64
 		var of int32
 		if _, err := fmt.Sscanf(b, "%d e%d", &end, &of); err != nil || at >= next && of <= epoch {
@@ -514,7 +516,8 @@ func (w *world) fault() {
 	}
 }
 
-// wipe replaces a disk, if no more were replaced and not brought up to date than may be lost at once.
+// wipe replaces a disk, if no more were replaced and not brought up to date than may be lost at
+// once.
 func (w *world) wipe(n *simNode) {
 	away, voters, inLog := 0, len(w.nodes), false
 	for _, o := range w.nodes {
@@ -628,7 +631,9 @@ func (w *world) operate(leader *simNode) {
 		}
 		w.change(leader, journal.VoterChange{Remove: &key})
 	case i < 0 && n.e != nil:
-		w.change(leader, journal.VoterChange{Add: &journal.Voter{ID: n.id, DirectoryID: n.o.DirectoryID, Endpoints: []journal.Endpoint{{Host: "h", Port: 1}}}})
+		w.change(leader, journal.VoterChange{
+			Add: &journal.Voter{ID: n.id, DirectoryID: n.o.DirectoryID, Endpoints: []journal.Endpoint{{Host: "h", Port: 1}}},
+		})
 	}
 }
 
@@ -649,7 +654,9 @@ func (w *world) change(leader *simNode, c journal.VoterChange) {
 		}
 		err := leader.e.ChangeVoters(w.t.Context(), c)
 		w.note("node %d: change %+v: %v", leader.id, c, err)
-		for _, expected := range []error{journal.ErrNotLeader, journal.ErrChangePending, journal.ErrInvalidVoter, journal.ErrVoterNotFound, journal.ErrClosed} {
+		for _, expected := range []error{
+			journal.ErrNotLeader, journal.ErrChangePending, journal.ErrInvalidVoter, journal.ErrVoterNotFound, journal.ErrClosed,
+		} {
 			if errors.Is(err, expected) {
 				err = nil
 			}
@@ -695,8 +702,9 @@ func (w *world) close() {
 	}
 }
 
-// seeds are those of n worlds in the soak, and of a quarter of them in the gate. A world is one goroutine's, so the race
-// detector, which makes it slow, sees only one: the gate runs this package without it too.
+// seeds are those of n worlds in the soak, and of a quarter of them in the gate. A world is one
+// goroutine's, so the race detector, which makes it slow, sees only one: the gate runs this package
+// without it too.
 func seeds(n int) []uint64 {
 	if kit.Race {
 		return slices.Collect(kit.Seeds(1))
@@ -704,8 +712,8 @@ func seeds(n int) []uint64 {
 	return slices.Collect(kit.Seeds(kit.Size(n/4, n)))
 }
 
-// Committed batches are the same on all nodes, in order, and none is ever lost. To repeat a world, set
-// GREGOR_SEED=7 and run TestSimulation/seed=7$. RAFT_TRACE prints what happens.
+// Committed batches are the same on all nodes, in order, and none is ever lost. To repeat a world,
+// set GREGOR_SEED=7 and run TestSimulation/seed=7$. RAFT_TRACE prints what happens.
 func TestSimulation(t *testing.T) {
 	for _, seed := range append(seeds(80), 1023) { // a voter without offsets hears of a commit at an index that is replaced
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {

@@ -199,7 +199,9 @@ func (e *eventLoop) install(s *pb.Snapshot) error {
 		e.config.Voters = append(e.config.Voters, journal.Voter{ID: nodeID(id)})
 	}
 	if e.config.Find(e.o.NodeID) == nil {
-		e.node.ApplyConfChange(&pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{{Type: new(pb.ConfChangeRemoveNode), NodeId: new(raftID(e.o.NodeID))}}})
+		e.node.ApplyConfChange(&pb.ConfChangeV2{
+			Changes: []*pb.ConfChangeSingle{{Type: new(pb.ConfChangeRemoveNode), NodeId: new(raftID(e.o.NodeID))}},
+		})
 	}
 	e.adoptVoters()
 	e.applied, e.guard.uncertain = c.Index, 0

@@ -36,7 +36,8 @@ func (e *Engine) awaitObservers(ctx context.Context, end int64) {
 	}
 }
 
-// hasObserverBelow reports whether an observer that has fetched lately lacks records below an offset.
+// hasObserverBelow reports whether an observer that has fetched lately lacks records below an
+// offset.
 func (e *Engine) hasObserverBelow(offset int64) bool {
 	sinceMs := e.o.Now().Add(-observerSilence).UnixMilli()
 	e.shared.mu.Lock()

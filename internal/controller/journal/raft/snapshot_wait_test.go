@@ -11,7 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A snapshot does not take the last batch away from a running observer, and no observer prevents a snapshot.
+// A snapshot does not take the last batch away from a running observer, and no observer prevents a
+// snapshot.
 func TestSnapshotWaitsForObservers(t *testing.T) {
 	for _, c := range []struct {
 		name      string

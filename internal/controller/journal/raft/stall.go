@@ -138,7 +138,8 @@ func (e *Engine) noteStall(since time.Time) {
 	if !isNew || !leads {
 		return
 	}
-	e.o.Logger.Info("this node gives up the leadership of the metadata log, because it waits for its disk", "directory", e.dir, "epoch", status.Epoch)
+	e.o.Logger.Info("this node gives up the leadership of the metadata log, because it waits for its disk",
+		"directory", e.dir, "epoch", status.Epoch)
 	// This call may race with the event loop's own calls of the handler. Any order is safe, because
 	// Follow only withdraws the right to append. The revokeLead queued below runs afterwards, so
 	// the handler's last notification comes from the loop; if this node still leads, Lead follows.

@@ -24,7 +24,8 @@ func (s *links) takeBack(ctx context.Context) {
 	left, err := metalog.ReadFormerVoters(e.o.FS, e.dir)
 	if err != nil {
 		e.problems.Set(health.QuorumDegraded, metalog.FormerVotersFile, err.Error())
-		e.o.Logger.Warn("cannot read the list of former voters; they are not added to the quorum again", "error", err.Error(), "action", "start each of them, and "+byHand)
+		e.o.Logger.Warn("cannot read the list of former voters; they are not added to the quorum again",
+			"error", err.Error(), "action", "start each of them, and "+byHand)
 	}
 	problems := map[int32]*warningLimiter{}
 	for len(left) > 0 && clock.Sleep(ctx, updatePause) {
@@ -43,7 +44,8 @@ func (s *links) takeBack(ctx context.Context) {
 			}
 			if err := metalog.WriteFormerVoters(e.o.FS, e.dir, rest); err != nil {
 				e.problems.Set(health.QuorumDegraded, metalog.FormerVotersFile, err.Error())
-				e.o.Logger.Warn("cannot write the list of former voters; the rest of them are not added to the quorum again", "error", err.Error(), "action", "start each of them, and "+byHand)
+				e.o.Logger.Warn("cannot write the list of former voters; the rest of them are not added to the quorum again",
+					"error", err.Error(), "action", "start each of them, and "+byHand)
 				return
 			}
 			left = rest
@@ -67,7 +69,8 @@ func (s *links) takeBack(ctx context.Context) {
 			}
 			if problems[v.ID].isDue() && ctx.Err() == nil {
 				e.o.Logger.Warn("a former voter has not come back since the recovery", "voter", v.ID, "error", err.Error(),
-					"action", "start it; if it has moved or runs Apache Kafka, "+byHand+"; if it is gone for good, delete "+metalog.FormerVotersFile+" in "+e.dir+" and restart this node")
+					"action", "start it; if it has moved or runs Apache Kafka, "+byHand+
+						"; if it is gone for good, delete "+metalog.FormerVotersFile+" in "+e.dir+" and restart this node")
 			}
 		}
 	}
@@ -111,7 +114,10 @@ func (e *Engine) findFormerVoter(ctx context.Context, former journal.Voter) (jou
 	for _, addr := range e.o.Self.bootstrap {
 		if addr != former.Addr(e.o.Listener) {
 			host, port := hostPort(addr)
-			places = append(places, journal.Voter{ID: former.ID, Endpoints: []journal.Endpoint{{Name: e.o.Listener, Host: host, Port: uint16(port)}}})
+			places = append(places, journal.Voter{
+				ID:        former.ID,
+				Endpoints: []journal.Endpoint{{Name: e.o.Listener, Host: host, Port: uint16(port)}},
+			})
 		}
 	}
 	var problem error // problem is the last error from an address other than a bootstrap server.

@@ -99,6 +99,7 @@ func (e *eventLoop) warnOfOtherVoters() {
 	before := e.quorum.VoterIDs()
 	if now := e.voters.IDs(); e.voters.Version == 0 && before != nil && !slices.Equal(before, now) {
 		e.o.Logger.Warn("controller.quorum.voters has changed: the cluster can split in two", "before", before, "now", now,
-			"action", "unless all controllers were stopped and have this list, stop this node and restore the old one; change voters with add-controller and remove-controller of gregor metadata-quorum")
+			"action",
+			"unless all controllers were stopped and have this list, stop this node and restore the old one; change voters with add-controller and remove-controller of gregor metadata-quorum")
 	}
 }

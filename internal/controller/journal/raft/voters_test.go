@@ -38,7 +38,8 @@ func TestChangedVoterConfigurationCausesAWarning(t *testing.T) {
 				t.Fatal(err)
 			}
 			open()
-			if _, rest, warned := strings.Cut(text.String(), "controller.quorum.voters has changed"); warned != (test.want != "") || !strings.Contains(rest, test.want) {
+			if _, rest, warned := strings.Cut(text.String(), "controller.quorum.voters has changed"); warned != (test.want != "") ||
+				!strings.Contains(rest, test.want) {
 				t.Errorf("want %q in the log:\n%s", test.want, text.String())
 			}
 		})

@@ -106,7 +106,8 @@ func (e *eventLoop) tickWitnesses() {
 	}
 	if w, found := e.witnessAgainst(e.log.LastEpoch(), e.log.EndOffset()); found {
 		e.o.Logger.Warn("another node has seen committed metadata that this voter lacks; waiting for a voter that has it", "node", w.NodeID,
-			"offset", w.Seen.Offset, "epoch", w.Seen.Epoch, "end", e.log.EndOffset(), "action", "start all voters, or stop that node if it is left over from an earlier cluster; "+e.o.withResetAdvice(otherHistoryAction))
+			"offset", w.Seen.Offset, "epoch", w.Seen.Epoch, "end", e.log.EndOffset(), "action",
+			"start all voters, or stop that node if it is left over from an earlier cluster; "+e.o.withResetAdvice(otherHistoryAction))
 	}
 }
 

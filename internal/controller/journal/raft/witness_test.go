@@ -2,7 +2,8 @@ package raft
 
 import "testing"
 
-// witnessedScene has three stopped voters. Only a and b have the second value, and a broker has seen it. restore takes it from b.
+// witnessedScene has three stopped voters. Only a and b have the second value, and a broker has
+// seen it. restore takes it from b.
 func witnessedScene(t *testing.T) (s *scene, restore func(), witnesses *[]Witness) {
 	s, a, b, c := newScene(t, "")
 	s.start(a, b, c)
@@ -19,7 +20,8 @@ func witnessedScene(t *testing.T) (s *scene, restore func(), witnesses *[]Witnes
 	return s, restore, witnesses
 }
 
-// A restored voter and one that is behind wait for the third, also if the broker calls half a second after their start.
+// A restored voter and one that is behind wait for the third, also if the broker calls half a
+// second after their start.
 func TestRestoredVoterHeedsAWitness(t *testing.T) {
 	s, restore, witnesses := witnessedScene(t)
 	restore()

@@ -58,7 +58,8 @@ func aclFor(p string, owners []gozk.ACL) []gozk.ACL {
 	return slices.Concat(owners, gozk.WorldACL(gozk.PermRead))
 }
 
-// acl returns the ACL of a new znode. The caller must hold c.creating for reading until ZooKeeper has answered.
+// acl returns the ACL of a new znode. The caller must hold c.creating for reading until ZooKeeper
+// has answered.
 func (c *Client) acl(p string) []gozk.ACL {
 	if path.Dir(p) == brokerIDsPath {
 		return aclFor(p, c.o.configuredOwners())
@@ -238,9 +239,11 @@ func (s *session) checkEnforcement(ctx context.Context) error {
 	case errors.Is(err, gozk.ErrNoAuth):
 		return nil
 	case errors.Is(err, gozk.ErrBadVersion):
-		s.c.o.Problems.Set(health.DoubtfulSetting, protectTask, "ZooKeeper does not apply ACLs to this broker: it has skipACL=yes, or the broker is a super user there")
-		s.c.log.Warn("ZooKeeper does not apply ACLs to this broker; if it has skipACL=yes, zookeeper.set.acl=true protects nothing until that is removed; " +
-			"if this broker is a super user of ZooKeeper, nothing is wrong")
+		s.c.o.Problems.Set(health.DoubtfulSetting, protectTask,
+			"ZooKeeper does not apply ACLs to this broker: it has skipACL=yes, or the broker is a super user there")
+		s.c.log.Warn(
+			"ZooKeeper does not apply ACLs to this broker; if it has skipACL=yes, zookeeper.set.acl=true protects nothing until that is removed; " +
+				"if this broker is a super user of ZooKeeper, nothing is wrong")
 		return nil
 	}
 	return fmt.Errorf("zookeeper.set.acl=true: %w", err)

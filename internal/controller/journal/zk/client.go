@@ -20,7 +20,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// Options are the settings of a Client. For all fields except Connect, the zero value means Kafka's default.
+// Options are the settings of a Client. For all fields except Connect, the zero value means Kafka's
+// default.
 type Options struct {
 	Connect        string        // zookeeper.connect: "host:port,host:port/chroot"
 	SessionTimeout time.Duration // zookeeper.session.timeout.ms; ZooKeeper may change it
@@ -84,9 +85,9 @@ func (o *Options) setDefaults() {
 // ErrClosed is returned after Close.
 var ErrClosed = errors.New("connection to ZooKeeper is closed")
 
-// Client is a connection to ZooKeeper that survives the end of its sessions. If a session expires, the client starts
-// a new one, registers the broker again, and informs the engine. It retries forever. Its methods can be called from
-// any goroutine.
+// Client is a connection to ZooKeeper that survives the end of its sessions. If a session expires,
+// the client starts a new one, registers the broker again, and informs the engine. It retries
+// forever. Its methods can be called from any goroutine.
 type Client struct {
 	o      Options
 	hosts  []string
@@ -117,9 +118,9 @@ type Client struct {
 	accessChanged time.Time // when lockedOut last changed
 }
 
-// Connect starts a session. It waits for ZooKeeper for up to Options.ConnectionTimeout, and creates missing znodes:
-// the chroot, Kafka's and those of gregor. It returns an error if the path belongs to a cluster of Apache
-// Kafka. The caller must call Close.
+// Connect starts a session. It waits for ZooKeeper for up to Options.ConnectionTimeout, and creates
+// missing znodes: the chroot, Kafka's and those of gregor. It returns an error if the path belongs
+// to a cluster of Apache Kafka. The caller must call Close.
 func Connect(ctx context.Context, o Options) (*Client, error) {
 	return connect(ctx, o, (*Client).prepare)
 }
@@ -131,7 +132,15 @@ func connect(ctx context.Context, o Options, prepare func(*Client, context.Conte
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{o: o, hosts: addrs, chroot: chroot, id: randomID(), log: o.Logger, slots: make(chan struct{}, o.MaxInFlight), changed: make(chan struct{})}
+	c := &Client{
+		o:       o,
+		hosts:   addrs,
+		chroot:  chroot,
+		id:      randomID(),
+		log:     o.Logger,
+		slots:   make(chan struct{}, o.MaxInFlight),
+		changed: make(chan struct{}),
+	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.wg.Go(c.run)
 	if err := c.begin(ctx, prepare); err != nil {
@@ -182,11 +191,13 @@ func (c *Client) begin(ctx context.Context, prepare func(*Client, context.Contex
 	text, tcp := "", &net.OpError{}
 	if err := c.lastError(); err != nil {
 		if !errors.As(err, &tcp) {
-			return fmt.Errorf("cannot connect to ZooKeeper at %s within %v (zookeeper.connection.timeout.ms): %w", strings.Join(c.hosts, ","), c.o.ConnectionTimeout, err)
+			return fmt.Errorf("cannot connect to ZooKeeper at %s within %v (zookeeper.connection.timeout.ms): %w",
+				strings.Join(c.hosts, ","), c.o.ConnectionTimeout, err)
 		}
 		text = ": " + err.Error()
 	}
-	return fmt.Errorf("ZooKeeper does not answer at %s within %v (zookeeper.connection.timeout.ms); start it, or correct zookeeper.connect%s",
+	return fmt.Errorf(
+		"ZooKeeper does not answer at %s within %v (zookeeper.connection.timeout.ms); start it, or correct zookeeper.connect%s",
 		strings.Join(c.hosts, ","), c.o.ConnectionTimeout, text)
 }
 

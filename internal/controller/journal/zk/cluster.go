@@ -32,7 +32,8 @@ const (
 	controllerEpochPath = "/controller_epoch"
 )
 
-// prepare creates missing znodes: the chroot, an empty log for a new cluster, and the parents of Kafka's znodes.
+// prepare creates missing znodes: the chroot, an empty log for a new cluster, and the parents of
+// Kafka's znodes.
 func (c *Client) prepare(ctx context.Context) error {
 	s, err := c.live(ctx)
 	if err != nil {
@@ -102,7 +103,9 @@ func (c *Client) check(ctx context.Context, s *session) error {
 func (c *Client) prepareLog(ctx context.Context, s *session) error {
 	for {
 		if n, err := s.get(ctx, ownPath); err == nil && phaseOf(n.data) != PhaseDone {
-			return fmt.Errorf("%w, which is being migrated: correct log.dirs if this broker replaces one of Apache Kafka, or start it after the migration", ErrForeign)
+			return fmt.Errorf(
+				"%w, which is being migrated: correct log.dirs if this broker replaces one of Apache Kafka, or start it after the migration",
+				ErrForeign)
 		} else if err == nil {
 			return nil
 		} else if !errors.Is(err, gozk.ErrNoNode) {
@@ -131,8 +134,8 @@ func (c *Client) prepareLog(ctx context.Context, s *session) error {
 	}
 }
 
-// refuseForeign returns an error if the path belongs to a cluster of Apache Kafka, whose znodes gregor would
-// otherwise delete.
+// refuseForeign returns an error if the path belongs to a cluster of Apache Kafka, whose znodes
+// gregor would otherwise delete.
 func (c *Client) refuseForeign(ctx context.Context, s *session) error {
 	foreign := ""
 	if stat, err := s.exists(ctx, controllerEpochPath); err != nil {
@@ -155,15 +158,16 @@ func (c *Client) refuseForeign(ctx context.Context, s *session) error {
 	if stat, err := s.exists(ctx, ownPath); err != nil || stat != nil {
 		return err
 	}
-	return fmt.Errorf("%w: ZooKeeper has %s but not %s at %s; take the cluster over with gregor migrate zookeeper, or use another path in zookeeper.connect, such as %s/gregor (if somebody deleted %s: the metadata was stored there)",
+	return fmt.Errorf(
+		"%w: ZooKeeper has %s but not %s at %s; take the cluster over with gregor migrate zookeeper, or use another path in zookeeper.connect, such as %s/gregor (if somebody deleted %s: the metadata was stored there)",
 		ErrForeign, c.path(foreign), c.path(ownPath), c.o.Connect, c.o.Connect, c.path(ownPath))
 }
 
 // ErrForeign is returned if the path in ZooKeeper has data of Apache Kafka.
 var ErrForeign = errors.New("this path in ZooKeeper belongs to a cluster of Apache Kafka")
 
-// ClusterID returns the cluster id in /cluster/id. If there is none, it stores the result of propose. Brokers that
-// start at the same time agree on one id.
+// ClusterID returns the cluster id in /cluster/id. If there is none, it stores the result of
+// propose. Brokers that start at the same time agree on one id.
 func (c *Client) ClusterID(ctx context.Context, propose func() string) (string, error) {
 	proposed := ""
 	for {
@@ -188,7 +192,8 @@ func (c *Client) ClusterID(ctx context.Context, propose func() string) (string, 
 }
 
 // GenerateBrokerID returns the next generated broker id (broker.id.generation.enable): reservedMax
-// (reserved.broker.max.id) plus the new version of /brokers/seqid. An id may be skipped if a connection breaks.
+// (reserved.broker.max.id) plus the new version of /brokers/seqid. An id may be skipped if a
+// connection breaks.
 func (c *Client) GenerateBrokerID(ctx context.Context, reservedMax int32) (int32, error) {
 	for {
 		s, err := c.live(ctx)

@@ -21,7 +21,8 @@ import (
 func TestConnectErrorNamesAddressAndSetting(t *testing.T) {
 	addr := fmt.Sprintf("127.0.0.1:%d", kit.FreePort(t))
 	_, err := Connect(t.Context(), Options{Connect: addr + "/x", ConnectionTimeout: time.Second})
-	if err == nil || !strings.Contains(err.Error(), addr) || !strings.Contains(err.Error(), "zookeeper.connection.timeout.ms") || !strings.Contains(err.Error(), "refused") {
+	if err == nil || !strings.Contains(err.Error(), addr) ||
+		!strings.Contains(err.Error(), "zookeeper.connection.timeout.ms") || !strings.Contains(err.Error(), "refused") {
 		t.Errorf("error %v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -119,7 +120,8 @@ func TestRegisterReplacesOnlyADeadProcess(t *testing.T) {
 	owner := func() int64 { return w.stat(brokerPath(1)).EphemeralOwner }
 	first := owner()
 
-	// The same directory proves that the old process is dead, no matter what answers at its address.
+	// The same directory proves that the old process is dead, no matter what answers at its
+	// address.
 	c := w.connect(1)
 	if err := c.client.Register(t.Context(), BrokerInfo{ID: 1, Endpoints: []metadata.Endpoint{elsewhere}, Directory: "dir-a"}); err != nil {
 		t.Fatal(err)

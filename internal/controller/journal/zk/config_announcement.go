@@ -64,7 +64,8 @@ type announcedChange struct {
 	baseline  baselineUpdate
 }
 
-var errSkipped = errors.New("its znode below " + changesPath + " was locked, and it could undo later changes; repeat the command if it is still needed")
+var errSkipped = errors.New("its znode below " + changesPath +
+	" was locked, and it could undo later changes; repeat the command if it is still needed")
 
 // readChange determines which settings the change notification r sets or deletes. It returns nil if
 // there is nothing to apply.
@@ -128,7 +129,9 @@ func (m *Mirror) readChange(r requestZnode, waiting waitingChanges) (*announcedC
 // changed values itself. It returns the change to apply, or nil if a newer write has superseded it.
 func (m *Mirror) withOwnValues(change configChange, entity znode, r requestZnode, waiting waitingChanges) (*announcedChange, error) {
 	if waiting.overwritten(entity, change, r) {
-		m.log.Warn("a change of kafka-configs --zookeeper is dropped, because its znode was written again since; repeat it if it is still needed", "entity", change.Entity)
+		m.log.Warn(
+			"a change of kafka-configs --zookeeper is dropped, because its znode was written again since; repeat it if it is still needed",
+			"entity", change.Entity)
 		return nil, nil
 	}
 	announced := &announcedChange{configChange: change}
@@ -140,7 +143,8 @@ func (m *Mirror) withOwnValues(change configChange, entity znode, r requestZnode
 		return nil, err
 	}
 	if entity.stat == nil {
-		m.entities.spared[b.path] = unexpectedData{since: time.Now(), urgent: true} // the tool may not have written the znode
+		// The tool may not have written the znode.
+		m.entities.spared[b.path] = unexpectedData{since: time.Now(), urgent: true}
 	} else if entity.stat.Mzxid < r.created || entity.stat.Mzxid == b.zxid {
 		// The znode does not contain the change, so the record of its known values (the baseline)
 		// needs no update. Either the tool skipped the znode because of a wrong ACL, or a
@@ -208,7 +212,8 @@ func (m *Mirror) warnOfOutdated(change configChange, values map[string]string, r
 	// The error is ignored: at worst, the warning lists too many settings.
 	_, keys, _ := r.under.s.splitByStamps(m.ctx, change.path(), rest.supportedKeys(), r.zxid)
 	if len(keys) > 0 {
-		m.log.Warn("kafka-configs --zookeeper has built on an outdated znode, and some settings keep their newer values; check them with --bootstrap-server",
+		m.log.Warn(
+			"kafka-configs --zookeeper has built on an outdated znode, and some settings keep their newer values; check them with --bootstrap-server",
 			"entity", change.Entity, "settings", Examples(keys))
 	}
 }

@@ -41,7 +41,8 @@ func (c changes) copied() map[string]string {
 	return values
 }
 
-// awaitUser waits until the announcements are applied, and the metadata and the copy have the given passwords. "" stands for none.
+// awaitUser waits until the announcements are applied, and the metadata and the copy have the given
+// passwords. "" stands for none.
 func (c changes) awaitUser(sha256, sha512 string) {
 	c.t.Helper()
 	want := map[string]string{sha256Name: credential(sha256), sha512Name: credential(sha512)}
@@ -53,7 +54,8 @@ func (c changes) awaitUser(sha256, sha512 string) {
 	kit.Until(c.t, "the copy is correct", func() bool { return maps.Equal(c.copied(), want) })
 }
 
-// TestOutdatedCopyUndoesNothing: the controller crashes between a change and its copy, and Apache Kafka's tool builds on that copy.
+// TestOutdatedCopyUndoesNothing: the controller crashes between a change and its copy, and Apache
+// Kafka's tool builds on that copy.
 func TestOutdatedCopyUndoesNothing(t *testing.T) {
 	t.Parallel()
 	renewal, _ := zkdata.ParseScramCredential("ann", 2, credential("new"))
@@ -99,7 +101,8 @@ func (c changes) reelect(change func(*head)) {
 	})
 }
 
-// TestBaselinesAreRenewedAfterAnOlderRelease: its controller has copied a credential, which the tool then deletes.
+// TestBaselinesAreRenewedAfterAnOlderRelease: its controller has copied a credential, which the
+// tool then deletes.
 func TestBaselinesAreRenewedAfterAnOlderRelease(t *testing.T) {
 	c := newCopiedUser(t)
 	c.apply(deletionOf512)
@@ -121,7 +124,9 @@ func (c changes) rebuildLog() {
 	defer r.Close()
 	stored, err := r.Read(c.t.Context(), func(journal.Snapshot) error { return nil }, func(journal.Batch) {})
 	c.succeeds(err)
-	c.succeeds(r.Replace(c.t.Context(), stored, Rebuilt{ClusterID: "recovered", Snapshot: journal.Snapshot{LastOffset: 1000, Epoch: 50, Values: values("state")}}))
+	c.succeeds(r.Replace(c.t.Context(), stored, Rebuilt{
+		ClusterID: "recovered", Snapshot: journal.Snapshot{LastOffset: 1000, Epoch: 50, Values: values("state")},
+	}))
 	c.member = c.leader(c.join(2))
 }
 
@@ -155,7 +160,8 @@ func TestEmptyCopyAfterARecoveryDeletesNothing(t *testing.T) {
 	c.awaitUser("second", "old")
 }
 
-// TestAnnouncedValuesAreNoLongerNew: the controller applies an announcement, and crashes before the next copy.
+// TestAnnouncedValuesAreNoLongerNew: the controller applies an announcement, and crashes before the
+// next copy.
 func TestAnnouncedValuesAreNoLongerNew(t *testing.T) {
 	t.Parallel()
 	values := map[string]string{sha256Name: credential("first"), sha512Name: credential("deleted")}
@@ -178,7 +184,8 @@ func TestAnnouncedValuesAreNoLongerNew(t *testing.T) {
 	}
 }
 
-// TestDeletionFollowsAnUnfinishedChange: the metadata has a credential that the last complete baseline lacks.
+// TestDeletionFollowsAnUnfinishedChange: the metadata has a credential that the last complete
+// baseline lacks.
 func TestDeletionFollowsAnUnfinishedChange(t *testing.T) {
 	t.Parallel()
 	added := map[string]string{sha256Name: credential("first"), sha512Name: credential("new")}
@@ -221,7 +228,8 @@ func TestOurToolHidesNoUnannouncedChange(t *testing.T) {
 	c.awaitUser("second", "")
 }
 
-// TestOurToolHidesNoWaitingChange: our tool comes after the controller has listed the announcements.
+// TestOurToolHidesNoWaitingChange: our tool comes after the controller has listed the
+// announcements.
 func TestOurToolHidesNoWaitingChange(t *testing.T) {
 	c := newCopiedUser(t)
 	c.mirror.Close()
@@ -238,7 +246,9 @@ func TestOutdatedSettingIsNamed(t *testing.T) {
 	r.settle()
 	r.mirror.Close()
 	r.apply(&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: "1", Name: "deleted"})
-	r.succeeds(r.owner.multi(t.Context(), ops{r.owner.set(p, zkdata.ConfigJSON(map[string]string{"deleted": "1", "new": "2"}), anyVersion)}))
+	r.succeeds(r.owner.multi(t.Context(), ops{
+		r.owner.set(p, zkdata.ConfigJSON(map[string]string{"deleted": "1", "new": "2"}), anyVersion),
+	}))
 	r.order(changePrefix+"0", `{"version":2,"entity_path":"brokers/1"}`, gozk.PermAll)
 	r.changes().applyAll()
 	if got := settingsOf(r.mirror.currentImage(), p); !maps.Equal(got, map[string]string{"new": "2"}) {
@@ -264,7 +274,8 @@ func TestToolDoesNotRestoreADeletedCredential(t *testing.T) {
 	}
 }
 
-// TestStreamOfAnnouncementsHoldsUpNoCopy: another announcement comes while the controller reads the znode of a user.
+// TestStreamOfAnnouncementsHoldsUpNoCopy: another announcement comes while the controller reads the
+// znode of a user.
 func TestStreamOfAnnouncementsHoldsUpNoCopy(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.changes().inLog(2, "deleted")

@@ -18,8 +18,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// kafka-configs --zookeeper writes the znode of a user or a broker, and announces that with a znode below changesPath. The active
-// controller writes the change to the metadata log, and then deletes the announcement. So a change waits in ZooKeeper while no broker runs.
+// kafka-configs --zookeeper writes the znode of a user or a broker, and announces that with a znode
+// below changesPath. The active controller writes the change to the metadata log, and then deletes
+// the announcement. So a change waits in ZooKeeper while no broker runs.
 const (
 	changesPath  = configsPath + "/changes"
 	changePrefix = changesPath + "/config_change_"
@@ -172,7 +173,9 @@ func (m *Mirror) applyChanges(f *fence) error {
 				return err
 			}
 			stuck = fmt.Errorf("the change in %s cannot be applied; delete that znode, and repeat the command: %w", f.s.c.path(p), err)
-			m.log.Warn("cannot apply a change of kafka-configs --zookeeper; delete its znode, and let the tool log in at ZooKeeper as the brokers do", "znode", f.s.c.path(p), "error", err)
+			m.log.Warn(
+				"cannot apply a change of kafka-configs --zookeeper; delete its znode, and let the tool log in at ZooKeeper as the brokers do",
+				"znode", f.s.c.path(p), "error", err)
 		} else if err != nil {
 			return err
 		}
@@ -191,8 +194,8 @@ func (m *Mirror) applyChanges(f *fence) error {
 	return nil
 }
 
-// skipAnnouncement marks an announcement that cannot be applied as skipped. Later changes may now overwrite
-// its settings, so the mark ensures that its values are never applied.
+// skipAnnouncement marks an announcement that cannot be applied as skipped. Later changes may now
+// overwrite its settings, so the mark ensures that its values are never applied.
 func (m *Mirror) skipAnnouncement(r requestZnode) error {
 	if m.entities.stuck[r] {
 		return nil
@@ -259,13 +262,16 @@ func (m *Mirror) applyChange(r requestZnode, waiting *waitingChanges) (err error
 
 func (m *Mirror) logOutcome(change *announcedChange, changed bool, refusal error) {
 	if refusal == nil && change.fromZnode && len(change.supportedKeys()) < len(change.keys()) {
-		refusal = errors.New("only SCRAM credentials and settings of brokers can be changed in ZooKeeper; use kafka-configs --bootstrap-server")
+		refusal = errors.New(
+			"only SCRAM credentials and settings of brokers can be changed in ZooKeeper; use kafka-configs --bootstrap-server")
 	}
 	if changed {
 		m.log.Info("applied a change of kafka-configs --zookeeper", "entity", change.Entity)
 	}
 	if !changed && refusal == nil && change.fromZnode && isEntity(change.path()) {
-		m.log.Warn("a change of kafka-configs --zookeeper has no effect: nothing is new, or the controller has overwritten its znode; check the settings", "entity", change.Entity)
+		m.log.Warn(
+			"a change of kafka-configs --zookeeper has no effect: nothing is new, or the controller has overwritten its znode; check the settings",
+			"entity", change.Entity)
 	}
 	if refusal != nil {
 		m.logRefusal(change.configChange, refusal)

@@ -26,8 +26,8 @@ func credential(password string) string {
 	return zkdata.ScramText([]byte("salt"), []byte(password), []byte("key"), 4096)
 }
 
-// changes is a cluster in which the user ann has a credential of SCRAM-SHA-256. Its mirror ignores announcements, as those of
-// older releases do, until applyAll replaces it.
+// changes is a cluster in which the user ann has a credential of SCRAM-SHA-256. Its mirror ignores
+// announcements, as those of older releases do, until applyAll replaces it.
 type changes struct {
 	*cluster
 	tool *Tool
@@ -53,12 +53,14 @@ func (c changes) inLog(mechanism int8, password string) {
 
 func (c changes) byOurTool(set map[string]string, remove ...string) {
 	c.succeeds(c.tool.c.inSession(c.t.Context(), func(s *session) error {
-		_, _, err := s.announce(c.t.Context(), configChange{Entity: "users/ann", Set: set, Delete: remove}, func(_, _ map[string]string) error { return nil })
+		_, _, err := s.announce(c.t.Context(), configChange{Entity: "users/ann", Set: set, Delete: remove},
+			func(_, _ map[string]string) error { return nil })
 		return err
 	}))
 }
 
-// byApachesTool does what AdminZkClient.changeEntityConfig does, and returns the full path of the announcement.
+// byApachesTool does what AdminZkClient.changeEntityConfig does, and returns the full path of the
+// announcement.
 func (c changes) byApachesTool(values map[string]string) string {
 	c.writeUnannounced(values)
 	return c.announce("users/ann")
@@ -109,7 +111,9 @@ func TestNewControllerAppliesPendingChanges(t *testing.T) {
 			c.byOurTool(map[string]string{sha256Name: second})
 			c.byOurTool(map[string]string{sha512Name: third})
 		}, map[string]string{sha256Name: second, sha512Name: third}},
-		"a credential is added and deleted at once": {func(c changes) { c.byOurTool(map[string]string{sha256Name: second}, sha256Name) }, nil},
+		"a credential is added and deleted at once": {func(c changes) {
+			c.byOurTool(map[string]string{sha256Name: second}, sha256Name)
+		}, nil},
 		"our tool, then a request": {func(c changes) {
 			c.byOurTool(map[string]string{sha256Name: second})
 			c.inLog(1, "third")
@@ -161,7 +165,8 @@ func TestAnnouncementThatCannotBeEmptiedIsDeleted(t *testing.T) {
 	c.awaitAnnouncements(0)
 }
 
-// TestChangesBesideAHungBroker: all changes and the copy are written, no change is confirmed, and the next controller repeats none.
+// TestChangesBesideAHungBroker: all changes and the copy are written, no change is confirmed, and
+// the next controller repeats none.
 func TestChangesBesideAHungBroker(t *testing.T) {
 	t.Parallel()
 	c := newChanges(t)
@@ -211,7 +216,8 @@ func TestChangeSurvivesAnOverwrittenZnode(t *testing.T) {
 	c.awaitPassword("second")
 }
 
-// The controller applies what Apache Kafka's tool writes while it compares the copy, and does not correct it.
+// The controller applies what Apache Kafka's tool writes while it compares the copy, and does not
+// correct it.
 func TestChangeDuringAComparisonIsApplied(t *testing.T) {
 	t.Parallel()
 	c := newChanges(t)
@@ -231,7 +237,8 @@ func TestChangeBeforeACorrectionIsApplied(t *testing.T) {
 	c.applyAll()
 	c.settle()
 	c.link.once(deliver, func(frame []byte) bool {
-		return bytes.Contains(frame, []byte(credential("first"))) && c.byApachesTool(map[string]string{sha256Name: credential("second")}) != ""
+		return bytes.Contains(frame, []byte(credential("first"))) &&
+			c.byApachesTool(map[string]string{sha256Name: credential("second")}) != ""
 	})
 	c.byApachesTool(map[string]string{sha256Name: "invalid"})
 	c.awaitPassword("second")
@@ -244,9 +251,11 @@ func (c changes) awaitPassword(password string) {
 	})
 }
 
-// FuzzConfigChange: whatever an announcement has, its records fit the image, and a second time there are none.
+// FuzzConfigChange: whatever an announcement has, its records fit the image, and a second time
+// there are none.
 func FuzzConfigChange(f *testing.F) {
-	f.Add(`{"entity_path":"users/a%20b","set":{"SCRAM-SHA-256":"salt=YQ==,stored_key=Yg==,server_key=Yw==,iterations=4096"},"delete":["SCRAM-SHA-512"]}`)
+	f.Add(
+		`{"entity_path":"users/a%20b","set":{"SCRAM-SHA-256":"salt=YQ==,stored_key=Yg==,server_key=Yw==,iterations=4096"},"delete":["SCRAM-SHA-512"]}`)
 	f.Add(`{"entity_path":"brokers/<default>","set":{"a":"b"},"delete":["c"]}`)
 	f.Add(`{"entity_path":"users/a","set":{"SCRAM-SHA-256":"iterations=1,salt=YQ==,stored_key=Yg==,server_key=Yw=="}}`)
 	store := ConfigStore{CheckBroker: func(map[string]string, bool) error { return nil }}

@@ -22,8 +22,9 @@ import (
 const distrustedPath = ownPath + "/distrusted"
 
 // ErrDistrusted means that a znode may contain stale values, or values from an unauthorized client.
-var ErrDistrusted = errors.New("the znode was locked against the brokers, and its data does not count until the controller has corrected it; " +
-	"repeat the command with --bootstrap-server, and see gregor doctor for the znodes that a super user of ZooKeeper must free")
+var ErrDistrusted = errors.New(
+	"the znode was locked against the brokers, and its data does not count until the controller has corrected it; " +
+		"repeat the command with --bootstrap-server, and see gregor doctor for the znodes that a super user of ZooKeeper must free")
 
 // markerPath returns the path of the znode that marks p as distrusted; see distrustedPath.
 func markerPath(p string) string { return distrustedPath + "/" + flatName(p) }

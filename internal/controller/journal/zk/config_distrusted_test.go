@@ -16,7 +16,8 @@ import (
 
 const bobsPath = usersPath + "/bob"
 
-// lock gives a znode to the stranger, and some permissions to everybody. A child keeps the brokers from deleting the znode.
+// lock gives a znode to the stranger, and some permissions to everybody. A child keeps the brokers
+// from deleting the znode.
 func (r protectedRoot) lock(p string, publicPerms int32) {
 	r.succeeds(r.plain.AddAuth("digest", []byte("stranger:p")))
 	r.order(p+"/child", "", gozk.PermAll)
@@ -28,7 +29,8 @@ func (r protectedRoot) unlock(p string) {
 	r.succeeds(err)
 }
 
-// byApachesToolAsOwner sets a credential of SCRAM-SHA-256, and announces it together with all else that the znode has.
+// byApachesToolAsOwner sets a credential of SCRAM-SHA-256, and announces it together with all else
+// that the znode has.
 func (r protectedRoot) byApachesToolAsOwner(user, password string) {
 	p := usersPath + "/" + user
 	r.succeeds(r.owner.ensure(r.t.Context(), p, nil))
@@ -52,7 +54,9 @@ func (r protectedRoot) awaitOnlyPassword(user, password string) {
 
 func TestLockedUserHoldsUpNobody(t *testing.T) {
 	t.Parallel()
-	for name, publicPerms := range map[string]int32{"readable": gozk.PermRead, "writable": gozk.PermWrite, "both": gozk.PermRead | gozk.PermWrite} {
+	for name, publicPerms := range map[string]int32{
+		"readable": gozk.PermRead, "writable": gozk.PermWrite, "both": gozk.PermRead | gozk.PermWrite,
+	} {
 		t.Run(name, func(t *testing.T) {
 			r := newProtectedRoot(t)
 			r.mirror.Close()
@@ -96,7 +100,8 @@ func TestUsersAreChangedBesideALockedParent(t *testing.T) {
 	r.awaitOnlyPassword("ann", "first")
 }
 
-// TestFreedZnodeBringsNoCredential: the znode has a credential that the metadata lacks, and gets the right ACL while no controller runs.
+// TestFreedZnodeBringsNoCredential: the znode has a credential that the metadata lacks, and gets
+// the right ACL while no controller runs.
 func TestFreedZnodeBringsNoCredential(t *testing.T) {
 	t.Parallel()
 	plant := func(r protectedRoot) {

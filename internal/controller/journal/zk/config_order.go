@@ -45,8 +45,9 @@ const (
 	fewEntities = 20
 )
 
-var errSlowReading = fmt.Errorf("changes of kafka-configs --zookeeper may be waiting, and ZooKeeper is too slow to compare so many users or brokers with them; "+
-	"nothing was changed, so try again later, or change at most %d in all concurrent requests together", fewEntities)
+var errSlowReading = fmt.Errorf(
+	"changes of kafka-configs --zookeeper may be waiting, and ZooKeeper is too slow to compare so many users or brokers with them; "+
+		"nothing was changed, so try again later, or change at most %d in all concurrent requests together", fewEntities)
 
 // requestQueue queues the client requests that must be checked against pending changes by
 // kafka-configs --zookeeper. The requests keep their order, and all queued requests share one

@@ -23,7 +23,9 @@ func deletionsOf(users ...string) kmsg.Request {
 }
 
 func answerForAnn(code *kerr.Error) kmsg.Response {
-	return &kmsg.AlterUserSCRAMCredentialsResponse{Results: []kmsg.AlterUserSCRAMCredentialsResponseResult{{User: "ann", ErrorCode: code.Code}}}
+	return &kmsg.AlterUserSCRAMCredentialsResponse{
+		Results: []kmsg.AlterUserSCRAMCredentialsResponseResult{{User: "ann", ErrorCode: code.Code}},
+	}
 }
 
 // send submits a request, with handle in place of the controller. The channel receives nil if the
@@ -39,7 +41,8 @@ func (c changes) send(req kmsg.Request, handle func() kmsg.Response) <-chan erro
 	return result
 }
 
-// deleteByRequest deletes the user's credential of SCRAM-SHA-512, and then calls more before the controller answers.
+// deleteByRequest deletes the user's credential of SCRAM-SHA-512, and then calls more before the
+// controller answers.
 func (c changes) deleteByRequest(more ...func()) {
 	c.succeeds(<-c.send(deletionsOf("ann"), func() kmsg.Response {
 		if c.mirror.currentImage().ScramCredential(2, "ann") == nil {
@@ -140,7 +143,9 @@ func TestOnlyAcceptedSettingsCountAsChanged(t *testing.T) {
 	const broker, topic = kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeTopic
 	replaced := []kmsg.AlterConfigsRequestResource{{ResourceType: broker}, {ResourceType: topic}, {ResourceType: broker, ResourceName: "2"}}
 	key := []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "k"}}
-	altered := []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: broker, ResourceName: "1", Configs: key}, {ResourceType: broker, Configs: key}}
+	altered := []kmsg.IncrementalAlterConfigsRequestResource{
+		{ResourceType: broker, ResourceName: "1", Configs: key}, {ResourceType: broker, Configs: key},
+	}
 	for _, test := range []struct {
 		req  kmsg.Request
 		resp kmsg.Response
@@ -156,7 +161,9 @@ func TestOnlyAcceptedSettingsCountAsChanged(t *testing.T) {
 		},
 		{
 			&kmsg.IncrementalAlterConfigsRequest{Resources: altered},
-			&kmsg.IncrementalAlterConfigsResponse{Resources: []kmsg.IncrementalAlterConfigsResponseResource{1: {ErrorCode: kerr.InvalidConfig.Code}}},
+			&kmsg.IncrementalAlterConfigsResponse{
+				Resources: []kmsg.IncrementalAlterConfigsResponseResource{1: {ErrorCode: kerr.InvalidConfig.Code}},
+			},
 			entityKeys{"/config/brokers/1": {"k"}},
 		},
 	} {

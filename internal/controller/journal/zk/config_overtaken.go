@@ -163,6 +163,8 @@ func (m *Mirror) warnUnlessDeposed(err error) error {
 	if err == nil || isDeposed(err) {
 		return err
 	}
-	m.log.Warn("a waiting change of kafka-configs --zookeeper may undo a newer one; delete the znodes below /config/changes, and give /gregor to the brokers", "error", err)
+	m.log.Warn(
+		"a waiting change of kafka-configs --zookeeper may undo a newer one; delete the znodes below /config/changes, and give /gregor to the brokers",
+		"error", err)
 	return nil
 }

@@ -57,8 +57,8 @@ func (c changes) whileAllowing(p string, permissions int32, f func()) {
 	c.succeeds(c.engine.leading().s.sync(c.t.Context()))
 }
 
-// TestLaterChangeWins: a tool's password waits while more happens, and another controller applies the announcements. The same tool
-// changes the other credential at the end, which always counts.
+// TestLaterChangeWins: a tool's password waits while more happens, and another controller applies
+// the announcements. The same tool changes the other credential at the end, which always counts.
 func TestLaterChangeWins(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -187,7 +187,8 @@ func TestReadOnlyParentLosesNoChange(t *testing.T) {
 	}
 }
 
-// TestComparisonKeepsANewerBaseline: a tool and a request come after the mirror has read the znode, and before it reads the baseline.
+// TestComparisonKeepsANewerBaseline: a tool and a request come after the mirror has read the znode,
+// and before it reads the baseline.
 func TestComparisonKeepsANewerBaseline(t *testing.T) {
 	t.Parallel()
 	for _, isNew := range []bool{false, true} {
@@ -246,7 +247,8 @@ func TestCopyErasesNoUnseenChange(t *testing.T) {
 	c.awaitUser("", "requested")
 }
 
-// TestOldClientOvertakesOnlyWhatItHasSeen: such a client sends back all settings that the metadata has.
+// TestOldClientOvertakesOnlyWhatItHasSeen: such a client sends back all settings that the metadata
+// has.
 func TestOldClientOvertakesOnlyWhatItHasSeen(t *testing.T) {
 	c := newCopiedUser(t)
 	const p = brokerConfigsPath + "/1"
@@ -261,18 +263,22 @@ func TestOldClientOvertakesOnlyWhatItHasSeen(t *testing.T) {
 	c.settle()
 	c.holdMirror()
 	f := c.engine.leading()
-	_, _, err := f.s.announce(t.Context(), configChange{Entity: "brokers/1", Set: waiting}, func(_, _ map[string]string) error { return nil })
+	_, _, err := f.s.announce(t.Context(), configChange{Entity: "brokers/1", Set: waiting},
+		func(_, _ map[string]string) error { return nil })
 	c.succeeds(err)
 	set("deleted at the first attempt", nil)
 	sent := []kmsg.AlterConfigsRequestResourceConfig{{Name: "same", Value: new("old")}, {Name: "changed", Value: new("client")}}
-	req := &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1", Configs: sent}}}
+	req := &kmsg.AlterConfigsRequest{
+		Resources: []kmsg.AlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1", Configs: sent}},
+	}
 	c.succeeds(<-c.send(req, func() kmsg.Response {
 		set("changed", new("client"))
 		set("deleted", nil)
 		return nil
 	}))
 	c.applyAll()
-	if got := settingsOf(c.mirror.currentImage(), p); !maps.Equal(got, map[string]string{"new": "tool", "same": "old", "changed": "client"}) {
+	if got := settingsOf(c.mirror.currentImage(), p); !maps.Equal(got,
+		map[string]string{"new": "tool", "same": "old", "changed": "client"}) {
 		t.Errorf("the broker has %v", got)
 	}
 
@@ -285,7 +291,8 @@ func TestOldClientOvertakesOnlyWhatItHasSeen(t *testing.T) {
 	}
 }
 
-// TestRequestFollowsAChangeOnItsWayToTheLog: the mirror has read the announcement before the request came.
+// TestRequestFollowsAChangeOnItsWayToTheLog: the mirror has read the announcement before the
+// request came.
 func TestRequestFollowsAChangeOnItsWayToTheLog(t *testing.T) {
 	c := newCopiedUser(t)
 	c.holdMirror()
@@ -308,7 +315,8 @@ func TestRequestFollowsAChangeOnItsWayToTheLog(t *testing.T) {
 	c.awaitUser("first", "")
 }
 
-// TestCorrectionDuringARequestKeepsItsBaseline: a baseline with the overtaken value would make the corrected one look new.
+// TestCorrectionDuringARequestKeepsItsBaseline: a baseline with the overtaken value would make the
+// corrected one look new.
 func TestCorrectionDuringARequestKeepsItsBaseline(t *testing.T) {
 	c := newCopiedUser(t)
 	c.holdMirror()

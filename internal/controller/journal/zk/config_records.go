@@ -108,7 +108,9 @@ func (c configChange) brokerRecords(image *metadata.Image, name string, store Co
 	maps.Copy(values, old)
 	c.applyTo(values)
 	record := func(key string, value *string) {
-		records = append(records, &metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: name, Name: key, Value: value})
+		records = append(records, &metadata.ConfigRecord{
+			ResourceType: int8(metadata.BrokerConfig), ResourceName: name, Name: key, Value: value,
+		})
 	}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		if was, ok := old[key]; !ok || was != values[key] {

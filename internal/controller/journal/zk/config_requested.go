@@ -82,6 +82,7 @@ func (k entityKeys) addAltered(req *kmsg.IncrementalAlterConfigsRequest, resp *k
 }
 
 func brokerConfigPath(name string) string {
-	p, _ := configPath(metadata.ConfigResource{Kind: metadata.BrokerConfig, Name: name}) // configPath never fails for a broker
+	// configPath never fails for a broker
+	p, _ := configPath(metadata.ConfigResource{Kind: metadata.BrokerConfig, Name: name})
 	return p
 }

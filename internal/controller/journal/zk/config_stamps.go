@@ -42,7 +42,8 @@ const wholeAnnouncement = ""
 func (m *Mirror) withoutOvertaken(s *session, change configChange, zxid int64) (configChange, error) {
 	overtaken, _, err := s.splitByStamps(m.ctx, change.path(), change.supportedKeys(), zxid)
 	if len(overtaken) > 0 {
-		m.log.Info("a change of kafka-configs --zookeeper has waited, and some settings keep their newer values", "entity", change.Entity, "settings", Examples(overtaken))
+		m.log.Info("a change of kafka-configs --zookeeper has waited, and some settings keep their newer values",
+			"entity", change.Entity, "settings", Examples(overtaken))
 	}
 	return change.without(overtaken), err
 }

@@ -13,7 +13,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// awaitCorrection announces a change of another user that is refused, and waits until the mirror has corrected the copy.
+// awaitCorrection announces a change of another user that is refused, and waits until the mirror
+// has corrected the copy.
 func (c changes) awaitCorrection() {
 	bob := c.path(usersPath + "/bob")
 	_, err := c.plain.Create(bob, zkdata.ConfigJSON(map[string]string{sha256Name: "invalid"}), 0, openACL)
@@ -46,7 +47,8 @@ func TestAnnouncementAfterACorrectionCounts(t *testing.T) {
 	}
 }
 
-// TestNewControllerCorrectsUnannouncedData: the data may be a stranger's, or outdated after an older release.
+// TestNewControllerCorrectsUnannouncedData: the data may be a stranger's, or outdated after an
+// older release.
 func TestNewControllerCorrectsUnannouncedData(t *testing.T) {
 	t.Parallel()
 	c := newChanges(t)
@@ -92,7 +94,8 @@ func TestUsersAreCopiedAgainWithTheirParent(t *testing.T) {
 	c.awaitUser("first", "")
 }
 
-// TestComparisonGoesOnAfterADeletedZnode: a znode that the comparison missed would keep a deleted credential.
+// TestComparisonGoesOnAfterADeletedZnode: a znode that the comparison missed would keep a deleted
+// credential.
 func TestComparisonGoesOnAfterADeletedZnode(t *testing.T) {
 	d := newDesk(t)
 	d.mirror.Close()
@@ -103,7 +106,8 @@ func TestComparisonGoesOnAfterADeletedZnode(t *testing.T) {
 	w := &mirrorWrite{s: d.orders.f.s, ctx: t.Context(), versions: map[string]int32{}}
 	d.link.once(deliver, func(frame []byte) bool {
 		_, rest, isUser := bytes.Cut(frame, []byte(annsPath))
-		return isUser && d.plain.Delete(d.path(annsPath)+string(rest[:len(rest)-1]), anyVersion) == nil // the last byte is the flag for a watch
+		// The last byte is the flag for a watch.
+		return isUser && d.plain.Delete(d.path(annsPath)+string(rest[:len(rest)-1]), anyVersion) == nil
 	})
 	found := map[string][]byte{}
 	d.succeeds(w.gather(usersPath, found, nil))

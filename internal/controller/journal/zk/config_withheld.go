@@ -23,7 +23,8 @@ const withheld = "unknown until a broker runs"
 // instead of applying its placeholders as real values.
 const numericSetting = "log.index.interval.bytes"
 
-// listEntities returns the paths of the znodes of users and brokers, as far as their parents are readable.
+// listEntities returns the paths of the znodes of users and brokers, as far as their parents are
+// readable.
 func (s *session) listEntities(ctx context.Context) (paths []string, err error) {
 	for _, parent := range entityParents {
 		names, err := s.list(ctx, parent)

@@ -10,7 +10,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// TestApachesToolTakesOverNoPlantedCredential: a tool closes the znodes while no controller could correct the copy.
+// TestApachesToolTakesOverNoPlantedCredential: a tool closes the znodes while no controller could
+// correct the copy.
 func TestApachesToolTakesOverNoPlantedCredential(t *testing.T) {
 	t.Parallel()
 	second := credential("second")
@@ -58,7 +59,8 @@ func TestWithheldSettingsAreNotChecked(t *testing.T) {
 	r.succeeds(err)
 }
 
-// TestClosingKeepsTheNamesOfCredentials: Apache Kafka's tool would delete a credential that a trusted copy lacks.
+// TestClosingKeepsTheNamesOfCredentials: Apache Kafka's tool would delete a credential that a
+// trusted copy lacks.
 func TestClosingKeepsTheNamesOfCredentials(t *testing.T) {
 	t.Parallel()
 	for p, missing := range map[string]int32{configsPath: gozk.PermRead, usersPath: gozk.PermAdmin} {

@@ -41,7 +41,8 @@ func (d *desk) renew(p string) {
 	d.succeeds(d.orders.f.write(d.t.Context(), d.orders.f.s.set(p, nil, anyVersion)))
 }
 
-// TestOrdersBesideAHungBroker: no order waits for the confirmation of another one, and an order that is written anew counts anew.
+// TestOrdersBesideAHungBroker: no order waits for the confirmation of another one, and an order
+// that is written anew counts anew.
 func TestOrdersBesideAHungBroker(t *testing.T) {
 	d := newDesk(t)
 	broker := make(hungBroker)

@@ -101,7 +101,8 @@ func (e *Engine) followController(s *session) error {
 	if e.head.Leader != e.controller.id {
 		// Either there was an election after /controller was read, and the watch will fire soon, or
 		// somebody has changed one of the two znodes by hand.
-		e.log.Warn("/controller and the head of the metadata log name different controllers", "controller", e.controller.id, "head", e.head.Leader)
+		e.log.Warn("/controller and the head of the metadata log name different controllers",
+			"controller", e.controller.id, "head", e.head.Leader)
 		e.follow(e.head.Epoch, -1, "")
 		return nil
 	}
@@ -127,8 +128,8 @@ func (e *Engine) campaign(s *session, takeOver int64) error {
 		if err != nil {
 			return err
 		}
-		// Read /controller after the epoch. If the epoch is unchanged when the multi succeeds, nobody was elected in
-		// between, so it deletes exactly the /controller that was read here.
+		// Read /controller after the epoch. If the epoch is unchanged when the multi succeeds,
+		// nobody was elected in between, so it deletes exactly the /controller that was read here.
 		if err := e.readControllerOnce(s); err != nil {
 			return err
 		}
@@ -231,8 +232,8 @@ func (e *Engine) becomeLeader(s *session, n znode, epochVersion int32) error {
 	return nil
 }
 
-// Resign implements journal.Journal. It first writes everything that was appended. Then it deletes /controller and
-// lets other nodes be elected first. If there are no other brokers it does nothing.
+// Resign implements journal.Journal. It first writes everything that was appended. Then it deletes
+// /controller and lets other nodes be elected first. If there are no other brokers it does nothing.
 func (e *Engine) Resign(ctx context.Context) error {
 	began := false
 	err := e.perform(ctx, func(ctx context.Context) (err error) {

@@ -17,12 +17,12 @@ import (
 // EngineOptions configures an Engine.
 type EngineOptions struct {
 	NodeID int32
-	// Endpoint is the address (host:port) where this node answers requests for the active controller: its
-	// inter-broker listener.
+	// Endpoint is the address (host:port) where this node answers requests for the active
+	// controller: its inter-broker listener.
 	Endpoint string
-	// Directory is the id of a log directory that this process has locked, or "". A leader with this node's id and
-	// directory must be an earlier process that is dead. Without Directory, this is known only after the broker has
-	// registered.
+	// Directory is the id of a log directory that this process has locked, or "". A leader with
+	// this node's id and directory must be an earlier process that is dead. Without Directory, this
+	// is known only after the broker has registered.
 	Directory string
 	// Passive makes the node only read the log until Activate is called. A broker that may still
 	// refuse to start must not become the controller: it would stall the other brokers, or depose
@@ -32,8 +32,8 @@ type EngineOptions struct {
 	Now     func() time.Time
 }
 
-// Engine is a journal.Journal in ZooKeeper. One goroutine talks to ZooKeeper and calls the handler. All methods queue
-// their requests for it.
+// Engine is a journal.Journal in ZooKeeper. One goroutine talks to ZooKeeper and calls the handler.
+// All methods queue their requests for it.
 type Engine struct {
 	c   *Client
 	o   EngineOptions
@@ -98,7 +98,8 @@ func Open(c *Client, o EngineOptions) (*Engine, error) {
 	}
 	e := &Engine{
 		c: c, o: o, log: o.Logger, writer: c.id, wake: make(chan struct{}, 1), endedID: -1, reportedLeader: -1, reportedEpoch: -1,
-		changed: make(chan struct{}), status: journal.Status{Leader: -1, Epoch: 0, LeaderCommitted: -1}, passive: o.Passive, controller: owner{id: -1},
+		changed: make(chan struct{}), status: journal.Status{Leader: -1, Epoch: 0, LeaderCommitted: -1},
+		passive: o.Passive, controller: owner{id: -1},
 	}
 	e.ctx, e.cancel = context.WithCancel(context.Background())
 	c.mu.Lock()
@@ -158,7 +159,8 @@ func (e *Engine) Campaign() {
 	e.signal()
 }
 
-// Activate lets a passive node take part in elections. directory replaces EngineOptions.Directory. Start must have been called.
+// Activate lets a passive node take part in elections. directory replaces EngineOptions.Directory.
+// Start must have been called.
 func (e *Engine) Activate(directory string) {
 	e.enqueue(func(context.Context) {
 		e.o.Directory, e.passive = directory, false
@@ -166,9 +168,9 @@ func (e *Engine) Activate(directory string) {
 	})
 }
 
-// PeerEnded reports that the process of a node has ended. If that node is the leader, this node takes over at once
-// instead of waiting for the end of its session. A wrong report does no harm, because the old leader can no longer
-// write.
+// PeerEnded reports that the process of a node has ended. If that node is the leader, this node
+// takes over at once instead of waiting for the end of its session. A wrong report does no harm,
+// because the old leader can no longer write.
 func (e *Engine) PeerEnded(id int32) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -197,7 +199,8 @@ func (e *Engine) Endpoint(id int32) (addr string, ok bool) {
 	return e.endpoint, true
 }
 
-// Close implements journal.Journal. If this node leads, others can take over only when the Client is closed.
+// Close implements journal.Journal. If this node leads, others can take over only when the Client
+// is closed.
 func (e *Engine) Close() error {
 	e.mu.Lock()
 	already := e.closed

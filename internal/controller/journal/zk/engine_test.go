@@ -30,7 +30,10 @@ func TestSingleNodeLeadsAndGroupsItsAppends(t *testing.T) {
 		epoch  int32
 		offset int64
 		want   error
-	}{{0, 2000, journal.ErrNotLeader}, {2, 2000, journal.ErrNotLeader}, {1, 1999, journal.ErrUnexpectedOffset}, {1, 2001, journal.ErrUnexpectedOffset}} {
+	}{
+		{0, 2000, journal.ErrNotLeader}, {2, 2000, journal.ErrNotLeader},
+		{1, 1999, journal.ErrUnexpectedOffset}, {1, 2001, journal.ErrUnexpectedOffset},
+	} {
 		if err := a.engine.Append(c.epoch, c.offset, 1, [][]byte{{1}}); !is(err, c.want) {
 			t.Errorf("append at epoch %d, offset %d: %v, want %v", c.epoch, c.offset, err, c.want)
 		}

@@ -194,7 +194,8 @@ func TestDeadLeaderIsReplacedAtOnce(t *testing.T) {
 	w.leader(b2)
 	w.all(b2.mustAppend("of the second again"), b2)
 
-	// A process with the same id and other directories proves nothing about the leader. Its registration does.
+	// A process with the same id and other directories proves nothing about the leader. Its
+	// registration does.
 	c := w.connect(2)
 	c.directory = "another"
 	c.open()
@@ -329,8 +330,9 @@ func TestResignHandsOverAllAppends(t *testing.T) {
 	w.check()
 }
 
-// TestRandomFaultsLoseNoCommittedBatch causes random faults, chosen by a seed: connections break or pause, sessions expire, processes are
-// reported as dead, /controller is deleted, nodes stop and start.
+// TestRandomFaultsLoseNoCommittedBatch causes random faults, chosen by a seed: connections break or
+// pause, sessions expire, processes are reported as dead, /controller is deleted, nodes stop and
+// start.
 func TestRandomFaultsLoseNoCommittedBatch(t *testing.T) {
 	seed := kit.Seed()
 	t.Logf("seed %d", seed)

@@ -8,8 +8,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A leader commits nothing after /controller_epoch has changed, also if nobody has touched the log. That is how a
-// controller of Apache Kafka takes over.
+// A leader commits nothing after /controller_epoch has changed, also if nobody has touched the log.
+// That is how a controller of Apache Kafka takes over.
 func TestNewControllerEpochFencesTheLeader(t *testing.T) {
 	w := newWorld(t)
 	a := w.settled(w.join(1))
@@ -20,7 +20,9 @@ func TestNewControllerEpochFencesTheLeader(t *testing.T) {
 	}
 	offset := a.mustAppend("of the fenced leader")
 	a.link.set(false, false)
-	kit.Until(w.t, "the batch is committed or the leader steps down", func() bool { return a.has(offset) || !a.leads() || a.turns() != turns })
+	kit.Until(w.t, "the batch is committed or the leader steps down", func() bool {
+		return a.has(offset) || !a.leads() || a.turns() != turns
+	})
 	if got := a.value(offset); strings.Contains(got, "of the fenced leader") {
 		t.Errorf("offset %d is %q, want nothing of epoch %d there", offset, got, epoch)
 	}

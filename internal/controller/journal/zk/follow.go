@@ -84,7 +84,8 @@ func (e *Engine) catchUp(s *session, n znode) error {
 		// head therefore means that committed records are lost. Following it would mix two
 		// histories, so stop.
 		if h.Last < e.position.entry || h.EndOffset < e.position.end || h.Epoch < e.head.Epoch {
-			return corrupt(fmt.Errorf("znode %s is older than before: it has offset %d, znode %d, epoch %d, but this node has offset %d, znode %d, epoch %d. This is another ZooKeeper, or it was restored from a backup",
+			return corrupt(fmt.Errorf(
+				"znode %s is older than before: it has offset %d, znode %d, epoch %d, but this node has offset %d, znode %d, epoch %d. This is another ZooKeeper, or it was restored from a backup",
 				headPath, h.EndOffset, h.Last, h.Epoch, e.position.end, e.position.entry, e.head.Epoch))
 		}
 		missed, err := e.deliver(s, h)
@@ -95,7 +96,8 @@ func (e *Engine) catchUp(s *session, n znode) error {
 			e.setHead(h, n.stat.Version)
 			return nil
 		}
-		// The start of the log was deleted while this node read it. The new head says where the log starts now.
+		// The start of the log was deleted while this node read it. The new head says where the log
+		// starts now.
 		if n, err = s.get(e.ctx, headPath); err != nil {
 			return e.explain(headPath, err)
 		}
@@ -166,7 +168,9 @@ func (e *Engine) deliver(s *session, h head) (missed bool, err error) {
 		}
 	}
 	if len(partial) > 0 || e.position.end != h.EndOffset {
-		return false, corrupt(fmt.Errorf("according to znode %s the log ends at offset %d with znode %d, but it ends at offset %d with %d bytes left over", headPath, h.EndOffset, h.Last, e.position.end, len(partial)))
+		return false, corrupt(
+			fmt.Errorf("according to znode %s the log ends at offset %d with znode %d, but it ends at offset %d with %d bytes left over",
+				headPath, h.EndOffset, h.Last, e.position.end, len(partial)))
 	}
 	return false, nil
 }
@@ -213,8 +217,8 @@ func (e *Engine) readEntries(s *session, first, last int64) ([][]byte, error) {
 	return data, err
 }
 
-// decode decodes the whole batches at the start of data. The data ends at the end of a znode. It returns the
-// remaining bytes.
+// decode decodes the whole batches at the start of data. The data ends at the end of a znode. It
+// returns the remaining bytes.
 func (e *Engine) decode(data []byte, entry int64, batches []journal.Batch) (rest []byte, _ []journal.Batch, err error) {
 	first := true
 	for len(data) > 0 {
@@ -244,8 +248,8 @@ func (e *Engine) decode(data []byte, entry int64, batches []journal.Batch) (rest
 	return nil, batches, nil
 }
 
-// batchSize returns the size of the batch at the start of data, according to its header. data must have the whole
-// header.
+// batchSize returns the size of the batch at the start of data, according to its header. data must
+// have the whole header.
 func batchSize(data []byte) (int, error) {
 	size, err := record.SizeOf(data)
 	switch magic := data[magicAt]; {
@@ -259,7 +263,8 @@ func batchSize(data []byte) (int, error) {
 	return int(size), nil
 }
 
-// decodeBatch checks a batch and advances the position. It returns nil if the snapshot includes the batch.
+// decodeBatch checks a batch and advances the position. It returns nil if the snapshot includes the
+// batch.
 func (e *Engine) decodeBatch(raw record.Batch, entry int64) (*journal.Batch, error) {
 	if err := raw.CheckCRC(); err != nil {
 		return nil, e.badEntry(entry, err)

@@ -12,8 +12,9 @@ import (
 	"gregor/test/kit"
 )
 
-// lagging is a server of an ensemble that has fallen behind. A new session there reads old data until a sync request.
-// It is a proxy for the world's server and for another one with an older copy of its data.
+// lagging is a server of an ensemble that has fallen behind. A new session there reads old data
+// until a sync request. It is a proxy for the world's server and for another one with an older copy
+// of its data.
 type lagging struct {
 	listener net.Listener
 	now, old string // addresses
@@ -71,8 +72,8 @@ const (
 	opSync                                             = 9
 )
 
-// serve creates a client's session on the up-to-date server, but answers reads before the first sync from the old
-// one.
+// serve creates a client's session on the up-to-date server, but answers reads before the first
+// sync from the old one.
 func (l *lagging) serve(client net.Conn) {
 	defer client.Close()
 	now, err := net.Dial("tcp", l.now)

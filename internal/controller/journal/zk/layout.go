@@ -49,7 +49,10 @@ type about struct {
 }
 
 func aboutJSON(p Phase) []byte {
-	b, _ := json.Marshal(about{layoutVersion, "The metadata of this cluster. It is lost if anything below is changed or deleted by hand.", p}) // numbers and strings always encode
+	// numbers and strings always encode
+	b, _ := json.Marshal(about{
+		layoutVersion, "The metadata of this cluster. It is lost if anything below is changed or deleted by hand.", p,
+	})
 	return b
 }
 
@@ -60,8 +63,9 @@ func phaseOf(data []byte) Phase {
 	return a.Migration
 }
 
-// head is the data of headPath. It says which znodes of the log are valid, who writes them, and which snapshot
-// precedes them. Each change of the log also changes the head, in one multi operation that checks its version.
+// head is the data of headPath. It says which znodes of the log are valid, who writes them, and
+// which snapshot precedes them. Each change of the log also changes the head, in one multi
+// operation that checks its version.
 type head struct {
 	Version  int    `json:"version"`
 	Epoch    int32  `json:"epoch"`
@@ -74,7 +78,8 @@ type head struct {
 	// response was lost.
 	Writer string `json:"writer"`
 
-	// BaselinesSince is the epoch since which all leaders have kept baselinesPath up to date. A leader of an older release drops the field.
+	// BaselinesSince is the epoch since which all leaders have kept baselinesPath up to date. A
+	// leader of an older release drops the field.
 	BaselinesSince int32 `json:"baselinesSince,omitempty"`
 
 	// First is the number of the first znode of the log. That znode starts at a batch boundary.
@@ -134,10 +139,12 @@ func decodeHead(b []byte) (h head, err error) {
 	}
 	switch {
 	case h.Version != h.version():
-		err = fmt.Errorf("znode %s has version %d, but this release supports only %d; use the newer release that wrote it", headPath, h.Version, layoutVersion)
+		err = fmt.Errorf("znode %s has version %d, but this release supports only %d; use the newer release that wrote it",
+			headPath, h.Version, layoutVersion)
 	case h.First < 1 || h.Last < h.First-1 || h.EndOffset < 0 || h.Epoch < 0:
 		err = fmt.Errorf("znode %s has invalid values: %s", headPath, b)
-	case h.Snapshot != nil && (h.Snapshot.LastOffset >= h.EndOffset || h.Snapshot.Chunks < 0 || h.Snapshot.Chunks > maxChunks || h.Snapshot.Bytes < 0 || h.Snapshot.Bytes > int64(h.Snapshot.Chunks)*maxZnodeBytes):
+	case h.Snapshot != nil && (h.Snapshot.LastOffset >= h.EndOffset || h.Snapshot.Chunks < 0 ||
+		h.Snapshot.Chunks > maxChunks || h.Snapshot.Bytes < 0 || h.Snapshot.Bytes > int64(h.Snapshot.Chunks)*maxZnodeBytes):
 		err = fmt.Errorf("znode %s has invalid values: %s", headPath, b)
 	}
 	return h, err

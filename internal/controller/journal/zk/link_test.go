@@ -62,8 +62,8 @@ func (l *link) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return lc, nil
 }
 
-// set changes the link. down refuses new connections and closes existing ones. paused delays all data in both
-// directions.
+// set changes the link. down refuses new connections and closes existing ones. paused delays all
+// data in both directions.
 func (l *link) set(down, paused bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -201,8 +201,8 @@ func (c *linkConn) Close() error {
 	return c.Conn.Close()
 }
 
-// expire ends the session of the link's client, as ZooKeeper does after a timeout. It does so by taking over the
-// session on another connection and closing it.
+// expire ends the session of the link's client, as ZooKeeper does after a timeout. It does so by
+// taking over the session on another connection and closing it.
 func (l *link) expire(addr string) error {
 	l.mu.Lock()
 	id, password := l.session, l.password

@@ -111,7 +111,8 @@ func TestSnapshotReplacesTheStartOfTheLog(t *testing.T) {
 	if st := l.engine.Status(); st.Snapshot != at+1 || st.StartOffset != at+1 || st.EndOffset != last+1 {
 		t.Errorf("status %+v", st)
 	}
-	// A snapshot that is not newer than the stored one is ignored. One after the end of the log is an error.
+	// A snapshot that is not newer than the stored one is ignored. One after the end of the log is
+	// an error.
 	for _, old := range []int64{at - 1, at} {
 		if err := l.engine.Save(t.Context(), snapshotAt(l, old, "older")); err != nil {
 			t.Error(err)
@@ -138,7 +139,8 @@ func TestSnapshotReplacesTheStartOfTheLog(t *testing.T) {
 	w.all(last, other)
 	for _, m := range []*member{c, other} {
 		m.events.mu.Lock()
-		if n := len(m.events.loaded); n != 1 || m.events.loaded[0].LastOffset != at2 || m.events.loaded[0].TimestampMs != 17 || !slices.Equal(m.events.state, state2) {
+		if n := len(m.events.loaded); n != 1 || m.events.loaded[0].LastOffset != at2 ||
+			m.events.loaded[0].TimestampMs != 17 || !slices.Equal(m.events.state, state2) {
 			t.Errorf("node %d: %d snapshots, %d values", m.id, n, len(m.events.state))
 		}
 		m.events.mu.Unlock()
@@ -211,8 +213,8 @@ func TestUnfinishedSnapshotIsIgnoredAndDeleted(t *testing.T) {
 	w.check()
 }
 
-// If znodes were deleted or changed by somebody else, the error names the znode. There is never a gap in
-// the log.
+// If znodes were deleted or changed by somebody else, the error names the znode. There is never a
+// gap in the log.
 func TestDamagedZnodeIsReported(t *testing.T) {
 	for name, damage := range map[string]func(w *world) string{
 		"a znode is gone":     func(w *world) string { p := entryPath(3); _ = w.plain.Delete(w.path(p), -1); return p },

@@ -65,7 +65,8 @@ func (e *Engine) run() {
 	}
 }
 
-// retryAfter is how long the engine waits after an unexpected error of ZooKeeper, such as missing permissions.
+// retryAfter is how long the engine waits after an unexpected error of ZooKeeper, such as missing
+// permissions.
 const retryAfter = 5 * time.Second
 
 // errHandler wraps an error of the handler.
@@ -226,7 +227,8 @@ func (e *Engine) explain(p string, err error) error {
 		return err
 	}
 	if errors.Is(err, gozk.ErrNoNode) && p != controllerPath && p != controllerEpochPath {
-		return fmt.Errorf("%w: znode %s is missing; it was deleted, or this is another ZooKeeper than before", journal.ErrCorrupt, e.c.path(p))
+		return fmt.Errorf("%w: znode %s is missing; it was deleted, or this is another ZooKeeper than before",
+			journal.ErrCorrupt, e.c.path(p))
 	}
 	return fmt.Errorf("znode %s: %w", e.c.path(p), err)
 }
@@ -252,7 +254,8 @@ func voters(leader int32) []int32 {
 	return []int32{leader}
 }
 
-// endLeadership ends the leadership of this node, if it leads. Appended batches that were not written are dropped.
+// endLeadership ends the leadership of this node, if it leads. Appended batches that were not
+// written are dropped.
 func (e *Engine) endLeadership() {
 	e.mu.Lock()
 	led := e.reportedLeader == e.o.NodeID

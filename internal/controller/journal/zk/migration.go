@@ -32,7 +32,8 @@ var (
 	ErrMigrated = errors.New("the cluster already belongs to gregor")
 	// ErrOvertaken is returned if the state in ZooKeeper has changed since the previous step of the
 	// migration.
-	ErrOvertaken = errors.New("the session with ZooKeeper has ended, another command has changed the migration, or a controller was elected")
+	ErrOvertaken = errors.New(
+		"the session with ZooKeeper has ended, another command has changed the migration, or a controller was elected")
 )
 
 // Migration is a connection for taking over a cluster of Apache Kafka. All its state is in
@@ -128,8 +129,8 @@ func (m *Migration) change(ctx context.Context, plan func(MigrationState) (ops, 
 	return st, fmt.Errorf("cannot change the znodes below %s: %w", m.c.path("/"), err)
 }
 
-// Begin brings the migration to PhaseWaiting. It also ends a freeze: Apache Kafka elects a controller, and its brokers
-// can start again.
+// Begin brings the migration to PhaseWaiting. It also ends a freeze: Apache Kafka elects a
+// controller, and its brokers can start again.
 func (m *Migration) Begin(ctx context.Context) error {
 	_, err := m.change(ctx, func(st MigrationState) (ops, error) {
 		s := st.s
@@ -144,8 +145,9 @@ func (m *Migration) Begin(ctx context.Context) error {
 	return err
 }
 
-// Freeze takes the place of Apache Kafka's controller, as a KRaft controller does in KIP-866. Each write of a controller
-// checks the version of /controller_epoch, so leaders and ISRs no longer change. Running brokers keep serving.
+// Freeze takes the place of Apache Kafka's controller, as a KRaft controller does in KIP-866. Each
+// write of a controller checks the version of /controller_epoch, so leaders and ISRs no longer
+// change. Running brokers keep serving.
 func (m *Migration) Freeze(ctx context.Context) (MigrationState, error) {
 	return m.change(ctx, func(st MigrationState) (ops, error) {
 		if st.Frozen() {
@@ -167,7 +169,8 @@ func (m *Migration) Freeze(ctx context.Context) (MigrationState, error) {
 		if st.controller.stat != nil {
 			o = append(o, s.delete(controllerPath, anyVersion))
 		}
-		return append(o, s.create(controllerPath, zkdata.ControllerJSON(migrationController, m.c.o.Now().UnixMilli()), gozk.FlagEphemeral)), nil
+		return append(o,
+			s.create(controllerPath, zkdata.ControllerJSON(migrationController, m.c.o.Now().UnixMilli()), gozk.FlagEphemeral)), nil
 	})
 }
 
@@ -189,14 +192,17 @@ func (st MigrationState) thaw() ops {
 		return nil
 	}
 	s := st.s
-	o := ops{s.set(ownPath, aboutJSON(PhaseWaiting), st.own.stat.Version), s.set(clusterIDPath, zkdata.ClusterIDJSON(st.ClusterID), anyVersion)}
+	o := ops{
+		s.set(ownPath, aboutJSON(PhaseWaiting), st.own.stat.Version), s.set(clusterIDPath, zkdata.ClusterIDJSON(st.ClusterID), anyVersion),
+	}
 	if zkdata.ParseController(st.controller.data) == migrationController {
 		o = append(o, s.delete(controllerPath, anyVersion))
 	}
 	return o
 }
 
-// Rollback removes everything that the migration has written. After the import the error is ErrMigrated.
+// Rollback removes everything that the migration has written. After the import the error is
+// ErrMigrated.
 func (m *Migration) Rollback(ctx context.Context) error {
 	_, err := m.change(ctx, func(st MigrationState) (ops, error) {
 		switch st.Phase {

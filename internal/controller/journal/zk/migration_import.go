@@ -24,7 +24,12 @@ func (m *Migration) Import(ctx context.Context, frozen MigrationState, standbys 
 	f := &fence{s: s, epoch: epoch, epochVersion: frozen.epoch.stat.Version}
 	// The random suffix avoids a collision with the snapshot znodes of an earlier attempt. Those
 	// znodes are deleted after the next snapshot.
-	ref := &snapshotRef{Name: fmt.Sprintf("%019d-%010d-%s", end, epoch, randomID()), LastOffset: end - 1, Epoch: epoch, TimestampMs: m.c.o.Now().UnixMilli()}
+	ref := &snapshotRef{
+		Name:        fmt.Sprintf("%019d-%010d-%s", end, epoch, randomID()),
+		LastOffset:  end - 1,
+		Epoch:       epoch,
+		TimestampMs: m.c.o.Now().UnixMilli(),
+	}
 	err = f.writeChunks(ctx, ref, journal.Snapshot{Values: func(yield func([]byte, error) bool) {
 		for _, r := range records {
 			if !yield(r.Append(nil), nil) {

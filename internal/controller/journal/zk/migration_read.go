@@ -27,7 +27,10 @@ func (m *Migration) Read(ctx context.Context, earlier Znodes) (all Znodes, err e
 				all[p] = n
 			}
 		}
-		level := []string{"/brokers", "/config", "/admin", "/kafka-acl", "/kafka-acl-extended", "/delegation_token/tokens", "/latest_producer_id_block", "/migration", openPath}
+		level := []string{
+			"/brokers", "/config", "/admin", "/kafka-acl", "/kafka-acl-extended",
+			"/delegation_token/tokens", "/latest_producer_id_block", "/migration", openPath,
+		}
 		for len(level) > 0 {
 			nodes, below := make([]znode, len(level)), make([][]string, len(level))
 			if err := parallel(len(level), window, func(i int) (err error) {

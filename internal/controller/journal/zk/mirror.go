@@ -13,10 +13,11 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// Mirror writes the metadata to Kafka 3.9's znodes for people and tools: /brokers/topics, the states of partitions
-// and /config. Only the mirror of the active controller writes. It uses the leader's fence and its own goroutine, and
-// writes only the newest state. After a failure it warns and retries. Nothing else reads these znodes, except the
-// mirror itself: when its node becomes the controller, and when kafka-configs --zookeeper has written into them.
+// Mirror writes the metadata to Kafka 3.9's znodes for people and tools: /brokers/topics, the
+// states of partitions and /config. Only the mirror of the active controller writes. It uses the
+// leader's fence and its own goroutine, and writes only the newest state. After a failure it warns
+// and retries. Nothing else reads these znodes, except the mirror itself: when its node becomes the
+// controller, and when kafka-configs --zookeeper has written into them.
 type Mirror struct {
 	e      *Engine
 	store  ConfigStore
@@ -96,8 +97,8 @@ type Mirror struct {
 
 var _ metadata.Publisher = (*Mirror)(nil)
 
-// NewMirror starts a mirror. With an empty store, the mirror ignores what kafka-configs --zookeeper writes. The caller must close the
-// mirror before its engine.
+// NewMirror starts a mirror. With an empty store, the mirror ignores what kafka-configs --zookeeper
+// writes. The caller must close the mirror before its engine.
 func NewMirror(e *Engine, store ConfigStore) *Mirror {
 	m := &Mirror{e: e, store: store, log: e.log, wake: e.signalLead(), done: make(chan struct{}), warned: map[string]struct{}{}}
 	m.forgetChanges()
@@ -224,7 +225,9 @@ func (m *Mirror) step() {
 
 	if applied {
 		m.entities.appliedUntil = start
-		m.copyTree(&m.configsCopy, m.root, image, func(w *mirrorWrite, old *metadata.Image) error { return w.copyConfigs(old, image, configs) })
+		m.copyTree(&m.configsCopy, m.root, image, func(w *mirrorWrite, old *metadata.Image) error {
+			return w.copyConfigs(old, image, configs)
+		})
 	} else {
 		// Do not write below /config, because that could overwrite a change that is not applied
 		// yet.
@@ -236,7 +239,9 @@ func (m *Mirror) step() {
 		m.sparingEnds = m.entities.spared.nextDeadline()
 	}
 	endPass()
-	m.copyTree(&m.topicsCopy, ownedRoot{}, image, func(w *mirrorWrite, old *metadata.Image) error { return w.copyTopics(old, image, topics) })
+	m.copyTree(&m.topicsCopy, ownedRoot{}, image, func(w *mirrorWrite, old *metadata.Image) error {
+		return w.copyTopics(old, image, topics)
+	})
 	if m.configsCopy.written != nil && m.topicsCopy.written != nil && !m.entities.spared.hasUrgent() {
 		m.mu.Lock()
 		m.settled = image
@@ -265,8 +270,8 @@ func (m *Mirror) forgetCopy() {
 	m.recheckConfigs()
 }
 
-// recheckConfigs makes the mirror compare all znodes below /config, and correct unexpected data after
-// only a short wait.
+// recheckConfigs makes the mirror compare all znodes below /config, and correct unexpected data
+// after only a short wait.
 func (m *Mirror) recheckConfigs() {
 	m.configsCopy.written = nil
 	m.entities.doubtful = true

@@ -17,10 +17,13 @@ func TestQuotaZnodesMatchKafka(t *testing.T) {
 	quota := func(key string, value float64, entity ...metadata.QuotaEntity) *metadata.ClientQuotaRecord {
 		return &metadata.ClientQuotaRecord{Entity: entity, Key: key, Value: value}
 	}
-	user, client, ip := metadata.QuotaEntity{EntityType: "user", EntityName: name("ann b*~+")}, metadata.QuotaEntity{EntityType: "client-id"}, metadata.QuotaEntity{EntityType: "ip", EntityName: name("10.0.0.1")}
+	user, client, ip := metadata.QuotaEntity{EntityType: "user", EntityName: name("ann b*~+")},
+		metadata.QuotaEntity{EntityType: "client-id"}, metadata.QuotaEntity{EntityType: "ip", EntityName: name("10.0.0.1")}
 	both := quota("consumer_byte_rate", 2e7, user, client)
 	c.apply(both, quota("request_percentage", 200, client), quota("connection_creation_rate", 7, ip),
-		&metadata.UserScramCredentialRecord{Name: "eve", Mechanism: 1, Salt: []byte("s"), StoredKey: []byte("k"), ServerKey: []byte("v"), Iterations: 4096})
+		&metadata.UserScramCredentialRecord{
+			Name: "eve", Mechanism: 1, Salt: []byte("s"), StoredKey: []byte("k"), ServerKey: []byte("v"), Iterations: 4096,
+		})
 	c.settle()
 	check := func(p, want string) {
 		t.Helper()

@@ -14,8 +14,8 @@ var configParents = append([]string{topicConfigsPath, brokerConfigsPath}, zkdata
 
 func topicConfigPath(name string) string { return topicConfigsPath + "/" + name }
 
-// configPath returns the znode of a resource's configuration. ok is false for resources that Kafka 3.9 does not store
-// there.
+// configPath returns the znode of a resource's configuration. ok is false for resources that Kafka
+// 3.9 does not store there.
 func configPath(r metadata.ConfigResource) (p string, ok bool) {
 	switch {
 	case r.Kind == metadata.TopicConfig && r.Name != "":
@@ -28,7 +28,8 @@ func configPath(r metadata.ConfigResource) (p string, ok bool) {
 	return "", false
 }
 
-// configZnodes returns the data of all znodes below configParents, by path. It also fills clients, which must be empty.
+// configZnodes returns the data of all znodes below configParents, by path. It also fills clients,
+// which must be empty.
 func configZnodes(image *metadata.Image, clients zkdata.ClientZnodes) map[string][]byte {
 	all := clients.Load(image)
 	for t := range image.Topics() {
@@ -105,7 +106,8 @@ func (m *Mirror) noticeDamage(f *fence) error {
 	return err
 }
 
-// resourceZnodes returns the data of the znodes of some topics and brokers, by path. A topic has a znode even without settings.
+// resourceZnodes returns the data of the znodes of some topics and brokers, by path. A topic has a
+// znode even without settings.
 func resourceZnodes(image *metadata.Image, resources map[metadata.ConfigResource]struct{}) map[string][]byte {
 	znodes := map[string][]byte{}
 	for r := range resources {

@@ -58,7 +58,13 @@ type copiedEntities struct {
 }
 
 func newCopiedEntities() copiedEntities {
-	return copiedEntities{touched: subtrees{}, spared: unannounced{}, erased: erasedCredentials{}, stuck: map[requestZnode]bool{}, newAndUnreadable: subtrees{}}
+	return copiedEntities{
+		touched:          subtrees{},
+		spared:           unannounced{},
+		erased:           erasedCredentials{},
+		stuck:            map[requestZnode]bool{},
+		newAndUnreadable: subtrees{},
+	}
 }
 
 // rereadEntities prepares an incremental update from the znodes in old to the znodes in want. Tools

@@ -52,7 +52,9 @@ func (m *Mirror) pauseAfter(t *mirrorTask, err error) {
 	t.failures++
 	t.pauseEnds = time.After(pause)
 	m.e.c.noteResult(t.name, err)
-	m.log.Warn("cannot update Kafka's znodes in ZooKeeper, retrying; they may be outdated, and changes of kafka-configs --zookeeper may have to wait", "part", t.name, "error", err, "retry_in", pause)
+	m.log.Warn(
+		"cannot update Kafka's znodes in ZooKeeper, retrying; they may be outdated, and changes of kafka-configs --zookeeper may have to wait",
+		"part", t.name, "error", err, "retry_in", pause)
 }
 
 func (m *Mirror) forgetFailure(t *mirrorTask) {

@@ -33,12 +33,15 @@ func (m *member) mirrored() *cluster {
 func (c *cluster) replaceMirror(awaitBroker func(context.Context, time.Duration) error) {
 	c.mirror.Close()
 	accept := func(map[string]string, bool) error { return nil }
-	c.mirror = NewMirror(c.engine, ConfigStore{AwaitBroker: awaitBroker, CheckBroker: accept, Write: func(_ context.Context, records func(*metadata.Image) []metadata.Record) error {
-		if some := records(c.mirror.currentImage()); len(some) > 0 {
-			c.apply(some...)
-		}
-		return nil
-	}})
+	c.mirror = NewMirror(c.engine, ConfigStore{
+		AwaitBroker: awaitBroker, CheckBroker: accept,
+		Write: func(_ context.Context, records func(*metadata.Image) []metadata.Record) error {
+			if some := records(c.mirror.currentImage()); len(some) > 0 {
+				c.apply(some...)
+			}
+			return nil
+		},
+	})
 	c.t.Cleanup(c.mirror.Close)
 	c.mirror.Publish(metadata.NewDelta(c.image), c.image)
 }
@@ -154,7 +157,8 @@ func TestMirroredZnodesMatchKafka(t *testing.T) {
 	if _, err := a.client.ClusterID(t.Context(), func() string { return "tqCkPhc8ThmnDH-_121rLA" }); err != nil {
 		t.Fatal(err)
 	}
-	if err := a.client.Register(t.Context(), BrokerInfo{ID: 1, Endpoints: []metadata.Endpoint{{Name: "PLAINTEXT", Host: "127.0.0.1", Port: 22192}}}); err != nil {
+	if err := a.client.Register(t.Context(),
+		BrokerInfo{ID: 1, Endpoints: []metadata.Endpoint{{Name: "PLAINTEXT", Host: "127.0.0.1", Port: 22192}}}); err != nil {
 		t.Fatal(err)
 	}
 	c := a.mirrored()
@@ -162,8 +166,10 @@ func TestMirroredZnodesMatchKafka(t *testing.T) {
 	c.apply(&metadata.TopicRecord{Name: "plain", TopicID: plain}, partition(plain, 0, 1), partition(plain, 1, 1))
 	c.settle()
 	records := []metadata.Record{&metadata.TopicRecord{Name: "configured", TopicID: configured},
-		configRecord(metadata.TopicConfig, "configured", "retention.ms", "1000"), configRecord(metadata.TopicConfig, "configured", "cleanup.policy", "compact"),
-		configRecord(metadata.BrokerConfig, "1", "log.cleaner.threads", "2"), configRecord(metadata.BrokerConfig, "", "log.retention.ms", "123456")}
+		configRecord(metadata.TopicConfig, "configured", "retention.ms", "1000"),
+		configRecord(metadata.TopicConfig, "configured", "cleanup.policy", "compact"),
+		configRecord(metadata.BrokerConfig, "1", "log.cleaner.threads", "2"),
+		configRecord(metadata.BrokerConfig, "", "log.retention.ms", "123456")}
 	for i := range int32(12) {
 		records = append(records, partition(configured, i, 1))
 	}
@@ -210,27 +216,43 @@ func TestMirrorWritesAndRepairsAllChanges(t *testing.T) {
 		check   func()
 	}{
 		{[]metadata.Record{&metadata.TopicRecord{Name: "t", TopicID: one}, partition(one, 0, 1, 2), partition(one, 1, 2, 1)}, func() {
-			has("/brokers/topics/t", fmt.Sprintf(`{"partitions":{"0":[1,2],"1":[2,1]},"topic_id":"%s","adding_replicas":{},"removing_replicas":{},"version":3}`, one))
+			has("/brokers/topics/t", fmt.Sprintf(
+				`{"partitions":{"0":[1,2],"1":[2,1]},"topic_id":"%s","adding_replicas":{},"removing_replicas":{},"version":3}`, one))
 			has("/brokers/topics/t/partitions/1/state", `{"controller_epoch":1,"leader":2,"version":1,"leader_epoch":0,"isr":[2,1]}`)
 			has("/config/topics/t", `{"version":1,"config":{}}`)
 		}},
-		{[]metadata.Record{&metadata.PartitionChangeRecord{TopicID: one, PartitionID: 1, ISR: []int32{1}, Leader: 1, LeaderRecoveryState: 1}}, func() {
-			has("/brokers/topics/t/partitions/1/state", `{"controller_epoch":1,"leader":1,"version":1,"leader_epoch":1,"isr":[1],"leader_recovery_state":1}`)
+		{[]metadata.Record{
+			&metadata.PartitionChangeRecord{TopicID: one, PartitionID: 1, ISR: []int32{1}, Leader: 1, LeaderRecoveryState: 1},
+		}, func() {
+			has("/brokers/topics/t/partitions/1/state",
+				`{"controller_epoch":1,"leader":1,"version":1,"leader_epoch":1,"isr":[1],"leader_recovery_state":1}`)
 		}},
-		{[]metadata.Record{&metadata.PartitionChangeRecord{TopicID: one, PartitionID: 0, Replicas: []int32{1, 2, 3}, AddingReplicas: []int32{3}, RemovingReplicas: []int32{2}, Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1}}, func() {
-			has("/brokers/topics/t", fmt.Sprintf(`{"partitions":{"0":[1,2,3],"1":[2,1]},"topic_id":"%s","adding_replicas":{"0":[3]},"removing_replicas":{"0":[2]},"version":3}`, one))
+		{[]metadata.Record{
+			&metadata.PartitionChangeRecord{
+				TopicID: one, PartitionID: 0, Replicas: []int32{1, 2, 3}, AddingReplicas: []int32{3},
+				RemovingReplicas: []int32{2}, Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1,
+			},
+		}, func() {
+			has("/brokers/topics/t",
+				fmt.Sprintf(
+					`{"partitions":{"0":[1,2,3],"1":[2,1]},"topic_id":"%s","adding_replicas":{"0":[3]},"removing_replicas":{"0":[2]},"version":3}`,
+					one))
 		}},
 		{[]metadata.Record{partition(one, 2, 3), configRecord(metadata.TopicConfig, "t", "a", `"<&>`)}, func() {
 			has("/brokers/topics/t/partitions/2/state", `{"controller_epoch":1,"leader":3,"version":1,"leader_epoch":0,"isr":[3]}`)
 			has("/config/topics/t", `{"version":1,"config":{"a":"\"<&>"}}`)
 		}},
-		{[]metadata.Record{&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: "a"}, configRecord(metadata.BrokerConfig, "3", "b", "c")}, func() {
+		{[]metadata.Record{
+			&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: "a"},
+			configRecord(metadata.BrokerConfig, "3", "b", "c"),
+		}, func() {
 			has("/config/topics/t", `{"version":1,"config":{}}`)
 			has("/config/brokers/3", `{"version":1,"config":{"b":"c"}}`)
 		}},
 		{[]metadata.Record{&metadata.RemoveTopicRecord{TopicID: one}, &metadata.TopicRecord{Name: "t", TopicID: two}, partition(two, 0, 5),
 			&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: "3", Name: "b"}}, func() {
-			has("/brokers/topics/t", fmt.Sprintf(`{"partitions":{"0":[5]},"topic_id":"%s","adding_replicas":{},"removing_replicas":{},"version":3}`, two))
+			has("/brokers/topics/t",
+				fmt.Sprintf(`{"partitions":{"0":[5]},"topic_id":"%s","adding_replicas":{},"removing_replicas":{},"version":3}`, two))
 			has("/brokers/topics/t/partitions/0/state", `{"controller_epoch":1,"leader":5,"version":1,"leader_epoch":0,"isr":[5]}`)
 			gone("/brokers/topics/t/partitions/1")
 			gone("/config/brokers/3")
@@ -259,14 +281,15 @@ func TestMirrorWritesAndRepairsAllChanges(t *testing.T) {
 	_, _ = w.plain.Set(w.path("/brokers/topics/u/partitions/1/state"), []byte("?"), -1)
 	c.apply(&metadata.PartitionChangeRecord{TopicID: one, PartitionID: 0, Leader: 1, LeaderRecoveryState: -1})
 	c.settle()
-	want = strings.Replace(want, `/u/partitions/0/state - {"controller_epoch":1,"leader":1,"version":1,"leader_epoch":0`, `/u/partitions/0/state - {"controller_epoch":1,"leader":1,"version":1,"leader_epoch":1`, 1)
+	want = strings.Replace(want, `/u/partitions/0/state - {"controller_epoch":1,"leader":1,"version":1,"leader_epoch":0`,
+		`/u/partitions/0/state - {"controller_epoch":1,"leader":1,"version":1,"leader_epoch":1`, 1)
 	if got := w.dump(); got != want {
 		t.Errorf("after a change by somebody else:\n%s\nwant\n%s", got, want)
 	}
 }
 
-// TestNextMirrorTakesOverManyPartitions has 10,000 partitions. The mirror of another controller takes over, and the old one writes
-// nothing.
+// TestNextMirrorTakesOverManyPartitions has 10,000 partitions. The mirror of another controller
+// takes over, and the old one writes nothing.
 func TestNextMirrorTakesOverManyPartitions(t *testing.T) {
 	w := newWorld(t)
 	a := w.join(1)
@@ -308,8 +331,10 @@ func TestNextMirrorTakesOverManyPartitions(t *testing.T) {
 	if got := w.dump(); got != want {
 		t.Errorf("a former controller changed the znodes: %s", difference(got, want))
 	}
-	if !strings.Contains(want, `/topic-0/partitions/0/state - {"controller_epoch":2,"leader":2,"version":1,"leader_epoch":1,"isr":[1,2,3]}`) ||
-		!strings.Contains(want, `/topic-0/partitions/1/state - {"controller_epoch":1,"leader":1,"version":1,"leader_epoch":0,"isr":[1,2,3]}`) {
+	if !strings.Contains(want,
+		`/topic-0/partitions/0/state - {"controller_epoch":2,"leader":2,"version":1,"leader_epoch":1,"isr":[1,2,3]}`) ||
+		!strings.Contains(want,
+			`/topic-0/partitions/1/state - {"controller_epoch":1,"leader":1,"version":1,"leader_epoch":0,"isr":[1,2,3]}`) {
 		t.Error("the states do not have the epoch of the controller that wrote them")
 	}
 }
@@ -334,7 +359,8 @@ func TestOversizedAssignmentIsOmitted(t *testing.T) {
 	c.apply(records...)
 	c.settle()
 	data, _, err := w.plain.Get(w.path("/brokers/topics/wide"))
-	if want := fmt.Sprintf(`{"partitions":{},"topic_id":"%s","adding_replicas":{},"removing_replicas":{},"version":3}`, topic); err != nil || string(data) != want {
+	if want := fmt.Sprintf(`{"partitions":{},"topic_id":"%s","adding_replicas":{},"removing_replicas":{},"version":3}`,
+		topic); err != nil || string(data) != want {
 		t.Errorf("%.100s, %v", data, err)
 	}
 	w.stat("/brokers/topics/wide/partitions/119/state")

@@ -31,7 +31,9 @@ func (w *mirrorWrite) topic(t *metadata.Topic) []byte {
 	}
 	if _, ok := w.m.warned[t.Name]; !ok {
 		w.m.warned[t.Name] = struct{}{}
-		w.m.log.Warn("the assignment of a topic is too large for a znode and is not written; only people and tools that read it are affected", "znode", topicPath(t.Name), "partitions", len(t.Partitions), "bytes", len(data))
+		w.m.log.Warn(
+			"the assignment of a topic is too large for a znode and is not written; only people and tools that read it are affected",
+			"znode", topicPath(t.Name), "partitions", len(t.Partitions), "bytes", len(data))
 	}
 	return zkdata.TopicJSON(&metadata.Topic{Name: t.Name, ID: t.ID})
 }

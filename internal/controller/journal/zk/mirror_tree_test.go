@@ -66,7 +66,9 @@ func TestInterruptedSearchForLockedZnodesGoesOn(t *testing.T) {
 	r.pretendAnnouncement()
 	tree := &r.mirror.topicsCopy
 	for _, wantDone := range []bool{false, true} {
-		r.mirror.copyTree(tree, ownedRoot{}, r.image, func(w *mirrorWrite, _ *metadata.Image) error { return w.copyTopics(nil, r.image, nil) })
+		r.mirror.copyTree(tree, ownedRoot{}, r.image, func(w *mirrorWrite, _ *metadata.Image) error {
+			return w.copyTopics(nil, r.image, nil)
+		})
 		if done := tree.written != nil; done != wantDone {
 			t.Fatalf("the copy is done: %v, want %v", done, wantDone)
 		}
@@ -78,7 +80,9 @@ func TestNamesThatZooKeeperRefusesHoldUpNobody(t *testing.T) {
 	for _, name := range []string{".", ".."} {
 		user, err := zkdata.ParseScramCredential(name, 1, credential("first"))
 		c.succeeds(err)
-		c.apply(user, &metadata.ClientQuotaRecord{Entity: []metadata.QuotaEntity{{EntityType: "client-id", EntityName: &name}}, Key: "producer_byte_rate", Value: 1})
+		c.apply(user, &metadata.ClientQuotaRecord{
+			Entity: []metadata.QuotaEntity{{EntityType: "client-id", EntityName: &name}}, Key: "producer_byte_rate", Value: 1,
+		})
 		c.settle()
 		c.apply(&metadata.RemoveUserScramCredentialRecord{Name: name, Mechanism: 1})
 	}

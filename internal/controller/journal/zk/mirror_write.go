@@ -47,7 +47,16 @@ type mirrorWrite struct {
 }
 
 func (m *Mirror) newWrite(f *fence, root ownedRoot) *mirrorWrite {
-	return &mirrorWrite{m: m, f: f, s: f.s, ctx: m.ctx, root: root, versions: map[string]int32{}, leftOut: subtrees{}, baselines: map[string]mirrorOp{}}
+	return &mirrorWrite{
+		m:         m,
+		f:         f,
+		s:         f.s,
+		ctx:       m.ctx,
+		root:      root,
+		versions:  map[string]int32{},
+		leftOut:   subtrees{},
+		baselines: map[string]mirrorOp{},
+	}
 }
 
 // version returns the version at which the znode p was read, or anyVersion if it was not read. A

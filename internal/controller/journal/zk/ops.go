@@ -18,7 +18,8 @@ type znode struct {
 	watch <-chan gozk.Event
 }
 
-// get reads a znode, and retries until there is an answer. If it does not exist the error is gozk.ErrNoNode.
+// get reads a znode, and retries until there is an answer. If it does not exist the error is
+// gozk.ErrNoNode.
 func (s *session) get(ctx context.Context, p string) (znode, error) {
 	return ask(ctx, s, func() (n znode, err error) {
 		n.data, n.stat, err = s.conn.Get(s.c.path(p))
@@ -51,7 +52,8 @@ func ask[T any](ctx context.Context, s *session, f func() (T, error)) (result T,
 	return result, err
 }
 
-// existsW returns the stat of a znode, or nil if it does not exist. It sets a watch for its creation or change.
+// existsW returns the stat of a znode, or nil if it does not exist. It sets a watch for its
+// creation or change.
 func (s *session) existsW(ctx context.Context, p string) (*gozk.Stat, <-chan gozk.Event, error) {
 	n, err := ask(ctx, s, func() (znode, error) {
 		there, stat, watch, err := s.conn.ExistsW(s.c.path(p))
@@ -162,7 +164,8 @@ func (s *session) ensure(ctx context.Context, p string, data []byte) error {
 	return create()
 }
 
-// ensureShared creates a znode above the chroot, and its parents. They are open, because other clusters may have their paths there.
+// ensureShared creates a znode above the chroot, and its parents. They are open, because other
+// clusters may have their paths there.
 func (s *session) ensureShared(ctx context.Context, full string) error {
 	create := func() error {
 		_, err := ask(ctx, s, func() (string, error) { return s.conn.Create(full, nil, 0, openACL) })
@@ -207,7 +210,8 @@ func (s *session) check(p string, version int32) any {
 	return &gozk.CheckVersionRequest{Path: s.c.path(p), Version: version}
 }
 
-// isConflict reports whether a write has failed because another client has changed, created or deleted a znode.
+// isConflict reports whether a write has failed because another client has changed, created or
+// deleted a znode.
 func isConflict(err error) bool {
 	return errors.Is(err, gozk.ErrBadVersion) || errors.Is(err, gozk.ErrNodeExists) || errors.Is(err, gozk.ErrNoNode)
 }
@@ -243,8 +247,8 @@ func (s *session) try(ctx context.Context, o ops) (results []gozk.MultiResponse,
 	return results, err
 }
 
-// parallel calls f for 0 to n-1 in several goroutines and returns one of their errors. The client limits the number
-// of requests in flight.
+// parallel calls f for 0 to n-1 in several goroutines and returns one of their errors. The client
+// limits the number of requests in flight.
 func parallel(n, goroutines int, f func(i int) error) error {
 	var mu sync.Mutex
 	var first error

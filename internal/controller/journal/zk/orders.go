@@ -32,8 +32,8 @@ func isOrder(p string) bool {
 // Ask sends a request to the active controller, which is on this node, and waits for the answer.
 type Ask func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 
-// maxPerRequest is the largest number of topics or partitions in one request to the controller, which
-// refuses a request that needs too many records.
+// maxPerRequest is the largest number of topics or partitions in one request to the controller,
+// which refuses a request that needs too many records.
 const maxPerRequest = 1000
 
 // orders executes one kind of request below /admin during one leadership of this node.
@@ -117,7 +117,8 @@ func (o *orders) serve(p string, kind orderKind) {
 			}
 			o.m.e.c.noteResult(p, err)
 			if err != nil {
-				o.m.log.Warn("cannot carry out the requests below /admin in ZooKeeper, retrying", "znode", o.f.s.c.path(p), "error", err, "retry_in", retryAfter)
+				o.m.log.Warn("cannot carry out the requests below /admin in ZooKeeper, retrying",
+					"znode", o.f.s.c.path(p), "error", err, "retry_in", retryAfter)
 			}
 			again = time.After(retryAfter)
 		}

@@ -56,7 +56,8 @@ func (o *electOrders) elect(partitions []ordered) error {
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if p.ErrorCode != 0 && p.ErrorCode != kerr.ElectionNotNeeded.Code {
-				o.m.log.Warn("the preferred replica could not become leader", "topic", t.Topic, "partition", p.Partition, "error", answerText(p.ErrorCode, p.ErrorMessage))
+				o.m.log.Warn("the preferred replica could not become leader",
+					"topic", t.Topic, "partition", p.Partition, "error", answerText(p.ErrorCode, p.ErrorMessage))
 			}
 		}
 	}

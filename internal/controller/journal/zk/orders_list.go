@@ -58,7 +58,8 @@ func (o *orders) readList(p string) (n znode, list *orderList, err error) {
 	list = &orderList{}
 	if err := json.Unmarshal(n.data, list); err != nil {
 		if o.invalid != n.stat.Mzxid {
-			o.m.log.Warn("ignoring an invalid request in ZooKeeper: it is not the JSON that Kafka expects; write the znode again", "znode", p, "error", err)
+			o.m.log.Warn("ignoring an invalid request in ZooKeeper: it is not the JSON that Kafka expects; write the znode again",
+				"znode", p, "error", err)
 		}
 		o.invalid = n.stat.Mzxid
 		list = nil

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// reassignOrders starts the reassignments in reassignPath, and removes those that are done or refused. Tools assume that a partition in
-// this znode is being reassigned.
+// reassignOrders starts the reassignments in reassignPath, and removes those that are done or
+// refused. Tools assume that a partition in this znode is being reassigned.
 type reassignOrders struct {
 	*orders
 	// started lists the reassignments that were sent to the controller and are still in the znode.
@@ -89,7 +89,8 @@ func (o *reassignOrders) start(list []ordered) error {
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if p.ErrorCode != 0 {
-				o.m.log.Warn("cannot reassign a partition as requested in ZooKeeper; the request is dropped", "topic", t.Topic, "partition", p.Partition, "error", answerText(p.ErrorCode, p.ErrorMessage))
+				o.m.log.Warn("cannot reassign a partition as requested in ZooKeeper; the request is dropped",
+					"topic", t.Topic, "partition", p.Partition, "error", answerText(p.ErrorCode, p.ErrorMessage))
 			}
 		}
 	}

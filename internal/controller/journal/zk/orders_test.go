@@ -22,7 +22,8 @@ const deleteT = deleteTopicsPath + "/t"
 
 var errEnded = errors.New("the controller has ended")
 
-// desk carries out orders step by step. Its controller notes what it is asked, and changes nothing. The topic t is being reassigned.
+// desk carries out orders step by step. Its controller notes what it is asked, and changes nothing.
+// The topic t is being reassigned.
 type desk struct {
 	*cluster
 	orders *orders
@@ -55,7 +56,10 @@ func (d *desk) replaceController(awaitBroker func(context.Context, time.Duration
 
 func (d *desk) createT(id byte) {
 	d.apply(&metadata.TopicRecord{Name: "t", TopicID: metadata.UUID{id}},
-		&metadata.PartitionRecord{TopicID: metadata.UUID{id}, Replicas: []int32{1, 2}, ISR: []int32{1}, AddingReplicas: []int32{2}, RemovingReplicas: []int32{1}, Leader: 1})
+		&metadata.PartitionRecord{
+			TopicID: metadata.UUID{id}, Replicas: []int32{1, 2}, ISR: []int32{1},
+			AddingReplicas: []int32{2}, RemovingReplicas: []int32{1}, Leader: 1,
+		})
 	d.settle()
 }
 
@@ -99,7 +103,8 @@ func (d *desk) carryOut(kind orderKind, want error) {
 	}
 }
 
-// stuckOrder writes an order that the controller can neither change nor delete, until its child is withdrawn.
+// stuckOrder writes an order that the controller can neither change nor delete, until its child is
+// withdrawn.
 func (d *desk) stuckOrder(p, data string) {
 	d.t.Helper()
 	d.order(p, data, gozk.PermAll&^gozk.PermWrite)
@@ -351,7 +356,8 @@ func TestOrdersGoOnAfterSlips(t *testing.T) {
 	carriedOut(deleteT)
 }
 
-// TestOrdersBelowAnOpenParentAreDropped: the parent has become open after the controller has begun to trust the orders.
+// TestOrdersBelowAnOpenParentAreDropped: the parent has become open after the controller has begun
+// to trust the orders.
 func TestOrdersBelowAnOpenParentAreDropped(t *testing.T) {
 	t.Parallel()
 	w := worldWithLogins(t)

@@ -25,8 +25,10 @@ const (
 
 // kafkaRoots are the trees that Apache Kafka protects (ZkData.SecureRootPaths), besides adminPath.
 var kafkaRoots = []string{
-	configsPath, "/delegation_token", controllerPath, controllerEpochPath, "/cluster", "/kafka-acl", "/kafka-acl-changes", "/kafka-acl-extended",
-	"/kafka-acl-extended-changes", "/feature", "/migration", "/latest_producer_id_block", "/isr_change_notification", "/log_dir_event_notification", "/brokers",
+	configsPath, "/delegation_token", controllerPath, controllerEpochPath,
+	"/cluster", "/kafka-acl", "/kafka-acl-changes", "/kafka-acl-extended",
+	"/kafka-acl-extended-changes", "/feature", "/migration", "/latest_producer_id_block",
+	"/isr_change_notification", "/log_dir_event_notification", "/brokers",
 }
 
 // kafkaChildren lists Kafka's children of the top-level znodes that other applications may share,
@@ -393,7 +395,8 @@ func (c *aclChange) openParent(own []gozk.ACL) error {
 	return err
 }
 
-// neighbors returns the znodes in ZooKeeper's root that belong neither to this cluster nor to ZooKeeper.
+// neighbors returns the znodes in ZooKeeper's root that belong neither to this cluster nor to
+// ZooKeeper.
 func (c *aclChange) neighbors() (others []string, err error) {
 	known, err := c.roots()
 	if err != nil {

@@ -53,13 +53,15 @@ func (r runningBrokers) withSetting(set bool) []int32 {
 // the ACLs, so all brokers must share an identity.
 func (r runningBrokers) obstacle(own []gozk.ACL) string {
 	if without := r.withSetting(false); len(without) > 0 {
-		return fmt.Sprintf("%s without zookeeper.set.acl=true; set it there, with the same user or certificate name, and restart", brokersText(without, "runs", "run"))
+		return fmt.Sprintf("%s without zookeeper.set.acl=true; set it there, with the same user or certificate name, and restart",
+			brokersText(without, "runs", "run"))
 	}
 	common := slices.Clone(own)
 	for _, id := range r.withSetting(true) {
 		shared := slices.DeleteFunc(slices.Clone(common), func(a gozk.ACL) bool { return !slices.Contains(r[id], a) })
 		if len(shared) == 0 {
-			return fmt.Sprintf("ZooKeeper knows broker %d as %s, and this process as %s; give all of them the same user, or certificates with the same name",
+			return fmt.Sprintf(
+				"ZooKeeper knows broker %d as %s, and this process as %s; give all of them the same user, or certificates with the same name",
 				id, idsText(r[id]), idsText(own))
 		}
 		common = shared

@@ -11,7 +11,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// openAndPlant has an owner open the znodes of settings. A client without a login then announces a credential of SCRAM-SHA-512.
+// openAndPlant has an owner open the znodes of settings. A client without a login then announces a
+// credential of SCRAM-SHA-512.
 func (r protectedRoot) openAndPlant() {
 	for _, p := range changeParents {
 		r.setACL(p, openACL)
@@ -81,7 +82,8 @@ func TestUserBelowOpenedZnodesIsDropped(t *testing.T) {
 	}
 }
 
-// TestOpenedZnodesAreClosedWithoutAnAnnouncement also checks that the stranger's credential leaves the copy, where Apache Kafka's tool would find it.
+// TestOpenedZnodesAreClosedWithoutAnAnnouncement also checks that the stranger's credential leaves
+// the copy, where Apache Kafka's tool would find it.
 func TestOpenedZnodesAreClosedWithoutAnAnnouncement(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.succeeds(r.owner.ensure(t.Context(), annsPath, []byte(plantedUser[annsPath])))
@@ -100,7 +102,8 @@ func TestLateClosingSparesNewChanges(t *testing.T) {
 	warnings := 0
 	r.tool.c.o.OnDrop = func(string) { warnings++ }
 	r.changes().byOurTool(map[string]string{sha256Name: credential("first")})
-	if err := r.owner.closeConfigsAgain(t.Context(), znode{data: []byte(configsFoundOpen), stat: &gozk.Stat{Version: 1}}); !isConflict(err) {
+	if err := r.owner.closeConfigsAgain(t.Context(),
+		znode{data: []byte(configsFoundOpen), stat: &gozk.Stat{Version: 1}}); !isConflict(err) {
 		t.Errorf("got the error %v", err)
 	}
 	r.changes().awaitAnnouncements(1)
@@ -109,7 +112,8 @@ func TestLateClosingSparesNewChanges(t *testing.T) {
 	}
 }
 
-// TestUsersOfAnOpenClusterAreKept: the cluster is protected, opened as a whole, and protected again.
+// TestUsersOfAnOpenClusterAreKept: the cluster is protected, opened as a whole, and protected
+// again.
 func TestUsersOfAnOpenClusterAreKept(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.mirror.Close()
@@ -167,10 +171,11 @@ func TestOpeningCountsOnce(t *testing.T) {
 
 func TestToolReportsItsDroppedChange(t *testing.T) {
 	r := newProtectedRoot(t)
-	err := r.tool.AlterConfig(t.Context(), "users/ann", map[string]string{sha256Name: credential("first")}, nil, func(_, _ map[string]string) error {
-		r.setACL(changesPath, openACL)
-		return nil
-	})
+	err := r.tool.AlterConfig(t.Context(), "users/ann",
+		map[string]string{sha256Name: credential("first")}, nil, func(_, _ map[string]string) error {
+			r.setACL(changesPath, openACL)
+			return nil
+		})
 	if err == nil || !strings.Contains(err.Error(), "repeat the command") {
 		t.Errorf("got the error %v", err)
 	}

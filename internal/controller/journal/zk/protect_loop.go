@@ -23,7 +23,8 @@ const (
 	// absentBrokerWait is how long the protection waits for a stopped broker without replicas. The
 	// wait is limited, because a decommissioned broker stays in the metadata.
 	absentBrokerWait = 5 * time.Minute
-	// startWait limits how long the start of a broker waits for work in ZooKeeper that continues in the background.
+	// startWait limits how long the start of a broker waits for work in ZooKeeper that continues in
+	// the background.
 	startWait = time.Second
 )
 
@@ -185,7 +186,9 @@ func (p *protector) warnAboutOtherOwners(owners, own []gozk.ACL) {
 	}
 	why := "the ACL of " + p.m.e.c.path(ownPath) + " names " + idsText(others)
 	p.m.e.c.o.Problems.Set(health.DoubtfulSetting, subject, "others than the brokers have permissions: "+why)
-	p.log("others than the brokers have permissions on the metadata in ZooKeeper; if that is not intended, run zookeeper-security-migration --zookeeper.acl secure", why)
+	p.log(
+		"others than the brokers have permissions on the metadata in ZooKeeper; if that is not intended, run zookeeper-security-migration --zookeeper.acl secure",
+		why)
 }
 
 // obstacle explains why restricting the ACLs now could lock a broker out, or returns "" if it is
@@ -204,7 +207,8 @@ func (p *protector) obstacle(running runningBrokers) string {
 	}
 	onlyWithReplicas := now.Sub(p.absentSince) > absentBrokerWait
 	if absent := running.absent(image, onlyWithReplicas); len(absent) > 0 {
-		return brokersText(absent, "does", "do") + " not run, and might be locked out; start all brokers, or run zookeeper-security-migration --zookeeper.acl secure"
+		return brokersText(absent, "does", "do") +
+			" not run, and might be locked out; start all brokers, or run zookeeper-security-migration --zookeeper.acl secure"
 	}
 	return ""
 }
@@ -281,7 +285,8 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 		if err := c.finish(); err != nil {
 			return false, err
 		}
-		p.m.log.Info("the znodes are protected now; they were open before, so check the users and their permissions, and renew passwords and tokens",
+		p.m.log.Info(
+			"the znodes are protected now; they were open before, so check the users and their permissions, and renew passwords and tokens",
 			"owners", idsText(c.owners), "changed", c.Changed)
 	} else if c.Changed > 0 {
 		p.m.log.Info("protected znodes that were open", "owners", idsText(c.owners), "changed", c.Changed)
@@ -323,14 +328,16 @@ func lockedError(fullPaths []string) error {
 	if len(fullPaths) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: %s; as a super user of ZooKeeper, give them to the brokers with setAcl -R, or delete what is not the cluster's; "+
-		"for a znode that is missing or cannot be deleted, check the ACL of its parent", errLocked, Examples(fullPaths))
+	return fmt.Errorf(
+		"%w: %s; as a super user of ZooKeeper, give them to the brokers with setAcl -R, or delete what is not the cluster's; "+
+			"for a znode that is missing or cannot be deleted, check the ACL of its parent", errLocked, Examples(fullPaths))
 }
 
 func (p *protector) report(c *aclChange) {
 	c.warnOfDrops(p.m.log)
 	if len(c.Deleted) > 0 {
-		p.m.log.Warn("deleted znodes that somebody had closed to the brokers; the controller writes those again that it needs", "znodes", Examples(c.Deleted))
+		p.m.log.Warn("deleted znodes that somebody had closed to the brokers; the controller writes those again that it needs",
+			"znodes", Examples(c.Deleted))
 	}
 	if c.Changed > 0 || len(c.Deleted) > 0 {
 		// Unauthorized clients may have changed the mirrored znodes, which Apache Kafka's
@@ -338,8 +345,10 @@ func (p *protector) report(c *aclChange) {
 		p.m.rewrite()
 	}
 	if len(c.Neighbors) > 0 {
-		p.m.e.c.o.Problems.Set(health.DoubtfulSetting, "root of ZooKeeper", "it was left open for other applications, so everybody can delete /controller")
-		p.m.log.Warn("the root of ZooKeeper stays open, because other applications use it: everybody can delete /controller and so disturb elections; "+
-			"take the permission to delete from world:anyone with setAcl on /", "others", Examples(c.Neighbors))
+		p.m.e.c.o.Problems.Set(health.DoubtfulSetting, "root of ZooKeeper",
+			"it was left open for other applications, so everybody can delete /controller")
+		p.m.log.Warn(
+			"the root of ZooKeeper stays open, because other applications use it: everybody can delete /controller and so disturb elections; "+
+				"take the permission to delete from world:anyone with setAcl on /", "others", Examples(c.Neighbors))
 	}
 }

@@ -76,7 +76,8 @@ func (c *aclChange) resumeClosing() (protection, error) {
 // warnOfDrops logs the requests below /admin that were deleted without being executed.
 func (c *aclChange) warnOfDrops(log *slog.Logger) {
 	if len(c.Dropped) > 0 {
-		log.Warn("requests below /admin in ZooKeeper are dropped, because anybody could have written them while the znodes were open; use Kafka's tools",
+		log.Warn(
+			"requests below /admin in ZooKeeper are dropped, because anybody could have written them while the znodes were open; use Kafka's tools",
 			"znodes", Examples(c.Dropped))
 	}
 }

@@ -43,7 +43,8 @@ func TestStrangersLockedOrdersHoldUpNoOther(t *testing.T) {
 	r.want("[1]", protectingPath, false)
 }
 
-// newLockedOrder returns a cluster in which a stranger has locked an order while adminPath was open.
+// newLockedOrder returns a cluster in which a stranger has locked an order while adminPath was
+// open.
 func newLockedOrder(t *testing.T) protectedRoot {
 	r := newProtectedRoot(t)
 	r.setACL(adminPath, openACL)
@@ -70,7 +71,9 @@ func TestLockedOrderDoesNotCountWhenTheProtectionEnds(t *testing.T) {
 
 func TestOrderBelowALockedParentDoesNotCountWhenTheProtectionEnds(t *testing.T) {
 	t.Parallel()
-	for name, publicPerms := range map[string]int32{"the parent is open": gozk.PermRead | gozk.PermDelete, "the parent is closed": gozk.PermRead} {
+	for name, publicPerms := range map[string]int32{
+		"the parent is open": gozk.PermRead | gozk.PermDelete, "the parent is closed": gozk.PermRead,
+	} {
 		t.Run(name, func(t *testing.T) {
 			r := newLockedOrder(t)
 			r.lock(deleteTopicsPath, publicPerms)

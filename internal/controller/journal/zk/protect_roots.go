@@ -103,8 +103,9 @@ func (s *session) createOwn(ctx context.Context, p string, data []byte) error {
 
 var (
 	errNoLog      = errors.New("ZooKeeper has no znode " + headPath)
-	errRootLocked = errors.New("somebody has replaced this znode or changed its ACL, and the brokers may not take it back; no request below it counts " +
-		"until a super user of ZooKeeper deletes it, or gives it to the brokers with setAcl -R")
+	errRootLocked = errors.New(
+		"somebody has replaced this znode or changed its ACL, and the brokers may not take it back; no request below it counts " +
+			"until a super user of ZooKeeper deletes it, or gives it to the brokers with setAcl -R")
 )
 
 // ensureAtStart is like ensure, but succeeds if an unauthorized client has replaced and locked

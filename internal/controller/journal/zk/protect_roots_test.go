@@ -15,7 +15,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// protectedRoot is a protected cluster without a chroot. Its controller has seen adminPath and configsPath.
+// protectedRoot is a protected cluster without a chroot. Its controller has seen adminPath and
+// configsPath.
 type protectedRoot struct {
 	*desk
 	tool  *Tool
@@ -46,7 +47,8 @@ func (r protectedRoot) step() error {
 	return err
 }
 
-// replace has an owner delete a root. A client without a login then creates znodes with their parents, and gives them to newOwners.
+// replace has an owner delete a root. A client without a login then creates znodes with their
+// parents, and gives them to newOwners.
 func (r protectedRoot) replace(root string, znodes map[string]string, newOwners []gozk.ACL) {
 	_, err := r.owner.removeTree(r.t.Context(), root)
 	r.succeeds(err)

@@ -22,10 +22,12 @@ import (
 
 var kafkaOwns = []gozk.ACL{{Perms: gozk.PermAll, Scheme: "sasl", ID: "kafka"}}
 
-// worldWithLogins has a server in this process that knows the user kafka, and the names of certificates.
+// worldWithLogins has a server in this process that knows the user kafka, and the names of
+// certificates.
 func worldWithLogins(t *testing.T) *world {
 	users := filepath.Join(t.TempDir(), "jaas.conf")
-	if err := os.WriteFile(users, []byte(`Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_kafka="p"; };`), 0o600); err != nil {
+	if err := os.WriteFile(users,
+		[]byte(`Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_kafka="p"; };`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return newWorldAt(t, "", zookeeper.Secure{SASLACL: true, CertificateACL: true, LoginConfig: users})
@@ -75,7 +77,8 @@ func (w *world) addOwner(other gozk.ACL) {
 	w.succeeds(err)
 }
 
-// TestToolRemovesAnOwner: the controller no longer gives new znodes to an owner that the tool has removed.
+// TestToolRemovesAnOwner: the controller no longer gives new znodes to an owner that the tool has
+// removed.
 func TestToolRemovesAnOwner(t *testing.T) {
 	t.Parallel()
 	w, ctx := worldWithLogins(t), t.Context()
@@ -94,7 +97,8 @@ func TestToolRemovesAnOwner(t *testing.T) {
 	}
 }
 
-// TestOwnerOfARemovedScheme: brokers that had a login and a certificate start when ZooKeeper knows only one of these schemes.
+// TestOwnerOfARemovedScheme: brokers that had a login and a certificate start when ZooKeeper knows
+// only one of these schemes.
 func TestOwnerOfARemovedScheme(t *testing.T) {
 	t.Parallel()
 	w := worldWithLogins(t)
@@ -106,7 +110,8 @@ func TestOwnerOfARemovedScheme(t *testing.T) {
 	w.settled(w.joinAsKafka(1))
 }
 
-// TestToolSparesAClusterAtOwnPath: the path of one cluster may be /gregor below that of a cluster of Apache Kafka.
+// TestToolSparesAClusterAtOwnPath: the path of one cluster may be /gregor below that of a cluster
+// of Apache Kafka.
 func TestToolSparesAClusterAtOwnPath(t *testing.T) {
 	t.Parallel()
 	w := worldWithLogins(t)
@@ -126,8 +131,8 @@ func TestToolSparesAClusterAtOwnPath(t *testing.T) {
 	}
 }
 
-// TestProtectionCorrectsTheCopy: a credential that a stranger has put into the copy is removed. Apache Kafka's tool would announce it
-// with the next change of that user.
+// TestProtectionCorrectsTheCopy: a credential that a stranger has put into the copy is removed.
+// Apache Kafka's tool would announce it with the next change of that user.
 func TestProtectionCorrectsTheCopy(t *testing.T) {
 	t.Parallel()
 	w := worldWithLogins(t)
@@ -144,8 +149,8 @@ func TestProtectionCorrectsTheCopy(t *testing.T) {
 	})
 }
 
-// TestOrdersStayOpenBelowAStrangersParent: a broker creates the parent of the deletions open while the tool closes the orders, and a
-// stranger takes that znode over.
+// TestOrdersStayOpenBelowAStrangersParent: a broker creates the parent of the deletions open while
+// the tool closes the orders, and a stranger takes that znode over.
 func TestOrdersStayOpenBelowAStrangersParent(t *testing.T) {
 	t.Parallel()
 	w, ctx, link := worldWithLogins(t), t.Context(), newLink()
@@ -163,7 +168,8 @@ func TestOrdersStayOpenBelowAStrangersParent(t *testing.T) {
 		if !bytes.Contains(frame, []byte(deleteTopicsPath)) {
 			return false
 		}
-		_, err := broker.conn.Create(w.path(deleteTopicsPath), nil, 0, aclFor(deleteTopicsPath, gozk.DigestACL(gozk.PermAll, "stranger", "p")))
+		_, err := broker.conn.Create(w.path(deleteTopicsPath), nil, 0,
+			aclFor(deleteTopicsPath, gozk.DigestACL(gozk.PermAll, "stranger", "p")))
 		return err == nil
 	})
 	for _, wantOpen := range []bool{true, false} { // the second attempt replaces the znode
@@ -175,7 +181,8 @@ func TestOrdersStayOpenBelowAStrangersParent(t *testing.T) {
 	}
 }
 
-// TestWaitForAnAbsentBroker: the time that a broker without replicas has for its restart begins when it stops.
+// TestWaitForAnAbsentBroker: the time that a broker without replicas has for its restart begins
+// when it stops.
 func TestWaitForAnAbsentBroker(t *testing.T) {
 	t.Parallel()
 	now := time.Now()

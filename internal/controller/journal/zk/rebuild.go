@@ -13,7 +13,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// Rebuilder reads and replaces the metadata log while no broker runs, for `gregor recover` and `gregor migrate to-controllers`.
+// Rebuilder reads and replaces the metadata log while no broker runs, for `gregor recover` and
+// `gregor migrate to-controllers`.
 type Rebuilder struct{ c *Client }
 
 // OpenRebuilder connects to ZooKeeper and creates nothing there. The caller must call Close.
@@ -204,14 +205,27 @@ func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) er
 // snapshot. The caller must still write the head.
 func (f *fence) writeWholeLog(ctx context.Context, old head, snap journal.Snapshot) (head, error) {
 	end := snap.LastOffset + 1
-	ref := &snapshotRef{Name: fmt.Sprintf("%019d-%010d-%s", end, snap.Epoch, randomID()), LastOffset: snap.LastOffset, Epoch: snap.Epoch, TimestampMs: snap.TimestampMs}
+	ref := &snapshotRef{
+		Name:        fmt.Sprintf("%019d-%010d-%s", end, snap.Epoch, randomID()),
+		LastOffset:  snap.LastOffset,
+		Epoch:       snap.Epoch,
+		TimestampMs: snap.TimestampMs,
+	}
 	if err := f.writeChunks(ctx, ref, snap); err != nil {
 		return head{}, fmt.Errorf("znode %s: %w", f.s.c.path(snapshotPath(ref.Name)), err)
 	}
 	// Number the new znodes from the end offset on, so that they also lie above the znodes of an
 	// older log whose head is lost.
 	last := max(end, old.Last)
-	return head{Epoch: snap.Epoch, Leader: -1, First: last + 1, Last: last, EndOffset: end, Snapshot: ref, BaselinesSince: old.BaselinesSince}, nil
+	return head{
+		Epoch:          snap.Epoch,
+		Leader:         -1,
+		First:          last + 1,
+		Last:           last,
+		EndOffset:      end,
+		Snapshot:       ref,
+		BaselinesSince: old.BaselinesSince,
+	}, nil
 }
 
 // prepareReplace creates the missing parent znodes. It returns a fence whose writes fail once a

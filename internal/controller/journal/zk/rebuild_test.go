@@ -18,7 +18,9 @@ func TestARebuilderReplacesOnlyTheLogThatItHasRead(t *testing.T) {
 		w.succeeds(err)
 		return st, batches
 	}
-	next := Rebuilt{ClusterID: "recovered", Snapshot: journal.Snapshot{LastOffset: 1 << 40, Epoch: 5000, Values: values("state")}, GeneratedIDs: 3}
+	next := Rebuilt{
+		ClusterID: "recovered", Snapshot: journal.Snapshot{LastOffset: 1 << 40, Epoch: 5000, Values: values("state")}, GeneratedIDs: 3,
+	}
 	empty, _ := read()
 
 	first := w.join(1)

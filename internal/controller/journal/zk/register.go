@@ -24,8 +24,8 @@ type BrokerInfo struct {
 	ID        int32
 	Endpoints []metadata.Endpoint // advertised addresses
 	Rack      string
-	// Directory is the id of a log directory that this process has locked, or "". It proves that a znode of an
-	// earlier process with the same directory is left over from a dead process.
+	// Directory is the id of a log directory that this process has locked, or "". It proves that a
+	// znode of an earlier process with the same directory is left over from a dead process.
 	Directory string
 	// Dial connects to the address of an earlier process with this broker id, to check whether that
 	// process still runs. The default is plain TCP.
@@ -87,7 +87,8 @@ func (c *Client) Register(ctx context.Context, info BrokerInfo) error {
 	}
 }
 
-// IsRegistered asks ZooKeeper whether a broker has its znode. It returns false if there is no answer before ctx ends.
+// IsRegistered asks ZooKeeper whether a broker has its znode. It returns false if there is no
+// answer before ctx ends.
 func (c *Client) IsRegistered(ctx context.Context, id int32) bool {
 	s, err := c.live(ctx)
 	if err == nil {
@@ -120,7 +121,8 @@ func (c *Client) reregister(r *registration, s *session) {
 			if err == nil || ended(err) {
 				break
 			}
-			c.log.Error("cannot register this broker in ZooKeeper again, retrying; another process may use the same broker.id", "broker", r.info.ID, "error", err)
+			c.log.Error("cannot register this broker in ZooKeeper again, retrying; another process may use the same broker.id",
+				"broker", r.info.ID, "error", err)
 			select {
 			case <-time.After(registerRetryPause):
 			case <-s.over:
@@ -160,7 +162,8 @@ func (c *Client) register(ctx context.Context, s *session, r *registration, time
 				return err
 			}
 			if where != "" {
-				return fmt.Errorf("%w: broker.id=%d is registered by a process that answers at %s; stop it, or give this broker its own id", ErrInUse, r.info.ID, where)
+				return fmt.Errorf("%w: broker.id=%d is registered by a process that answers at %s; stop it, or give this broker its own id",
+					ErrInUse, r.info.ID, where)
 			}
 			if !dead {
 				if deadline.IsZero() {
@@ -171,7 +174,9 @@ func (c *Client) register(ctx context.Context, s *session, r *registration, time
 					if err := ctx.Err(); err != nil {
 						return err
 					}
-					return fmt.Errorf("%w: broker.id=%d is registered by another session, 0x%x, which has not ended: %s; stop the other process, or wait until its session has expired", ErrInUse, r.info.ID, old.stat.EphemeralOwner, old.data)
+					return fmt.Errorf(
+						"%w: broker.id=%d is registered by another session, 0x%x, which has not ended: %s; stop the other process, or wait until its session has expired",
+						ErrInUse, r.info.ID, old.stat.EphemeralOwner, old.data)
 				}
 				continue
 			}
@@ -207,7 +212,8 @@ func waitFor(ctx context.Context, watch <-chan gozk.Event, limit time.Duration) 
 	return false
 }
 
-// isDead finds out whether the process that registered a broker is dead. where is its address if it is running.
+// isDead finds out whether the process that registered a broker is dead. where is its address if it
+// is running.
 func (c *Client) isDead(ctx context.Context, s *session, r *registration, old znode) (dead bool, where string, err error) {
 	if r.info.Directory != "" {
 		n, err := s.get(ctx, processPath(r.info.ID))

@@ -8,8 +8,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// requestZnode is a znode below /admin or /config/changes, as the leader has read it. Its author may
-// write another request into the same znode at any time.
+// requestZnode is a znode below /admin or /config/changes, as the leader has read it. Its author
+// may write another request into the same znode at any time.
 type requestZnode struct {
 	under   *fence
 	path    string
@@ -123,7 +123,8 @@ func isStuck(err error) bool {
 	return errors.Is(err, gozk.ErrNoAuth) || errors.Is(err, gozk.ErrNotEmpty)
 }
 
-// tryEach calls try for each request. It returns the requests that have failed, and the first error.
+// tryEach calls try for each request. It returns the requests that have failed, and the first
+// error.
 func tryEach(requests []requestZnode, try func(requestZnode) error) (failed []requestZnode, err error) {
 	errs := make([]error, len(requests))
 	_ = parallel(len(requests), window, func(i int) error {

@@ -130,8 +130,8 @@ func (s *session) setConnected(connected bool, server string) {
 	c.notify()
 }
 
-// end marks the session as ended. When end returns, a leader in this session no longer leads, and no more requests
-// are sent.
+// end marks the session as ended. When end returns, a leader in this session no longer leads, and
+// no more requests are sent.
 func (s *session) end(why error) {
 	s.dialer.Deny()
 	c := s.c
@@ -167,7 +167,8 @@ const (
 	nextReminders = time.Minute
 )
 
-// watch returns when a session has ended. While ZooKeeper is unreachable it looks for the cause, and warns from time to time.
+// watch returns when a session has ended. While ZooKeeper is unreachable it looks for the cause,
+// and warns from time to time.
 func (c *Client) watch(s *session) {
 	var reminded, warnedOfAge time.Time
 	for c.awaitOutage(s) {
@@ -183,13 +184,15 @@ func (c *Client) watch(s *session) {
 		case outdated != "":
 			if time.Since(warnedOfAge) >= nextReminders {
 				warnedOfAge = time.Now()
-				c.log.Warn("ZooKeeper has lost its data, or is older than what this broker has seen; this broker continues with its current metadata, which cannot change",
+				c.log.Warn(
+					"ZooKeeper has lost its data, or is older than what this broker has seen; this broker continues with its current metadata, which cannot change",
 					"connect", c.o.Connect, "cause", outdated,
 					"action", c.outdatedAction())
 			}
 		case away >= firstReminder && time.Since(reminded) >= nextReminders:
 			reminded = time.Now()
-			c.log.Warn("ZooKeeper does not answer, retrying; this broker continues with its current metadata, which cannot change until then",
+			c.log.Warn(
+				"ZooKeeper does not answer, retrying; this broker continues with its current metadata, which cannot change until then",
 				"connect", c.o.Connect, "away", away.Round(time.Second), "error", s.outageReason())
 		}
 	}
@@ -252,9 +255,9 @@ func (c *Client) begun(ctx context.Context) (*session, error) {
 	}
 }
 
-// refresh lets the server catch up with the others before the first read in a new session. ZooKeeper guarantees that
-// a client never sees older data than before, but only within a session. A new session may start at a server that has
-// fallen behind.
+// refresh lets the server catch up with the others before the first read in a new session.
+// ZooKeeper guarantees that a client never sees older data than before, but only within a session.
+// A new session may start at a server that has fallen behind.
 func (s *session) refresh(ctx context.Context) error {
 	s.c.mu.Lock()
 	fresh := s.fresh
@@ -316,7 +319,8 @@ func answered(err error) bool {
 
 // ended reports whether an error means that the session cannot be used any more.
 func ended(err error) bool {
-	return errors.Is(err, errSessionOver) || errors.Is(err, ErrClosed) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+	return errors.Is(err, errSessionOver) || errors.Is(err, ErrClosed) ||
+		errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // do runs f, which sends requests to ZooKeeper, and waits for its result. do returns at once when
@@ -351,10 +355,14 @@ func (s *session) do(ctx context.Context, f func() error) error {
 			return errSessionOver
 		}
 		if errors.Is(err, gozk.ErrNoAuth) {
-			return fmt.Errorf("%w: the ACLs of a znode do not allow it to this process; it must log in at ZooKeeper as the user, or with the name of the certificate, that owns the znodes", err)
+			return fmt.Errorf(
+				"%w: the ACLs of a znode do not allow it to this process; it must log in at ZooKeeper as the user, or with the name of the certificate, that owns the znodes",
+				err)
 		}
 		if errors.Is(err, gozk.ErrInvalidACL) {
-			return fmt.Errorf("%w: ZooKeeper does not know who this process is, so it cannot own znodes; the server needs authProvider.sasl for a login, and must ask for certificates (ssl.clientAuth)", err)
+			return fmt.Errorf(
+				"%w: ZooKeeper does not know who this process is, so it cannot own znodes; the server needs authProvider.sasl for a login, and must ask for certificates (ssl.clientAuth)",
+				err)
 		}
 		return err
 	case <-s.over:

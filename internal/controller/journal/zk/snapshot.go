@@ -12,7 +12,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// A snapshot is a stream of record batches, split into znodes like the log. Its records have offsets from 0 on.
+// A snapshot is a stream of record batches, split into znodes like the log. Its records have
+// offsets from 0 on.
 
 // snapshotBatchBytes is the approximate size of the batches in a snapshot.
 const snapshotBatchBytes = 64 << 10
@@ -167,7 +168,8 @@ func (e *Engine) load(s *session, h head) (missed bool, err error) {
 			return false, err
 		}
 		if now.Snapshot == nil || now.Snapshot.Name == ref.Name {
-			return false, corrupt(fmt.Errorf("a part of the snapshot %s is missing; it was deleted by somebody else", e.c.path(snapshotPath(ref.Name))))
+			return false, corrupt(fmt.Errorf("a part of the snapshot %s is missing; it was deleted by somebody else",
+				e.c.path(snapshotPath(ref.Name))))
 		}
 		return true, nil
 	}
@@ -179,7 +181,8 @@ func (e *Engine) load(s *session, h head) (missed bool, err error) {
 		data, chunks[i] = append(data, c...), nil
 	}
 	if int64(len(data)) != ref.Bytes {
-		return false, corrupt(fmt.Errorf("the snapshot %s has %d bytes instead of %d", e.c.path(snapshotPath(ref.Name)), len(data), ref.Bytes))
+		return false, corrupt(fmt.Errorf("the snapshot %s has %d bytes instead of %d",
+			e.c.path(snapshotPath(ref.Name)), len(data), ref.Bytes))
 	}
 	err = e.handler.Load(journal.Snapshot{
 		LastOffset: ref.LastOffset, Epoch: ref.Epoch, TimestampMs: ref.TimestampMs,

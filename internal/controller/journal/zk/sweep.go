@@ -8,9 +8,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// sweepUncommitted deletes the znodes of the log whose numbers are above head.Last. They are chunks of a
-// batch that an earlier leader did not commit, and never can, because the election has fenced it. A
-// new leader must call sweepUncommitted before its first write, which reuses these numbers.
+// sweepUncommitted deletes the znodes of the log whose numbers are above head.Last. They are chunks
+// of a batch that an earlier leader did not commit, and never can, because the election has fenced
+// it. A new leader must call sweepUncommitted before its first write, which reuses these numbers.
 func (e *Engine) sweepUncommitted(f *fence) error {
 	stat, err := f.s.exists(e.ctx, logPath)
 	if stat == nil {

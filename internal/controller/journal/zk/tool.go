@@ -41,7 +41,8 @@ func (t *Tool) Brokers(ctx context.Context) (ids []string, err error) {
 	return ids, err
 }
 
-// Entities returns the names below a path such as users or users/ann/clients, in order. They are encoded as by zkdata.EntityName.
+// Entities returns the names below a path such as users or users/ann/clients, in order. They are
+// encoded as by zkdata.EntityName.
 func (t *Tool) Entities(ctx context.Context, parent string) (names []string, err error) {
 	err = t.c.inSession(ctx, func(s *session) error {
 		p := configsPath + "/" + parent
@@ -102,14 +103,18 @@ func (s *session) readConfig(ctx context.Context, p string) (znode, map[string]s
 // CreatesOpenZnodes reports whether everybody can read what AlterConfig writes.
 func (t *Tool) CreatesOpenZnodes() bool { return t.c.currentOwners() == nil }
 
-// AlterConfig sets and deletes settings of an entity. check sees all its settings before and after the change, and may refuse it.
-// If a controller of gregor runs, AlterConfig waits until it has applied the change.
-func (t *Tool) AlterConfig(ctx context.Context, entity string, set map[string]string, remove []string, check func(before, after map[string]string) error) error {
+// AlterConfig sets and deletes settings of an entity. check sees all its settings before and after
+// the change, and may refuse it. If a controller of gregor runs, AlterConfig waits until it has
+// applied the change.
+func (t *Tool) AlterConfig(
+	ctx context.Context, entity string, set map[string]string, remove []string, check func(before, after map[string]string) error,
+) error {
 	s, err := t.c.live(ctx)
 	if err != nil {
 		return err
 	}
-	announcement, closedBefore, err := s.announce(ctx, configChange{Version: changeVersion, Entity: entity, Set: set, Delete: remove}, check)
+	announcement, closedBefore, err := s.announce(ctx,
+		configChange{Version: changeVersion, Entity: entity, Set: set, Delete: remove}, check)
 	if err != nil {
 		return err
 	}
@@ -121,7 +126,9 @@ func (t *Tool) AlterConfig(ctx context.Context, entity string, set map[string]st
 		return fmt.Errorf("the change is stored, but the controller may drop it: %w", err)
 	}
 	if closedAfter > closedBefore {
-		return fmt.Errorf("the change may have been dropped, because somebody opened the znodes below %s to everybody meanwhile; repeat the command", s.c.path(configsPath))
+		return fmt.Errorf(
+			"the change may have been dropped, because somebody opened the znodes below %s to everybody meanwhile; repeat the command",
+			s.c.path(configsPath))
 	}
 	return nil
 }
@@ -129,7 +136,11 @@ func (t *Tool) AlterConfig(ctx context.Context, entity string, set map[string]st
 // SetScramCredential is like AlterConfig, but sets one credential, and does not wait for a
 // controller.
 func (t *Tool) SetScramCredential(ctx context.Context, r *metadata.UserScramCredentialRecord) error {
-	change := configChange{Version: changeVersion, Entity: "users/" + zkdata.EntityName(r.Name), Set: map[string]string{zkdata.ScramNames[r.Mechanism]: zkdata.ScramRecordText(r)}}
+	change := configChange{
+		Version: changeVersion,
+		Entity:  "users/" + zkdata.EntityName(r.Name),
+		Set:     map[string]string{zkdata.ScramNames[r.Mechanism]: zkdata.ScramRecordText(r)},
+	}
 	return t.c.inSession(ctx, func(s *session) error {
 		_, _, err := s.announce(ctx, change, func(_, _ map[string]string) error { return nil })
 		return err
@@ -156,7 +167,9 @@ func (s *session) ownConfigs(ctx context.Context) (closingZxid int64, err error)
 
 // announce atomically writes the znode of a user or a broker, and creates the announcement of the
 // change. It returns the path of the announcement, and the result of ownConfigs.
-func (s *session) announce(ctx context.Context, change configChange, check func(before, after map[string]string) error) (announcement string, closingZxid int64, err error) {
+func (s *session) announce(
+	ctx context.Context, change configChange, check func(before, after map[string]string) error,
+) (announcement string, closingZxid int64, err error) {
 	// After a move to a quorum of controllers, nobody would apply the change.
 	if err := s.refuseMoved(ctx); err != nil {
 		return "", 0, err
@@ -173,7 +186,9 @@ func (s *session) announce(ctx context.Context, change configChange, check func(
 	return announcement, closingZxid, err
 }
 
-func (s *session) announceOnce(ctx context.Context, change configChange, check func(before, after map[string]string) error) (string, error) {
+func (s *session) announceOnce(
+	ctx context.Context, change configChange, check func(before, after map[string]string) error,
+) (string, error) {
 	p := change.path()
 	distrusted, err := s.findDistrusted(ctx, p)
 	if err != nil {
@@ -264,7 +279,8 @@ func (s *session) awaitApplied(ctx context.Context, announcement string) error {
 		case <-deleted:
 		case <-resigned:
 		case <-limit.Done():
-			return fmt.Errorf("the change is stored in %s, but the controller has not applied it within %v; see its log, and upgrade it if it runs an older release",
+			return fmt.Errorf(
+				"the change is stored in %s, but the controller has not applied it within %v; see its log, and upgrade it if it runs an older release",
 				s.c.path(announcement), s.c.o.ConnectionTimeout)
 		}
 	}

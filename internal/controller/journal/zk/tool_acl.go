@@ -92,7 +92,8 @@ func (c *aclChange) protectByTool(running runningBrokers, own []gozk.ACL) error 
 
 func (c *aclChange) openByTool(running runningBrokers, own []gozk.ACL) error {
 	if with := running.withSetting(true); len(with) > 0 {
-		return fmt.Errorf("nothing was changed, because %s with zookeeper.set.acl=true and would protect the znodes again; set it to false, keep the login, and restart",
+		return fmt.Errorf(
+			"nothing was changed, because %s with zookeeper.set.acl=true and would protect the znodes again; set it to false, keep the login, and restart",
 			brokersText(with, "runs", "run"))
 	}
 	if c.hasLog {
@@ -128,7 +129,8 @@ func (c *aclChange) walkUntilUnchanged() error {
 			return err
 		}
 	}
-	return errors.New("somebody keeps creating znodes with other ACLs; see whether all brokers have the same zookeeper.set.acl, and try again")
+	return errors.New(
+		"somebody keeps creating znodes with other ACLs; see whether all brokers have the same zookeeper.set.acl, and try again")
 }
 
 // deposeController fences the active controller and forces an election, so that a changed ACL of

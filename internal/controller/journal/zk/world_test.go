@@ -21,8 +21,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// world is a ZooKeeper with members of a log. By default the ZooKeeper server runs in this process. GREGOR_ZOOKEEPER
-// (host:port, or several servers of an ensemble) selects another one.
+// world is a ZooKeeper with members of a log. By default the ZooKeeper server runs in this process.
+// GREGOR_ZOOKEEPER (host:port, or several servers of an ensemble) selects another one.
 type world struct {
 	logged   kit.Buffer // by all clients
 	t        *testing.T
@@ -47,7 +47,10 @@ func newWorldAt(t *testing.T, servers string, settings zookeeper.Secure) *world 
 	t.Helper()
 	w := &world{t: t, servers: servers, session: 30 * time.Second, history: history{at: map[int64]string{}, writers: map[int32]int32{}}}
 	if w.servers == "" {
-		w.config = zookeeper.Config{DataDir: t.TempDir(), ClientPortAddress: "127.0.0.1", TickTime: time.Second, MaxSessionTimeout: time.Minute, PreAllocBytes: -1, Secure: settings}
+		w.config = zookeeper.Config{
+			DataDir: t.TempDir(), ClientPortAddress: "127.0.0.1", TickTime: time.Second,
+			MaxSessionTimeout: time.Minute, PreAllocBytes: -1, Secure: settings,
+		}
 		w.startServer()
 		t.Cleanup(w.stopServer)
 	}
@@ -82,7 +85,8 @@ type silent struct{}
 
 func (silent) Printf(string, ...any) {}
 
-// sync makes sure that later reads return everything written before: a server of an ensemble may have fallen behind.
+// sync makes sure that later reads return everything written before: a server of an ensemble may
+// have fallen behind.
 func (w *world) sync() {
 	w.t.Helper()
 	if _, err := w.plain.Sync("/"); err != nil {
@@ -163,7 +167,8 @@ func (d *events) Commit(batches []journal.Batch) error {
 	defer d.mu.Unlock()
 	for _, b := range batches {
 		if b.Offset != d.end || b.Epoch < d.epoch || b.LastOffset != b.Offset+int64(len(b.Values))-1 || b.SizeBytes <= 0 {
-			d.h.bad("node %d: batch %d to %d (%d values) of epoch %d after offset %d of epoch %d", d.id, b.Offset, b.LastOffset, len(b.Values), b.Epoch, d.end, d.epoch)
+			d.h.bad("node %d: batch %d to %d (%d values) of epoch %d after offset %d of epoch %d",
+				d.id, b.Offset, b.LastOffset, len(b.Values), b.Epoch, d.end, d.epoch)
 		}
 		for i, v := range b.Values {
 			text := summary(b.Epoch, v)
@@ -255,7 +260,10 @@ func (w *world) check() {
 
 func (w *world) options(l *link) Options {
 	logger := slog.New(slog.NewTextHandler(io.MultiWriter(&w.logged, testWriter{w.t}), &slog.HandlerOptions{Level: logLevel()}))
-	return Options{Connect: w.servers + w.chroot, SessionTimeout: w.session, ConnectionTimeout: kit.Patience, MaxInFlight: w.inFlight, Dial: l.dial, Logger: logger}
+	return Options{
+		Connect: w.servers + w.chroot, SessionTimeout: w.session,
+		ConnectionTimeout: kit.Patience, MaxInFlight: w.inFlight, Dial: l.dial, Logger: logger,
+	}
 }
 
 func logLevel() slog.Level {
@@ -300,7 +308,9 @@ func (w *world) connect(id int32) *member {
 func (m *member) open() {
 	m.t.Helper()
 	m.events = &events{h: &m.history, id: m.id, values: map[int64]string{}, lead: -1, leader: -1, epoch: -1}
-	e, err := Open(m.client, EngineOptions{NodeID: m.id, Endpoint: fmt.Sprintf("host%d:9092", m.id), Directory: m.directory, Logger: m.client.log})
+	e, err := Open(m.client, EngineOptions{
+		NodeID: m.id, Endpoint: fmt.Sprintf("host%d:9092", m.id), Directory: m.directory, Logger: m.client.log,
+	})
 	if err == nil {
 		err = e.Start(m.events)
 	}
@@ -351,7 +361,9 @@ func (w *world) settled(members ...*member) *member {
 			return false
 		}
 		kit.Until(w.t, "an outcome", func() bool { return l.has(last) || !l.leads() || l.turns() != turns })
-		return l.has(last) && !slices.ContainsFunc(members, func(m *member) bool { return m.engine.Status().Leader != l.id || !m.has(last) })
+		return l.has(last) && !slices.ContainsFunc(members, func(m *member) bool {
+			return m.engine.Status().Leader != l.id || !m.has(last)
+		})
 	})
 	return l
 }
@@ -374,7 +386,8 @@ func without(m *member, members ...*member) []*member {
 	return slices.DeleteFunc(slices.Clone(members), func(o *member) bool { return o == m })
 }
 
-// append appends a batch at the offset after the newest Lead or append, and returns its last offset.
+// append appends a batch at the offset after the newest Lead or append, and returns its last
+// offset.
 func (m *member) append(values ...string) (last int64, err error) {
 	m.events.mu.Lock()
 	epoch, next := m.events.lead, m.events.next

@@ -26,9 +26,9 @@ func (e *Engine) write(f *fence) error {
 	h.EndOffset = group[len(group)-1].batch.LastOffset + 1
 	// A batch may be larger than a ZooKeeper request, but must be committed atomically. So all
 	// chunks except the last are written first, in any order. Readers never look beyond head.Last,
-	// and do not see them. If this leader dies here, its successor deletes them in sweepUncommitted.
-	// Each chunk is fenced, so a delayed chunk cannot appear after that sweep and take the place of
-	// the successor's data.
+	// and do not see them. If this leader dies here, its successor deletes them in
+	// sweepUncommitted. Each chunk is fenced, so a delayed chunk cannot appear after that sweep and
+	// take the place of the successor's data.
 	if err := parallel(int(h.Last-first), window, func(i int) error {
 		return e.writePart(f, first+int64(i), data[i*maxZnodeBytes:(i+1)*maxZnodeBytes])
 	}); err != nil {
@@ -122,8 +122,8 @@ func (e *Engine) moveHead(f *fence, h head, o ops) (version int32, err error) {
 	return 0, lostIfRefused(err)
 }
 
-// lostIfRefused wraps a conflict in errLeadershipLost, and returns other errors unchanged. A leader is the
-// only writer of the log, so a conflict means that it no longer leads.
+// lostIfRefused wraps a conflict in errLeadershipLost, and returns other errors unchanged. A leader
+// is the only writer of the log, so a conflict means that it no longer leads.
 func lostIfRefused(err error) error {
 	if isConflict(err) {
 		return fmt.Errorf("%w (%w)", errLeadershipLost, err)

@@ -19,7 +19,11 @@ func drawSizes(t *rapid.T) Sizes {
 func drawMembers(t *rapid.T) []Member {
 	members, same := make([]Member, rapid.IntRange(1, 9).Draw(t, "members")), rapid.Bool().Draw(t, "same")
 	for i := range members {
-		members[i] = Member{ID: fmt.Sprint(i), Topics: slices.DeleteFunc([]string{"a", "b", "c"}, func(string) bool { return !same && rapid.Bool().Draw(t, "not") })}
+		members[i] = Member{
+			ID: fmt.Sprint(i), Topics: slices.DeleteFunc([]string{"a", "b", "c"}, func(string) bool {
+				return !same && rapid.Bool().Draw(t, "not")
+			}),
+		}
 	}
 	for _, task := range drawSizes(t).tasks("a", "b", "c") {
 		m := &members[rapid.IntRange(0, len(members)-1).Draw(t, "had")]
@@ -28,7 +32,8 @@ func drawMembers(t *rapid.T) []Member {
 	return members
 }
 
-// holders checks that exactly the subscribed partitions are assigned, to subscribers, and returns who has each.
+// holders checks that exactly the subscribed partitions are assigned, to subscribers, and returns
+// who has each.
 func holders(t *rapid.T, members []Member, sizes Sizes, result []Tasks) map[Task][]int {
 	of := map[Task][]int{}
 	for i, tasks := range result {
@@ -139,7 +144,10 @@ func TestSimpleCoversAllPartitionsAndMembers(t *testing.T) {
 // TestStickySettlesAfterItsWarmups repeats the assignment until all warm-ups have ended.
 func TestStickySettlesAfterItsWarmups(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		app := Application{drawSizes(t), map[string]bool{"a": true, "b": true}, rapid.IntRange(0, 1).Draw(t, "standbys"), rapid.IntRange(0, 2).Draw(t, "warm-ups")}
+		app := Application{
+			drawSizes(t), map[string]bool{"a": true, "b": true},
+			rapid.IntRange(0, 1).Draw(t, "standbys"), rapid.IntRange(0, 2).Draw(t, "warm-ups"),
+		}
 		var threads []Thread
 		for i, m := range drawMembers(t) {
 			threads = append(threads, Thread{Process: fmt.Sprint(i / 2), Tags: []string{fmt.Sprint(i / 2 % 2)}, Had: m.Had})
@@ -177,7 +185,8 @@ func checkSticky(t *rapid.T, threads []Thread, app Application) (warmups int) {
 		if len(active) != 1 || len(processes) != 1+len(standby)+len(warm) {
 			t.Fatalf("%v: active %v, standby %v, warm-up %v", task, active, standby, warm)
 		}
-		if app.Stateful[task.Set] && app.Standbys > 0 && len(threads) > 2 && warm == nil && (len(standby) != 1 || standby[0].Tags[0] == active[0].Tags[0]) {
+		if app.Stateful[task.Set] && app.Standbys > 0 && len(threads) > 2 &&
+			warm == nil && (len(standby) != 1 || standby[0].Tags[0] == active[0].Tags[0]) {
 			t.Fatalf("%v has no standby in the other zone: %v", task, standby)
 		}
 	}

@@ -62,7 +62,10 @@ func TestUniformGivesAPartitionThatTwoHadToOne(t *testing.T) {
 
 func TestWithoutIsTheDifference(t *testing.T) {
 	task := rapid.Custom(func(t *rapid.T) Task {
-		return Task{rapid.SampledFrom([]string{"a", "b"}).Draw(t, "set"), rapid.Int32Range(0, 3).Draw(t, "partition"), Role(rapid.IntRange(0, 2).Draw(t, "role"))}
+		return Task{
+			rapid.SampledFrom([]string{"a", "b"}).Draw(t, "set"),
+			rapid.Int32Range(0, 3).Draw(t, "partition"), Role(rapid.IntRange(0, 2).Draw(t, "role")),
+		}
 	})
 	rapid.Check(t, func(t *rapid.T) {
 		tasks := Tasks(rapid.SliceOf(task).Draw(t, "tasks")).Sorted()
@@ -74,7 +77,8 @@ func TestWithoutIsTheDifference(t *testing.T) {
 	})
 }
 
-// largeGroups have n members and about 10 n partitions. The first member had all that it subscribes to.
+// largeGroups have n members and about 10 n partitions. The first member had all that it subscribes
+// to.
 var largeGroups = map[string]func(n int) ([]Member, Sizes){
 	"same topics": func(n int) ([]Member, Sizes) {
 		return largeGroup(n, n, 10, func(_ int, all []string) []string { return all })

@@ -36,7 +36,8 @@ func (q *queue) push(member int) {
 	heap.Fix(&q.entries, len(q.entries)-1)
 }
 
-// queueEntries implements heap.Interface. The queue does not use Push and Pop, because they allocate for each entry.
+// queueEntries implements heap.Interface. The queue does not use Push and Pop, because they
+// allocate for each entry.
 type queueEntries []queueEntry
 
 func (e queueEntries) Len() int      { return len(e) }

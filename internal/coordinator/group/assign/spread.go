@@ -65,7 +65,8 @@ type quota struct{ each, extra int }
 
 func newQuota(tasks, members int) quota { return quota{tasks / members, tasks % members} }
 
-// grants reports whether a member with this load may have another task. If so, the caller must give it one.
+// grants reports whether a member with this load may have another task. If so, the caller must give
+// it one.
 func (q *quota) grants(load int) bool {
 	if load == q.each && q.extra > 0 {
 		q.extra--

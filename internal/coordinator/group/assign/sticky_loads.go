@@ -132,8 +132,9 @@ func (t *loadTree) compare(a, b int) int {
 	return cmp.Or(cmp.Compare(int64(x.parent.tasks)*int64(y.parent.threads), int64(y.parent.tasks)*int64(x.parent.threads)), a-b)
 }
 
-// add changes the number of tasks of a thread. That also changes how the other threads of its process compare with other processes,
-// but not with each other. So only the heaps on the way to the root need repair.
+// add changes the number of tasks of a thread. That also changes how the other threads of its
+// process compare with other processes, but not with each other. So only the heaps on the way to
+// the root need repair.
 func (t *loadTree) add(thread, tasks int) {
 	leaf := t.leaves[thread]
 	leaf.tasks += tasks

@@ -43,7 +43,9 @@ func TestLoadTreeFindsTheThreadThatAScanFinds(t *testing.T) {
 		var threads []Thread
 		tags := rapid.IntRange(0, 3).Draw(t, "tags")
 		for p := range rapid.IntRange(1, 12).Draw(t, "processes") {
-			th := Thread{Process: fmt.Sprint(p), Tags: rapid.SliceOfN(rapid.SampledFrom([]string{"", "a", "b", "c"}), tags, tags).Draw(t, "values")}
+			th := Thread{
+				Process: fmt.Sprint(p), Tags: rapid.SliceOfN(rapid.SampledFrom([]string{"", "a", "b", "c"}), tags, tags).Draw(t, "values"),
+			}
 			threads = append(threads, slices.Repeat([]Thread{th}, rapid.IntRange(1, 3).Draw(t, "threads"))...)
 		}
 		tree := newLoadTree(threads)
@@ -144,7 +146,8 @@ func TestATaskRunsWhereItsBestStateIsUntilItsNewProcessIsReady(t *testing.T) {
 	}
 }
 
-// BenchmarkSticky assigns 100,000 tasks with two standbys each, after the number of threads has doubled.
+// BenchmarkSticky assigns 100,000 tasks with two standbys each, after the number of threads has
+// doubled.
 func BenchmarkSticky(b *testing.B) {
 	app := Application{Sizes: Sizes{}, Stateful: map[string]bool{}, Standbys: 2, Warmups: 2}
 	for i := range 100 {

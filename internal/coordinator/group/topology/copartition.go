@@ -72,7 +72,8 @@ func (p *planner) copartition(names []string) {
 	}
 	for _, name := range internal {
 		if p.isFixed[name] && p.size(name) != size {
-			p.wrongSize("Number of partitions [%d] of repartition topic [%s] doesn't match number of partitions [%d] of the source topic.", p.size(name), name, size)
+			p.wrongSize("Number of partitions [%d] of repartition topic [%s] doesn't match number of partitions [%d] of the source topic.",
+				p.size(name), name, size)
 			return
 		}
 		p.Partitions[name] = size

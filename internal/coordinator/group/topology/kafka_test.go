@@ -12,10 +12,12 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// A line of the recording is SUBTOPOLOGY SUBTOPOLOGY...|EXISTING TOPICS|OUTCOME, and a subtopology is
-// ID:SOURCES:REPARTITION SOURCES:REPARTITION SINKS:CHANGELOGS:COPARTITION GROUPS. A topic is NAME or NAME=SIZE. Slashes separate the
-// groups, and each has the indexes of its sources, a plus sign, and those of its repartition sources.
-var recording = flag.String("recording", "testdata/kafka-4.4.0.txt", "output of testdata/Record.java; this one is of the arguments 3 250 16")
+// A line of the recording is SUBTOPOLOGY SUBTOPOLOGY...|EXISTING TOPICS|OUTCOME, and a subtopology
+// is ID:SOURCES:REPARTITION SOURCES:REPARTITION SINKS:CHANGELOGS:COPARTITION GROUPS. A topic is
+// NAME or NAME=SIZE. Slashes separate the groups, and each has the indexes of its sources, a plus
+// sign, and those of its repartition sources.
+var recording = flag.String("recording", "testdata/kafka-4.4.0.txt",
+	"output of testdata/Record.java; this one is of the arguments 3 250 16")
 
 func splitAt(text string, separator rune) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == separator })
@@ -42,11 +44,14 @@ func parseTopology(text string) (subs []records.Subtopology) {
 	for sub := range strings.FieldsSeq(text) {
 		f := strings.Split(sub, ":")
 		s := records.Subtopology{
-			ID: f[0], Sources: splitAt(f[1], ','), RepartitionSources: parseTopics(f[2]), RepartitionSinks: splitAt(f[3], ','), Changelogs: parseTopics(f[4]),
+			ID: f[0], Sources: splitAt(f[1], ','), RepartitionSources: parseTopics(f[2]),
+			RepartitionSinks: splitAt(f[3], ','), Changelogs: parseTopics(f[4]),
 		}
 		for _, group := range splitAt(f[5], '/') {
 			sources, internal, _ := strings.Cut(group, "+")
-			s.Copartitions = append(s.Copartitions, records.Copartition{Sources: parseIndexes(sources), RepartitionSources: parseIndexes(internal)})
+			s.Copartitions = append(s.Copartitions, records.Copartition{
+				Sources: parseIndexes(sources), RepartitionSources: parseIndexes(internal),
+			})
 		}
 		subs = append(subs, s)
 	}
@@ -125,7 +130,8 @@ func TestApplicationsOfEarlierReleasesKeepRunning(t *testing.T) {
 	}
 }
 
-// In Kafka's order this chain takes a pass over all subtopologies for nearly each of them, and each sink looks at all inputs.
+// In Kafka's order this chain takes a pass over all subtopologies for nearly each of them, and each
+// sink looks at all inputs.
 func TestPlanningAsksForEachTopicAFewTimes(t *testing.T) {
 	const wide = 1000
 	subs := make([]records.Subtopology, maxSubtopologies)

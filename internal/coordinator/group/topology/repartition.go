@@ -82,13 +82,15 @@ func (p *planner) checkRepartitions() error {
 	for _, s := range p.subs {
 		for _, sink := range s.RepartitionSinks {
 			if p.Partitions[sink] == 0 {
-				return Invalid("Failed to compute number of partitions for all repartition topics. There may be loops in the topology that cannot be resolved.")
+				return Invalid(
+					"Failed to compute number of partitions for all repartition topics. There may be loops in the topology that cannot be resolved.")
 			}
 		}
 	}
 	for name := range p.isRepartition {
 		if p.Partitions[name] == 0 {
-			return Invalid("Failed to compute number of partitions for all repartition topics, because a repartition source topic is never used as a sink topic.")
+			return Invalid(
+				"Failed to compute number of partitions for all repartition topics, because a repartition source topic is never used as a sink topic.")
 		}
 	}
 	return nil

@@ -49,8 +49,8 @@ func (w *Window) Skip(first, last int64) {
 // span.
 const maxOverrun = 100_000
 
-// Acquire locks the available records of one batch of the log. It reports whether there were any, and whether the fetch can go on with
-// the next batch.
+// Acquire locks the available records of one batch of the log. It reports whether there were any,
+// and whether the fetch can go on with the next batch.
 func (w *Window) Acquire(g *Grant, first, last int64) (acquired, more bool) {
 	suspects := int64(0) // number of often-failed records acquired from this batch; see suspect
 	for at := max(first, w.start); at <= last; {

@@ -23,7 +23,8 @@ func Valid(acks []Ack, highest int8) bool {
 	previous := int64(-1)
 	for _, a := range acks {
 		n := int64(len(a.Types))
-		if a.First <= previous || a.Last < a.First || n != 1 && n != a.Last-a.First+1 || slices.Min(a.Types) < Gap || slices.Max(a.Types) > highest {
+		if a.First <= previous || a.Last < a.First || n != 1 && n != a.Last-a.First+1 ||
+			slices.Min(a.Types) < Gap || slices.Max(a.Types) > highest {
 			return false
 		}
 		previous = a.Last

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// windowWithBatch returns a window in which the consumer a has asked for a batch of so many records.
+// windowWithBatch returns a window in which the consumer a has asked for a batch of so many
+// records.
 func windowWithBatch(records int64) (*Window, []Range) {
 	w := New(0, nil)
 	w.Rules = Rules{LockMs: 1, MaxLocks: 2000, MaxDeliveries: 5}
@@ -15,7 +16,8 @@ func windowWithBatch(records int64) (*Window, []Range) {
 	return w, g.Ranges
 }
 
-// TestBatchIsAcquiredUpToALimit checks that a batch of any size takes bounded memory, and that its rest is delivered later.
+// TestBatchIsAcquiredUpToALimit checks that a batch of any size takes bounded memory, and that its
+// rest is delivered later.
 func TestBatchIsAcquiredUpToALimit(t *testing.T) {
 	const records, limit = 150_000, 2000 + maxOverrun
 	w, got := windowWithBatch(records)
@@ -32,7 +34,8 @@ func TestBatchIsAcquiredUpToALimit(t *testing.T) {
 	}
 }
 
-// BenchmarkArchive ends records whose spans were joined while their letters were written, with many spans behind them.
+// BenchmarkArchive ends records whose spans were joined while their letters were written, with many
+// spans behind them.
 func BenchmarkArchive(b *testing.B) {
 	for _, records := range []int64{10_000, 100_000} {
 		b.Run(fmt.Sprint(records), func(b *testing.B) {
@@ -59,7 +62,8 @@ func BenchmarkArchive(b *testing.B) {
 	}
 }
 
-// BenchmarkMixedAcknowledgements acknowledges the second half of a batch first, so that each cut in the first half has many spans behind it.
+// BenchmarkMixedAcknowledgements acknowledges the second half of a batch first, so that each cut in
+// the first half has many spans behind it.
 func BenchmarkMixedAcknowledgements(b *testing.B) {
 	for _, records := range []int64{10_000, 100_000} {
 		b.Run(fmt.Sprint(records), func(b *testing.B) {

@@ -178,7 +178,8 @@ func (w *Window) set(s *span, state int8) {
 // Changed reports whether the window has changes that Changes has not returned yet.
 func (w *Window) Changed() bool { return w.changed }
 
-// Changes returns what has changed since the last call. The caller must store it, or drop the window.
+// Changes returns what has changed since the last call. The caller must store it, or drop the
+// window.
 func (w *Window) Changes() sharestate.State {
 	w.compact()
 	out := sharestate.State{StartOffset: w.start}
@@ -196,7 +197,8 @@ func (w *Window) Changes() sharestate.State {
 			b.State, b.Deliveries = sharestate.Available, s.deliveries-1
 		}
 		s.unsaved = false
-		if n := len(out.Batches); n > 0 && continues(out.Batches[n-1], b) { // merge spans that differ only in fields that are not stored
+		// merge spans that differ only in fields that are not stored
+		if n := len(out.Batches); n > 0 && continues(out.Batches[n-1], b) {
 			out.Batches[n-1].Last = b.Last
 		} else {
 			out.Batches = append(out.Batches, b)

@@ -40,7 +40,8 @@ func (m *model) fetch(t *rapid.T, g Grant) []Range {
 		for o := r.First; o <= r.Last; o++ {
 			e := &m.records[o]
 			wanted--
-			if e.owner != "" || e.accepted || e.dead || r.Deliveries != e.deliveries+1 || g.Exact && wanted < 0 || o >= m.w.start+m.w.MaxLocks+batchSize {
+			if e.owner != "" || e.accepted || e.dead || r.Deliveries != e.deliveries+1 ||
+				g.Exact && wanted < 0 || o >= m.w.start+m.w.MaxLocks+batchSize {
 				t.Fatalf("%+v delivers offset %d, which is %+v", g, o, *e)
 			}
 			*e = entry{owner: g.Owner, untilMs: m.now + m.w.LockMs, deliveries: r.Deliveries}
@@ -100,7 +101,8 @@ func (m *model) failover(*rapid.T) {
 	m.each(func(e *entry) { e.owner, e.deliveries = "", e.deliveries-1 })
 }
 
-// TestEachRecordIsAcceptedOrBecomesOneDeadLetter: no record is delivered while it is held or done, and each is accepted or becomes one dead letter.
+// TestEachRecordIsAcceptedOrBecomesOneDeadLetter: no record is delivered while it is held or done,
+// and each is accepted or becomes one dead letter.
 func TestEachRecordIsAcceptedOrBecomesOneDeadLetter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &model{w: New(0, nil)}
@@ -108,7 +110,10 @@ func TestEachRecordIsAcceptedOrBecomesOneDeadLetter(t *testing.T) {
 		owner := rapid.SampledFrom([]string{"a", "b"})
 		t.Repeat(map[string]func(*rapid.T){
 			"fetch": func(t *rapid.T) {
-				m.fetch(t, Grant{Owner: owner.Draw(t, "owner"), NowMs: m.now, Wanted: rapid.Int64Range(1, 9).Draw(t, "wanted"), Exact: rapid.Bool().Draw(t, "exact")})
+				m.fetch(t, Grant{
+					Owner: owner.Draw(t, "owner"), NowMs: m.now,
+					Wanted: rapid.Int64Range(1, 9).Draw(t, "wanted"), Exact: rapid.Bool().Draw(t, "exact"),
+				})
 			},
 			"acknowledge": func(t *rapid.T) {
 				types := rapid.SliceOfN(rapid.Int8Range(Accept, Renew), 1, 3).Draw(t, "types")
@@ -136,7 +141,8 @@ func TestEachRecordIsAcceptedOrBecomesOneDeadLetter(t *testing.T) {
 			}
 			m.store()
 		}
-		if m.store() != logSize || slices.ContainsFunc(m.records[:], func(e entry) bool { return e.letters > 1 || e.accepted == (e.letters == 1) }) {
+		if m.store() != logSize ||
+			slices.ContainsFunc(m.records[:], func(e entry) bool { return e.letters > 1 || e.accepted == (e.letters == 1) }) {
 			t.Fatalf("at the end: start %d, %+v", m.w.start, m.records)
 		}
 	})

@@ -7,7 +7,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// Publish counts changes of partitions: elections at the active controller, and changes of the ISR at the leader.
+// Publish counts changes of partitions: elections at the active controller, and changes of the ISR
+// at the leader.
 func (c *Collector) Publish(delta *metadata.Delta, _ *metadata.Image) {
 	for t := range delta.Topics() {
 		if t.Old == nil || t.New == nil {
@@ -20,7 +21,8 @@ func (c *Collector) Publish(delta *metadata.Delta, _ *metadata.Image) {
 			}
 			if p.Leader != old.Leader && p.Leader != metadata.NoLeader && c.Controller.Active() {
 				c.elections.Add(1)
-				if !old.InISR(p.Leader) && !slices.Contains(old.ELR, p.Leader) && !slices.Contains(old.Adding, p.Leader) && !old.ComesBackWith(p.Leader) {
+				if !old.InISR(p.Leader) && !slices.Contains(old.ELR, p.Leader) &&
+					!slices.Contains(old.Adding, p.Leader) && !old.ComesBackWith(p.Leader) {
 					c.unclean.Add(1)
 				}
 			}
@@ -58,11 +60,13 @@ func (s *scrape) cluster() {
 	s.Gauge(prefix+"globaltopiccount", "Topics.").Int("", int64(image.NumTopics()))
 	s.Gauge(prefix+"globalpartitioncount", "Partitions.").Int("", int64(image.NumPartitions()))
 	s.Gauge(prefix+"offlinepartitionscount", "Partitions without a leader.").Int("", int64(image.NumLeaderless()))
-	s.Gauge(prefix+"preferredreplicaimbalancecount", "Partitions that their first replica does not lead.").Int("", int64(image.NumNotPreferred()))
+	s.Gauge(prefix+"preferredreplicaimbalancecount", "Partitions that their first replica does not lead.").Int("",
+		int64(image.NumNotPreferred()))
 	s.Gauge(prefix+"activebrokercount", "Brokers that are not fenced.").Int("", alive)
 	s.Gauge(prefix+"fencedbrokercount", "Fenced brokers.").Int("", fenced)
 	s.Counter("gregor_leader_elections_total", "Changes of partition leaders.").Int("", s.elections.Load())
-	s.Counter("kafka_controller_controllerstats_uncleanleaderelections_total", "Elections that may have lost records.").Int("", s.unclean.Load())
+	s.Counter("kafka_controller_controllerstats_uncleanleaderelections_total", "Elections that may have lost records.").Int("",
+		s.unclean.Load())
 }
 
 func one(yes bool) int64 {
@@ -93,7 +97,8 @@ func (s *scrape) quorum() {
 	s.Gauge(prefix+"log_end_offset", "The end of the metadata log.").Int("", st.EndOffset)
 	s.Gauge(prefix+"append_records_rate", "Recent records a second, as leader.").Float("", appended)
 	s.Gauge(prefix+"fetch_records_rate", "Recent records a second, from the leader.").Float("", fetched)
-	s.Gauge(prefix+"commit_latency_avg", "Recent milliseconds until a change is committed.").Float("", commits.Sum.Seconds()*1e3/float64(max(commits.Total(), 1)))
+	s.Gauge(prefix+"commit_latency_avg", "Recent milliseconds until a change is committed.").Float("",
+		commits.Sum.Seconds()*1e3/float64(max(commits.Total(), 1)))
 	if s.ControllerServer == nil {
 		return
 	}

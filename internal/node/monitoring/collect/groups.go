@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// responseTimeout is how long a scrape waits for coordinators, and then again for leaders. Metrics that
-// arrive later are omitted.
+// responseTimeout is how long a scrape waits for coordinators, and then again for leaders. Metrics
+// that arrive later are omitted.
 const responseTimeout = time.Second
 
 // position is the progress of a group in one partition.
@@ -155,7 +155,9 @@ func (s *scrape) committedPositions(ctx context.Context, groups []group.Summary)
 				continue
 			}
 			for _, p := range committed {
-				all = append(all, position{g.Group, t.Topic, ident.TopicIDPartition{TopicID: topic.ID, Partition: p.Partition}, p.Offset, 0})
+				all = append(all, position{
+					g.Group, t.Topic, ident.TopicIDPartition{TopicID: topic.ID, Partition: p.Partition}, p.Offset, 0,
+				})
 			}
 		}
 	}
@@ -181,9 +183,15 @@ func (s *scrape) sharePositions(ctx context.Context, id string) (all []position)
 			if ctx.Err() != nil {
 				return all
 			}
-			r := s.Broker.Shares.State(ctx, sharestate.Event{Op: sharestate.Summarize, Key: sharestate.Key{Group: id, TopicID: t.TopicID, Partition: p.Partition}})
+			r := s.Broker.Shares.State(ctx, sharestate.Event{
+				Op:  sharestate.Summarize,
+				Key: sharestate.Key{Group: id, TopicID: t.TopicID, Partition: p.Partition},
+			})
 			if r.Err == nil && r.StartOffset >= 0 {
-				all = append(all, position{id, t.Topic, ident.TopicIDPartition{TopicID: t.TopicID, Partition: p.Partition}, r.StartOffset, int64(max(r.Completed, 0))})
+				all = append(all, position{
+					id, t.Topic, ident.TopicIDPartition{TopicID: t.TopicID, Partition: p.Partition},
+					r.StartOffset, int64(max(r.Completed, 0)),
+				})
 			}
 		}
 	}

@@ -29,14 +29,19 @@ func (s *scrape) topics() {
 	families := []*metrics.Family{
 		add("messagesin", "Records from producers."), add("bytesin", "Bytes from producers."),
 		add("bytesout", "Bytes to consumers."), add("replicationbytesout", "Bytes to followers."),
-		add("totalproducerequests", "Partitions in Produce requests."), add("failedproducerequests", "Partitions in Produce requests that got an error."),
-		add("totalfetchrequests", "Partitions in Fetch requests."), add("failedfetchrequests", "Partitions in Fetch requests that got an error."),
+		add("totalproducerequests", "Partitions in Produce requests."),
+		add("failedproducerequests", "Partitions in Produce requests that got an error."),
+		add("totalfetchrequests", "Partitions in Fetch requests."),
+		add("failedfetchrequests", "Partitions in Fetch requests that got an error."),
 	}
-	unregistered := s.Counter("gregor_schema_validation_refused_records_total", "Records of the batches that schema validation has refused.")
+	unregistered := s.Counter("gregor_schema_validation_refused_records_total",
+		"Records of the batches that schema validation has refused.")
 	for _, p := range slices.CompactFunc(s.replicas(), func(a, b *replica.Partition) bool { return a.Topic() == b.Topic() }) {
 		t, l := p.Traffic(), metrics.Label("topic", p.Topic())
 		if s.admit(len(families)) {
-			for i, n := range []*atomic.Int64{&t.RecordsIn, &t.BytesIn, &t.BytesOut, &t.ReplicatedBytes, &t.Produces, &t.FailedProduces, &t.Fetches, &t.FailedFetches} {
+			for i, n := range []*atomic.Int64{
+				&t.RecordsIn, &t.BytesIn, &t.BytesOut, &t.ReplicatedBytes, &t.Produces, &t.FailedProduces, &t.Fetches, &t.FailedFetches,
+			} {
 				families[i].Int(l, n.Load())
 			}
 		}
@@ -108,7 +113,8 @@ func (s *scrape) partitions() {
 		s.Gauge("kafka_topic_partition_oldest_offset", "The start of the log."),
 		s.Gauge("kafka_topic_partition_current_offset", "The high watermark."),
 	}
-	heldBack := s.Gauge("kafka_cluster_partition_laststableoffsetlag", "Offsets that an open transaction keeps from read_committed consumers. Absent if there are none.")
+	heldBack := s.Gauge("kafka_cluster_partition_laststableoffsetlag",
+		"Offsets that an open transaction keeps from read_committed consumers. Absent if there are none.")
 	lateAfter := s.MaxTransactionTime() + lateTransactionMargin
 	var leaders, behind, atMin, underMin, offline, reassigning, late int64
 	all := s.replicas()
@@ -134,7 +140,8 @@ func (s *scrape) partitions() {
 		atMin += at
 		underMin += under
 		reassigning += one(len(p.Adding)+len(p.Removing) > 0)
-		// The high watermark is read first. Otherwise a record that is committed in between would look like an open transaction.
+		// The high watermark is read first. Otherwise a record that is committed in between would
+		// look like an open transaction.
 		end := stored.HighWatermark()
 		if s.admit(len(led) + exportedSeries) {
 			s.exported.add(l, p)
@@ -159,7 +166,8 @@ func (s *scrape) partitions() {
 	s.Gauge(prefix+"atminisrpartitioncount", "Led partitions with just enough replicas for acks=all.").Int("", atMin)
 	s.Gauge(prefix+"underminisrpartitioncount", "Led partitions that refuse acks=all.").Int("", underMin)
 	s.Gauge(prefix+"reassigningpartitions", "Led partitions that are being moved to other brokers.").Int("", reassigning)
-	s.Gauge(prefix+"partitionswithlatetransactionscount", "Led partitions with a transaction that has been open for five minutes longer than transaction.max.timeout.ms.").Int("", late)
+	s.Gauge(prefix+"partitionswithlatetransactionscount",
+		"Led partitions with a transaction that has been open for five minutes longer than transaction.max.timeout.ms.").Int("", late)
 	s.Counter(prefix+"isrshrinks_total", "Times that replicas left an ISR.").Int("", s.shrinks.Load())
 	s.Counter(prefix+"isrexpands_total", "Times that replicas joined an ISR.").Int("", s.expands.Load())
 }
@@ -192,8 +200,10 @@ func (s *scrape) disks() {
 	}
 	s.Gauge("kafka_log_logmanager_offlinelogdirectorycount", "Log directories that have failed, or whose disks hang.").Int("", offline)
 	s.Histogram("gregor_fsync_seconds", "Time to sync a file of a partition.").Times("", timing.Read(s.Broker.Syncs))
-	s.Gauge("kafka_server_kafkaserver_linux_disk_read_bytes", "Bytes that the process has read from disks.").Int("", metrics.ProcValue("io", "read_bytes:"))
-	s.Gauge("kafka_server_kafkaserver_linux_disk_write_bytes", "Bytes that the process has written to disks.").Int("", metrics.ProcValue("io", "write_bytes:"))
+	s.Gauge("kafka_server_kafkaserver_linux_disk_read_bytes", "Bytes that the process has read from disks.").Int("",
+		metrics.ProcValue("io", "read_bytes:"))
+	s.Gauge("kafka_server_kafkaserver_linux_disk_write_bytes", "Bytes that the process has written to disks.").Int("",
+		metrics.ProcValue("io", "write_bytes:"))
 }
 
 // setAside adds the amount of data that is kept on the disks but not served. Controllers report it

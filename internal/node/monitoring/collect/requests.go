@@ -45,7 +45,8 @@ func (s *scrape) requests() {
 	type stats = *server.Stats
 	count := s.Counter("kafka_network_requestmetrics_requests_total", "Requests.")
 	total := s.Gauge("kafka_network_requestmetrics_totaltimems", "Recent time until a request is answered.")
-	failed := s.Counter("kafka_network_requestmetrics_errors_total", "Error codes in responses: of a whole request, and of each topic, partition or group in it.")
+	failed := s.Counter("kafka_network_requestmetrics_errors_total",
+		"Error codes in responses: of a whole request, and of each topic, partition or group in it.")
 	stages := s.Histogram("gregor_request_seconds", "Time until a request has reached a stage. Produce and Fetch are sampled.")
 	for key := range len(server.Stats{}.APIs) {
 		n, name := s.sum(func(x stats) *atomic.Int64 { return &x.APIs[key].Requests }), kmsg.NameForKey(int16(key))
@@ -61,9 +62,12 @@ func (s *scrape) requests() {
 		stages.Times(l.With("stage", "answered"), answered)
 		addQuantiles(total, l, s.recent.times(name, answered))
 	}
-	s.Histogram("gregor_response_send_seconds", "Time to write responses to a socket, sampled.").Times("", s.times(func(x stats) *timing.Histogram { return &x.Send }))
-	s.Counter("gregor_throttled_responses_total", "Responses that told a client to wait.").Int("", s.sum(func(x stats) *atomic.Int64 { return &x.Throttled }))
-	s.Counter("gregor_throttled_seconds_total", "Time that clients were told to wait.").Float("", float64(s.sum(func(x stats) *atomic.Int64 { return &x.ThrottledMs }))/1e3)
+	s.Histogram("gregor_response_send_seconds", "Time to write responses to a socket, sampled.").Times("",
+		s.times(func(x stats) *timing.Histogram { return &x.Send }))
+	s.Counter("gregor_throttled_responses_total", "Responses that told a client to wait.").Int("",
+		s.sum(func(x stats) *atomic.Int64 { return &x.Throttled }))
+	s.Counter("gregor_throttled_seconds_total", "Time that clients were told to wait.").Float("",
+		float64(s.sum(func(x stats) *atomic.Int64 { return &x.ThrottledMs }))/1e3)
 	s.Counter("gregor_failed_logins_total", "Refused SASL logins.").Int("", s.sum(func(x stats) *atomic.Int64 { return &x.FailedLogins }))
 	s.connections()
 

@@ -26,15 +26,22 @@ const remoteLogManager = "kafka_log_remote_remotelogmanager_"
 // tiered adds the metrics of tiered storage, for the broker and for each topic.
 func (s *scrape) tiered(stats *TieredStats) {
 	s.tieredTopics(stats)
-	s.Gauge(remoteLogManager+"remotelogmanagertasksavgidle_percent", "The share of the copiers that are idle, from 0 to 1.").Float("", stats.Tasks.CopiersIdle)
+	s.Gauge(remoteLogManager+"remotelogmanagertasksavgidle_percent", "The share of the copiers that are idle, from 0 to 1.").Float("",
+		stats.Tasks.CopiersIdle)
 	s.remoteThrottle("copy", stats.Tasks.ThrottleAverage.Seconds()*1e3, stats.Tasks.ThrottleMax.Seconds()*1e3)
 	s.remoteReads(&stats.Reader)
-	s.Counter("kafka_server_delayedremotefetchmetrics_expires_total", "Fetch requests whose remote records did not come in time.").Int("", stats.ExpiredFetches)
-	s.Counter("kafka_server_delayedremotelistoffsetsmetrics_expires_total", "Searches by time in the remote tier that did not end in time.").Int("", stats.ExpiredSearches)
-	s.Gauge("gregor_remote_metadata_segments", "Remote segments of the whole cluster that this broker knows.").Int("", int64(stats.Feed.Segments))
-	s.Gauge("gregor_remote_metadata_unloaded_partitions", "Partitions of __remote_log_metadata that this broker has not yet read to their end.").
+	s.Counter("kafka_server_delayedremotefetchmetrics_expires_total", "Fetch requests whose remote records did not come in time.").Int("",
+		stats.ExpiredFetches)
+	s.Counter("kafka_server_delayedremotelistoffsetsmetrics_expires_total",
+		"Searches by time in the remote tier that did not end in time.").
+		Int("", stats.ExpiredSearches)
+	s.Gauge("gregor_remote_metadata_segments", "Remote segments of the whole cluster that this broker knows.").Int("",
+		int64(stats.Feed.Segments))
+	s.Gauge("gregor_remote_metadata_unloaded_partitions",
+		"Partitions of __remote_log_metadata that this broker has not yet read to their end.").
 		Int("", int64(stats.Feed.Partitions-stats.Feed.Loaded))
-	s.Counter("gregor_remote_metadata_read_records_total", "Records of __remote_log_metadata that this broker has read, and not taken from its snapshot.").
+	s.Counter("gregor_remote_metadata_read_records_total",
+		"Records of __remote_log_metadata that this broker has read, and not taken from its snapshot.").
 		Int("", stats.Feed.RecordsRead)
 }
 
@@ -59,8 +66,10 @@ func (s *scrape) remoteReads(stats *reader.Stats) {
 	waits := s.recent.times("remote throttle", stats.ThrottleTimes)
 	s.remoteThrottle("fetch", waits.Sum.Seconds()*1e3/float64(max(waits.Total(), 1)), quantileMs(waits, 1))
 
-	s.Counter("gregor_remote_downloaded_bytes_total", "Bytes of records that were downloaded, also ahead of their consumers.").Int("", stats.DownloadedBytes)
-	addSorted(s.Gauge("gregor_remote_cache_bytes", "Memory of remote reads: cached records, cached indexes, and responses that are not sent yet."),
+	s.Counter("gregor_remote_downloaded_bytes_total", "Bytes of records that were downloaded, also ahead of their consumers.").Int("",
+		stats.DownloadedBytes)
+	addSorted(s.Gauge("gregor_remote_cache_bytes",
+		"Memory of remote reads: cached records, cached indexes, and responses that are not sent yet."),
 		"kind", map[string]int64{"records": stats.CacheBytes, "indexes": stats.IndexBytes, "responses": stats.ResponseBytes})
 }
 
@@ -116,24 +125,44 @@ func (s *scrape) tieredTopics(stats *TieredStats) {
 		family *metrics.Family
 		value  func(topic) int64
 	}{
-		{counter("remotecopybytes", "Bytes of the segments that were copied to the remote store."), func(t topic) int64 { return t.CopyBytes }},
+		{counter("remotecopybytes", "Bytes of the segments that were copied to the remote store."),
+			func(t topic) int64 { return t.CopyBytes }},
 		{counter("remotecopyrequests", "Tries to copy a segment."), func(t topic) int64 { return t.CopyRequests }},
 		{counter("remotecopyerrors", "Tries to copy a segment that have failed."), func(t topic) int64 { return t.CopyErrors }},
 		{counter("remotedeleterequests", "Tries to delete a remote segment."), func(t topic) int64 { return t.DeleteRequests }},
-		{counter("remotedeleteerrors", "Tries to delete a remote segment that have failed."), func(t topic) int64 { return t.DeleteErrors }},
+		{counter("remotedeleteerrors", "Tries to delete a remote segment that have failed."),
+			func(t topic) int64 { return t.DeleteErrors }},
 		{counter("remotefetchbytes", "Bytes of remote records that were served."), func(t topic) int64 { return t.FetchBytes }},
 		{counter("remotefetchrequests", "Reads of remote records, also from the cache."), func(t topic) int64 { return t.FetchRequests }},
 		{counter("remotefetcherrors", "Reads of remote records that have failed."), func(t topic) int64 { return t.FetchErrors }},
-		{counter("buildremotelogauxstaterequests", "Tries of a replica to continue after the remote records."), func(t topic) int64 { return t.StateRequests }},
-		{counter("buildremotelogauxstateerrors", "Tries to continue after the remote records that have failed."), func(t topic) int64 { return t.StateErrors }},
-		{gauge("remotecopylagbytes", "Bytes of the sealed segments that are not copied."), func(t topic) int64 { return t.led.CopyLagBytes }},
-		{gauge("remotecopylagsegments", "Sealed segments that are not copied."), func(t topic) int64 { return int64(t.led.CopyLagSegments) }},
-		{gauge("remotedeletelagbytes", "Bytes of the remote segments that are due for deletion."), func(t topic) int64 { return t.led.DeleteLagBytes }},
-		{gauge("remotedeletelagsegments", "Remote segments that are due for deletion."), func(t topic) int64 { return int64(t.led.DeleteLagSegments) }},
-		{gauge("remotelogsizebytes", "Bytes of the remote segments, before compression."), func(t topic) int64 { return t.led.RemoteBytes }},
+		{counter("buildremotelogauxstaterequests", "Tries of a replica to continue after the remote records."), func(t topic) int64 {
+			return t.StateRequests
+		}},
+		{counter("buildremotelogauxstateerrors", "Tries to continue after the remote records that have failed."),
+			func(t topic) int64 { return t.StateErrors }},
+		{gauge("remotecopylagbytes", "Bytes of the sealed segments that are not copied."), func(t topic) int64 {
+			return t.led.CopyLagBytes
+		}},
+		{gauge("remotecopylagsegments", "Sealed segments that are not copied."), func(t topic) int64 {
+			return int64(t.led.CopyLagSegments)
+		}},
+		{gauge("remotedeletelagbytes", "Bytes of the remote segments that are due for deletion."), func(t topic) int64 {
+			return t.led.DeleteLagBytes
+		}},
+		{gauge("remotedeletelagsegments", "Remote segments that are due for deletion."), func(t topic) int64 {
+			return int64(t.led.DeleteLagSegments)
+		}},
+		{gauge("remotelogsizebytes", "Bytes of the remote segments, before compression."), func(t topic) int64 {
+			return t.led.RemoteBytes
+		}},
 		{gauge("remotelogmetadatacount", "Remote segments in all states."), func(t topic) int64 { return int64(t.led.RemoteSegments) }},
-		{gauge("remotelogsizecomputationtime", "Milliseconds that the last computation of the remote size took."), func(t topic) int64 { return t.led.PlanTime.Milliseconds() }},
-		{s.Gauge("gregor_remote_copy_lag_seconds", "The longest time for which a partition has always had a segment to copy."), func(t topic) int64 { return int64(t.behind.Seconds()) }},
+		{gauge("remotelogsizecomputationtime", "Milliseconds that the last computation of the remote size took."), func(t topic) int64 {
+			return t.led.PlanTime.Milliseconds()
+		}},
+		{s.Gauge("gregor_remote_copy_lag_seconds", "The longest time for which a partition has always had a segment to copy."),
+			func(t topic) int64 {
+				return int64(t.behind.Seconds())
+			}},
 	}
 	topics := tieredByTopic(stats, s.now)
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
@@ -150,7 +179,8 @@ func (s *scrape) tieredTopics(stats *TieredStats) {
 // tieredPartitions adds the metrics of the tiered partitions that this broker leads.
 func (s *scrape) tieredPartitions(stats *TieredStats) {
 	whole := s.Gauge(remoteLogManager+"retentionsizeinpercent", "The size of a log in percent of retention.bytes; 0 without a limit.")
-	local := s.Gauge(remoteLogManager+"localretentionsizeinpercent", "The size of its local part in percent of local.retention.bytes; 0 without a limit.")
+	local := s.Gauge(remoteLogManager+"localretentionsizeinpercent",
+		"The size of its local part in percent of local.retention.bytes; 0 without a limit.")
 	for _, p := range stats.Tasks.Partitions {
 		if s.admit(2) {
 			l := partitionLabels(p.Partition.Topic, p.Partition.Index)

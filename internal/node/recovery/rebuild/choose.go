@@ -102,7 +102,9 @@ func rank(e Evidence) []*Copy {
 	copies := slices.DeleteFunc(slices.Clone(e.Copies), (*Copy).IsEmpty)
 	for _, c := range copies {
 		k := key{forked: brokersWith(e, c, forked), behind: brokersWith(e, c, behind), unknownTopics: unknownTopics(e, c)}
-		if slices.ContainsFunc(copies, func(o *Copy) bool { return o.includes(c) && !c.includes(o) && brokersWith(e, o, forked) <= k.forked }) {
+		if slices.ContainsFunc(copies, func(o *Copy) bool {
+			return o.includes(c) && !c.includes(o) && brokersWith(e, o, forked) <= k.forked
+		}) {
 			k.continued = 1
 		}
 		if c.isBlankFork(e) {

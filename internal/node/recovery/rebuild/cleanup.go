@@ -52,9 +52,10 @@ func (b *builder) stopCleanups() {
 		b.describePins(t)
 	}
 	if isAnyStopped {
-		b.change("Topics whose retention or compaction is stopped grow until you set these values again, so keep this plan. Set the values of a topic in one command. " +
-			"The former values may be outdated, so check first that they were not raised since, and that cleanup.policy is right. " +
-			"For a protected topic, wait until all nodes run this release, lift the protection, set the values for the topic, and turn the protection on again.")
+		b.change(
+			"Topics whose retention or compaction is stopped grow until you set these values again, so keep this plan. Set the values of a topic in one command. " +
+				"The former values may be outdated, so check first that they were not raised since, and that cleanup.policy is right. " +
+				"For a protected topic, wait until all nodes run this release, lift the protection, set the values for the topic, and turn the protection on again.")
 	}
 }
 
@@ -117,7 +118,8 @@ func (b *builder) describePins(t *topic) {
 		texts = append(texts, key+"="+t.pins[key])
 	}
 	if len(texts) > 0 {
-		b.change("Give the protected topic %s settings of its own, because its brokers may start with other defaults: %s.", t.name, strings.Join(texts, ", "))
+		b.change("Give the protected topic %s settings of its own, because its brokers may start with other defaults: %s.",
+			t.name, strings.Join(texts, ", "))
 	}
 }
 

@@ -11,12 +11,15 @@ import (
 func settingRecords(settings string) (records []metadata.Record) {
 	for setting := range strings.FieldsSeq(settings) {
 		key, value, _ := strings.Cut(setting, "=")
-		records = append(records, &metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "ledger", Name: key, Value: &value})
+		records = append(records, &metadata.ConfigRecord{
+			ResourceType: int8(metadata.TopicConfig), ResourceName: "ledger", Name: key, Value: &value,
+		})
 	}
 	return records
 }
 
-// ledgerHistory has one broker with one setting in its file, if that is known, and the topic ledger, which also has retention.ms=5.
+// ledgerHistory has one broker with one setting in its file, if that is known, and the topic
+// ledger, which also has retention.ms=5.
 func ledgerHistory(file, settings string) history {
 	h := newHistory()
 	if key, value, isKnown := strings.Cut(file, "="); isKnown {
@@ -44,17 +47,22 @@ func TestWhichCleanupARecoveryStops(t *testing.T) {
 		"none of an unprotected topic": {
 			file: compact, want: unstopped + "retention.bytes= retention.ms=5", text: "!ledger"},
 		"an inherited retention": {
-			file: limited, own: protected, want: unstopped + "cleanup.policy=delete retention.bytes=-1 retention.ms=5", text: "retention.bytes=-1 for topic ledger. It was 777"},
+			file: limited, own: protected, want: unstopped + "cleanup.policy=delete retention.bytes=-1 retention.ms=5",
+			text: "retention.bytes=-1 for topic ledger. It was 777"},
 		"and the local one that must equal it": {
-			file: limited, own: protected + "remote.log.copy.disable=true local.retention.bytes=777", want: "local.retention.bytes=-2", text: "check first"},
+			file: limited, own: protected + "remote.log.copy.disable=true local.retention.bytes=777",
+			want: "local.retention.bytes=-2", text: "check first"},
 		"an inherited compaction": {
-			file: compact, own: protected, want: stopped + "cleanup.policy=compact", text: "defaults: cleanup.policy=compact, delete.retention.ms=86400000[.]"},
+			file: compact, own: protected, want: stopped + "cleanup.policy=compact",
+			text: "defaults: cleanup.policy=compact, delete.retention.ms=86400000[.]"},
 		"also with lags of its own": {
-			file: compact, own: protected + "min.compaction.lag.ms=3 max.compaction.lag.ms=4 delete.retention.ms=5", want: stopped, text: "They were 3 and 4"},
+			file: compact, own: protected + "min.compaction.lag.ms=3 max.compaction.lag.ms=4 delete.retention.ms=5",
+			want: stopped, text: "They were 3 and 4"},
 		"a compaction with an inherited lag": {
 			file: "log.cleaner.min.compaction.lag.ms=9", own: protected + "cleanup.policy=compact", want: stopped, text: "They were 9 and"},
 		"also if that lag was 0": {
-			file: limited, own: protected + "cleanup.policy=compact max.compaction.lag.ms=4 delete.retention.ms=5", want: stopped, text: "default and 4"},
+			file: limited, own: protected + "cleanup.policy=compact max.compaction.lag.ms=4 delete.retention.ms=5",
+			want: stopped, text: "default and 4"},
 		"all that is inherited from an unknown file": {
 			own: protected, want: stopped + "retention.bytes=-1 retention.ms=-1", text: "They were 5 and the broker's default"},
 		"an own retention under a policy without a pin": {
@@ -67,10 +75,13 @@ func TestWhichCleanupARecoveryStops(t *testing.T) {
 			file: limited, own: protected + "cleanup.policy=compact min.compaction.lag.ms=3 max.compaction.lag.ms=4 delete.retention.ms=5",
 			want: "min.compaction.lag.ms=3", text: "!ledger"},
 		"on request a topic's own compaction": {
-			options: stop, file: limited, own: "cleanup.policy=compact max.compaction.lag.ms=4", want: stopped, text: "They were the broker's default and 4"},
-		"and one that a file may have":      {options: stop, file: limited, want: stopped + "retention.ms=5", text: "keep this plan"},
-		"but none that the topic turns off": {options: stop, file: compact, own: "cleanup.policy=delete", want: unstopped, text: "!min.compaction"},
-		"or that of an internal topic":      {options: internal, file: compact, own: protected, want: unstopped, text: "!min.compaction"},
+			options: stop, file: limited, own: "cleanup.policy=compact max.compaction.lag.ms=4",
+			want: stopped, text: "They were the broker's default and 4"},
+		"and one that a file may have": {options: stop, file: limited, want: stopped + "retention.ms=5", text: "keep this plan"},
+		"but none that the topic turns off": {
+			options: stop, file: compact, own: "cleanup.policy=delete", want: unstopped, text: "!min.compaction",
+		},
+		"or that of an internal topic": {options: internal, file: compact, own: protected, want: unstopped, text: "!min.compaction"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := ledgerHistory(c.file, c.own)
@@ -89,7 +100,9 @@ func TestWhichCleanupARecoveryStops(t *testing.T) {
 func TestThePlansOwnSettingsAreNoLoss(t *testing.T) {
 	h := ledgerHistory("log.retention.bytes=777", "deletion.protection=true")
 	best := h.with(3, 5000, noOps(5)...).copy("", Replaced)
-	for settings, text := range map[string]string{"retention.ms=5": "!Not taken", "retention.ms=6": "Not taken from it: the settings of topic ledger"} {
+	for settings, text := range map[string]string{
+		"retention.ms=5": "!Not taken", "retention.ms=6": "Not taken from it: the settings of topic ledger",
+	} {
 		fork := h.with(2, 4000, settingRecords(settings)...)
 		r := mustRebuild(t, Settings{}, nil, best, fork.copy("", OtherLog))
 		expectText(t, r.Losses, text)

@@ -60,7 +60,8 @@ type Kind string
 
 // The kinds of copies.
 const (
-	// Replaced is the copy that the recovery replaces: this controller's log, or the one in ZooKeeper.
+	// Replaced is the copy that the recovery replaces: this controller's log, or the one in
+	// ZooKeeper.
 	Replaced Kind = "replaced"
 	// OtherLog is the metadata log of another voter or of a broker.
 	OtherLog Kind = "log"
@@ -93,8 +94,9 @@ type Copy struct {
 	HighestOffset int64 `json:"highestOffset"`
 	HighestEpoch  int32 `json:"highestEpoch"`
 
-	Voters       []journal.Voter `json:"voters"`
-	FormerVoters []journal.Voter `json:"formerVoters"` // voters that an earlier recovery removed, and that have not rejoined
+	Voters []journal.Voter `json:"voters"`
+	// voters that an earlier recovery removed, and that have not rejoined
+	FormerVoters []journal.Voter `json:"formerVoters"`
 	Damage       []string        `json:"damage"`
 }
 
@@ -111,13 +113,15 @@ func Records(image *metadata.Image) (values [][]byte) {
 
 // SnapshotOf returns encoded records as a snapshot.
 func SnapshotOf(at journal.Mark, values [][]byte) journal.Snapshot {
-	return journal.Snapshot{LastOffset: at.Offset, Epoch: at.Epoch, TimestampMs: at.TimestampMs, Values: func(yield func([]byte, error) bool) {
-		for _, value := range values {
-			if !yield(value, nil) {
-				return
+	return journal.Snapshot{
+		LastOffset: at.Offset, Epoch: at.Epoch, TimestampMs: at.TimestampMs, Values: func(yield func([]byte, error) bool) {
+			for _, value := range values {
+				if !yield(value, nil) {
+					return
+				}
 			}
-		}
-	}}
+		},
+	}
 }
 
 // topicsWithLog returns the ids of the topics that have a replica for which matches returns true.

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// history is a metadata log. Its methods return a longer one, so several can go on from the same start.
+// history is a metadata log. Its methods return a longer one, so several can go on from the same
+// start.
 type history []journal.Batch
 
 func newHistory(brokers ...int32) history {
@@ -69,7 +70,10 @@ func topicRecords(label string, replicas ...int32) []metadata.Record {
 	name, _, _ := strings.Cut(label, "#")
 	return []metadata.Record{
 		&metadata.TopicRecord{Name: name, TopicID: idOf(label)},
-		&metadata.PartitionRecord{TopicID: idOf(label), Replicas: replicas, ISR: replicas, Leader: replicas[0], LeaderEpoch: 3, Directories: make([]metadata.UUID, len(replicas))},
+		&metadata.PartitionRecord{
+			TopicID: idOf(label), Replicas: replicas, ISR: replicas, Leader: replicas[0],
+			LeaderEpoch: 3, Directories: make([]metadata.UUID, len(replicas)),
+		},
 		&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: name, Name: "retention.ms", Value: new("5")},
 	}
 }

@@ -20,7 +20,8 @@ type Loader struct {
 
 	runStart, runEnd int64 // the offset range of the batches since the last gap
 
-	// Err is set if an intact record is unknown or contradicts the ones before it. The copy must not be used then.
+	// Err is set if an intact record is unknown or contradicts the ones before it. The copy must
+	// not be used then.
 	Err error
 }
 
@@ -57,7 +58,8 @@ func (l *Loader) Commit(b journal.Batch) {
 		return
 	}
 	if b.Offset > l.next {
-		l.copy.Damage = append(l.copy.Damage, fmt.Sprintf("the records from offset %d to %d are missing, so the later ones cannot be used", l.next, b.Offset-1))
+		l.copy.Damage = append(l.copy.Damage,
+			fmt.Sprintf("the records from offset %d to %d are missing, so the later ones cannot be used", l.next, b.Offset-1))
 		l.stopped = true
 		return
 	}
@@ -104,7 +106,8 @@ func (l *Loader) mark(b journal.Batch) {
 func (l *Loader) Copy(highestOffset int64, highestEpoch int32, damage []string) *Copy {
 	c := l.copy
 	c.Image = l.delta.Image(l.next-1, l.epoch)
-	c.Deleted = slices.AppendSeq(slices.Clone(c.Deleted), c.Image.DeletedTopics()) // includes deletions before the snapshot
+	// includes deletions before the snapshot
+	c.Deleted = slices.AppendSeq(slices.Clone(c.Deleted), c.Image.DeletedTopics())
 	c.HighestOffset, c.HighestEpoch = max(highestOffset, l.next), max(highestEpoch, l.epoch)
 	c.Damage = append(damage, c.Damage...)
 	return &c

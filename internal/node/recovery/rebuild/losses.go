@@ -15,7 +15,8 @@ func (b *builder) describeLosses() {
 	ofTopics := b.Losses
 	b.Losses = nil
 	if b.Image.NumTopics() == 0 && sizeOf(b.Image.Trash()) == 0 {
-		b.lose("WARNING: NO TOPIC WAS FOUND, so the cluster will have none. If it had any, a source is missing: add the directories of all brokers with --from.")
+		b.lose(
+			"WARNING: NO TOPIC WAS FOUND, so the cluster will have none. If it had any, a source is missing: add the directories of all brokers with --from.")
 	}
 	if b.Chosen == nil {
 		b.allIsLost()
@@ -33,9 +34,12 @@ func (b *builder) allIsLost() {
 	b.lose("WARNING: ALL ACLS ARE LOST. %s", b.withoutACLs())
 	b.lose("WARNING: all SCRAM users and delegation tokens are lost, except users that kafka-storage format has added to this node. " +
 		"Clients and nodes that log in with them are locked out. Users in the properties files still work.")
-	b.lose("WARNING: all quotas are lost, so no client is limited. All settings that were changed with kafka-configs are lost, so the properties files count again.")
-	b.lose("Topics of which no directory was found are lost, and so are partitions above the highest one found of a topic. Keys of such a topic then go to other partitions.")
-	b.lose("The levels of metadata.version and of the other features are lost. They become those of a new cluster, which brokers of an older version may not support.")
+	b.lose(
+		"WARNING: all quotas are lost, so no client is limited. All settings that were changed with kafka-configs are lost, so the properties files count again.")
+	b.lose(
+		"Topics of which no directory was found are lost, and so are partitions above the highest one found of a topic. Keys of such a topic then go to other partitions.")
+	b.lose(
+		"The levels of metadata.version and of the other features are lost. They become those of a new cluster, which brokers of an older version may not support.")
 }
 
 func (b *builder) withoutACLs() string {
@@ -57,15 +61,18 @@ func (b *builder) laterChanges() {
 	}
 	b.Differs = true
 	if !isOlder {
-		b.lose("Changes of topics, settings, ACLs, users and quotas in the last seconds before the metadata was lost may be missing: %s, but the best copy ends at offset %d. "+
-			"Brokers write that file only when one of those changes, so the rest is most likely about leaders, and is not needed.", evidence, c.Image.Offset())
+		b.lose(
+			"Changes of topics, settings, ACLs, users and quotas in the last seconds before the metadata was lost may be missing: %s, but the best copy ends at offset %d. "+
+				"Brokers write that file only when one of those changes, so the rest is most likely about leaders, and is not needed.",
+			evidence, c.Image.Offset())
 		if !b.StopRetention {
 			b.lose("If a retention was raised after that copy was written, add --stop-retention.")
 		}
 		b.warnOfCompaction()
 		return
 	}
-	b.lose("WARNING: THE BEST COPY IS OLDER THAN THE CLUSTER WAS: %s, but the copy ends at offset %d (%s). If another node or a backup has a later one, add it with --from.",
+	b.lose(
+		"WARNING: THE BEST COPY IS OLDER THAN THE CLUSTER WAS: %s, but the copy ends at offset %d (%s). If another node or a backup has a later one, add it with --from.",
 		evidence, c.Image.Offset(), timeOf(c.ChangedMs))
 	text := "WARNING: later changes of ACLs, users, quotas and settings are lost. Access and passwords that were revoked since work again, and those that were granted since do not."
 	if b.Authorizer && b.AllowEveryone {
@@ -73,14 +80,16 @@ func (b *builder) laterChanges() {
 	}
 	b.lose("%s", text)
 	if !b.StopRetention {
-		b.lose("WARNING: a topic whose retention was raised since then deletes records by its old setting as soon as its brokers start. To rule that out, add --stop-retention.")
+		b.lose(
+			"WARNING: a topic whose retention was raised since then deletes records by its old setting as soon as its brokers start. To rule that out, add --stop-retention.")
 	}
 	b.warnOfCompaction()
 }
 
 func (b *builder) warnOfCompaction() {
 	if !b.StopCompaction {
-		b.lose("If the compaction of a topic was turned off or delayed after that copy was written, add --stop-compaction. Otherwise the old setting removes records.")
+		b.lose(
+			"If the compaction of a topic was turned off or delayed after that copy was written, add --stop-compaction. Otherwise the old setting removes records.")
 	}
 }
 
@@ -89,7 +98,9 @@ func (b *builder) warnOfCompaction() {
 // changes of leaders.
 func (b *builder) evidenceOfLater() (evidence string, isOlder bool) {
 	c := b.Chosen
-	isBrokersFile := slices.ContainsFunc(b.Directories, func(d *Directory) bool { return c.Kind == SnapshotFile && c.Directory == d.ID && !d.ID.IsZero() })
+	isBrokersFile := slices.ContainsFunc(b.Directories, func(d *Directory) bool {
+		return c.Kind == SnapshotFile && c.Directory == d.ID && !d.ID.IsZero()
+	})
 	for _, d := range b.Directories {
 		r := c.relationTo(d)
 		// A diverged metadata log counts only if a node with partitions has seen it. A dedicated
@@ -117,7 +128,8 @@ func (b *builder) evidenceOfLater() (evidence string, isOlder bool) {
 	for _, d := range b.Directories {
 		for _, r := range d.Replicas {
 			t := b.base.TopicByID(r.TopicID)
-			if t != nil && int(r.Partition) < len(t.Partitions) && r.Partition >= 0 && r.LatestEpoch > t.Partitions[r.Partition].LeaderEpoch {
+			if t != nil && int(r.Partition) < len(t.Partitions) && r.Partition >= 0 &&
+				r.LatestEpoch > t.Partitions[r.Partition].LeaderEpoch {
 				return fmt.Sprintf("%s-%d in %s has the later leader epoch %d", r.Topic, r.Partition, d.Path, r.LatestEpoch), !isBrokersFile
 			}
 		}
@@ -133,11 +145,13 @@ func (b *builder) otherCopies() {
 			continue
 		}
 		if lacking := b.onlyIn(c.Image); len(lacking) > 0 {
-			b.lose("%s differs from the result. Not taken from it: %s. If that is the right copy, name it with --prefer.", c.Path, strings.Join(lacking, "; "))
+			b.lose("%s differs from the result. Not taken from it: %s. If that is the right copy, name it with --prefer.",
+				c.Path, strings.Join(lacking, "; "))
 		}
 	}
 	if c := b.Chosen; c.HighestOffset > c.Image.Offset()+1 || len(c.Damage) > 0 {
-		b.lose("WARNING: the best copy is damaged, and is used up to offset %d (%s). Later changes that it had are lost. If another node has a whole copy, add it with --from.",
+		b.lose(
+			"WARNING: the best copy is damaged, and is used up to offset %d (%s). Later changes that it had are lost. If another node has a whole copy, add it with --from.",
 			c.Image.Offset(), timeOf(c.ChangedMs))
 	}
 }
@@ -175,7 +189,8 @@ func (b *builder) onlyIn(other *metadata.Image) (lacking []string) {
 		count int
 		text  string
 	}{
-		{len(topics), words.Named("topic", topics)}, {acls, words.Count(acls, "ACL")}, {len(users), "the passwords of " + words.Named("user", users)},
+		{len(topics), words.Named("topic", topics)}, {acls, words.Count(acls, "ACL")},
+		{len(users), "the passwords of " + words.Named("user", users)},
 		{quotas, words.Count(quotas, "quota")}, {len(settings), "the settings of " + strings.Join(settings, ", ")},
 	} {
 		if part.count > 0 {
@@ -192,9 +207,11 @@ func (b *builder) missingSources() {
 		"A topic whose deletion only they know comes back, and a transaction that was open in it may be aborted although it was committed."
 	switch {
 	case len(b.Unseen) > 0:
-		b.lose("Not seen: %s. They may know later changes of the metadata, which are lost. %s If their disks exist, add them with --from.", words.Named("broker", b.Unseen), cost)
+		b.lose("Not seen: %s. They may know later changes of the metadata, which are lost. %s If their disks exist, add them with --from.",
+			words.Named("broker", b.Unseen), cost)
 	case b.Chosen == nil:
-		b.lose("WARNING: no source shows which brokers the cluster has. Seen: %s. If there are others, add them with --from. %s", words.Named("node", slices.Sorted(maps.Keys(b.seen))), cost)
+		b.lose("WARNING: no source shows which brokers the cluster has. Seen: %s. If there are others, add them with --from. %s",
+			words.Named("node", slices.Sorted(maps.Keys(b.seen))), cost)
 	}
 	given := map[metadata.UUID]bool{}
 	for _, d := range b.Directories {
@@ -204,7 +221,8 @@ func (b *builder) missingSources() {
 		for _, s := range d.Siblings {
 			if !given[s.ID] {
 				given[s.ID] = true
-				b.lose("Not seen: the directory that node %d had at %s. If that disk exists, mount it or add it with --from.", d.NodeID, s.Path)
+				b.lose("Not seen: the directory that node %d had at %s. If that disk exists, mount it or add it with --from.",
+					d.NodeID, s.Path)
 			}
 		}
 	}
@@ -231,12 +249,14 @@ func (b *builder) missingLogs() {
 			}
 		}
 		if len(gone) > 0 {
-			b.lose("WARNING: no directory has %s of topic %s. Either the topic was deleted later, or its records are on a disk that was not given, or they are lost. "+
-				"Such a partition stays offline if its broker knows of the loss, and begins empty otherwise.",
+			b.lose(
+				"WARNING: no directory has %s of topic %s. Either the topic was deleted later, or its records are on a disk that was not given, or they are lost. "+
+					"Such a partition stays offline if its broker knows of the loss, and begins empty otherwise.",
 				words.Named("partition", gone), name)
 		}
 		if len(elsewhere) > 0 {
-			b.lose("No directory has %s of topic %s. They wait for the brokers that were not seen.", words.Named("partition", elsewhere), name)
+			b.lose("No directory has %s of topic %s. They wait for the brokers that were not seen.",
+				words.Named("partition", elsewhere), name)
 		}
 	}
 }

@@ -26,8 +26,13 @@ var (
 	// clock. For offsets and producer ids, that minimum stays below 2^53 for centuries, so JSON and
 	// metrics show them exactly.
 	offsets     = counter{name: "offset of the metadata log", margin: 1e9, perSecond: 1e5, limit: 1 << 62}
-	producerIDs = counter{name: "producer id", margin: metadata.ProducerIDMargin, perSecond: metadata.ProducerIDsPerSecond, limit: math.MaxInt64 - 1<<40}
-	epochs      = counter{name: "epoch", margin: 1e5, perSecond: 1, limit: math.MaxInt32 - 1<<21}
+	producerIDs = counter{
+		name:      "producer id",
+		margin:    metadata.ProducerIDMargin,
+		perSecond: metadata.ProducerIDsPerSecond,
+		limit:     math.MaxInt64 - 1<<40,
+	}
+	epochs = counter{name: "epoch", margin: 1e5, perSecond: 1, limit: math.MaxInt32 - 1<<21}
 )
 
 // IsRecovered reports whether the offset and the epoch of an image are so high that it must stem
@@ -43,7 +48,8 @@ func (c counter) above(highest, nowMs int64) (int64, error) {
 	highest = max(highest, 0)
 	margin := min(c.margin, (c.limit-highest)/2)
 	if margin < c.margin/100 {
-		return 0, fmt.Errorf("a source has the %s %d, and there is no room above it; that source is probably damaged, so leave it out", c.name, highest)
+		return 0, fmt.Errorf("a source has the %s %d, and there is no room above it; that source is probably damaged, so leave it out",
+			c.name, highest)
 	}
 	return max(highest+margin, metadata.Floor(c.perSecond, nowMs)), nil
 }

@@ -86,7 +86,9 @@ func (b *builder) chooseBase() error {
 	if b.Prefer != "" {
 		i := slices.IndexFunc(b.ranked, func(c *Copy) bool { return c.Path == b.Prefer })
 		if i < 0 {
-			return fmt.Errorf("--prefer %s: no usable copy of the metadata has that name; write it as it is listed under Found without this option", b.Prefer)
+			return fmt.Errorf(
+				"--prefer %s: no usable copy of the metadata has that name; write it as it is listed under Found without this option",
+				b.Prefer)
 		}
 		b.ranked = slices.Concat(b.ranked[i:i+1], b.ranked[:i], b.ranked[i+1:])
 	}
@@ -242,7 +244,9 @@ func (b *builder) makeImage() error {
 	if err != nil {
 		return err
 	}
-	records := append(b.keptRecords(), &metadata.ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: producerID, HighestSchemas: b.base.SchemaIDs()})
+	records := append(b.keptRecords(), &metadata.ProducerIdsRecord{
+		BrokerID: -1, BrokerEpoch: -1, NextProducerID: producerID, HighestSchemas: b.base.SchemaIDs(),
+	})
 	trash, err := b.trashRecords()
 	if err != nil {
 		return err
@@ -262,7 +266,8 @@ func (b *builder) makeImage() error {
 		}
 	}
 	b.Image = delta.Image(end-1, int32(epoch))
-	b.change("Let the metadata log go on at offset %d and epoch %d, and producer ids at %d, and raise all leader epochs likewise, so that no number repeats.",
+	b.change(
+		"Let the metadata log go on at offset %d and epoch %d, and producer ids at %d, and raise all leader epochs likewise, so that no number repeats.",
 		end, epoch, producerID)
 	b.change("Leave all partitions without a leader. When the brokers of a partition have started, its most complete replica leads.")
 	return nil
@@ -273,7 +278,8 @@ func (b *builder) makeImage() error {
 func (b *builder) keptRecords() (records []metadata.Record) {
 	for v := range b.base.Records() {
 		switch r := v.Record.(type) {
-		case *metadata.RegisterBrokerRecord, *metadata.RegisterControllerRecord, *metadata.ProducerIdsRecord, *metadata.TopicRecord, *metadata.PartitionRecord:
+		case *metadata.RegisterBrokerRecord, *metadata.RegisterControllerRecord,
+			*metadata.ProducerIdsRecord, *metadata.TopicRecord, *metadata.PartitionRecord:
 		case *metadata.NoOpRecord:
 			if len(r.TrashEntries)+len(r.TrashPartitions) == 0 {
 				records = append(records, r)
@@ -329,7 +335,12 @@ func (b *builder) topicRecords(t *topic, h highest) ([]metadata.Record, error) {
 		records = append(records, r)
 	}
 	for _, key := range slices.Sorted(maps.Keys(t.config)) {
-		records = append(records, &metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: t.name, Name: key, Value: new(t.config[key])})
+		records = append(records, &metadata.ConfigRecord{
+			ResourceType: int8(metadata.TopicConfig),
+			ResourceName: t.name,
+			Name:         key,
+			Value:        new(t.config[key]),
+		})
 	}
 	return records, nil
 }

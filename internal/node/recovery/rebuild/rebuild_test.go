@@ -25,23 +25,32 @@ func TestTheBestCopyIsTheHistoryThatBrokersHaveSeen(t *testing.T) {
 		dirs        []*Directory
 		worse, best *Copy
 	}{
-		"a restored controller has gone further":            {saw(truth), restored.copy("", Replaced), truth.copy("", OtherLog)},
-		"and the true copy lags":                            {saw(truth), restored.copy("", Replaced), lagging.copy("", OtherLog)},
-		"and so does the restored one, in a later epoch":    {saw(truth), shortRestored.copy("", Replaced), lagging.copy("", OtherLog)},
-		"formatted voters, and no partition is left":        {[]*Directory{dirOf(2, truth.mark())}, formatted.copy("", OtherLog), truth.copy("", Replaced)},
-		"a broker has seen more than the own log":           {saw(truth), lagging.snapshot("", Replaced), truth.snapshot("", OtherLog)},
-		"the longer of one history":                         {saw(backup), lagging.copy("", Replaced), truth.copy("", OtherLog)},
-		"the own log among equal ones":                      {saw(truth), truth.copy("", OtherLog), truth.copy("", Replaced)},
-		"only the clean-shutdown marker shows the history":  {[]*Directory{registered}, restored.copy("", Replaced), again.copy("", OtherLog)},
-		"only the partition directories show the history":   {[]*Directory{dirOf(2, journal.Mark{}, logOf("newer", 0))}, restored.copy("", Replaced), newer.copy("", OtherLog)},
-		"what the restored controller saw does not count":   {append(saw(truth), dirOf(1, restored.mark())), restored.copy("", Replaced), truth.copy("", OtherLog)},
+		"a restored controller has gone further":         {saw(truth), restored.copy("", Replaced), truth.copy("", OtherLog)},
+		"and the true copy lags":                         {saw(truth), restored.copy("", Replaced), lagging.copy("", OtherLog)},
+		"and so does the restored one, in a later epoch": {saw(truth), shortRestored.copy("", Replaced), lagging.copy("", OtherLog)},
+		"formatted voters, and no partition is left": {
+			[]*Directory{dirOf(2, truth.mark())}, formatted.copy("", OtherLog), truth.copy("", Replaced),
+		},
+		"a broker has seen more than the own log": {saw(truth), lagging.snapshot("", Replaced), truth.snapshot("", OtherLog)},
+		"the longer of one history":               {saw(backup), lagging.copy("", Replaced), truth.copy("", OtherLog)},
+		"the own log among equal ones":            {saw(truth), truth.copy("", OtherLog), truth.copy("", Replaced)},
+		"only the clean-shutdown marker shows the history": {
+			[]*Directory{registered}, restored.copy("", Replaced), again.copy("", OtherLog),
+		},
+		"only the partition directories show the history": {
+			[]*Directory{dirOf(2, journal.Mark{}, logOf("newer", 0))}, restored.copy("", Replaced), newer.copy("", OtherLog),
+		},
+		"what the restored controller saw does not count": {
+			append(saw(truth), dirOf(1, restored.mark())), restored.copy("", Replaced), truth.copy("", OtherLog),
+		},
 		"the snapshot of a recovery is later than all that": {saw(truth), truth.copy("", SetAsideLog), restored.snapshot("", Replaced)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, copies := range [][]*Copy{{c.worse, c.best}, {c.best, c.worse}} {
 				r := mustRebuild(t, Settings{}, c.dirs, copies...)
 				if r.Chosen != c.best || r.Differs != (c.best.Kind != Replaced) {
-					t.Errorf("chose the copy up to offset %d (differs: %v), want that up to offset %d", r.Chosen.Image.Offset(), r.Differs, c.best.Image.Offset())
+					t.Errorf("chose the copy up to offset %d (differs: %v), want that up to offset %d",
+						r.Chosen.Image.Offset(), r.Differs, c.best.Image.Offset())
 				}
 			}
 		})
@@ -51,10 +60,13 @@ func TestTheBestCopyIsTheHistoryThatBrokersHaveSeen(t *testing.T) {
 func TestTopicsThatOnlyDirectoriesKnowAreAddedAndDeleteNothing(t *testing.T) {
 	short := logOf("orders", 0)
 	short.EndOffset = 4
-	r := mustRebuild(t, Settings{NodeID: 2}, []*Directory{dirOf(2, journal.Mark{}, short), dirOf(3, journal.Mark{}, logOf("orders", 0), logOf("orders", 2))})
+	r := mustRebuild(t, Settings{NodeID: 2}, []*Directory{
+		dirOf(2, journal.Mark{}, short), dirOf(3, journal.Mark{}, logOf("orders", 0), logOf("orders", 2)),
+	})
 	expectTopics(t, r, "orders")
 	p := r.Image.Topic("orders").Partitions
-	if len(p) != 3 || !slices.Equal(p[0].Replicas, []int32{3, 2}) || p[0].Dir(2) != dirOf(2, journal.Mark{}).ID || p[0].Leader != metadata.NoLeader || len(p[0].ISR) > 0 {
+	if len(p) != 3 || !slices.Equal(p[0].Replicas, []int32{3, 2}) ||
+		p[0].Dir(2) != dirOf(2, journal.Mark{}).ID || p[0].Leader != metadata.NoLeader || len(p[0].ISR) > 0 {
 		t.Fatalf("got %d partitions, the first is %+v; want 3, and no leader among brokers 3 and 2", len(p), p[0])
 	}
 	if dir := p[1].Dirs[0]; dir.IsReserved() || dir == p[0].Dirs[0] || dir == p[0].Dirs[1] {
@@ -84,18 +96,23 @@ func TestWhichTopicsComeBack(t *testing.T) {
 		text     string
 	}{
 		"not a deleted one": {
-			dirs: []*Directory{down}, copies: []*Copy{deleted.copy("", Replaced), old.copy("", OtherLog)}, text: "was deleted, and does not come back"},
+			dirs: []*Directory{down}, copies: []*Copy{deleted.copy("", Replaced), old.copy("", OtherLog)},
+			text: "was deleted, and does not come back"},
 		"not an earlier one of the same name": {
 			dirs: []*Directory{down}, copies: []*Copy{again.copy("", Replaced)}, topics: []string{"orders#2"}, text: "was deleted"},
 		"a later one of the same name": {
-			dirs: []*Directory{down, dirOf(2, again.mark(), logOf("orders#2", 0))}, copies: []*Copy{old.copy("", Replaced)}, topics: []string{"orders#2"}, text: "has existed twice"},
+			dirs:   []*Directory{down, dirOf(2, again.mark(), logOf("orders#2", 0))},
+			copies: []*Copy{old.copy("", Replaced)}, topics: []string{"orders#2"}, text: "has existed twice"},
 		"the later of two without metadata": {
-			dirs: []*Directory{dirOf(2, again.mark(), logOf("orders#2", 0)), down}, topics: []string{"orders#2"}, text: "has existed twice"},
+			dirs:   []*Directory{dirOf(2, again.mark(), logOf("orders#2", 0)), down},
+			topics: []string{"orders#2"}, text: "has existed twice"},
 		"no stray log": {
-			dirs: []*Directory{dirOf(2, old.mark(), stray)}, copies: []*Copy{old.copy("", Replaced)}, topics: []string{"orders"}, text: "add --with-stray-logs"},
+			dirs: []*Directory{dirOf(2, old.mark(), stray)}, copies: []*Copy{old.copy("", Replaced)},
+			topics: []string{"orders"}, text: "add --with-stray-logs"},
 		"a stray log if the operator says so": {
 			settings: Settings{WithStrays: true},
-			dirs:     []*Directory{dirOf(2, old.mark(), stray)}, copies: []*Copy{old.copy("", Replaced)}, topics: []string{"lost", "orders"}, text: "Add topic lost"},
+			dirs:     []*Directory{dirOf(2, old.mark(), stray)}, copies: []*Copy{old.copy("", Replaced)},
+			topics: []string{"lost", "orders"}, text: "Add topic lost"},
 		"no log without a topic id": {
 			dirs: []*Directory{dirOf(2, old.mark(), nameless)}, text: "no directory has its id"},
 	} {
@@ -111,7 +128,8 @@ func TestTheTopicsOfTwoHistoriesAreMerged(t *testing.T) {
 	start := newHistory(2, 3)
 	one := start.with(2, 2000, append(topicRecords("a", 2), acl("User:a"))...)
 	other := start.with(3, 3000, topicRecords("b", 3)...)
-	r := mustRebuild(t, Settings{}, []*Directory{dirOf(2, one.mark(), logOf("a", 0)), dirOf(3, other.mark(), logOf("b", 0))}, one.copy("/one", Replaced), other.copy("/other", OtherLog))
+	r := mustRebuild(t, Settings{}, []*Directory{dirOf(2, one.mark(), logOf("a", 0)), dirOf(3, other.mark(), logOf("b", 0))},
+		one.copy("/one", Replaced), other.copy("/other", OtherLog))
 	expectTopics(t, r, "a", "b")
 	if got := r.Image.Config(metadata.TopicConfig, "a")["retention.ms"]; got != "5" {
 		t.Errorf("topic a has retention.ms=%s, want the 5 of its copy", got)
@@ -119,13 +137,15 @@ func TestTheTopicsOfTwoHistoriesAreMerged(t *testing.T) {
 	expectText(t, r.Losses, "/one differs from the result. Not taken from it: 1 ACL", "of another history")
 }
 
-// The first recovery was done without this broker, which has then set its metadata log and its topic aside.
+// The first recovery was done without this broker, which has then set its metadata log and its
+// topic aside.
 func TestASecondRecoveryCanGoBackToACopyThatWasSetAside(t *testing.T) {
 	truth := newHistory(2).with(1, 2000, append(topicRecords("orders", 2), acl("User:a"))...)
 	recovered := newHistory(2).with(9, 9000, noOps(50)...)
 	stray := logOf("orders", 0)
 	stray.Stray = true
-	dirs, copies := []*Directory{dirOf(2, recovered.mark(), stray)}, []*Copy{recovered.copy("/own", Replaced), truth.copy("/aside", SetAsideLog)}
+	dirs, copies :=
+		[]*Directory{dirOf(2, recovered.mark(), stray)}, []*Copy{recovered.copy("/own", Replaced), truth.copy("/aside", SetAsideLog)}
 	expectText(t, mustRebuild(t, Settings{}, dirs, copies...).Losses, "NO TOPIC WAS FOUND", "add --with-stray-logs")
 	expectText(t, mustRebuild(t, Settings{WithStrays: true}, dirs, copies...).Losses, "/aside differs .* 1 ACL.* --prefer")
 	r := mustRebuild(t, Settings{Prefer: "/aside"}, dirs, copies...)
@@ -150,7 +170,8 @@ func TestOlderMetadataGetsTheLaterPartitionsAndReplicas(t *testing.T) {
 	if want := [][]int32{{2, 3}, {5}, {3}}; !slices.EqualFunc(got, want, slices.Equal) || !r.Differs {
 		t.Errorf("the replicas are %v (differs: %v), want %v", got, r.Differs, want)
 	}
-	expectText(t, r.Losses, "OLDER THAN THE CLUSTER WAS", "OPEN TO EVERY CLIENT", "add --stop-retention", "add --stop-compaction", "Not seen: broker 5", "No directory has partition 1")
+	expectText(t, r.Losses, "OLDER THAN THE CLUSTER WAS", "OPEN TO EVERY CLIENT", "add --stop-retention",
+		"add --stop-compaction", "Not seen: broker 5", "No directory has partition 1")
 
 	r = mustRebuild(t, Settings{StopRetention: true}, dirs, backup.copy("", Replaced))
 	if got := r.Image.Config(metadata.TopicConfig, "orders")["retention.ms"]; got != "-1" {
@@ -162,7 +183,8 @@ func TestOlderMetadataGetsTheLaterPartitionsAndReplicas(t *testing.T) {
 
 func TestALeftoverOfAMovedPartitionIsNoReplica(t *testing.T) {
 	h := newHistory(2, 3).with(1, 2000, topicRecords("orders", 2)...)
-	r := mustRebuild(t, Settings{}, []*Directory{dirOf(2, h.mark(), logOf("orders", 0)), dirOf(3, h.mark(), logOf("orders", 0))}, h.copy("", Replaced))
+	r := mustRebuild(t, Settings{},
+		[]*Directory{dirOf(2, h.mark(), logOf("orders", 0)), dirOf(3, h.mark(), logOf("orders", 0))}, h.copy("", Replaced))
 	if got := r.Image.Partition("orders", 0).Replicas; len(got) != 1 || r.Differs || len(r.Losses) > 0 {
 		t.Errorf("the replicas are %v, differs: %v, losses: %q; want no change", got, r.Differs, r.Losses)
 	}
@@ -192,9 +214,12 @@ func TestInternalTopicsKeepTheirNumberOfPartitions(t *testing.T) {
 		for _, p := range c.found {
 			d.Replicas = append(d.Replicas, logOf("offsets", p))
 		}
-		internal := map[string]InternalTopic{"offsets": {Partitions: c.setting, IsSet: c.isSet, Config: map[string]string{"cleanup.policy": "compact"}}}
+		internal := map[string]InternalTopic{
+			"offsets": {Partitions: c.setting, IsSet: c.isSet, Config: map[string]string{"cleanup.policy": "compact"}},
+		}
 		image := mustRebuild(t, Settings{Internal: internal}, []*Directory{d}).Image
-		if policy := image.Config(metadata.TopicConfig, "offsets")["cleanup.policy"]; image.NumPartitions() != c.want || policy != "compact" {
+		if policy := image.Config(metadata.TopicConfig, "offsets")["cleanup.policy"]; image.NumPartitions() != c.want ||
+			policy != "compact" {
 			t.Errorf("%+v: got %d partitions and cleanup.policy=%s", c, image.NumPartitions(), policy)
 		}
 	}
@@ -214,7 +239,8 @@ func TestAllNumbersRiseAboveEverySource(t *testing.T) {
 		raise(d, other)
 		image := mustRebuild(t, Settings{}, []*Directory{d}, h.copy("", Replaced), other).Image
 		p := image.Partition("orders", 0)
-		if image.Offset() < 1<<50+1e8 || image.NextProducerID() < 1<<50+1e8 || min(image.Epoch(), p.LeaderEpoch, p.PartitionEpoch) < 1<<29+1e4 {
+		if image.Offset() < 1<<50+1e8 || image.NextProducerID() < 1<<50+1e8 ||
+			min(image.Epoch(), p.LeaderEpoch, p.PartitionEpoch) < 1<<29+1e4 {
 			t.Errorf("%s: got offset %d, epoch %d, producer id %d and %+v", name, image.Offset(), image.Epoch(), image.NextProducerID(), p)
 		}
 		if image.Broker(2) != nil || image.ACL(idOf("User:a")) == nil {

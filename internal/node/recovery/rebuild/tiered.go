@@ -30,8 +30,9 @@ func (b *builder) keepRemoteParts() {
 			continue
 		}
 		delete(t.config, deleteOnDisableKey)
-		b.lose("The logs of topic %s have had tiered storage, but its settings do not say so. The brokers keep its records, and may not serve the remote ones. "+
-			"Check its retention, and then set %s=true.", name, tieredKey)
+		b.lose(
+			"The logs of topic %s have had tiered storage, but its settings do not say so. The brokers keep its records, and may not serve the remote ones. "+
+				"Check its retention, and then set %s=true.", name, tieredKey)
 	}
 }
 

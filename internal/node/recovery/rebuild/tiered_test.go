@@ -23,7 +23,8 @@ func TestATopicWhoseSettingsAreLostKeepsItsTieredStorage(t *testing.T) {
 		}
 	}
 
-	// Without the list of the remote segments the brokers may have no store, and would not start with that setting.
+	// Without the list of the remote segments the brokers may have no store, and would not start
+	// with that setting.
 	r = mustRebuild(t, Settings{NodeID: 2}, []*Directory{dirOf(2, journal.Mark{}, logs...)})
 	if config := r.Image.Config(metadata.TopicConfig, "noted"); config[tieredKey] != "" {
 		t.Errorf("the settings are %v, want no %s", config, tieredKey)
@@ -32,7 +33,9 @@ func TestATopicWhoseSettingsAreLostKeepsItsTieredStorage(t *testing.T) {
 }
 
 func TestOlderMetadataDoesNotGiveUpRemoteRecords(t *testing.T) {
-	off := &metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "orders", Name: deleteOnDisableKey, Value: new("true")}
+	off := &metadata.ConfigRecord{
+		ResourceType: int8(metadata.TopicConfig), ResourceName: "orders", Name: deleteOnDisableKey, Value: new("true"),
+	}
 	old := newHistory(2).with(1, 1000, append(topicRecords("orders", 2), off)...)
 	later := old.with(1, 2000, noOps(3)...)
 	tiered := logOf("orders", 0)

@@ -60,7 +60,8 @@ func (b *builder) mergeTopics() error {
 		id := b.newestID(name, logs[name])
 		if t := b.topics[name]; t == nil || t.id != id {
 			if other := b.nameOf(id); other != "" {
-				return fmt.Errorf("the directories of topic %s in %s have the id %s, which is that of topic %s; give them their old name back, or move them out of the log directory",
+				return fmt.Errorf(
+					"the directories of topic %s in %s have the id %s, which is that of topic %s; give them their old name back, or move them out of the log directory",
 					name, logs[name][id][0].dir.Path, id, other)
 			}
 			b.addTopic(name, id, logs[name][id])
@@ -70,7 +71,8 @@ func (b *builder) mergeTopics() error {
 		b.placeReplicas(t)
 		for _, other := range sortedIDs(logs[name]) {
 			if other != id && !other.IsZero() {
-				b.lose("Topic %s has existed twice. The one with id %s is served. The brokers set the other aside: id %s, %s.", name, id, other, whereAre(logs[name][other]))
+				b.lose("Topic %s has existed twice. The one with id %s is served. The brokers set the other aside: id %s, %s.",
+					name, id, other, whereAre(logs[name][other]))
 			}
 		}
 	}
@@ -93,8 +95,9 @@ func (b *builder) checkGaps(logs map[string]map[metadata.UUID][]located) error {
 		}
 		missing += max(0, int(last.Partition)+1-known)
 		if missing > MaxMissingPartitions {
-			return fmt.Errorf("with %s-%d in %s, more than %d partitions would be added that no directory has. If that is not a partition, move it out of the log directory; "+
-				"otherwise add the other brokers with --from", name, last.Partition, last.dir.Path, MaxMissingPartitions)
+			return fmt.Errorf(
+				"with %s-%d in %s, more than %d partitions would be added that no directory has. If that is not a partition, move it out of the log directory; "+
+					"otherwise add the other brokers with --from", name, last.Partition, last.dir.Path, MaxMissingPartitions)
 		}
 	}
 	return nil
@@ -154,13 +157,16 @@ func (b *builder) usableLogs() map[string]map[metadata.UUID][]located {
 		}
 	}
 	for _, logs := range byTopic(ofDeleted) {
-		b.Found = append(b.Found, fmt.Sprintf("Topic %s (id %s) was deleted, and does not come back. Left of it: %s.", logs[0].Topic, logs[0].TopicID, whereAre(logs)))
+		b.Found = append(b.Found, fmt.Sprintf("Topic %s (id %s) was deleted, and does not come back. Left of it: %s.",
+			logs[0].Topic, logs[0].TopicID, whereAre(logs)))
 	}
 	for _, logs := range byTopic(strays) {
 		if logs[0].TopicID.IsZero() {
-			b.lose("Topic %s is not served, because no directory has its id in partition.metadata: %s. The records stay on disk.", logs[0].Topic, whereAre(logs))
+			b.lose("Topic %s is not served, because no directory has its id in partition.metadata: %s. The records stay on disk.",
+				logs[0].Topic, whereAre(logs))
 		} else {
-			b.lose("Stray logs of topic %s (id %s) stay set aside: %s. Brokers do that with logs of deleted topics and moved partitions. To serve them, add --with-stray-logs.",
+			b.lose(
+				"Stray logs of topic %s (id %s) stay set aside: %s. Brokers do that with logs of deleted topics and moved partitions. To serve them, add --with-stray-logs.",
 				logs[0].Topic, logs[0].TopicID, whereAre(logs))
 		}
 	}
@@ -193,7 +199,8 @@ func whereAre(logs []located) string {
 		bytes += l.SizeBytes
 		brokers[l.dir.NodeID] = true
 	}
-	return fmt.Sprintf("%s with %s on %s", words.Count(len(logs), "log"), Bytes(bytes), words.Named("broker", slices.Sorted(maps.Keys(brokers))))
+	return fmt.Sprintf("%s with %s on %s", words.Count(len(logs), "log"),
+		Bytes(bytes), words.Named("broker", slices.Sorted(maps.Keys(brokers))))
 }
 
 // deletedTopics returns the topics that are known to be deleted: either some copy of the metadata
@@ -267,13 +274,16 @@ func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 	}
 	if internal, ok := b.Internal[name]; ok {
 		count, t.config = internalPartitions(internal, count, logs), maps.Clone(internal.Config)
-		b.change("Add the internal topic %s (id %s) with %s and its usual settings: %s. If it had another number of partitions, set %s in the properties file before you add --execute.",
+		b.change(
+			"Add the internal topic %s (id %s) with %s and its usual settings: %s. If it had another number of partitions, set %s in the properties file before you add --execute.",
 			name, id, words.Count(count, "partition"), whereAre(logs), internal.Setting)
 	} else {
 		t.config = map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
 		t.settingsLost = true
 		b.change("Add topic %s (id %s) with %s: %s.", name, id, words.Count(count, "partition"), whereAre(logs))
-		b.lose("The settings of topic %s are lost. It gets cleanup.policy=delete, retention.ms=-1 and retention.bytes=-1, so it deletes and compacts nothing until you set them again.", name)
+		b.lose(
+			"The settings of topic %s are lost. It gets cleanup.policy=delete, retention.ms=-1 and retention.bytes=-1, so it deletes and compacts nothing until you set them again.",
+			name)
 	}
 	t.partitions = make([]*metadata.Partition, count)
 }
@@ -307,8 +317,10 @@ func (b *builder) placeReplicas(t *topic) {
 	// Sort the most complete log of each partition first. It becomes the preferred leader of a new
 	// partition, and wins if a broker has two logs of the partition.
 	slices.SortStableFunc(t.logs, func(x, y located) int {
-		return cmp.Or(cmp.Compare(x.Partition, y.Partition), cmp.Compare(y.LatestEpoch, x.LatestEpoch), cmp.Compare(y.EndOffset, x.EndOffset),
-			cmp.Compare((x.dir.NodeID+x.Partition)%7, (y.dir.NodeID+y.Partition)%7)) // breaks ties so that leaders are spread over the brokers
+		return cmp.Or(cmp.Compare(x.Partition, y.Partition),
+			cmp.Compare(y.LatestEpoch, x.LatestEpoch), cmp.Compare(y.EndOffset, x.EndOffset),
+			// breaks ties so that leaders are spread over the brokers
+			cmp.Compare((x.dir.NodeID+x.Partition)%7, (y.dir.NodeID+y.Partition)%7))
 	})
 	placed := map[[2]int32]bool{}
 	for _, l := range t.logs {
@@ -352,7 +364,8 @@ func (b *builder) place(t *topic, l located, isNew bool) {
 		p.Replicas, dirs = append(slices.Clone(p.Replicas), l.dir.NodeID), append(dirs, l.dir.ID)
 		if !isNew {
 			b.Differs = true
-			b.change("Add broker %d to the replicas of %s-%d, because %s has its records up to offset %d.", l.dir.NodeID, t.name, l.Partition, l.dir.Path, l.EndOffset)
+			b.change("Add broker %d to the replicas of %s-%d, because %s has its records up to offset %d.",
+				l.dir.NodeID, t.name, l.Partition, l.dir.Path, l.EndOffset)
 		}
 	case l.EndOffset > 0: // An empty log may only be a replacement for a log on a missing disk.
 		dirs[i] = l.dir.ID

@@ -26,9 +26,10 @@ func (b *builder) awaitMissedMarkers() {
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		waiting := b.markComebacks(b.topics[name], coordinatorsWentOn)
 		if len(waiting) > 0 {
-			b.lose("WARNING: topic %s was deleted or set aside, so %s may have open transactions whose results are unknown. Such a partition gets no leader "+
-				"until you abort them. If one was committed, only read_uncommitted then shows its records. "+
-				"If gregor trash list shows the topic when the brokers have started, run: %s", name, words.Named("partition", waiting),
+			b.lose(
+				"WARNING: topic %s was deleted or set aside, so %s may have open transactions whose results are unknown. Such a partition gets no leader "+
+					"until you abort them. If one was committed, only read_uncommitted then shows its records. "+
+					"If gregor trash list shows the topic when the brokers have started, run: %s", name, words.Named("partition", waiting),
 				words.Command("gregor", "trash", "restore", name, "--bootstrap-server", "HOST:PORT", "--accept-loss", "--execute"))
 		}
 	}
@@ -40,9 +41,12 @@ func (b *builder) openTransactions() {
 	if len(b.topicsWithLog(func(r Replica) bool { return r.HasOpenTxn && !r.Stray })) == 0 {
 		return
 	}
-	b.lose("Some logs have open transactions. Those that still run go on. One that has ended without a marker in the log may be aborted there, even if it was committed.")
+	b.lose(
+		"Some logs have open transactions. Those that still run go on. One that has ended without a marker in the log may be aborted there, even if it was committed.")
 	if b.topics[ident.TransactionsTopic] == nil {
-		b.lose("WARNING: no source has %s, so all open transactions are aborted after transaction.max.timeout.ms. Add the brokers of that topic with --from.", ident.TransactionsTopic)
+		b.lose(
+			"WARNING: no source has %s, so all open transactions are aborted after transaction.max.timeout.ms. Add the brokers of that topic with --from.",
+			ident.TransactionsTopic)
 	}
 }
 

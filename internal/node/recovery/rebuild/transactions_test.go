@@ -44,7 +44,8 @@ func TestWhichPartitionsMayHaveMissedMarkers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			h := newHistory(2, 3).with(1, 2000, topicRecords("orders", 2, 3)...)
 			seen := h.with(1, 3000, noOps(1)...).mark()
-			r := mustRebuild(t, Settings{WithStrays: true}, []*Directory{dirOf(2, seen, c.on2), dirOf(3, seen, c.on3)}, h.copy("", Replaced))
+			r := mustRebuild(t, Settings{WithStrays: true},
+				[]*Directory{dirOf(2, seen, c.on2), dirOf(3, seen, c.on3)}, h.copy("", Replaced))
 			topic := r.Image.Topic("orders")
 			p := topic.Partitions[0]
 			if p.IsComingBack() != c.waits || (topic.Comeback != nil) != c.waits {

@@ -35,7 +35,8 @@ func (b *builder) addFromTrash(name string, old *metadata.TrashedTopic) {
 	// Keep the partitions in their restoring state, because some may not have had a leader yet.
 	t.partitions = slices.Clone(old.Partitions)
 	b.topics[name] = t
-	b.change("Take topic %s (id %s) out of the trash with its settings and replicas, because the directories show that it was restored.", name, old.ID)
+	b.change("Take topic %s (id %s) out of the trash with its settings and replicas, because the directories show that it was restored.",
+		name, old.ID)
 }
 
 // trashRecords returns the metadata records for the trash, which contains the deleted topics that
@@ -61,7 +62,9 @@ func (b *builder) trashRecords() (records []metadata.Record, err error) {
 			held = append(held, t.Name)
 		}
 		if hasOpenTxn[t.ID] {
-			b.lose("The deleted topic %s has open transactions. Results that the copy lacks stay unknown, and a restore then needs --accept-loss, which may abort them.", t.Name)
+			b.lose(
+				"The deleted topic %s has open transactions. Results that the copy lacks stay unknown, and a restore then needs --accept-loss, which may abort them.",
+				t.Name)
 		}
 		kept := *t
 		kept.Partitions = nil
@@ -95,11 +98,15 @@ func (b *builder) hold(old *metadata.TrashedTopic) (*metadata.TrashedTopic, erro
 		p := &metadata.Partition{
 			Replicas: was.Replicas, Adding: was.Adding, Removing: was.Removing, Dirs: was.Dirs, ISR: was.ISR,
 			Leader: metadata.NoLeader, LeaderEpoch: int32(epoch), PartitionEpoch: int32(epoch), RecoveryState: was.RecoveryState,
-			Comeback: &metadata.PartitionComeback{LeaderEpoch: int32(epoch), Pending: true, WrittenAs: old.Name, TxnEnds: was.Comeback.TxnEnds},
+			Comeback: &metadata.PartitionComeback{
+				LeaderEpoch: int32(epoch), Pending: true, WrittenAs: old.Name, TxnEnds: was.Comeback.TxnEnds,
+			},
 		}
 		p.Comeback.DoubtEnds()
 		for _, d := range was.Departures {
-			p.Departures = append(p.Departures, metadata.Departure{BrokerID: d.BrokerID, Unregistered: d.Unregistered, EndOffset: -1, LastEpoch: -1})
+			p.Departures = append(p.Departures, metadata.Departure{
+				BrokerID: d.BrokerID, Unregistered: d.Unregistered, EndOffset: -1, LastEpoch: -1,
+			})
 		}
 		t.Partitions = append(t.Partitions, p)
 	}

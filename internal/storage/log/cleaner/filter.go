@@ -47,8 +47,9 @@ func (f *Filter) Batch(b record.Batch) (record.Batch, error) {
 		if err != nil {
 			return nil, err
 		}
-		// If all records of a transaction are gone, its marker first gets a delete horizon, like a tombstone: a reader that has
-		// seen the records must still see the result of the transaction.
+		// If all records of a transaction are gone, its marker first gets a delete horizon, like a
+		// tombstone: a reader that has seen the records must still see the result of the
+		// transaction.
 		emptyMarker = ended
 		discard = ended && b.HasDeleteHorizon() && b.BaseTimestamp() <= f.NowMs
 	} else {
@@ -87,7 +88,8 @@ func (f *Filter) rest(b record.Batch, emptyMarker, keepEmpty bool) (record.Batch
 			return nil, err
 		}
 		if r.Offset <= last || r.Offset > b.LastOffset() {
-			return nil, fmt.Errorf("%w: batch at offset %d: a record at %d after one at %d", record.ErrCorrupt, b.BaseOffset(), r.Offset, last)
+			return nil, fmt.Errorf("%w: batch at offset %d: a record at %d after one at %d",
+				record.ErrCorrupt, b.BaseOffset(), r.Offset, last)
 		}
 		last = r.Offset
 		keep := b.IsControl() || f.keeps(b, &r)
@@ -129,8 +131,8 @@ func (f *Filter) keeps(b record.Batch, r *record.Record) bool {
 	return r.Value != nil || !b.HasDeleteHorizon() || f.NowMs < b.BaseTimestamp()
 }
 
-// rebuild returns a batch with the kept records. Everything else stays the same, also the last offset, which determines the
-// last sequence number.
+// rebuild returns a batch with the kept records. Everything else stays the same, also the last
+// offset, which determines the last sequence number.
 func (f *Filter) rebuild(b record.Batch, newHorizon bool) (record.Batch, error) {
 	o := record.BuilderOptions{BaseOffset: b.BaseOffset(), LeaderEpoch: b.LeaderEpoch(), Codec: b.Codec(), Level: f.Level,
 		Transactional: b.IsTransactional(), Control: b.IsControl(), LogAppendTime: b.HasLogAppendTime(), LogAppendTimeMs: b.MaxTimestamp()}

@@ -5,9 +5,9 @@ import (
 	"math/bits"
 )
 
-// OffsetMap stores the last offset of each key in a part of the log, in memory of a fixed size. For each key it stores a
-// 128-bit hash. The hashes depend on two random seeds, so nobody can choose keys that collide. The probability that two of a
-// billion keys collide is 10^-21.
+// OffsetMap stores the last offset of each key in a part of the log, in memory of a fixed size. For
+// each key it stores a 128-bit hash. The hashes depend on two random seeds, so nobody can choose
+// keys that collide. The probability that two of a billion keys collide is 10^-21.
 type OffsetMap struct {
 	seeds [2]maphash.Seed
 	slots []slot
@@ -40,12 +40,19 @@ func NewOffsetMap(keys int64, bytes int64, loadFactor float64) *OffsetMap {
 	if !(loadFactor > 0 && loadFactor <= 1) {
 		loadFactor = 0.9
 	}
-	// If there is enough memory, the table is larger than necessary, because searches in a full table are slow.
+	// If there is enough memory, the table is larger than necessary, because searches in a full
+	// table are slow.
 	slots := max(int64(float64(max(keys, MinMapKeys))/min(loadFactor, 0.6))+1, 2)
 	slots = min(slots, max(bytes/slotBytes, MinMapKeys))
 	// At least one slot stays empty, so that a search ends.
 	limit := min(int64(float64(slots)*loadFactor), slots-1)
-	return &OffsetMap{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, slots: make([]slot, slots), replaced: make([]byte, slots), limit: int(limit), last: -1}
+	return &OffsetMap{
+		seeds:    [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
+		slots:    make([]slot, slots),
+		replaced: make([]byte, slots),
+		limit:    int(limit),
+		last:     -1,
+	}
 }
 
 // Len returns the number of keys.
@@ -54,7 +61,8 @@ func (m *OffsetMap) Len() int { return m.size }
 // Bytes returns the size of the table.
 func (m *OffsetMap) Bytes() int64 { return int64(len(m.slots)) * slotBytes }
 
-// LastOffset returns the last offset that the map covers: all records up to there were added. It is -1 at first.
+// LastOffset returns the last offset that the map covers: all records up to there were added. It is
+// -1 at first.
 func (m *OffsetMap) LastOffset() int64 { return m.last }
 
 // Cover records that all keys up to and including offset have been added.
@@ -76,7 +84,8 @@ func (m *OffsetMap) find(key []byte) (*slot, [2]uint64) {
 	}
 }
 
-// Put stores a key's offset. The offsets must be ascending. It returns false, and stores nothing, if the map is full.
+// Put stores a key's offset. The offsets must be ascending. It returns false, and stores nothing,
+// if the map is full.
 func (m *OffsetMap) Put(key []byte, offset int64) bool {
 	s, h := m.find(key)
 	if s.next == 0 {

@@ -12,8 +12,8 @@ type Aborted struct {
 	ProducerID, FirstOffset, LastOffset, LastStableOffset int64
 }
 
-// Transactions tracks the transactions while the batches of a log are read in order: which batches were aborted, and which
-// markers are no longer needed.
+// Transactions tracks the transactions while the batches of a log are read in order: which batches
+// were aborted, and which markers are no longer needed.
 type Transactions struct {
 	waiting   []Aborted                 // waiting holds the aborted transactions not reached yet, by first offset.
 	aborted   map[int64]*ongoingAborted // aborted holds the aborted transactions in progress, by producer id.
@@ -31,8 +31,8 @@ func NewTransactions() *Transactions {
 	return &Transactions{aborted: map[int64]*ongoingAborted{}, committed: map[int64]struct{}{}}
 }
 
-// Add adds aborted transactions. It must be called before the batches at their offsets are read. A transaction that spans
-// several segments may be added for each.
+// Add adds aborted transactions. It must be called before the batches at their offsets are read. A
+// transaction that spans several segments may be added for each.
 func (t *Transactions) Add(list []Aborted) {
 	if len(list) == 0 {
 		return

@@ -13,8 +13,9 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// background runs the periodic work: flushes, retention, checkpoints, removal of deleted files and of idle producers. Each
-// directory has its own goroutines for all of that, so that a slow or hung disk holds up no other.
+// background runs the periodic work: flushes, retention, checkpoints, removal of deleted files and
+// of idle producers. Each directory has its own goroutines for all of that, so that a slow or hung
+// disk holds up no other.
 type background struct {
 	d      *Dirs
 	ctx    context.Context
@@ -293,8 +294,8 @@ func (b *background) releaseIdle(dir *logDir) {
 	b.eachLog(dir, func(l *log.Log) { b.reportFlush(dir, l, l.Maintenance().Sweep().Close(false)) })
 }
 
-// sweeper closes idle files when too many are open: first those that were not used since the last sweep, then those that are
-// not used right now.
+// sweeper closes idle files when too many are open: first those that were not used since the last
+// sweep, then those that are not used right now.
 func (b *background) sweeper(dir *logDir) {
 	for {
 		select {
@@ -316,7 +317,8 @@ func (b *background) sweeper(dir *logDir) {
 	}
 }
 
-// sweep closes the idle files of a directory. It syncs them first, with one sync of the whole disk if possible.
+// sweep closes the idle files of a directory. It syncs them first, with one sync of the whole disk
+// if possible.
 func (b *background) sweep(dir *logDir) {
 	var idle []*log.IdleFile
 	for _, p := range b.d.list(dir) {

@@ -83,10 +83,12 @@ func (d *Dirs) syncRecoveredLogs(dir *logDir) error {
 	return dir.offline()
 }
 
-// syncThreads is how many logs are synced at the same time. They wait for the disk, which handles many syncs at once.
+// syncThreads is how many logs are synced at the same time. They wait for the disk, which handles
+// many syncs at once.
 const syncThreads = 16
 
-// writeBoot stores the current boot id after the recovery of a directory, unless a log could not be opened or synced.
+// writeBoot stores the current boot id after the recovery of a directory, unless a log could not be
+// opened or synced.
 func (d *Dirs) writeBoot(dir *logDir) error {
 	if dir.sameBoot && !dir.pagesLost || dir.notSynced.Load() {
 		return nil

@@ -30,7 +30,8 @@ func caseCollision(dir *logDir, key ident.TopicPartition, other string) error {
 		"or put log.dirs on a case-sensitive file system", errCaseCollision, dir.pathOf(key), other, key.Topic)
 }
 
-// IgnoresCase reports whether a log directory is on a file system that ignores upper and lower case.
+// IgnoresCase reports whether a log directory is on a file system that ignores upper and lower
+// case.
 func (d *Dirs) IgnoresCase() bool { return slices.ContainsFunc(d.dirs, d.ignoresCase) }
 
 func (d *Dirs) ignoresCase(dir *logDir) bool {

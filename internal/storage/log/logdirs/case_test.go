@@ -16,7 +16,8 @@ import (
 	"gregor/test/kit"
 )
 
-// caseless is a file system that keeps the case of names and ignores it, as those of macOS and Windows do.
+// caseless is a file system that keeps the case of names and ignores it, as those of macOS and
+// Windows do.
 type caseless struct{ vfs.FS }
 
 func (c caseless) stored(path string) string {
@@ -55,7 +56,8 @@ func (c caseless) Stat(name string) (fs.FileInfo, error) { return c.FS.Stat(c.st
 
 func (c caseless) SyncDir(name string) error { return c.FS.SyncDir(c.stored(name)) }
 
-// On a file system that ignores case, no way in which orders gets a directory touches that of Orders.
+// On a file system that ignores case, no way in which orders gets a directory touches that of
+// Orders.
 func TestCaseCollisionLeavesTheOtherTopicAlone(t *testing.T) {
 	lower, lowerID := ident.TopicPartition{Topic: "orders", Partition: 0}, [16]byte{2}
 	for _, way := range []string{"create", "create without an id", "restore", "begin a move", "finish a move"} {

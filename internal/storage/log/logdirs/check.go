@@ -271,7 +271,9 @@ func (p *partitionCheck) segment(ctx context.Context, i int, base int64, files m
 
 // walk verifies and counts the batches of a file, and stops at the first invalid batch. do can
 // reject a batch by returning ErrCorrupt.
-func (p *partitionCheck) walk(ctx context.Context, f vfs.File, size int64, do func(b record.Batch, pos int64) error) (pos int64, bad, err error) {
+func (p *partitionCheck) walk(
+	ctx context.Context, f vfs.File, size int64, do func(b record.Batch, pos int64) error,
+) (pos int64, bad, err error) {
 	w := record.NewScanner(f, logfile.ScanChunk)
 	defer w.Close()
 	for pos < size {
@@ -295,7 +297,8 @@ func (p *partitionCheck) walk(ctx context.Context, f vfs.File, size int64, do fu
 	return pos, nil, nil
 }
 
-// reportBadBatch reports a batch that cannot be read: as a torn write if a crash can leave it there, otherwise as damage.
+// reportBadBatch reports a batch that cannot be read: as a torn write if a crash can leave it
+// there, otherwise as damage.
 func (p *partitionCheck) reportBadBatch(f vfs.File, path string, i int, pos, size int64, cause error) error {
 	if !p.clean && p.next >= p.recovery && p.last(i) && logfile.IsZeroed(f, pos, size) {
 		return nil // Trailing zeros are preallocated space.

@@ -62,7 +62,8 @@ func TestCheckClassifiesEachFault(t *testing.T) {
 			want: []string{"remade - replication-offset-checkpoint offset -1 position -1"}},
 		{name: "who the directory belongs to", damage: writes("/a/meta.properties", []byte("version=7")),
 			want: []string{"damaged - meta.properties offset -1 position -1"}},
-		{name: "a directory that is being deleted", damage: writes("/a/gone-0.0123456789abcdef0123456789abcdef-delete/00000000000000000000.log", []byte("x"))},
+		{name: "a directory that is being deleted",
+			damage: writes("/a/gone-0.0123456789abcdef0123456789abcdef-delete/00000000000000000000.log", []byte("x"))},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := newDirsFixture(t)
@@ -99,7 +100,8 @@ func TestCheckClassifiesEachFault(t *testing.T) {
 				if found.Problem == "" || strings.Contains(found.Problem, found.File) {
 					t.Errorf("the problem is %q", found.Problem)
 				}
-				got = append(got, fmt.Sprintf("%s %s %s offset %d position %d", found.Severity, of, filepath.Base(found.File), found.Offset, found.Position))
+				got = append(got, fmt.Sprintf("%s %s %s offset %d position %d",
+					found.Severity, of, filepath.Base(found.File), found.Offset, found.Position))
 			})
 			if err != nil {
 				t.Fatal(err)

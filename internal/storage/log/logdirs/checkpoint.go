@@ -129,8 +129,8 @@ func (d *Dirs) rewriteCheckpoints(dir *logDir) error {
 // checkpoints are the checkpoint files of a directory.
 type checkpoints [logfile.CheckpointKinds]logfile.OffsetCheckpoint
 
-// readCheckpoints reads the files of offsets. A damaged file is logged and ignored: then the recovery takes longer, as with
-// Apache Kafka.
+// readCheckpoints reads the files of offsets. A damaged file is logged and ignored: then the
+// recovery takes longer, as with Apache Kafka.
 func (d *Dirs) readCheckpoints(dir *logDir) (c checkpoints, err error) {
 	for kind := range logfile.CheckpointKind(logfile.CheckpointKinds) {
 		c[kind], err = logfile.ReadOffsetCheckpoint(d.fs, filepath.Join(dir.path, kind.File()))

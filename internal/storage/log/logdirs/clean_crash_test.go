@@ -17,7 +17,8 @@ import (
 	"gregor/test/kit"
 )
 
-// cleanCrash is a run of appends and compactions on a file system that fails at one operation and from then on.
+// cleanCrash is a run of appends and compactions on a file system that fails at one operation and
+// from then on.
 type cleanCrash struct {
 	disk    *vfstest.Mem
 	two     bool // segments so small that a compaction has several groups
@@ -109,9 +110,12 @@ func (c *cleanCrash) run(fsys vfs.FS) error {
 		func() error { return put(0, "a", "b", "a", "c") }, flush,
 		func() error { return put(1, "a", "d") }, func() error { return roll(l) },
 		func() error { return end(1, false) }, func() error { return put(0, "-b", "e") }, func() error { return roll(l) },
-		func() error { return put(2, "f") }, func() error { return put(0, "c") }, func() error { return roll(l) }, func() error { return end(2, true) }, flush,
+		func() error { return put(2, "f") }, func() error { return put(0, "c") },
+		func() error { return roll(l) }, func() error { return end(2, true) }, flush,
 		compact,
-		func() error { return put(0, "g", "a") }, func() error { return roll(l) }, d.Checkpoint, func() error { c.clock.Ms += 10; return nil },
+		func() error {
+			return put(0, "g", "a")
+		}, func() error { return roll(l) }, d.Checkpoint, func() error { c.clock.Ms += 10; return nil },
 		func() error { return put(0, "h") }, compact,
 		func() error { return put(0, "h", "f") }, func() error { return roll(l) }, func() error { return put(0, "i") }, compact,
 		func() error { return put(0, "j") }, flush,
@@ -123,8 +127,8 @@ func (c *cleanCrash) run(fsys vfs.FS) error {
 	return d.Close()
 }
 
-// verify opens what a crash left and checks that nothing that was promised is missing and nothing is there twice; then
-// compacts and checks again.
+// verify opens what a crash left and checks that nothing that was promised is missing and nothing
+// is there twice; then compacts and checks again.
 func (c *cleanCrash) verify(disk *vfstest.Mem, promised int64) error {
 	d, err := c.open(disk)
 	if err != nil {

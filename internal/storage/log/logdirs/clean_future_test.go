@@ -10,8 +10,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// A copy in another directory has a key's value. Then the key is deleted. Whatever compaction does to the log meanwhile, the key must
-// be gone after the move.
+// A copy in another directory has a key's value. Then the key is deleted. Whatever compaction does
+// to the log meanwhile, the key must be gone after the move.
 func TestDeletedKeyStaysDeletedAfterAMove(t *testing.T) {
 	for name, compact := range map[string]func(d *Dirs, l *log.Log, week func()){
 		"the move takes weeks": func(_ *Dirs, _ *log.Log, week func()) {
@@ -39,7 +39,8 @@ func TestDeletedKeyStaysDeletedAfterAMove(t *testing.T) {
 			f.create(d, "t", 0).SetConfig(cfg)
 			write := func(key, value string) {
 				l := d.Get("t", 0)
-				_, err := appendLeader(l, logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: key, Value: value}), 0, log.Coordinator)
+				_, err := appendLeader(l,
+					logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: key, Value: value}), 0, log.Coordinator)
 				f.must(err)
 				l.SetHighWatermark(l.EndOffset())
 			}

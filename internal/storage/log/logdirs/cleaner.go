@@ -169,7 +169,12 @@ func (p *cleanerPool) clean(target placed, dirt log.Dirtiness, cfg CleanerConfig
 	}
 	began := time.Now()
 	threads := max(cfg.Threads, 1)
-	done, err := l.Maintenance().Clean(ctx, dirt, log.CleanOptions{MapBytes: cfg.DedupeBytes / int64(threads), LoadFactor: cfg.LoadFactor, Chunk: min(cfg.IOBytes/threads, 16<<20), Throttle: p.throttle})
+	done, err := l.Maintenance().Clean(ctx, dirt, log.CleanOptions{
+		MapBytes:   cfg.DedupeBytes / int64(threads),
+		LoadFactor: cfg.LoadFactor,
+		Chunk:      min(cfg.IOBytes/threads, 16<<20),
+		Throttle:   p.throttle,
+	})
 	if err != nil {
 		p.failed(target, dirt.Conditions, cfg, err)
 		return
@@ -177,10 +182,12 @@ func (p *cleanerPool) clean(target placed, dirt log.Dirtiness, cfg CleanerConfig
 	target.cleanFailure.Store(nil)
 	p.stats.compacted(done, time.Since(began))
 	d.slog.Info("log compacted", "topic", l.Topic(), "partition", l.Partition(), "from", done.From, "to", done.To,
-		"bytes_before", done.BytesBefore, "bytes_after", done.BytesAfter, "records_read", done.ReadRecords, "records_kept", done.KeptRecords,
+		"bytes_before", done.BytesBefore, "bytes_after", done.BytesAfter,
+		"records_read", done.ReadRecords, "records_kept", done.KeptRecords,
 		"map_bytes", done.MapBytes, "ms", time.Since(began).Milliseconds())
 	if done.InvalidRecords > 0 {
-		d.slog.Warn("records without a key were removed from a compacted log", "topic", l.Topic(), "partition", l.Partition(), "records", done.InvalidRecords)
+		d.slog.Warn("records without a key were removed from a compacted log",
+			"topic", l.Topic(), "partition", l.Partition(), "records", done.InvalidRecords)
 	}
 	if d.Get(l.Topic(), l.Partition()) == l {
 		d.background.checkpoint(target.dir, logfile.CleanerCheckpoint)
@@ -218,7 +225,8 @@ func (p placed) compactionFailure() *cleanFailure {
 // before the attempt, so that a change during the attempt leads to a retry.
 func (p *cleanerPool) failed(target placed, under log.CleanConditions, config CleanerConfig, err error) {
 	l := target.l
-	if errors.Is(err, log.ErrCleanStopped) || errors.Is(err, context.Canceled) || errors.Is(err, log.ErrClosed) || errors.Is(err, log.ErrDirOffline) {
+	if errors.Is(err, log.ErrCleanStopped) || errors.Is(err, context.Canceled) ||
+		errors.Is(err, log.ErrClosed) || errors.Is(err, log.ErrDirOffline) {
 		return
 	}
 	p.stats.failures.Add(1)
@@ -240,7 +248,9 @@ func (p *cleanerPool) failed(target placed, under log.CleanConditions, config Cl
 func (p *cleanerPool) findDamage(l *log.Log) {
 	b := &p.d.background
 	b.run(func() {
-		err := l.Maintenance().Scrub(0, func(_ int64, read func() error) error { return read() }, func(n int) error { return p.throttle.Wait(b.ctx, n) })
+		err := l.Maintenance().Scrub(0, func(_ int64, read func() error) error { return read() }, func(n int) error {
+			return p.throttle.Wait(b.ctx, n)
+		})
 		p.d.logScrubFailure(l, err)
 	})
 }

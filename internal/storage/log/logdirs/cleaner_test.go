@@ -98,7 +98,8 @@ func TestCompactionDisturbsNoAppendOrRead(t *testing.T) {
 		// Up to half of the remaining bytes may still be dirty (min.cleanable.dirty.ratio). Without
 		// compaction the log would have 59,000 bytes.
 		if size := l.Size(); l.Maintenance().CheckpointOffset(logfile.CleanerCheckpoint) < rounds/2 || size > rounds*70 {
-			t.Errorf("compacted up to %d of %d, %d bytes are left", l.Maintenance().CheckpointOffset(logfile.CleanerCheckpoint), l.EndOffset(), size)
+			t.Errorf("compacted up to %d of %d, %d bytes are left",
+				l.Maintenance().CheckpointOffset(logfile.CleanerCheckpoint), l.EndOffset(), size)
 		}
 	}
 	ended.Store(true)
@@ -132,8 +133,10 @@ func TestCompactionDisturbsNoAppendOrRead(t *testing.T) {
 	d = compactDirs(t, path, 1)
 	defer d.Close()
 	for p, l := range logs {
-		if got := d.Get("t", int32(p)); got.Maintenance().CheckpointOffset(logfile.CleanerCheckpoint) < l.Maintenance().CheckpointOffset(logfile.CleanerCheckpoint) || got.EndOffset() != l.EndOffset() {
-			t.Errorf("partition %d: clean up to %d of %d, was %d of %d", p, got.Maintenance().CheckpointOffset(logfile.CleanerCheckpoint), got.EndOffset(), l.Maintenance().CheckpointOffset(logfile.CleanerCheckpoint), l.EndOffset())
+		if got := d.Get("t", int32(p)); got.Maintenance().CheckpointOffset(logfile.CleanerCheckpoint) < l.Maintenance().
+			CheckpointOffset(logfile.CleanerCheckpoint) || got.EndOffset() != l.EndOffset() {
+			t.Errorf("partition %d: clean up to %d of %d, was %d of %d", p, got.Maintenance().CheckpointOffset(logfile.CleanerCheckpoint),
+				got.EndOffset(), l.Maintenance().CheckpointOffset(logfile.CleanerCheckpoint), l.EndOffset())
 		}
 	}
 }
@@ -145,7 +148,8 @@ func TestDamagedLogIsNotCompacted(t *testing.T) {
 	put := func(l *log.Log) {
 		t.Helper()
 		for i := range 300 {
-			if _, err := appendLeader(l, logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: "k", Value: fmt.Sprint(i)}), 0, log.Client); err != nil {
+			if _, err := appendLeader(l, logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: "k", Value: fmt.Sprint(i)}),
+				0, log.Client); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -213,7 +217,8 @@ func TestCompactionOfADeletedLogStopsHarmlessly(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i := range 300 {
-			if _, err := appendLeader(l, logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: "k", Value: fmt.Sprint(i)}), 0, log.Client); err != nil {
+			if _, err := appendLeader(l, logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: "k", Value: fmt.Sprint(i)}),
+				0, log.Client); err != nil {
 				t.Fatal(err)
 			}
 		}

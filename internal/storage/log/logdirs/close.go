@@ -36,7 +36,8 @@ func (d *Dirs) closeUnlessHung(dir *logDir) error {
 		err = d.closeDir(dir)
 	})
 	if !ended {
-		return fmt.Errorf("the log directory %s was not closed, because its disk does not answer; the next start recovers its logs", dir.path)
+		return fmt.Errorf("the log directory %s was not closed, because its disk does not answer; the next start recovers its logs",
+			dir.path)
 	}
 	return err
 }

@@ -19,7 +19,8 @@ import (
 	"gregor/test/kit"
 )
 
-// syncingDisk is a disk in memory that counts the files that are synced one by one, and may fail to sync as a whole.
+// syncingDisk is a disk in memory that counts the files that are synced one by one, and may fail to
+// sync as a whole.
 type syncingDisk struct {
 	*vfs.Fault
 	mem   *vfstest.Mem
@@ -56,9 +57,10 @@ func (f failingDisk) Sync() error {
 	return f.Disk.Sync()
 }
 
-// TestCloseSyncsTheDiskOnce closes many logs that were written to at the price of a few fsyncs, and a power failure right after it
-// takes nothing: the next start finds a clean shutdown. If the whole disk cannot be synced before the logs are closed, each file
-// is; if it cannot be synced behind them, no clean shutdown is noted, and the logs are recovered.
+// TestCloseSyncsTheDiskOnce closes many logs that were written to at the price of a few fsyncs, and
+// a power failure right after it takes nothing: the next start finds a clean shutdown. If the whole
+// disk cannot be synced before the logs are closed, each file is; if it cannot be synced behind
+// them, no clean shutdown is noted, and the logs are recovered.
 func TestCloseSyncsTheDiskOnce(t *testing.T) {
 	const logs, records = 40, 7
 	for fails := range 3 {
@@ -115,7 +117,8 @@ func TestCloseSyncsTheDiskOnce(t *testing.T) {
 	}
 }
 
-// TestCloseDoesNotWaitForRemovals closes the directories while those of many deleted logs are removed. The next start goes on.
+// TestCloseDoesNotWaitForRemovals closes the directories while those of many deleted logs are
+// removed. The next start goes on.
 func TestCloseDoesNotWaitForRemovals(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		const logs = 30

@@ -9,8 +9,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// A log that is loaded from disk loses no record and no producer to the broker's defaults. The same settings take effect when
-// they come from SetConfig.
+// A log that is loaded from disk loses no record and no producer to the broker's defaults. The same
+// settings take effect when they come from SetConfig.
 func TestLoadedLogWaitsForItsSettings(t *testing.T) {
 	for name, set := range map[string]func(c *log.Config){
 		"retention by time": func(c *log.Config) { c.RetentionMs = 1 },
@@ -58,7 +58,8 @@ func TestLoadedLogWaitsForItsSettings(t *testing.T) {
 	}
 }
 
-// The copy of a log in another directory waits for the topic's settings like the log: when it is created, loaded and promoted.
+// The copy of a log in another directory waits for the topic's settings like the log: when it is
+// created, loaded and promoted.
 func TestFutureLogWaitsForItsSettings(t *testing.T) {
 	f := newDirsFixture(t)
 	d := f.open()

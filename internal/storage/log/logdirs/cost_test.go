@@ -17,7 +17,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// countingDisk counts the operations in the directories of the topic t, and the checkpoints that are replaced.
+// countingDisk counts the operations in the directories of the topic t, and the checkpoints that
+// are replaced.
 type countingDisk struct {
 	*syncingDisk
 	ops         map[vfs.Op]int
@@ -73,8 +74,8 @@ func openStepped(t *testing.T, fsys vfs.FS) *Dirs {
 	return d
 }
 
-// Each step in the life of a partition takes only the file operations that it needs, and a power failure after the stop loses
-// neither records nor epochs nor producers.
+// Each step in the life of a partition takes only the file operations that it needs, and a power
+// failure after the stop loses neither records nor epochs nor producers.
 func TestPartitionNeedsFewFileOperations(t *testing.T) {
 	for producers, batch := range [][]byte{logtest.BenchBatch(1, 100), logtest.ProducerBatch(7, 0, 0, "a")} {
 		t.Run(fmt.Sprint("producers=", producers), func(t *testing.T) {
@@ -160,7 +161,8 @@ func TestRolledSegmentIsSyncedInPieces(t *testing.T) {
 	}
 }
 
-// A follower takes over its leader's start without a file operation. The start survives from the next checkpoint or stop on.
+// A follower takes over its leader's start without a file operation. The start survives from the
+// next checkpoint or stop on.
 func TestFollowedStartIsSavedLater(t *testing.T) {
 	periodic := func(d *Dirs) error {
 		for _, p := range d.background.periodic {

@@ -16,8 +16,8 @@ import (
 	"gregor/test/kit"
 )
 
-// crashRun is a scenario on a file system that fails at a chosen operation and from then on, and what must be there
-// afterwards.
+// crashRun is a scenario on a file system that fails at a chosen operation and from then on, and
+// what must be there afterwards.
 type crashRun struct {
 	disk    *vfstest.Mem
 	fs      *vfs.Fault
@@ -40,7 +40,10 @@ type crashRun struct {
 var crashStep = map[bool]int{false: 1, true: 64}[kit.Race]
 
 func newCrashRun(crashAt int, flushes, preallocate bool) *crashRun {
-	c := &crashRun{flushes: flushes, preallocate: preallocate, clock: &logtest.Clock{Ms: logtest.EpochMs}, crashAt: crashAt, written: map[int64]string{}}
+	c := &crashRun{
+		flushes: flushes, preallocate: preallocate, clock: &logtest.Clock{Ms: logtest.EpochMs},
+		crashAt: crashAt, written: map[int64]string{},
+	}
 	c.disk = vfstest.NewMem(c.clock.Now)
 	c.fs = &vfs.Fault{FS: c.disk, Hook: func(op vfs.Op, name string) error {
 		if !op.Changes() {
@@ -70,7 +73,8 @@ func crashDirs(fsys vfs.FS, clock *logtest.Clock) (*Dirs, error) {
 	return d, err
 }
 
-// run is the scenario: two logs, appends, rolls, flushes, checkpoints, truncation, deletion, retention.
+// run is the scenario: two logs, appends, rolls, flushes, checkpoints, truncation, deletion,
+// retention.
 func (c *crashRun) run() error {
 	d, err := crashDirs(c.fs, c.clock)
 	if err != nil {
@@ -133,8 +137,13 @@ func (c *crashRun) run() error {
 	for _, do := range []func() error{
 		func() error { return put(7) }, flush, func() error { return put(4) }, d.Checkpoint,
 		func() error { return put(3) }, flush, d.Checkpoint, func() error { return truncate(8) }, func() error { return put(6) },
-		func() error { return d.Delete(ident.TopicPartition{Topic: "gone", Partition: 0}) }, func() error { _, err := d.Create("t", [16]byte{2}, 1, [16]byte{}, nil); return err },
-		func() error { other = d.Get("t", 1); return put(6) }, flush, d.Checkpoint, retain, func() error { return put(2) }, func() error { return roll(l) },
+		func() error {
+			return d.Delete(ident.TopicPartition{Topic: "gone", Partition: 0})
+		}, func() error { _, err := d.Create("t", [16]byte{2}, 1, [16]byte{}, nil); return err },
+		func() error {
+			other = d.Get("t", 1)
+			return put(6)
+		}, flush, d.Checkpoint, retain, func() error { return put(2) }, func() error { return roll(l) },
 		func() error { return put(3) }, flush,
 	} {
 		if err := do(); err != nil {
@@ -209,8 +218,9 @@ func (c *crashRun) check(disk *vfstest.Mem) error {
 	return nil
 }
 
-// The test ends the scenario at each operation that changes the disk, in three ways, and opens what is
-// left: only what was synced, what was synced and by chance some of the rest, and everything (the process was killed).
+// The test ends the scenario at each operation that changes the disk, in three ways, and opens what
+// is left: only what was synced, what was synced and by chance some of the rest, and everything
+// (the process was killed).
 func TestFlushedRecordsSurviveACrashAtEveryOperation(t *testing.T) {
 	for what, c := range map[string]struct{ flushes, preallocate bool }{
 		"flushed by the system": {}, "flush.messages=1": {true, false}, "flush.messages=1, preallocate": {true, true},

@@ -20,9 +20,9 @@ import (
 	"gregor/test/kit"
 )
 
-// damagedFiles is a log directory with a log that has something in each of its files: segments with several batches, three
-// leader epochs, a deleted beginning, idempotent producers, transactions that were committed and aborted across segments, and
-// one that is open.
+// damagedFiles is a log directory with a log that has something in each of its files: segments with
+// several batches, three leader epochs, a deleted beginning, idempotent producers, transactions
+// that were committed and aborted across segments, and one that is open.
 type damagedFiles struct {
 	*dirsFixture
 	clock *logtest.Clock
@@ -32,8 +32,12 @@ type damagedFiles struct {
 func newDamagedFiles(t *testing.T) *damagedFiles {
 	clock := &logtest.Clock{Ms: logtest.EpochMs}
 	disk := vfstest.NewMem(clock.Now)
-	f := &damagedFiles{&dirsFixture{t, disk, Options{Paths: []string{"/a"}, ClusterID: "cluster-1", NodeID: 4, FS: disk, Logger: slog.New(slog.DiscardHandler),
-		Clock: clock.Now, Stepped: true}}, clock, [16]byte{7, 7, 7}}
+	f := &damagedFiles{
+		&dirsFixture{
+			t, disk, Options{Paths: []string{"/a"}, ClusterID: "cluster-1", NodeID: 4, FS: disk, Logger: slog.New(slog.DiscardHandler),
+				Clock: clock.Now, Stepped: true},
+		}, clock, [16]byte{7, 7, 7},
+	}
 	cfg := log.DefaultConfig()
 	cfg.SegmentBytes, cfg.IndexIntervalBytes, cfg.FileDeleteDelayMs = 900, 150, 0
 	f.o.Config = cfg
@@ -232,7 +236,8 @@ func harmed(t *testing.T, clean bool, path, name string, harm func([]byte) []byt
 	}
 	epochsSaySo := name == logfile.EpochCheckpointFile && strings.Contains(string(is), fmt.Sprintf("\n0 %d\n", got.Start))
 	if (name == logfile.LogStartCheckpointFile || epochsSaySo) && got.Start < want.Start {
-		// Nothing else tells of records that were deleted within a segment. They come back; none is lost.
+		// Nothing else tells of records that were deleted within a segment. They come back; none is
+		// lost.
 		for offset, b := range want.Records {
 			if got.Records[offset] != b {
 				t.Fatal("lost: ", offset)
@@ -255,7 +260,8 @@ func harmed(t *testing.T, clean bool, path, name string, harm func([]byte) []byt
 	}
 }
 
-// The leader epochs and the checkpoint both have the log start. If the epochs say less, nothing tells which file is damaged.
+// The leader epochs and the checkpoint both have the log start. If the epochs say less, nothing
+// tells which file is damaged.
 func TestLowerStartInTheEpochsLosesNothing(t *testing.T) {
 	f := ended(t, true)
 	d := f.dirsFixture.open()

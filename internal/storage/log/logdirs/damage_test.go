@@ -57,7 +57,8 @@ func TestScrubFindsDamageThatNobodyReads(t *testing.T) {
 	if list := d.Damaged(); len(list) != 1 || list[0].Partition() != 0 {
 		t.Fatalf("%d logs are damaged", len(list))
 	}
-	if got := d.Get("t", 0).Damages(); len(got) != 1 || got[0].Topic != "t" || got[0].Partition != 0 || got[0].Offset > 3 || got[0].Position > 200 {
+	if got := d.Get("t", 0).Damages(); len(got) != 1 || got[0].Topic != "t" ||
+		got[0].Partition != 0 || got[0].Offset > 3 || got[0].Position > 200 {
 		t.Fatalf("%+v", got)
 	}
 	failing = filepath.Dir(b.Dir())

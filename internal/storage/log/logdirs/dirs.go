@@ -38,8 +38,9 @@ type Options struct {
 	// ZooKeeper is true if the cluster's metadata is in ZooKeeper. In that case meta.properties has
 	// version 0, as Apache Kafka 3.9 writes it.
 	ZooKeeper bool
-	// MetadataDir is the directory of the metadata log. If it is one of Paths, Lock creates it when it is missing, so that
-	// the caller can format and use it before Open. Other missing directories are created by Open.
+	// MetadataDir is the directory of the metadata log. If it is one of Paths, Lock creates it when
+	// it is missing, so that the caller can format and use it before Open. Other missing
+	// directories are created by Open.
 	MetadataDir string
 
 	// Config holds the broker's defaults. Logs are loaded with a provisional copy; see
@@ -94,8 +95,8 @@ type Options struct {
 	// if Open succeeds, so it may safely block until Open has returned.
 	Offline func(d Dir, err error)
 
-	// LogFailed is called on its own goroutine for each log that fails while its directory works. Reopen may bring the log
-	// back.
+	// LogFailed is called on its own goroutine for each log that fails while its directory works.
+	// Reopen may bring the log back.
 	LogFailed func(topic string, partition int32, err error)
 }
 
@@ -110,8 +111,8 @@ type Dir struct {
 	Cordoned    bool // Cordoned is true if the directory gets new logs only on explicit request.
 }
 
-// Dirs holds the log directories of one node, their logs and the background work. It is safe for concurrent use. Open
-// returns it; the caller must call Close.
+// Dirs holds the log directories of one node, their logs and the background work. It is safe for
+// concurrent use. Open returns it; the caller must call Close.
 type Dirs struct {
 	o           Options
 	fs          vfs.FS
@@ -258,7 +259,8 @@ func (d *Dirs) Dirs() []Dir {
 	return list
 }
 
-// Offline lists the ids of failed directories. A directory that could not be read at the start has no id.
+// Offline lists the ids of failed directories. A directory that could not be read at the start has
+// no id.
 func (d *Dirs) Offline() [][16]byte {
 	return d.idsWhere(func(dir *logDir) bool { return dir.offline() != nil })
 }
@@ -282,16 +284,16 @@ func (d *Dirs) describe(dir *logDir) Dir {
 	return out
 }
 
-// Get returns a log, or nil if this node has none or has not opened it (see Broken and Select). It also returns a log whose directory
-// failed: its methods return ErrDirOffline.
+// Get returns a log, or nil if this node has none or has not opened it (see Broken and Select). It
+// also returns a log whose directory failed: its methods return ErrDirOffline.
 func (d *Dirs) Get(topic string, partition int32) *log.Log {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.logs[ident.TopicPartition{Topic: topic, Partition: partition}].l
 }
 
-// Broken returns why a partition's log could not be opened, or why it failed while its directory works; nil if there is no such
-// log.
+// Broken returns why a partition's log could not be opened, or why it failed while its directory
+// works; nil if there is no such log.
 func (d *Dirs) Broken(topic string, partition int32) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -347,7 +349,8 @@ func sortPlaced(list []placed) {
 	slices.SortFunc(list, func(a, b placed) int { return strings.Compare(a.l.Dir(), b.l.Dir()) })
 }
 
-// DirOf returns the id of the directory that holds a log; zero if the log is not in these directories.
+// DirOf returns the id of the directory that holds a log; zero if the log is not in these
+// directories.
 func (d *Dirs) DirOf(l *log.Log) [16]byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -33,7 +33,9 @@ type dirsFixture struct {
 
 func newDirsFixture(t *testing.T) *dirsFixture {
 	disk := vfstest.NewMem(nil)
-	return &dirsFixture{t, disk, Options{Paths: []string{"/a", "/b"}, ClusterID: "cluster-1", NodeID: 4, FS: disk, Logger: slog.New(slog.DiscardHandler)}}
+	return &dirsFixture{
+		t, disk, Options{Paths: []string{"/a", "/b"}, ClusterID: "cluster-1", NodeID: 4, FS: disk, Logger: slog.New(slog.DiscardHandler)},
+	}
 }
 
 func (f *dirsFixture) open() *Dirs {

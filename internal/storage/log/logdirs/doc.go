@@ -1,7 +1,7 @@
-// Package logdirs manages the log directories of a node (log.dirs) and the logs in them, like Apache
-// Kafka's LogManager. It locks, formats and loads the directories; creates, moves and deletes logs;
-// and runs the background work: flushes, checkpoints, retention, compaction and the scrub. It
-// reaches into a log only through [log.Maintenance] and the callbacks of [log.Options].
+// Package logdirs manages the log directories of a node (log.dirs) and the logs in them, like
+// Apache Kafka's LogManager. It locks, formats and loads the directories; creates, moves and
+// deletes logs; and runs the background work: flushes, checkpoints, retention, compaction and the
+// scrub. It reaches into a log only through [log.Maintenance] and the callbacks of [log.Options].
 //
 // Start reading at [Lock], [Locked.Open] and [Dirs.Close].
 //

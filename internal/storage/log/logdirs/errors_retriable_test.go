@@ -64,7 +64,10 @@ type passingLife struct {
 func (h *passingLife) options() Options {
 	cfg := *log.DefaultConfig()
 	cfg.SegmentBytes, cfg.IndexIntervalBytes, cfg.RetentionMs = 400, 1, -1
-	return Options{Paths: []string{"/d"}, FS: h.fs, NodeID: 1, ClusterID: "c", Config: &cfg, Clock: (&logtest.Clock{Ms: logtest.EpochMs}).Now, Stepped: true}
+	return Options{
+		Paths: []string{"/d"}, FS: h.fs, NodeID: 1, ClusterID: "c", Config: &cfg,
+		Clock: (&logtest.Clock{Ms: logtest.EpochMs}).Now, Stepped: true,
+	}
 }
 
 // retryBriefly has the log opened again where that is what helps, as the replica manager does.
@@ -176,7 +179,8 @@ func (h *passingLife) run() {
 	}
 }
 
-// The test starts on a file system that needs room to write over a file, and has none when the logs are recovered.
+// The test starts on a file system that needs room to write over a file, and has none when the logs
+// are recovered.
 func TestStartSucceedsOnAFullDisk(t *testing.T) {
 	h := passingLife{t: t, fs: &vfs.Fault{FS: vfstest.NewMem(nil), Hook: func(op vfs.Op, name string) error {
 		if op == vfs.OpWrite && strings.HasSuffix(name, ".lock") {

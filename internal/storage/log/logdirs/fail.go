@@ -40,7 +40,9 @@ func (d *Dirs) handleError(dir *logDir, err error) error {
 		return dir.offline()
 	}
 	if vfs.IsBadName(err) {
-		return fmt.Errorf("%w: the file system cannot hold this name; delete the topic and choose another name, or move its replicas to other brokers", err)
+		return fmt.Errorf(
+			"%w: the file system cannot hold this name; delete the topic and choose another name, or move its replicas to other brokers",
+			err)
 	}
 	return err
 }

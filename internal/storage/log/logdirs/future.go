@@ -44,8 +44,9 @@ func (d *Dirs) Futures() []*log.Log {
 	return list
 }
 
-// CreateFuture creates an empty future log for a partition in the directory with the id dir. Errors: ErrNotFound if the
-// partition has no log to copy; ErrExists if it has a future log, or if its log is already in that directory; those of Create.
+// CreateFuture creates an empty future log for a partition in the directory with the id dir.
+// Errors: ErrNotFound if the partition has no log to copy; ErrExists if it has a future log, or if
+// its log is already in that directory; those of Create.
 func (d *Dirs) CreateFuture(topic string, partition int32, dir [16]byte) (*log.Log, error) {
 	key := ident.TopicPartition{Topic: topic, Partition: partition}
 	defer d.moving.lock(key)()
@@ -131,7 +132,13 @@ func (d *Dirs) deleteFuture(topic string, partition int32) error {
 	if !found {
 		return nil
 	}
-	l := removedLog{TopicPartition: key, dir: f.dir, log: f.l, path: f.l.Dir(), retired: logfile.NewRetiredPath(f.dir.path, key, logfile.DeleteDirSuffix)}
+	l := removedLog{
+		TopicPartition: key,
+		dir:            f.dir,
+		log:            f.l,
+		path:           f.l.Dir(),
+		retired:        logfile.NewRetiredPath(f.dir.path, key, logfile.DeleteDirSuffix),
+	}
 	return d.retire(f.dir, []removedLog{l})
 }
 
@@ -167,7 +174,8 @@ func (d *Dirs) Promote(topic string, partition int32) (*log.Log, error) {
 	if err := future.l.Close(); err != nil {
 		return nil, err
 	}
-	retired := filepath.Join(current.dir.path, strings.TrimSuffix(filepath.Base(future.l.Dir()), logfile.FutureDirSuffix)+logfile.DeleteDirSuffix)
+	retired := filepath.Join(current.dir.path,
+		strings.TrimSuffix(filepath.Base(future.l.Dir()), logfile.FutureDirSuffix)+logfile.DeleteDirSuffix)
 	l, err := d.swap(current, future, key, retired, log.Options{LogStartOffset: start, HighWatermark: hw, Config: config})
 	path := future.l.Dir()
 	if err == nil {

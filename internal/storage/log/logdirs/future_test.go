@@ -76,17 +76,18 @@ func moveIt(fsys vfs.FS, clock *logtest.Clock) error {
 	if _, err := appendLeader(l, logtest.Batch("x"), 0, log.Client); !errors.Is(err, log.ErrClosed) {
 		return fmt.Errorf("the old log takes records: %v", err)
 	}
-	if filepath.Dir(moved.Dir()) != "/b" || d.Get("t", 0) != moved || d.Future("t", 0) != nil || moved.HighWatermark() != l.HighWatermark() {
+	if filepath.Dir(moved.Dir()) != "/b" || d.Get("t", 0) != moved ||
+		d.Future("t", 0) != nil || moved.HighWatermark() != l.HighWatermark() {
 		return fmt.Errorf("moved to %s, high watermark %d", moved.Dir(), moved.HighWatermark())
 	}
 	_, err = appendLeader(moved, logtest.Batch("after"), 3, log.Client)
 	return err
 }
 
-// The test ends the move at each operation that changes the disk, in two ways: only what was synced is left, or
-// everything. What had been flushed is there afterwards, in one of the directories, and a move that was begun can be ended.
-// A crash that leaves some of the rest by chance is not tried: it may take both names of a directory that was renamed,
-// which file systems do not do.
+// The test ends the move at each operation that changes the disk, in two ways: only what was synced
+// is left, or everything. What had been flushed is there afterwards, in one of the directories, and
+// a move that was begun can be ended. A crash that leaves some of the rest by chance is not tried:
+// it may take both names of a directory that was renamed, which file systems do not do.
 func TestMoveSurvivesACrashAtEveryStep(t *testing.T) {
 	clock := &logtest.Clock{Ms: logtest.EpochMs}
 	prepare := func() *vfstest.Mem {
@@ -100,7 +101,8 @@ func TestMoveSurvivesACrashAtEveryStep(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i := range 12 {
-			if _, err := appendLeader(l, logtest.ProducerBatch(7, 0, int32(i), fmt.Sprint("v", i)), int32(i/5), log.Coordinator); err != nil {
+			if _, err := appendLeader(l, logtest.ProducerBatch(7, 0, int32(i), fmt.Sprint("v", i)),
+				int32(i/5), log.Coordinator); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -199,7 +201,8 @@ func TestFutureLogNeedsALogAndAnotherDirectory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if name := filepath.Base(f.Dir()); !strings.HasPrefix(name, "t-0.") || !strings.HasSuffix(name, "-future") || d.DirOf(f) != b || d.Get("t", 0) == f {
+	if name := filepath.Base(f.Dir()); !strings.HasPrefix(name, "t-0.") ||
+		!strings.HasSuffix(name, "-future") || d.DirOf(f) != b || d.Get("t", 0) == f {
 		t.Error(f.Dir())
 	}
 	n := 0

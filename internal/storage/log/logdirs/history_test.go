@@ -17,8 +17,8 @@ import (
 	"gregor/test/kit"
 )
 
-// history is the life of one log through kills, power failures and disks that fail, drawn from a seed. The log is a copy of a
-// compacted one or not, so it may have gaps.
+// history is the life of one log through kills, power failures and disks that fail, drawn from a
+// seed. The log is a copy of a compacted one or not, so it may have gaps.
 type history struct {
 	t     *testing.T
 	rnd   *rand.Rand
@@ -87,15 +87,17 @@ func (h *history) hook(op vfs.Op, name string) error {
 	return nil
 }
 
-// start opens the log, once or again and again, until a start lives to its end. lost says that the power was lost since the
-// log was used.
+// start opens the log, once or again and again, until a start lives to its end. lost says that the
+// power was lost since the log was used.
 func (h *history) start(lost bool) {
 	for {
 		h.dead, h.fuse = false, 0
 		if h.rnd.IntN(2) == 0 {
 			h.fuse = 1 + h.rnd.IntN(60)
 		}
-		d, err := Open(Options{Paths: []string{"/d"}, FS: &vfs.Fault{FS: h.disk, Hook: h.hook}, Clock: h.clock.Now, Config: &h.cfg, NodeID: 1, Stepped: true})
+		d, err := Open(Options{
+			Paths: []string{"/d"}, FS: &vfs.Fault{FS: h.disk, Hook: h.hook}, Clock: h.clock.Now, Config: &h.cfg, NodeID: 1, Stepped: true,
+		})
 		if err == nil && !h.dead {
 			h.d = d
 			break
@@ -257,9 +259,10 @@ func abandonAll(d *Dirs) {
 	}
 }
 
-// TestHistories ends the process or the power at any change of the disk, starts included, and lets syncs fail. What was flushed
-// is always there, and what was acknowledged as long as the power stays; nothing is there that was not written, nothing is
-// missing in between, and every start succeeds. With GREGOR_SEED=7 it begins with history 7.
+// TestHistories ends the process or the power at any change of the disk, starts included, and lets
+// syncs fail. What was flushed is always there, and what was acknowledged as long as the power
+// stays; nothing is there that was not written, nothing is missing in between, and every start
+// succeeds. With GREGOR_SEED=7 it begins with history 7.
 func TestHistories(t *testing.T) {
 	histories := 500
 	if kit.Race {
@@ -267,7 +270,8 @@ func TestHistories(t *testing.T) {
 	}
 	for seed := range kit.Seeds(histories, 852770808037) {
 		h := newHistory(t, seed)
-		h.note("seed %d, gaps %v, segments of %d, flush.messages=%d, preallocate %v", seed, h.gaps, h.cfg.SegmentBytes, h.cfg.FlushMessages, h.cfg.Preallocate)
+		h.note("seed %d, gaps %v, segments of %d, flush.messages=%d, preallocate %v",
+			seed, h.gaps, h.cfg.SegmentBytes, h.cfg.FlushMessages, h.cfg.Preallocate)
 		h.start(false)
 		for range 40 {
 			h.step()

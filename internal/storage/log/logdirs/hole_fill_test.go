@@ -30,7 +30,8 @@ func batchesOfLog(f *dirsFixture, l *log.Log) (all []record.Batch) {
 	return all
 }
 
-// fillFrom gives a log one batch at a time, each for a segment of its own, and returns their offsets.
+// fillFrom gives a log one batch at a time, each for a segment of its own, and returns their
+// offsets.
 func fillFrom(l *log.Log, leader []record.Batch) (fetched []int64, err error) {
 	c := log.DefaultConfig()
 	c.SegmentBytes = 100
@@ -74,7 +75,8 @@ func TestFillingAHoleSurvivesACrashAtEveryStep(t *testing.T) {
 				arm()
 				fetched, err := fillFrom(l, leader)
 				return func(complete bool) {
-					if complete && (err != nil || !slices.Equal(fetched, c.want) || l.Maintenance().CheckpointOffset(logfile.CleanerCheckpoint) > c.want[0]) {
+					if complete && (err != nil || !slices.Equal(fetched, c.want) ||
+						l.Maintenance().CheckpointOffset(logfile.CleanerCheckpoint) > c.want[0]) {
 						t.Fatalf("fetched %v with %v, want %v, which must count as not compacted", fetched, err, c.want)
 					}
 					l := f.open().Get("t", 0)
@@ -125,7 +127,8 @@ func TestFilledHoleKeepsItsAbortedTransactions(t *testing.T) {
 			f.must(err)
 			slice.Close()
 			if !slices.ContainsFunc(txns, func(txn logfile.AbortedTxn) bool { return txn.FirstOffset == offset }) {
-				t.Errorf("without segment %d: the aborted transactions at offset %d are %v, want the one that begins there", c.removed, offset, txns)
+				t.Errorf("without segment %d: the aborted transactions at offset %d are %v, want the one that begins there",
+					c.removed, offset, txns)
 			}
 		}
 	}

@@ -14,7 +14,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// compactedWithHole returns a log that lacks the segment at 0 and has compacted those at 2 and 4, and all batches that it had.
+// compactedWithHole returns a log that lacks the segment at 0 and has compacted those at 2 and 4,
+// and all batches that it had.
 func compactedWithHole(f *dirsFixture) (*Dirs, *log.Log, []record.Batch) {
 	d := f.open()
 	d.SetBrokerEpoch(3)

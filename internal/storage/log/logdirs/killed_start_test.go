@@ -11,7 +11,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// startKilledAfter lets a start make so many changes of the disk, and reports whether it wanted more.
+// startKilledAfter lets a start make so many changes of the disk, and reports whether it wanted
+// more.
 func (f *dirsFixture) startKilledAfter(changes int) (wasCutShort bool) {
 	o := f.o
 	o.FS = &vfs.Fault{FS: f.disk, Hook: func(op vfs.Op, _ string) error {
@@ -28,7 +29,8 @@ func (f *dirsFixture) startKilledAfter(changes int) (wasCutShort bool) {
 	return changes < 0
 }
 
-// A start that is killed at any step neither hides removed segments from the next one, nor invents any.
+// A start that is killed at any step neither hides removed segments from the next one, nor invents
+// any.
 func TestKilledStartKeepsAHoleKnown(t *testing.T) {
 	for want, removed := range map[log.Hole][]int64{{}: nil, {From: 1, To: 2}: {0}, {From: 2, To: 4}: {2}} {
 		for changes, more := 0, true; more; changes++ {
@@ -51,7 +53,9 @@ func TestKilledStartKeepsLogsIntact(t *testing.T) {
 		"removed segment":   func(f *dirsFixture) { f.must(f.disk.Remove(first)) },
 		"removed partition": func(f *dirsFixture) { f.must(f.disk.RemoveAll("/a/t-0")) },
 		"removed checkpoints": func(f *dirsFixture) {
-			for _, name := range []string{logfile.RecoveryPointCheckpointFile, logfile.HighWatermarkCheckpointFile, logfile.LogStartCheckpointFile} {
+			for _, name := range []string{
+				logfile.RecoveryPointCheckpointFile, logfile.HighWatermarkCheckpointFile, logfile.LogStartCheckpointFile,
+			} {
 				f.must(f.disk.Remove("/b/" + name))
 			}
 		},

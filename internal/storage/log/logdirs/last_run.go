@@ -63,8 +63,9 @@ type dirHistory struct {
 	unrecovered map[string]bool
 }
 
-// PreviousBrokerEpoch returns the broker epoch of the last stop if that was clean (KIP-966), else -1. It was clean if all
-// directories have markers with that epoch, and no log is missing or shorter than it was.
+// PreviousBrokerEpoch returns the broker epoch of the last stop if that was clean (KIP-966), else
+// -1. It was clean if all directories have markers with that epoch, and no log is missing or
+// shorter than it was.
 func (d *Dirs) PreviousBrokerEpoch() int64 { return d.last.stopEpoch }
 
 // IntactSince returns the earliest broker epoch since which the logs have provably lost nothing, or
@@ -72,7 +73,8 @@ func (d *Dirs) PreviousBrokerEpoch() int64 { return d.last.stopEpoch }
 // no file has been replaced by a copy, and no log is missing, torn or shortened.
 func (d *Dirs) IntactSince() int64 { return d.last.intactSince }
 
-// SetBrokerEpoch sets the epoch of the broker's registration, for PreviousBrokerEpoch and IntactSince of the next start.
+// SetBrokerEpoch sets the epoch of the broker's registration, for PreviousBrokerEpoch and
+// IntactSince of the next start.
 func (d *Dirs) SetBrokerEpoch(epoch int64) {
 	d.brokerEpoch.Store(epoch)
 	if since := d.last.notedSince.Load(); epoch < 0 || since >= 0 && since <= epoch {
@@ -99,7 +101,8 @@ func (h *dirHistory) noteChanged() {
 func (d *Dirs) compareWithCheckpoints(dir *logDir, l *log.Log, offsets logfile.Offsets) {
 	end, point := l.EndOffset(), offsets[logfile.RecoveryPointCheckpoint]
 	if end < point {
-		d.slog.Warn("log is shorter than it was: files were removed, or an older copy was restored; if there is a newer copy, stop the broker and put it back",
+		d.slog.Warn(
+			"log is shorter than it was: files were removed, or an older copy was restored; if there is a newer copy, stop the broker and put it back",
 			"dir", l.Dir(), "log_end", end, "was", point)
 	}
 	if l.Maintenance().Status().LostRecords || end < max(point, offsets[logfile.HighWatermarkCheckpoint]) {
@@ -191,7 +194,8 @@ func (d *Dirs) logIdentities(dir *logDir) map[string]string {
 		}
 	}
 	for _, b := range d.closedLogs(dir) {
-		logs[filepath.Base(b.path)] = missingIdentity // Dirs.reopen records the real identity if the log is opened later.
+		// Dirs.reopen records the real identity if the log is opened later.
+		logs[filepath.Base(b.path)] = missingIdentity
 	}
 	return logs
 }

@@ -15,7 +15,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// Whatever the operator does to the files after a stop, the stop is not clean and the logs are not intact.
+// Whatever the operator does to the files after a stop, the stop is not clean and the logs are not
+// intact.
 func TestChangedFilesMakeTheLastRunUnclean(t *testing.T) {
 	first := logfile.SegmentPath("/a/t-0", 0, logfile.LogSuffix)
 	for name, c := range map[string]struct {
@@ -40,7 +41,9 @@ func TestChangedFilesMakeTheLastRunUnclean(t *testing.T) {
 		"removed segment":    {mistake: func(f *dirsFixture) { f.must(f.disk.Remove(first)) }},
 		"shortened segment":  {mistake: func(f *dirsFixture) { f.must(logio.CutFile(f.disk, first, int64(len(logtest.Batch("a"))))) }},
 		"rm * without the dots": {mistake: func(f *dirsFixture) {
-			for _, name := range []string{logfile.RecoveryPointCheckpointFile, logfile.HighWatermarkCheckpointFile, logfile.LogStartCheckpointFile} {
+			for _, name := range []string{
+				logfile.RecoveryPointCheckpointFile, logfile.HighWatermarkCheckpointFile, logfile.LogStartCheckpointFile,
+			} {
 				f.must(f.disk.Remove("/b/" + name))
 			}
 		}},
@@ -77,7 +80,8 @@ func TestChangedFilesMakeTheLastRunUnclean(t *testing.T) {
 					wantSince = 3
 				}
 				if d.PreviousBrokerEpoch() != wantEpoch || d.IntactSince() != wantSince {
-					t.Errorf("killed %v: clean with epoch %d and intact since %d, want %d and %d", killed, d.PreviousBrokerEpoch(), d.IntactSince(), wantEpoch, wantSince)
+					t.Errorf("killed %v: clean with epoch %d and intact since %d, want %d and %d",
+						killed, d.PreviousBrokerEpoch(), d.IntactSince(), wantEpoch, wantSince)
 				}
 			})
 		}
@@ -213,7 +217,8 @@ func TestCopyOnARealDiskIsNotIntact(t *testing.T) {
 	}
 }
 
-// A power failure may take the topic id of a log. The file that replaces it does not make the log look like a copy.
+// A power failure may take the topic id of a log. The file that replaces it does not make the log
+// look like a copy.
 func TestLogThatGetsItsTopicIDAgainStaysIntact(t *testing.T) {
 	f := newSteppedFixture(t)
 	d := f.open()

@@ -4,7 +4,8 @@ package logdirs
 
 import "golang.org/x/sys/unix"
 
-// maxOpenFiles returns the limit of open segment files: half of the process's limit. The rest is for connections.
+// maxOpenFiles returns the limit of open segment files: half of the process's limit. The rest is
+// for connections.
 func maxOpenFiles() int64 {
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {

@@ -41,8 +41,8 @@ func Lock(o Options) (*Locked, error) {
 	return &Locked{d}, nil
 }
 
-// Dirs lists all directories, also offline ones. The id is zero if a directory was not formatted when it was locked. Open and
-// Close must not have been called.
+// Dirs lists all directories, also offline ones. The id is zero if a directory was not formatted
+// when it was locked. Open and Close must not have been called.
 func (l *Locked) Dirs() []Dir { return l.d.Dirs() }
 
 // Close unlocks the directories. After Open it does nothing.
@@ -174,7 +174,8 @@ func (d *Dirs) anyOnline() error {
 	return err
 }
 
-// agreeOnClusterID finds the cluster id, which must be the same in all directories. It stays empty if nobody knows it.
+// agreeOnClusterID finds the cluster id, which must be the same in all directories. It stays empty
+// if nobody knows it.
 func (d *Dirs) agreeOnClusterID() error {
 	d.clusterID = d.o.ClusterID
 	from := "the configuration"

@@ -13,7 +13,8 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-var errIDInDoubt = errors.New("a power failure has taken the topic id, and the log may be a copy, or may have been created by an older release")
+var errIDInDoubt = errors.New(
+	"a power failure has taken the topic id, and the log may be a copy, or may have been created by an older release")
 
 func lostIDAdvice(noted [16]byte) string {
 	return "to serve its records, find out with kafka-dump-log whether they are of the topic with the id " + ident.UUID(noted).String() +

@@ -105,7 +105,8 @@ func (f *dirsFixture) wantInDoubt() {
 	}
 }
 
-// copyAfterPowerFailure leaves /a/t-0 with a record and without its id, and replaces a path with a copy that has other file times.
+// copyAfterPowerFailure leaves /a/t-0 with a record and without its id, and replaces a path with a
+// copy that has other file times.
 func copyAfterPowerFailure(t *testing.T, path string, later time.Duration) *dirsFixture {
 	now := time.Now()
 	f := newFixtureWithDiskClock(t, &now)
@@ -179,7 +180,9 @@ func TestACopyWithoutItsIDDoesNotReplaceTheLogOfALaterTopic(t *testing.T) {
 
 func TestNoEmptyLogReplacesACopyWhoseIDIsInDoubt(t *testing.T) {
 	// The other copy is of the deleted topic, or empty.
-	for file, content := range map[string][]byte{logfile.PartitionMetadataFile: logfile.EncodePartitionMetadata(idOfT), "00000000000000000000.log": nil} {
+	for file, content := range map[string][]byte{
+		logfile.PartitionMetadataFile: logfile.EncodePartitionMetadata(idOfT), "00000000000000000000.log": nil,
+	} {
 		for _, sole := range []bool{false, true} {
 			f := copyAfterPowerFailure(t, "/a", time.Hour)
 			f.copyTree("/a/t-0", "/b/t-0")
@@ -317,7 +320,8 @@ func TestALogOfAnOlderReleaseDoesNotGetTheIDOfADeletedTopic(t *testing.T) {
 				f.powerFails()
 				if story != "written again" {
 					f.wantInDoubt()
-					f.must(vfs.WriteFile(f.disk, "/a/t-0/"+logfile.PartitionMetadataFile, logfile.EncodePartitionMetadata(id), vfs.Synced)) // as the error says
+					// as the error says
+					f.must(vfs.WriteFile(f.disk, "/a/t-0/"+logfile.PartitionMetadataFile, logfile.EncodePartitionMetadata(id), vfs.Synced))
 				}
 				d = f.open()
 				defer f.close(d)
@@ -399,7 +403,8 @@ func TestTheIDsOfDeletedLogsDoNotPileUp(t *testing.T) {
 		ids, err := readNewIDs(f.disk, "/a")
 		f.must(err)
 		if len(ids) != 1 || ids["t-0"].id != idOfT || len(n.pending) > 0 {
-			t.Errorf("written=%v: %d ids are on disk and %d in memory, want only the id of t-0 on disk", isWritten, len(ids), len(n.pending))
+			t.Errorf("written=%v: %d ids are on disk and %d in memory, want only the id of t-0 on disk",
+				isWritten, len(ids), len(n.pending))
 		}
 	}
 }

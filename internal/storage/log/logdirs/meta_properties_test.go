@@ -18,7 +18,8 @@ import (
 func TestBrokerOnZooKeeperUsesMetaPropertiesVersion0(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, logfile.MetaPropertiesFile)
-	if err := os.WriteFile(path, []byte("#\n#Sun Nov 22 20:00:00 UTC 2026\nbroker.id=3\ncluster.id=AAAAAAAAAAAAAAAAAAAAAg\nversion=0\n"), 0o600); err != nil {
+	if err := os.WriteFile(path,
+		[]byte("#\n#Sun Nov 22 20:00:00 UTC 2026\nbroker.id=3\ncluster.id=AAAAAAAAAAAAAAAAAAAAAg\nversion=0\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	open := func() Dir {
@@ -35,7 +36,8 @@ func TestBrokerOnZooKeeperUsesMetaPropertiesVersion0(t *testing.T) {
 	}
 	first := open()
 	m, err := logfile.ReadMetaProperties(vfs.OS{}, dir)
-	if err != nil || m.Version != 0 || m.NodeID != 3 || m.ClusterID != "AAAAAAAAAAAAAAAAAAAAAg" || m.DirectoryID != first.ID || first.ID == [16]byte{} {
+	if err != nil || m.Version != 0 || m.NodeID != 3 || m.ClusterID != "AAAAAAAAAAAAAAAAAAAAAg" ||
+		m.DirectoryID != first.ID || first.ID == [16]byte{} {
 		t.Errorf("%+v %v, the directory is %x", m, err, first.ID)
 	}
 	text, err := os.ReadFile(path)

@@ -78,7 +78,8 @@ func (d *Dirs) noteMissing(key ident.TopicPartition, m brokenLog) {
 	d.notOpen.missing[key] = m
 }
 
-// forgetMissing removes a missing log from the checkpoints, so that the next log of the partition does not inherit its offsets.
+// forgetMissing removes a missing log from the checkpoints, so that the next log of the partition
+// does not inherit its offsets.
 func (d *Dirs) forgetMissing(key ident.TopicPartition) error {
 	d.mu.Lock()
 	m, missing := d.notOpen.missing[key]
@@ -128,8 +129,8 @@ func (d *Dirs) PrepareReplacing(names ...ident.TopicPartition) {
 	}
 }
 
-// NotOpen lists the partitions that have no open log here, but files or entries in the checkpoints: logs that are broken,
-// missing, or in several directories, and future logs without a log.
+// NotOpen lists the partitions that have no open log here, but files or entries in the checkpoints:
+// logs that are broken, missing, or in several directories, and future logs without a log.
 func (d *Dirs) NotOpen() []ident.TopicPartition {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -152,7 +153,8 @@ func (d *Dirs) NotOpen() []ident.TopicPartition {
 // ForgetMissingDir is called.
 func (d *Dirs) DirMayBeMissing() bool { return d.notOpen.dirMissing.Load() }
 
-// RememberMissingDir makes DirMayBeMissing true. It is called when the metadata names a directory that this node does not have.
+// RememberMissingDir makes DirMayBeMissing true. It is called when the metadata names a directory
+// that this node does not have.
 func (d *Dirs) RememberMissingDir() {
 	if d.notOpen.dirMissing.Swap(true) {
 		return

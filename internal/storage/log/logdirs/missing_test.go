@@ -118,7 +118,8 @@ func TestMissingDirIsRememberedUntilItIsForgotten(t *testing.T) {
 	want(true, "at the start after that", OpenOptions{})
 }
 
-// After a power failure, damage above the recovery point is a lost write, and all behind it is removed.
+// After a power failure, damage above the recovery point is a lost write, and all behind it is
+// removed.
 func TestLogCopiedIntoANewDirectoryIsNotCutAtItsDamage(t *testing.T) {
 	f := newSteppedFixture(t)
 	d := f.open()

@@ -141,8 +141,9 @@ func writeAll(b []byte) func(vfs.File) error {
 	}
 }
 
-// atEveryStep calls do once for each change of the disk that it makes, with a file system that fails from that change on, as if
-// the process had ended there. It stops after a run that was complete.
+// atEveryStep calls do once for each change of the disk that it makes, with a file system that
+// fails from that change on, as if the process had ended there. It stops after a run that was
+// complete.
 func atEveryStep(t *testing.T, do func(f *dirsFixture, arm func()) (check func(complete bool))) {
 	for n, complete := 0, false; !complete; n++ {
 		f := newSteppedFixture(t)

@@ -142,7 +142,8 @@ func (n *newIDs) prune(fsys vfs.FS, dir string) error {
 	return nil
 }
 
-// neededNewIDs returns the file's lines for the logs that exist. A log that is created meanwhile has its line in pending.
+// neededNewIDs returns the file's lines for the logs that exist. A log that is created meanwhile
+// has its line in pending.
 func neededNewIDs(fsys vfs.FS, dir string) (lines []byte, err error) {
 	ids, err := readNewIDs(fsys, dir)
 	if err != nil {

@@ -38,9 +38,10 @@ type OpenOptions struct {
 	DirMissing bool
 }
 
-// Open creates and formats new directories, and loads all logs in parallel. A directory that fails goes offline, as long as
-// another one works. For a log that cannot be opened see Dirs.Broken. Nothing is deleted from a loaded log, and it is not
-// compacted, until the caller gives it its topic's settings with Log.SetConfig.
+// Open creates and formats new directories, and loads all logs in parallel. A directory that fails
+// goes offline, as long as another one works. For a log that cannot be opened see Dirs.Broken.
+// Nothing is deleted from a loaded log, and it is not compacted, until the caller gives it its
+// topic's settings with Log.SetConfig.
 //
 // The errors are those of Lock. After an error the directories are unlocked.
 func (l *Locked) Open(o OpenOptions) (*Dirs, error) {
@@ -111,8 +112,8 @@ func (o *Options) setDefaults() {
 	}
 }
 
-// prepareDirs formats new directories, and removes the markers of a clean shutdown. It writes nothing before it knows that all
-// directories are unused and belong to this node.
+// prepareDirs formats new directories, and removes the markers of a clean shutdown. It writes
+// nothing before it knows that all directories are unused and belong to this node.
 func (d *Dirs) prepareDirs(o OpenOptions) error {
 	if o.ClusterID != "" {
 		d.o.ClusterID = o.ClusterID

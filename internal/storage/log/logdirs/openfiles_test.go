@@ -34,7 +34,8 @@ func TestLackOfDescriptorsIsRetriable(t *testing.T) {
 		t.Fatal(err)
 	}
 	short.Store(true)
-	if _, err := appendLeader(l, logtest.Batch("a"), 0, log.Client); !errors.Is(err, log.ErrTooManyFiles) || errors.Is(err, log.ErrDirOffline) {
+	if _, err := appendLeader(l, logtest.Batch("a"), 0, log.Client); !errors.Is(err, log.ErrTooManyFiles) ||
+		errors.Is(err, log.ErrDirOffline) {
 		t.Fatal(err)
 	}
 	if _, err := d.Create("t", [16]byte{1}, 1, [16]byte{}, log.DefaultConfig()); !errors.Is(err, log.ErrTooManyFiles) {
@@ -52,7 +53,8 @@ func TestLackOfDescriptorsIsRetriable(t *testing.T) {
 	}
 }
 
-// What is not written to costs the disk no sync: a thousand partitions are made, led and closed without one.
+// What is not written to costs the disk no sync: a thousand partitions are made, led and closed
+// without one.
 func TestEmptyLogsAreNotSynced(t *testing.T) {
 	var syncs atomic.Int64
 	fsys := &vfs.Fault{FS: vfstest.NewMem(nil), Hook: func(op vfs.Op, name string) error {

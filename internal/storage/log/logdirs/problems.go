@@ -16,7 +16,8 @@ import (
 // followers and checkpoints all retry sooner, so the report lasts as long as the disk stays full.
 const refusalLasts = 10 * time.Second
 
-// ReportProblems reports what is wrong with the directories and their logs. It takes no lock of a log, so it does not wait for a disk.
+// ReportProblems reports what is wrong with the directories and their logs. It takes no lock of a
+// log, so it does not wait for a disk.
 func (d *Dirs) ReportProblems(report health.Report) {
 	for _, dir := range d.dirs {
 		if err := dir.offline(); err != nil {
@@ -139,7 +140,8 @@ func (d *Dirs) Damaged() (list []*log.Log) {
 	return list
 }
 
-// forgetDamaged removes a log without damage from the list. If new damage is found at the same time, the log is added again.
+// forgetDamaged removes a log without damage from the list. If new damage is found at the same
+// time, the log is added again.
 func (d *Dirs) forgetDamaged(l *log.Log) {
 	l.Maintenance().RememberDamage()
 	d.mu.Lock()

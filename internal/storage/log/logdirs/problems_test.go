@@ -213,7 +213,8 @@ func TestCompactionGoesOnAfterTheDamageThatItFoundIsRepaired(t *testing.T) {
 		pass(time.Minute)
 		x.want()
 		stats = x.d.CleanerStats()
-		if stats.Compactions != 1 || stats.RemovedBytes != stats.ReadBytes-x.log().Size() || stats.LastKeptRatio != 0.1 || stats.Uncleanable[0].Logs != 0 {
+		if stats.Compactions != 1 || stats.RemovedBytes != stats.ReadBytes-x.log().Size() ||
+			stats.LastKeptRatio != 0.1 || stats.Uncleanable[0].Logs != 0 {
 			x.t.Errorf("the figures are %+v, want one compaction that kept a tenth", stats)
 		}
 	})
@@ -326,14 +327,18 @@ func TestTimestampInTheFutureIsAProblem(t *testing.T) {
 		ahead  time.Duration
 		want   []string
 	}{
-		"blocks retention":       {func(*log.Config) {}, 365 * day, []string{"future_timestamp t-0: retention waits for the segment with the offsets 0 to 9"}},
-		"blocks a short one":     {func(c *log.Config) { c.RetentionMs = 1000 }, 30 * time.Minute, []string{"future_timestamp t-0"}},
-		"hardly delays a week":   {func(*log.Config) {}, 30 * time.Minute, nil},
-		"is of a clock":          {func(c *log.Config) { c.RetentionMs = 1000 }, 50 * time.Second, nil},
-		"is without retention":   {func(c *log.Config) { c.RetentionMs = -1 }, 365 * day, nil},
-		"is the largest of all":  {func(c *log.Config) { c.RetentionMs = math.MaxInt64 }, math.MaxInt64, []string{"future_timestamp t-0"}},
-		"lets compaction go on":  {func(c *log.Config) { c.CleanupDelete, c.CleanupCompact = false, true }, 365 * day, nil},
-		"blocks compaction, too": {func(c *log.Config) { c.CleanupDelete, c.CleanupCompact, c.MinCompactionLagMs = false, true, 1 }, day, []string{"future_timestamp t-0: compaction waits"}},
+		"blocks retention": {
+			func(*log.Config) {}, 365 * day, []string{"future_timestamp t-0: retention waits for the segment with the offsets 0 to 9"},
+		},
+		"blocks a short one":    {func(c *log.Config) { c.RetentionMs = 1000 }, 30 * time.Minute, []string{"future_timestamp t-0"}},
+		"hardly delays a week":  {func(*log.Config) {}, 30 * time.Minute, nil},
+		"is of a clock":         {func(c *log.Config) { c.RetentionMs = 1000 }, 50 * time.Second, nil},
+		"is without retention":  {func(c *log.Config) { c.RetentionMs = -1 }, 365 * day, nil},
+		"is the largest of all": {func(c *log.Config) { c.RetentionMs = math.MaxInt64 }, math.MaxInt64, []string{"future_timestamp t-0"}},
+		"lets compaction go on": {func(c *log.Config) { c.CleanupDelete, c.CleanupCompact = false, true }, 365 * day, nil},
+		"blocks compaction, too": {func(c *log.Config) {
+			c.CleanupDelete, c.CleanupCompact, c.MinCompactionLagMs = false, true, 1
+		}, day, []string{"future_timestamp t-0: compaction waits"}},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {

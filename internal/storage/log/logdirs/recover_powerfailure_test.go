@@ -78,7 +78,8 @@ func TestStartIsKilledAfterAPowerFailure(t *testing.T) {
 	}
 }
 
-// After a failed sync the system counts pages as clean that are not on disk. What the next start reads must not depend on them.
+// After a failed sync the system counts pages as clean that are not on disk. What the next start
+// reads must not depend on them.
 func TestFailedSyncIsWrittenAgain(t *testing.T) {
 	clock := &logtest.Clock{Ms: logtest.EpochMs}
 	disk := vfstest.NewMem(clock.Now)

@@ -10,7 +10,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// stoppedWithFourSegments leaves t-0 with segments at the offsets 0, 2, 4 and 6, and the log start offset 1.
+// stoppedWithFourSegments leaves t-0 with segments at the offsets 0, 2, 4 and 6, and the log start
+// offset 1.
 func stoppedWithFourSegments(t *testing.T) *dirsFixture {
 	f := newSteppedFixture(t)
 	d := f.open()
@@ -131,7 +132,8 @@ func TestOtherChangesAreNoHole(t *testing.T) {
 	}
 }
 
-// runningWithSuccessors is stoppedWithFourSegments for a broker that has started again, and has rolled a fifth segment at offset 7.
+// runningWithSuccessors is stoppedWithFourSegments for a broker that has started again, and has
+// rolled a fifth segment at offset 7.
 func runningWithSuccessors(t *testing.T) *dirsFixture {
 	f := stoppedWithFourSegments(t)
 	d := f.openWithHole(log.Hole{})

@@ -15,8 +15,9 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// Delete removes logs, and deletes their files after file.delete.delay.ms. It writes the checkpoints once for all of them. It
-// ignores names without a log. An error about one log does not stop the others.
+// Delete removes logs, and deletes their files after file.delete.delay.ms. It writes the
+// checkpoints once for all of them. It ignores names without a log. An error about one log does not
+// stop the others.
 func (d *Dirs) Delete(logs ...ident.TopicPartition) error {
 	defer d.moving.lock(logs...)()
 	return d.delete(logs)
@@ -149,12 +150,14 @@ func (d *Dirs) retired(l removedLog) {
 	case l.note.Reason == ReasonAwaitsCopies:
 		d.slog.Info("log is kept until the remote store has shown its copies", "topic", l.Topic, "partition", l.Partition, "dir", l.retired)
 	case l.note.ComesBack:
-		d.slog.Info("log marked as stray", "topic", l.Topic, "partition", l.Partition, "dir", l.retired, "remove_with", logfile.RemoveSetAsideCommand)
+		d.slog.Info("log marked as stray", "topic", l.Topic, "partition", l.Partition,
+			"dir", l.retired, "remove_with", logfile.RemoveSetAsideCommand)
 		if l.topicID != [16]byte{} {
 			d.rememberStray(ident.TopicIDPartition{TopicID: l.topicID, Partition: l.Partition}, strayOf(l.dir, l.retired, *l.note))
 		}
 	default:
-		d.slog.Warn("log set aside; it is kept but not served", "topic", l.Topic, "partition", l.Partition, "dir", l.retired, "reason", l.note.Reason,
+		d.slog.Warn("log set aside; it is kept but not served",
+			"topic", l.Topic, "partition", l.Partition, "dir", l.retired, "reason", l.note.Reason,
 			"remove_with", logfile.RemoveSetAsideCommand)
 	}
 }
@@ -187,8 +190,8 @@ func (d *Dirs) clearLeftover(dir *logDir, key ident.TopicPartition, keep [16]byt
 	return d.retire(dir, []removedLog{l})
 }
 
-// discardUnfinished removes the directory of a log that could not be created. Without a free descriptor it cannot be emptied,
-// but it can be renamed.
+// discardUnfinished removes the directory of a log that could not be created. Without a free
+// descriptor it cannot be emptied, but it can be renamed.
 func (d *Dirs) discardUnfinished(dir *logDir, key ident.TopicPartition, path string) {
 	if d.fs.RemoveAll(path) == nil {
 		return
@@ -200,7 +203,8 @@ func (d *Dirs) discardUnfinished(dir *logDir, key ident.TopicPartition, path str
 	}
 }
 
-// removeDirAfter deletes a directory that is not used any more. If a power failure restores it, the next start deletes it again.
+// removeDirAfter deletes a directory that is not used any more. If a power failure restores it, the
+// next start deletes it again.
 func (d *Dirs) removeDirAfter(dir *logDir, delay time.Duration, path string) {
 	d.background.removeAfter(dir, delay, func() { d.removeUntilGone(dir, path, false) })
 }

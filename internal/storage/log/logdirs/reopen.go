@@ -36,7 +36,8 @@ func (d *Dirs) RepairClosed(topic string, partition int32, damage log.Damage, re
 		return false, b.dir.offline()
 	case err == nil && !more:
 		d.repairedRanges.Add(1)
-		d.slog.Warn("damaged records repaired", "topic", topic, "partition", partition, "file", damage.File, "position", damage.Position, "offset", damage.Offset,
+		d.slog.Warn("damaged records repaired", "topic", topic, "partition", partition,
+			"file", damage.File, "position", damage.Position, "offset", damage.Offset,
 			"cut", damage.Tail(), "cause", damage.Cause)
 	}
 	return more, err
@@ -67,7 +68,9 @@ func (d *Dirs) reopen(key ident.TopicPartition) (*log.Log, error) {
 	if err == nil && l.EndOffset() < b.minEnd {
 		// Do not serve a log that has lost committed records. This replica may still be the leader
 		// or in the ISR, so the other replicas could truncate their logs to match it.
-		err = logio.Corruptf(b.path, "files were removed: the log ends at offset %d, but was committed up to %d; put them back and restart the broker", l.EndOffset(), b.minEnd)
+		err = logio.Corruptf(b.path,
+			"files were removed: the log ends at offset %d, but was committed up to %d; put them back and restart the broker",
+			l.EndOffset(), b.minEnd)
 	}
 	if err != nil && l != nil {
 		l.Maintenance().Abandon()

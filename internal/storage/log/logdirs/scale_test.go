@@ -11,8 +11,9 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// BenchmarkTenThousandPartitions makes, leads, closes, opens and kills the directory of a broker that has 10,000
-// replicas, one in ten of which has records, and reports what each step and each idle replica costs.
+// BenchmarkTenThousandPartitions makes, leads, closes, opens and kills the directory of a broker
+// that has 10,000 replicas, one in ten of which has records, and reports what each step and each
+// idle replica costs.
 //
 //	go test ./internal/storage/log/logdirs -run '^$' -bench TenThousandPartitions -benchtime 1x
 func BenchmarkTenThousandPartitions(b *testing.B) {

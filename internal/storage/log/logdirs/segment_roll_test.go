@@ -8,7 +8,8 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// The name of the first segment is on disk before there is a second. An append waits for that only if the flusher was too late.
+// The name of the first segment is on disk before there is a second. An append waits for that only
+// if the flusher was too late.
 func TestFirstRollDoesNotWaitForTheDisk(t *testing.T) {
 	for _, inTime := range []bool{true, false} {
 		f := newDirsFixture(t)

@@ -33,7 +33,8 @@ type AsideRule struct {
 	Copies RemoteCopies
 }
 
-// AsideRules returns the present rule for a partition. It is called on any goroutine, and must not wait.
+// AsideRules returns the present rule for a partition. It is called on any goroutine, and must not
+// wait.
 type AsideRules func(topicID [16]byte, partition int32) AsideRule
 
 // asideReview is the state of the periodic cleanup of set-aside data in one log directory.
@@ -125,7 +126,9 @@ func (d *Dirs) reviewOne(dir *logDir, path string, known *asideRecords) error {
 		return err
 	}
 	if isReplaced && rule.Copies != nil && !known.copiesSeen.Load() {
-		dir.aside.awaited = append(dir.aside.awaited, awaitedCopies{ident.TopicIDPartition{TopicID: id, Partition: note.Partition}, rule.Copies, known})
+		dir.aside.awaited = append(dir.aside.awaited, awaitedCopies{
+			ident.TopicIDPartition{TopicID: id, Partition: note.Partition}, rule.Copies, known,
+		})
 		isReplaced = false
 	}
 	why, err := d.removalReason(path, isReplaced, rule, known)
@@ -199,7 +202,8 @@ func (d *Dirs) removalReason(path string, isReplaced bool, rule AsideRule, known
 	return "the records are older than the topic's retention", nil
 }
 
-// ageOfFile returns the largest timestamp in a segment file. The time of the file stands in for timestamps that are missing or damaged.
+// ageOfFile returns the largest timestamp in a segment file. The time of the file stands in for
+// timestamps that are missing or damaged.
 func (d *Dirs) ageOfFile(path string) (newestMs int64, err error) {
 	info, err := d.fs.Stat(path)
 	if err != nil {

@@ -136,8 +136,9 @@ func (d *Dirs) keepBallast(dir *logDir, free int64) {
 	}
 }
 
-// watchSpace checks whether a directory has less free space than its reserve. It accepts records again when a quarter more than
-// the reserve is free, so that the state does not change with every deleted segment.
+// watchSpace checks whether a directory has less free space than its reserve. It accepts records
+// again when a quarter more than the reserve is free, so that the state does not change with every
+// deleted segment.
 func (d *Dirs) watchSpace(dir *logDir) {
 	if dir.offline() != nil {
 		return
@@ -164,11 +165,13 @@ func (d *Dirs) watchSpace(dir *logDir) {
 	was := dir.noSpace.Load()
 	switch {
 	case free < reserve:
-		err := fmt.Errorf("%w: %s of %d MB has %d MB left, of which the last %d MB are kept for the broker itself (log.dirs.reserved.bytes); free some, or lower retention",
+		err := fmt.Errorf(
+			"%w: %s of %d MB has %d MB left, of which the last %d MB are kept for the broker itself (log.dirs.reserved.bytes); free some, or lower retention",
 			log.ErrNoSpace, dir.path, total>>20, free>>20, reserve>>20)
 		dir.noSpace.Store(&err)
 		if was == nil && d.mayLogFull(dir) {
-			d.slog.Error("log directory nearly full: records are refused; reads and retention continue", "dir", dir.path, "free", free, "reserved", reserve)
+			d.slog.Error("log directory nearly full: records are refused; reads and retention continue",
+				"dir", dir.path, "free", free, "reserved", reserve)
 		}
 	case was != nil && free >= reserve+reserve/4:
 		dir.noSpace.Store(nil)

@@ -16,8 +16,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A directory that is nearly full refuses records of clients and of leaders, and takes what the broker itself writes. Reads,
-// retention and deletion go on, and with them comes the room to go on.
+// A directory that is nearly full refuses records of clients and of leaders, and takes what the
+// broker itself writes. Reads, retention and deletion go on, and with them comes the room to go on.
 func TestNearlyFullDiskAcceptsOnlyTheBrokersWrites(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
@@ -80,8 +80,8 @@ func TestNearlyFullDiskAcceptsOnlyTheBrokersWrites(t *testing.T) {
 	})
 }
 
-// The ballast is made where there is room, given up when somebody else has filled the disk, while the node runs and at its
-// start, and made again.
+// The ballast is made where there is room, given up when somebody else has filled the disk, while
+// the node runs and at its start, and made again.
 func TestBallastIsFreedOnAFullDiskAndRecreated(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)

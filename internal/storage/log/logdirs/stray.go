@@ -113,7 +113,12 @@ func prepareAll(list []removedLog, prepare func(*removedLog) error) error {
 // even if it returns an error.
 func (d *Dirs) writeNote(l *removedLog, reason string) error {
 	l.retired = logfile.NewRetiredPath(l.dir.path, l.TopicPartition, logfile.StrayDirSuffix)
-	l.note = &logfile.AsideNote{Topic: l.Topic, Partition: l.Partition, Reason: reason, ComesBack: reason == logfile.ReasonStray || reason == logfile.ReasonTrash}
+	l.note = &logfile.AsideNote{
+		Topic:     l.Topic,
+		Partition: l.Partition,
+		Reason:    reason,
+		ComesBack: reason == logfile.ReasonStray || reason == logfile.ReasonTrash,
+	}
 	if err := l.dir.offline(); err != nil {
 		return err
 	}
@@ -169,11 +174,13 @@ func (d *Dirs) foundSetAside(dir *logDir, path string) error {
 	}
 	bytes, _ := logfile.SizeOf(d.fs, path) // The size is only logged.
 	if !note.ComesBack || id == [16]byte{} || logfile.PartitionDirName(note.Topic, note.Partition) == logfile.MetadataTopicDir {
-		d.slog.Warn("set-aside data found; it is kept but not served", "dir", path, "bytes", bytes, "remove_with", logfile.RemoveSetAsideCommand)
+		d.slog.Warn("set-aside data found; it is kept but not served",
+			"dir", path, "bytes", bytes, "remove_with", logfile.RemoveSetAsideCommand)
 		return nil
 	}
 	if note.Reason != logfile.ReasonTrash {
-		d.slog.Warn("stray log directory found; its files are kept but not served", "dir", path, "bytes", bytes, "remove_with", logfile.RemoveSetAsideCommand)
+		d.slog.Warn("stray log directory found; its files are kept but not served",
+			"dir", path, "bytes", bytes, "remove_with", logfile.RemoveSetAsideCommand)
 	}
 	d.rememberStray(ident.TopicIDPartition{TopicID: id, Partition: note.Partition}, strayOf(dir, path, note))
 	return nil
@@ -241,7 +248,8 @@ func (d *Dirs) Restore(name ident.TopicPartition, topicID [16]byte) error {
 	if s.fromTrash {
 		d.slog.Info("log restored from the trash", "topic", name.Topic, "partition", name.Partition, "was", s.path, "log_end", s.End)
 	} else {
-		d.slog.Warn("stray log is served again: the metadata places it on this broker", "topic", name.Topic, "partition", name.Partition, "was", s.path, "log_end", s.End)
+		d.slog.Warn("stray log is served again: the metadata places it on this broker",
+			"topic", name.Topic, "partition", name.Partition, "was", s.path, "log_end", s.End)
 	}
 	l, err := d.reopen(name)
 	d.recheckDamage(l)
@@ -253,7 +261,8 @@ func (d *Dirs) mayRestore(key ident.TopicPartition, topicID [16]byte) bool {
 	l := d.logs[key].l
 	_, broken := d.broken[key]
 	taken := broken || len(d.notOpen.copies[key]) > 0
-	offered := len(d.notOpen.strays[ident.TopicIDPartition{TopicID: topicID, Partition: key.Partition}]) > 0 || l == nil && d.futures[key].l != nil
+	offered := len(d.notOpen.strays[ident.TopicIDPartition{TopicID: topicID, Partition: key.Partition}]) > 0 ||
+		l == nil && d.futures[key].l != nil
 	d.mu.Unlock()
 	return offered && !taken && (l == nil || l.EndOffset() == 0)
 }

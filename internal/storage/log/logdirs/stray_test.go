@@ -139,7 +139,10 @@ func TestSetAsideIsListedAndRemoved(t *testing.T) {
 	if len(list) != 2 || !list[0].MetadataLog || list[0].ComesBack || list[0].Reason != "another history" {
 		t.Fatalf("set aside: %+v, want the metadata log first", list)
 	}
-	want := logfile.SetAside{Name: list[1].Name, Topic: "t", TopicID: idOfT, Reason: logfile.ReasonStray, Bytes: list[1].Bytes, StartOffset: 1, EndOffset: 3, ComesBack: true}
+	want := logfile.SetAside{
+		Name: list[1].Name, Topic: "t", TopicID: idOfT, Reason: logfile.ReasonStray,
+		Bytes: list[1].Bytes, StartOffset: 1, EndOffset: 3, ComesBack: true,
+	}
 	if list[1] != want || !strings.HasPrefix(want.Name, "t-0.") || want.Bytes < int64(3*len(logtest.Batch("a"))) {
 		t.Errorf("got %+v, want %+v", list[1], want)
 	}

@@ -34,7 +34,8 @@ func (d *Dirs) MoveToTrash(names ...ident.TopicPartition) error {
 	return d.setAside(logfile.ReasonTrash, names...)
 }
 
-// HasStray reports whether this process has found or made a stray log of a partition. It does no I/O.
+// HasStray reports whether this process has found or made a stray log of a partition. It does no
+// I/O.
 func (d *Dirs) HasStray(topicID [16]byte, partition int32) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -77,7 +78,8 @@ func (d *Dirs) evictTrash(dir *logDir, free, wanted int64) int64 {
 		}
 		doomed := d.evictTopic(dir, t, *trash)
 		if len(doomed) > 0 {
-			d.slog.Warn("log directory nearly full: removing a deleted topic from the trash, so that records are not refused; it can no longer be restored from this disk",
+			d.slog.Warn(
+				"log directory nearly full: removing a deleted topic from the trash, so that records are not refused; it can no longer be restored from this disk",
 				"topic", t.name, "topic_id", ident.UUID(t.id).String(), "partitions", len(doomed), "dir", dir.path, "free", free)
 		}
 		for _, path := range doomed {
@@ -113,7 +115,8 @@ func (d *Dirs) evictTopic(dir *logDir, t *trashedTopic, trash Trash) (doomed []s
 	return doomed
 }
 
-// trashIn returns the trash of a directory, the oldest deletion first. It leaves out logs that never had records.
+// trashIn returns the trash of a directory, the oldest deletion first. It leaves out logs that
+// never had records.
 func (d *Dirs) trashIn(dir *logDir, trash Trash) (topics []*trashedTopic) {
 	byID := map[[16]byte][]trashedLog{}
 	d.mu.Lock()

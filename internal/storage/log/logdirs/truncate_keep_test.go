@@ -55,7 +55,8 @@ func TestTruncationKeepsCommittedRecords(t *testing.T) {
 			f.powerFails()
 			wantValues(t, f.open().Get("t", 0), want)
 			aside := f.setAside("/a")
-			if len(aside) != 1 || aside[0].ComesBack || aside[0].Reason != "the leader lacks them" || aside[0].StartOffset != to || aside[0].EndOffset != 6 {
+			if len(aside) != 1 || aside[0].ComesBack || aside[0].Reason != "the leader lacks them" ||
+				aside[0].StartOffset != to || aside[0].EndOffset != 6 {
 				t.Fatalf("set aside: %+v, want the offsets from %d to 6", aside, to)
 			}
 			if got := f.valuesAside("/a/" + aside[0].Name); !slices.Equal(got, sixRecords[to:]) {
@@ -235,7 +236,8 @@ func TestRecordsBelowAForeignLogStartAreKept(t *testing.T) {
 	}
 }
 
-// No batch stays although the offset is above the first segment's base. Compaction has that effect too.
+// No batch stays although the offset is above the first segment's base. Compaction has that effect
+// too.
 func TestAllSegmentsAreSetAsideIfTheLogStartsInsideItsFirstBatch(t *testing.T) {
 	f := newSteppedFixture(t)
 	l := f.committed(f.open(), "/a", 0)

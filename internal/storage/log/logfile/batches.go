@@ -15,8 +15,8 @@ const (
 	LookupChunk = 4 << 10  // LookupChunk is the read size for a short scan from an index entry.
 )
 
-// EachHeader calls do with the headers of the batches between two positions, for as long as do returns true. It returns the position
-// at which it has stopped. It checks no checksum.
+// EachHeader calls do with the headers of the batches between two positions, for as long as do
+// returns true. It returns the position at which it has stopped. It checks no checksum.
 func EachHeader(f io.ReaderAt, chunk int, position, end int64, do func(record.Batch) bool) (int64, error) {
 	w := record.NewScanner(f, chunk)
 	defer w.Close()

@@ -44,8 +44,9 @@ func decodeCheckpoint(path string, b []byte, fields int) ([][]string, error) {
 // checkpointHead returns the first two lines of a checkpoint with n entries.
 func checkpointHead(n int) []byte { return fmt.Appendf(nil, "0\n%d\n", n) }
 
-// OffsetCheckpoint is the content of the files that keep one offset for each partition of a log directory:
-// recovery-point-, log-start-, replication- and cleaner-offset-checkpoint. A line is "topic partition offset".
+// OffsetCheckpoint is the content of the files that keep one offset for each partition of a log
+// directory: recovery-point-, log-start-, replication- and cleaner-offset-checkpoint. A line is
+// "topic partition offset".
 type OffsetCheckpoint map[ident.TopicPartition]int64
 
 // DecodeOffsetCheckpoint decodes the content of an offset checkpoint.
@@ -90,7 +91,8 @@ func ReadOffsetCheckpoint(fsys vfs.FS, path string) (OffsetCheckpoint, error) {
 	return DecodeOffsetCheckpoint(path, b)
 }
 
-// DecodeEpochCheckpoint reads leader-epoch-checkpoint: a line is "epoch start-offset", both increasing.
+// DecodeEpochCheckpoint reads leader-epoch-checkpoint: a line is "epoch start-offset", both
+// increasing.
 func DecodeEpochCheckpoint(path string, b []byte) ([]EpochStart, error) {
 	lines, err := decodeCheckpoint(path, b, 2)
 	if err != nil {
@@ -105,7 +107,8 @@ func DecodeEpochCheckpoint(path string, b []byte) ([]EpochStart, error) {
 		}
 		e := EpochStart{int32(epoch), start}
 		if n := len(list); n > 0 && (e.Epoch <= list[n-1].Epoch || e.Start < list[n-1].Start) {
-			return nil, logio.Corruptf(path, "epoch %d from %d does not follow epoch %d from %d", e.Epoch, e.Start, list[n-1].Epoch, list[n-1].Start)
+			return nil, logio.Corruptf(path, "epoch %d from %d does not follow epoch %d from %d",
+				e.Epoch, e.Start, list[n-1].Epoch, list[n-1].Start)
 		}
 		list = append(list, e)
 	}

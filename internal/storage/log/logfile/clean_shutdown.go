@@ -9,8 +9,9 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// CleanShutdown is the content of .kafka_cleanshutdown, the marker of a log directory whose logs were all closed. It is
-// JSON since Kafka 3.7 (KIP-966); the empty file of an older version is a marker too.
+// CleanShutdown is the content of .kafka_cleanshutdown, the marker of a log directory whose logs
+// were all closed. It is JSON since Kafka 3.7 (KIP-966); the empty file of an older version is a
+// marker too.
 type CleanShutdown struct {
 	Version     int   `json:"version"`
 	BrokerEpoch int64 `json:"brokerEpoch"`

@@ -177,7 +177,8 @@ func (in *Inspection) readBatches(fsys vfs.FS, dir string, base, from int64) err
 	return nil
 }
 
-// indexedBefore returns the position of the last batch that a segment's index lists before an offset, or 0.
+// indexedBefore returns the position of the last batch that a segment's index lists before an
+// offset, or 0.
 func indexedBefore(fsys vfs.FS, dir string, base, offset, size int64) (pos int64) {
 	// Without an index, the whole segment is read.
 	index, _ := logio.ReadFile(fsys, SegmentPath(dir, base, IndexSuffix))

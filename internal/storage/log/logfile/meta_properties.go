@@ -14,9 +14,9 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// MetaProperties is the content of meta.properties, which says which node a log directory belongs to. Version 1 is for nodes
-// with controllers, version 0 for brokers on ZooKeeper. Apache Kafka 3.9 keeps an existing directory id in version 0, but does
-// not create one.
+// MetaProperties is the content of meta.properties, which says which node a log directory belongs
+// to. Version 1 is for nodes with controllers, version 0 for brokers on ZooKeeper. Apache Kafka 3.9
+// keeps an existing directory id in version 0, but does not create one.
 type MetaProperties struct {
 	Version     int
 	ClusterID   string
@@ -32,7 +32,9 @@ const maxMetaBytes = 64 << 10
 func DecodeMetaProperties(path string, b []byte) (MetaProperties, error) {
 	m, err := parseMetaProperties(path, b)
 	if err != nil {
-		err = fmt.Errorf("%w; write it again with version=1 (0 on ZooKeeper), the cluster.id and node.id (broker.id) of this node, and its old directory.id", err)
+		err = fmt.Errorf(
+			"%w; write it again with version=1 (0 on ZooKeeper), the cluster.id and node.id (broker.id) of this node, and its old directory.id",
+			err)
 	}
 	return m, err
 }
@@ -100,10 +102,12 @@ func (m MetaProperties) Encode(now time.Time) []byte {
 func (m MetaProperties) CheckEngine(path string, zooKeeper bool) error {
 	switch {
 	case zooKeeper && m.Version != 0:
-		return fmt.Errorf("%w: %s belongs to a node that uses controllers and not ZooKeeper; remove zookeeper.connect, or use another directory in log.dirs",
+		return fmt.Errorf(
+			"%w: %s belongs to a node that uses controllers and not ZooKeeper; remove zookeeper.connect, or use another directory in log.dirs",
 			ErrInconsistent, path)
 	case !zooKeeper && m.Version == 0:
-		return fmt.Errorf("%w: %s belongs to a broker that uses ZooKeeper; set zookeeper.connect, or use another directory in log.dirs", ErrInconsistent, path)
+		return fmt.Errorf("%w: %s belongs to a broker that uses ZooKeeper; set zookeeper.connect, or use another directory in log.dirs",
+			ErrInconsistent, path)
 	}
 	return nil
 }
@@ -111,8 +115,8 @@ func (m MetaProperties) CheckEngine(path string, zooKeeper bool) error {
 // MetaPropertiesPath returns the path of a log directory's meta.properties.
 func MetaPropertiesPath(dir string) string { return filepath.Join(dir, MetaPropertiesFile) }
 
-// ReadMetaProperties reads a log directory's meta.properties; nil if the directory was never formatted. It locks and writes
-// nothing.
+// ReadMetaProperties reads a log directory's meta.properties; nil if the directory was never
+// formatted. It locks and writes nothing.
 func ReadMetaProperties(fsys vfs.FS, dir string) (*MetaProperties, error) {
 	path := MetaPropertiesPath(dir)
 	b, err := logio.ReadFile(fsys, path)

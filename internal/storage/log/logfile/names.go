@@ -106,8 +106,8 @@ func ParsePartitionDirName(name string) (topic string, partition int32, ok bool)
 	return name[:i], int32(p), true
 }
 
-// retiredDirName returns the new name of a partition's directory that is no longer used: T-0.<32 hex digits>-delete. It
-// shortens a long topic name so that the result is a valid file name.
+// retiredDirName returns the new name of a partition's directory that is no longer used: T-0.<32
+// hex digits>-delete. It shortens a long topic name so that the result is a valid file name.
 func retiredDirName(topic string, partition int32, id [16]byte, suffix string) string {
 	tail := "-" + strconv.Itoa(int(partition)) + "." + hex.EncodeToString(id[:]) + suffix
 	if len(topic)+len(tail) > MaxNameLen {

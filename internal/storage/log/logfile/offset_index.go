@@ -8,17 +8,17 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// OffsetIndex maps offsets to positions in the segment file, with about one entry per index.interval.bytes. The file is a list of
-// 8-byte entries, with both fields increasing:
+// OffsetIndex maps offsets to positions in the segment file, with about one entry per
+// index.interval.bytes. The file is a list of 8-byte entries, with both fields increasing:
 //
 //	int32 offset of the last record of a batch, relative to the segment's base offset
 //	int32 position of that batch in the segment file
 //
-// The file grows with its entries. In a segment that was active, zeros may follow them: Apache Kafka gives the file its full size
-// (segment.index.bytes) from the start.
+// The file grows with its entries. In a segment that was active, zeros may follow them: Apache
+// Kafka gives the file its full size (segment.index.bytes) from the start.
 //
-// The entries are in memory. The file is updated when the segment is flushed, rolled or closed. That is enough, because a recovery
-// rebuilds the index of every segment after the recovery point.
+// The entries are in memory. The file is updated when the segment is flushed, rolled or closed.
+// That is enough, because a recovery rebuilds the index of every segment after the recovery point.
 type OffsetIndex struct {
 	Entries []OffsetEntry
 	indexFile
@@ -103,8 +103,8 @@ func (x *OffsetIndex) Encode(dst []byte, i int) []byte {
 	return dst
 }
 
-// DecodeOffsetIndex decodes a file's content for a segment of segmentSize bytes, without the zeros after the entries. Error:
-// ErrCorrupt if the entries do not increase or lie outside the segment.
+// DecodeOffsetIndex decodes a file's content for a segment of segmentSize bytes, without the zeros
+// after the entries. Error: ErrCorrupt if the entries do not increase or lie outside the segment.
 func DecodeOffsetIndex(path string, b []byte, segmentSize int64) (OffsetIndex, error) {
 	if len(b)%OffsetEntrySize != 0 {
 		return OffsetIndex{}, logio.Corruptf(path, "%d bytes are not a multiple of %d", len(b), OffsetEntrySize)

@@ -39,8 +39,10 @@ type SnapshotEntry struct {
 
 // String formats the entry with the field names of kafka-dump-log.
 func (e SnapshotEntry) String() string {
-	return fmt.Sprintf("producerId: %d producerEpoch: %d coordinatorEpoch: %d currentTxnFirstOffset: %d lastTimestamp: %d lastSequence: %d lastOffset: %d offsetDelta: %d timestamp: %d",
-		e.ProducerID, e.Epoch, e.CoordinatorEpoch, e.TxnFirstOffset, e.TimestampMs, e.LastSequence, e.LastOffset, e.OffsetDelta, e.TimestampMs)
+	return fmt.Sprintf(
+		"producerId: %d producerEpoch: %d coordinatorEpoch: %d currentTxnFirstOffset: %d lastTimestamp: %d lastSequence: %d lastOffset: %d offsetDelta: %d timestamp: %d",
+		e.ProducerID, e.Epoch, e.CoordinatorEpoch, e.TxnFirstOffset, e.TimestampMs,
+		e.LastSequence, e.LastOffset, e.OffsetDelta, e.TimestampMs)
 }
 
 // EncodeSnapshot returns the content of a snapshot file.

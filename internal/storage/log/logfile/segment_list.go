@@ -64,7 +64,8 @@ func DecodeSegmentLists(b []byte, brokerEpoch int64) map[string]SegmentList {
 	return lists
 }
 
-// WriteHoleFile durably stores the missing segments of a log in its directory. name is TOPIC-PARTITION.
+// WriteHoleFile durably stores the missing segments of a log in its directory. name is
+// TOPIC-PARTITION.
 func WriteHoleFile(fsys vfs.FS, dir, name string, missing SegmentList) error {
 	content := EncodeSegmentLists(-1, map[string]SegmentList{name: missing})
 	return vfs.ReplaceFile(fsys, filepath.Join(dir, HoleFile), content, vfs.Synced)

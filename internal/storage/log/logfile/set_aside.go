@@ -82,7 +82,8 @@ const ReasonTrash = "the topic was deleted, and was put into the trash"
 // Kafka's stray logs, TOPIC-PARTITION.<32 hex digits>-stray, because Kafka refuses to start if it
 // finds a directory with an unknown kind of name.
 
-// RemoveSetAsideCommand is the command that lists what was set aside, and removes it with --execute.
+// RemoveSetAsideCommand is the command that lists what was set aside, and removes it with
+// --execute.
 const RemoveSetAsideCommand = "gregor recover --config FILE --remove-set-aside"
 
 // SetAside describes a directory that was set aside.

@@ -62,7 +62,8 @@ func LastBatchOf(fsys vfs.FS, path string) (end int64, epoch int32, err error) {
 	return end, epoch, err
 }
 
-// ReadTopicID returns the topic id of a partition's directory; zero if it has none that can be decoded.
+// ReadTopicID returns the topic id of a partition's directory; zero if it has none that can be
+// decoded.
 func ReadTopicID(fsys vfs.FS, dir string) ([16]byte, error) {
 	return inspectFile(fsys, filepath.Join(dir, PartitionMetadataFile), DecodePartitionMetadata)
 }

@@ -6,8 +6,8 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// AbortedTxn tells a consumer of committed records which records to skip: those of the producer from FirstOffset to the abort
-// marker at LastOffset.
+// AbortedTxn tells a consumer of committed records which records to skip: those of the producer
+// from FirstOffset to the abort marker at LastOffset.
 type AbortedTxn struct {
 	ProducerID       int64
 	FirstOffset      int64
@@ -40,8 +40,8 @@ func EncodeTxnIndex(list []AbortedTxn) []byte {
 	return b
 }
 
-// DecodeTxnIndex decodes a file's content. Error: ErrCorrupt for an unknown version, a marker below the segment's base offset,
-// or markers out of order.
+// DecodeTxnIndex decodes a file's content. Error: ErrCorrupt for an unknown version, a marker below
+// the segment's base offset, or markers out of order.
 func DecodeTxnIndex(path string, b []byte, base int64) ([]AbortedTxn, error) {
 	if len(b)%AbortedTxnSize != 0 {
 		return nil, logio.Corruptf(path, "%d bytes are not a multiple of %d", len(b), AbortedTxnSize)

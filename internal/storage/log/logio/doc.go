@@ -3,8 +3,8 @@
 //
 // An error of the operating system is one of three kinds:
 //
-//   - A retriable error ([Retriable]) means that disk space, descriptors or memory have run out. The
-//     operation fails, the log stays in use, and the caller tries again later.
+//   - A retriable error ([Retriable]) means that disk space, descriptors or memory have run out.
+//     The operation fails, the log stays in use, and the caller tries again later.
 //   - An error about one file or name ([MayConcernOneLog]) takes only that log offline, provided
 //     that the log directory is still writable.
 //   - Any other error ([IsDiskFailure]) takes the whole log directory offline, so that the

@@ -13,13 +13,14 @@ import (
 )
 
 var (
-	// ErrNoSpace means that the disk is full. Reads continue, and a later write may succeed (KAFKA_STORAGE_ERROR, retriable).
-	ErrNoSpace = errors.New("no space left on the log directory's disk")
-	// ErrTooManyFiles means that the process has reached its limit of open files. A later try may succeed (KAFKA_STORAGE_ERROR,
-	// retriable).
-	ErrTooManyFiles = errors.New("too many open files; raise the limit (ulimit -n, LimitNOFILE)")
-	// ErrBusy means that the system lacks memory, or another temporary resource, for disk access. A later try may succeed
+	// ErrNoSpace means that the disk is full. Reads continue, and a later write may succeed
 	// (KAFKA_STORAGE_ERROR, retriable).
+	ErrNoSpace = errors.New("no space left on the log directory's disk")
+	// ErrTooManyFiles means that the process has reached its limit of open files. A later try may
+	// succeed (KAFKA_STORAGE_ERROR, retriable).
+	ErrTooManyFiles = errors.New("too many open files; raise the limit (ulimit -n, LimitNOFILE)")
+	// ErrBusy means that the system lacks memory, or another temporary resource, for disk access. A
+	// later try may succeed (KAFKA_STORAGE_ERROR, retriable).
 	ErrBusy = errors.New("a file is in use, or the system is out of memory for disk accesses")
 )
 
@@ -67,8 +68,8 @@ func RetryBriefly(do func() error) error {
 	return err
 }
 
-// syncError is a failed fsync of a file. It is never temporary, whatever the reason: Linux may have dropped the data that it
-// could not write, and the next fsync would succeed without it.
+// syncError is a failed fsync of a file. It is never temporary, whatever the reason: Linux may have
+// dropped the data that it could not write, and the next fsync would succeed without it.
 type syncError struct{ error }
 
 func (e *syncError) Unwrap() error { return e.error }
@@ -117,8 +118,8 @@ func IsDiskFailure(err error) bool {
 	return errors.As(err, &path) || errors.As(err, &errno) || errors.Is(err, vfs.ErrFault)
 }
 
-// MayConcernOneLog reports whether an error of the system is about a name or a file, and not about the disk. If the log
-// directory still works, only the log with that file has failed.
+// MayConcernOneLog reports whether an error of the system is about a name or a file, and not about
+// the disk. If the log directory still works, only the log with that file has failed.
 func MayConcernOneLog(err error) bool {
 	for _, target := range [...]error{fs.ErrNotExist, fs.ErrExist, fs.ErrPermission, syscall.ENAMETOOLONG, syscall.ENOTDIR, syscall.EISDIR,
 		syscall.ELOOP, syscall.EFBIG, syscall.EMLINK, syscall.EXDEV} {

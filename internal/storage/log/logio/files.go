@@ -35,7 +35,8 @@ func UpdateFile(fsys vfs.FS, path string, do func(vfs.File) error) error {
 	return cmp.Or(err, f.Close())
 }
 
-// SyncFile syncs an existing file. It opens the file for writing, because some systems do not sync otherwise.
+// SyncFile syncs an existing file. It opens the file for writing, because some systems do not sync
+// otherwise.
 func SyncFile(fsys vfs.FS, path string) error {
 	if SyncsLater(fsys) {
 		return nil // The deferred sync of the whole disk covers this file.

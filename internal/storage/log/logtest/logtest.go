@@ -64,7 +64,9 @@ func ProducerBatch(id int64, epoch int16, sequence int32, values ...string) reco
 
 // TxnBatch is like ProducerBatch, but builds a transactional batch.
 func TxnBatch(id int64, epoch int16, sequence int32, values ...string) record.Batch {
-	b := record.NewBuilder(record.BuilderOptions{Transactional: true, Producer: &record.Producer{ID: id, Epoch: epoch, BaseSequence: sequence}})
+	b := record.NewBuilder(record.BuilderOptions{
+		Transactional: true, Producer: &record.Producer{ID: id, Epoch: epoch, BaseSequence: sequence},
+	})
 	for _, v := range values {
 		b.Append(EpochMs, nil, []byte(v))
 	}

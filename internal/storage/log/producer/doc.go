@@ -7,7 +7,7 @@
 // rebuilt from a snapshot and the batches after that snapshot.
 //
 // The table must never contain a batch that the log lacks, or the producer's retry would be
-// acknowledged as a duplicate. An append therefore calls Begin, then Check for each batch, and Commit
-// only after the write has succeeded. The caller must serialize all calls, and must call Reset or
-// Restore before the first use.
+// acknowledged as a duplicate. An append therefore calls Begin, then Check for each batch, and
+// Commit only after the write has succeeded. The caller must serialize all calls, and must call
+// Reset or Restore before the first use.
 package producer

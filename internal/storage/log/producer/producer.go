@@ -14,15 +14,19 @@ var (
 	// repeats one of its last five batches (OUT_OF_ORDER_SEQUENCE_NUMBER). As in Apache Kafka, an
 	// unknown producer may start with any sequence number.
 	ErrOutOfOrderSequence = errors.New("out of order sequence number")
-	// ErrInvalidProducerEpoch refuses a producer that has been replaced by a newer one (INVALID_PRODUCER_EPOCH).
+	// ErrInvalidProducerEpoch refuses a producer that has been replaced by a newer one
+	// (INVALID_PRODUCER_EPOCH).
 	ErrInvalidProducerEpoch = errors.New("invalid producer epoch")
-	// ErrInvalidTxnState refuses a batch outside the producer's open transaction (INVALID_TXN_STATE).
+	// ErrInvalidTxnState refuses a batch outside the producer's open transaction
+	// (INVALID_TXN_STATE).
 	ErrInvalidTxnState = errors.New("invalid transaction state")
-	// ErrCoordinatorFenced refuses a marker of a coordinator that has been replaced (TRANSACTION_COORDINATOR_FENCED).
+	// ErrCoordinatorFenced refuses a marker of a coordinator that has been replaced
+	// (TRANSACTION_COORDINATOR_FENCED).
 	ErrCoordinatorFenced = errors.New("transaction coordinator fenced")
 )
 
-// keptBatches is how many batches of a producer are remembered: as many as a client may have in flight.
+// keptBatches is how many batches of a producer are remembered: as many as a client may have in
+// flight.
 const keptBatches = 5
 
 // Batch describes a stored batch, so that a retry of it can be recognized and answered.
@@ -40,7 +44,8 @@ func addSequence(sequence, delta int32) int32 {
 	return int32((int64(sequence) + int64(delta)) & math.MaxInt32)
 }
 
-// entry is the state of one producer id in one log. An append changes a copy, which replaces the original after the write.
+// entry is the state of one producer id in one log. An append changes a copy, which replaces the
+// original after the write.
 type entry struct {
 	id               int64
 	epoch            int16 // -1 if unknown
@@ -150,8 +155,8 @@ type completedTxn struct {
 	aborted                             bool
 }
 
-// appendMarker applies a marker, which ends the open transaction. ok is false if none was open. Errors:
-// ErrInvalidProducerEpoch, ErrCoordinatorFenced.
+// appendMarker applies a marker, which ends the open transaction. ok is false if none was open.
+// Errors: ErrInvalidProducerEpoch, ErrCoordinatorFenced.
 func (p *entry) appendMarker(b record.Batch, m marker, t AppendOptions, offset int64) (txn completedTxn, ok bool, err error) {
 	if err := p.checkMarkerEpoch(b, t, offset); err != nil {
 		return txn, false, err

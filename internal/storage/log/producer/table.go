@@ -24,7 +24,8 @@ type Table struct {
 	// awaitReplication.
 	unreplicated []endedTxn
 
-	// verifying holds the producers whose first batch of a transaction waits for the coordinator's answer.
+	// verifying holds the producers whose first batch of a transaction waits for the coordinator's
+	// answer.
 	verifying map[int64]*verification
 	lastGuard Guard
 	verified  []int64 // verified lists the producers that Commit removes from verifying.
@@ -44,7 +45,13 @@ type endedTxn struct{ firstOffset, markerOffset int64 }
 // Reset forgets all producers, transactions and verifications.
 func (ps *Table) Reset() {
 	// Keep lastGuard, so that a guard from before the reset never becomes valid again.
-	*ps = Table{byID: map[int64]*entry{}, lastGuard: ps.lastGuard, pending: ps.pending[:0], completed: ps.completed[:0], started: ps.started[:0]}
+	*ps = Table{
+		byID:      map[int64]*entry{},
+		lastGuard: ps.lastGuard,
+		pending:   ps.pending[:0],
+		completed: ps.completed[:0],
+		started:   ps.started[:0],
+	}
 }
 
 // Begin starts an append. It discards any changes that were checked but not committed.
@@ -155,7 +162,12 @@ func (ps *Table) Commit(aborted func(txn logfile.AbortedTxn) error) error {
 			if len(ps.ongoing) > 0 {
 				lso = min(lso, ps.ongoing[0].firstOffset)
 			}
-			entry := logfile.AbortedTxn{ProducerID: txn.producerID, FirstOffset: txn.firstOffset, LastOffset: txn.lastOffset, LastStableOffset: lso}
+			entry := logfile.AbortedTxn{
+				ProducerID:       txn.producerID,
+				FirstOffset:      txn.firstOffset,
+				LastOffset:       txn.lastOffset,
+				LastStableOffset: lso,
+			}
 			if err := aborted(entry); err != nil {
 				return err
 			}

@@ -25,8 +25,8 @@ type verification struct {
 	epoch int16
 	adds  bool // adds is true for transaction version 2, where the coordinator also adds the partition.
 
-	// lowestSequence is the lowest sequence number of a waiting batch. Later batches must not be written before it, or it would
-	// be out of order for ever.
+	// lowestSequence is the lowest sequence number of a waiting batch. Later batches must not be
+	// written before it, or it would be out of order for ever.
 	lowestSequence int32
 }
 
@@ -80,8 +80,8 @@ type AppendOptions struct {
 	TransactionVersion int8
 }
 
-// checkVerified refuses a transactional batch that the coordinator may not know of. p is the producer's state before the
-// append.
+// checkVerified refuses a transactional batch that the coordinator may not know of. p is the
+// producer's state before the append.
 func (ps *Table) checkVerified(p *entry, b record.Batch, t AppendOptions, offset int64) error {
 	if p.txnFirstOffset >= 0 && p.epoch == b.ProducerEpoch() || t.Guard == Unverified {
 		return nil
@@ -114,9 +114,9 @@ func (ps *Table) checkNotOvertaking(p *entry, b record.Batch, offset int64) erro
 	return nil
 }
 
-// endsVerification reports whether a marker ends the transaction that a waiting batch belongs to. In transaction version 2 the
-// marker has a later epoch than its transaction; a waiting batch with the marker's epoch belongs to the next transaction, which
-// waits for this marker.
+// endsVerification reports whether a marker ends the transaction that a waiting batch belongs to.
+// In transaction version 2 the marker has a later epoch than its transaction; a waiting batch with
+// the marker's epoch belongs to the next transaction, which waits for this marker.
 func (ps *Table) endsVerification(marker record.Batch, t AppendOptions) bool {
 	v := ps.verifying[marker.ProducerID()]
 	return v != nil && (t.TransactionVersion < 2 || v.epoch < marker.ProducerEpoch())

@@ -17,7 +17,8 @@ import (
 	"gregor/test/kit"
 )
 
-// cloud stands for the token service, the agent of a container and the metadata service. It is called without any connection.
+// cloud stands for the token service, the agent of a container and the metadata service. It is
+// called without any connection.
 type cloud struct {
 	requests   atomic.Int32
 	issued     atomic.Int32
@@ -63,7 +64,8 @@ func (c *cloud) RoundTrip(r *http.Request) (*http.Response, error) {
 
 type variables = map[string]string
 
-// start returns a provider on a machine whose home directory has some files. In the variables, ~ stands for that directory.
+// start returns a provider on a machine whose home directory has some files. In the variables, ~
+// stands for that directory.
 func start(t *testing.T, o Options, c *cloud, env, files variables) (p *Provider, home string) {
 	t.Helper()
 	home = t.TempDir()
@@ -116,8 +118,10 @@ func TestTheFirstSourceThatIsSetUpGivesTheKeys(t *testing.T) {
 		want string
 	}{
 		{want: "instance1"},
-		{more: variables{"AWS_CONTAINER_CREDENTIALS_FULL_URI": cloudAddress + "/agent", "AWS_CONTAINER_AUTHORIZATION_TOKEN": "good"}, want: "container1"},
-		{more: variables{"AWS_CONTAINER_AUTHORIZATION_TOKEN": "bad", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": "~/good"}, want: "container1"},
+		{more: variables{"AWS_CONTAINER_CREDENTIALS_FULL_URI": cloudAddress + "/agent", "AWS_CONTAINER_AUTHORIZATION_TOKEN": "good"},
+			want: "container1"},
+		{more: variables{"AWS_CONTAINER_AUTHORIZATION_TOKEN": "bad", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": "~/good"},
+			want: "container1"},
 		{more: variables{"AWS_SHARED_CREDENTIALS_FILE": "~/profiles"}, want: "default"},
 		{more: variables{"AWS_PROFILE": "web"}, want: "profile-role1"},
 		{more: variables{"AWS_PROFILE": "work"}, want: "work"},

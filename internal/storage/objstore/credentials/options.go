@@ -28,8 +28,8 @@ const (
 // set.
 type Options struct {
 	AccessKey, SecretKey, SessionToken string
-	// File is a properties file with aws.access.key.id, aws.secret.access.key and perhaps aws.session.token, as Aiven's plugin reads
-	// it. It is read again every few seconds.
+	// File is a properties file with aws.access.key.id, aws.secret.access.key and perhaps
+	// aws.session.token, as Aiven's plugin reads it. It is read again every few seconds.
 	File   string
 	Source Source
 	// Property reads Java's system properties, such as aws.accessKeyId. It may be nil.
@@ -70,8 +70,9 @@ func SourceOfClass(class string) (Source, error) {
 	case class == "software.amazon.awssdk.services.sts.auth.StsWebIdentityTokenFileCredentialsProvider":
 		return WebIdentity, nil
 	}
-	return Default, fmt.Errorf("gregor cannot run the Java class %s; without a class, it takes the keys from the settings, the environment, "+
-		"a web identity, a profile, or the role of the container or the instance", class)
+	return Default,
+		fmt.Errorf("gregor cannot run the Java class %s; without a class, it takes the keys from the settings, the environment, "+
+			"a web identity, a profile, or the role of the container or the instance", class)
 }
 
 func (o Options) check() error {

@@ -65,7 +65,8 @@ func (a answerCheck) checkRedirect(response *http.Response) error {
 	if region != "" && region != a.region || target.String() == response.Request.URL.String() {
 		return nil
 	}
-	return fmt.Errorf("%w to %.200q; if that lasts, and the server is your store, make it the endpoint", errRedirected, target.Scheme+"://"+target.Host)
+	return fmt.Errorf("%w to %.200q; if that lasts, and the server is your store, make it the endpoint",
+		errRedirected, target.Scheme+"://"+target.Host)
 }
 
 // withoutBucket removes the bucket name from the host of an Amazon S3 URL.

@@ -51,7 +51,8 @@ func isUnsupported(answer minio.ErrorResponse) bool {
 
 func rejectsKeys(answer minio.ErrorResponse) bool {
 	switch answer.Code {
-	case "ExpiredToken", "InvalidToken", "InvalidTokenId", "TokenRefreshRequired", "InvalidAccessKeyId", "SignatureDoesNotMatch", "AccessDenied":
+	case "ExpiredToken", "InvalidToken", "InvalidTokenId", "TokenRefreshRequired",
+		"InvalidAccessKeyId", "SignatureDoesNotMatch", "AccessDenied":
 		return true
 	}
 	return false

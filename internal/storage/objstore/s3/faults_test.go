@@ -186,7 +186,8 @@ func TestUploadsShareALimitOfMemoryAndGiveItBack(t *testing.T) {
 		running.Wait()
 		synctest.Wait()
 		if time.Since(start) > 0 || len(s.parts) > 0 || len(m.uploads) > 0 {
-			t.Errorf("after %v, %d parts are held and %d uploads are open; want none, at once", time.Since(start), len(s.parts), len(m.uploads))
+			t.Errorf("after %v, %d parts are held and %d uploads are open; want none, at once",
+				time.Since(start), len(s.parts), len(m.uploads))
 		}
 	})
 }
@@ -195,7 +196,8 @@ func TestOnlyOldUploadsOfThePrefixAreAborted(t *testing.T) {
 	withMock(t, Options{}, func(t *testing.T, s *store, m *mock) {
 		old := time.Now().Add(-time.Hour)
 		m.uploads = map[string]*mockUpload{
-			"1": {key: "p/a", began: old}, "2": {key: "p/b", began: time.Now()}, "3": {key: "q/a", began: old}, "4": {key: "p/c", began: old},
+			"1": {key: "p/a", began: old}, "2": {key: "p/b", began: time.Now()},
+			"3": {key: "q/a", began: old}, "4": {key: "p/c", began: old},
 		}
 		aborted, err := s.AbortUploads(t.Context(), "p/", time.Now())
 		if aborted != 2 || err != nil || m.uploads["2"] == nil || m.uploads["3"] == nil || len(m.uploads) != 2 {
@@ -445,17 +447,18 @@ func TestRequestsGoWhereAmazonsClientsSendThem(t *testing.T) {
 		{"https://localhost", "with.dots", VirtualHost, "localhost/with.dots/k"},
 		{"https://localhost", "bucket", VirtualHost, "bucket.localhost/k"},
 	} {
-		withMock(t, Options{Endpoint: c.endpoint, Bucket: c.bucket, Addressing: c.addressing, Region: "eu-west-1"}, func(t *testing.T, s *store, m *mock) {
-			var got string
-			m.intercept = func(_ http.ResponseWriter, r *http.Request, _ int) bool {
-				got = r.Host + r.URL.Path
-				return false
-			}
-			kit.Must(t, put(t.Context(), s, "k", nil))
-			if got != c.want {
-				t.Errorf("%s at %s: got %s, want %s", c.bucket, c.endpoint, got, c.want)
-			}
-		})
+		withMock(t, Options{Endpoint: c.endpoint, Bucket: c.bucket, Addressing: c.addressing, Region: "eu-west-1"},
+			func(t *testing.T, s *store, m *mock) {
+				var got string
+				m.intercept = func(_ http.ResponseWriter, r *http.Request, _ int) bool {
+					got = r.Host + r.URL.Path
+					return false
+				}
+				kit.Must(t, put(t.Context(), s, "k", nil))
+				if got != c.want {
+					t.Errorf("%s at %s: got %s, want %s", c.bucket, c.endpoint, got, c.want)
+				}
+			})
 	}
 }
 

@@ -23,9 +23,11 @@ import (
 	"gregor/test/kit"
 )
 
-// mock is a small S3 whose connections are in memory, so that it runs on a simulated clock and no request can leave the test.
+// mock is a small S3 whose connections are in memory, so that it runs on a simulated clock and no
+// request can leave the test.
 type mock struct {
-	// intercept sees each request first, and returns true if it has answered. serve is what the mock would do.
+	// intercept sees each request first, and returns true if it has answered. serve is what the
+	// mock would do.
 	intercept func(w http.ResponseWriter, r *http.Request, number int) bool
 	pageSize  int
 
@@ -41,7 +43,8 @@ type mockUpload struct {
 	parts map[int][]byte
 }
 
-// startMock returns a store and its server, which end with the test. The store has static keys unless the options have a file.
+// startMock returns a store and its server, which end with the test. The store has static keys
+// unless the options have a file.
 func startMock(t *testing.T, o Options) (*store, *mock) {
 	t.Helper()
 	m := &mock{pageSize: keysPerRequest, objects: map[string][]byte{}, uploads: map[string]*mockUpload{}}

@@ -52,7 +52,8 @@ type Options struct {
 	Addressing Addressing
 
 	Credentials credentials.Options
-	// Getenv reads the environment, as os.Getenv does. If it is nil, no variable, no profile and no role of the machine is used.
+	// Getenv reads the environment, as os.Getenv does. If it is nil, no variable, no profile and no
+	// role of the machine is used.
 	Getenv func(name string) string
 
 	// CAFile is a PEM file with the only certificate authorities to trust. It defaults to
@@ -68,7 +69,8 @@ type Options struct {
 	// StorageClass applies to objects written with Put. Objects written with Swap are small and
 	// change often, so they get the bucket's default class.
 	StorageClass string
-	// PartBytes is the size of the parts of an upload; 0 is DefaultPartBytes. Each part is sent with its MD5, which the store checks.
+	// PartBytes is the size of the parts of an upload; 0 is DefaultPartBytes. Each part is sent
+	// with its MD5, which the store checks.
 	PartBytes int64
 	// UploadBytes limits the memory that all uploads together use for parts, but always allows one
 	// part. The default is 128 MiB.

@@ -84,7 +84,8 @@ func TestArchivedObjectsAreRecognized(t *testing.T) {
 				if !r.URL.Query().Has("list-type") {
 					return refuse(w, 403, "InvalidObjectState")
 				}
-				fmt.Fprintf(w, "<ListBucketResult><Contents><Key>k</Key><StorageClass>%s</StorageClass></Contents></ListBucketResult>", class)
+				fmt.Fprintf(w, "<ListBucketResult><Contents><Key>k</Key><StorageClass>%s</StorageClass></Contents></ListBucketResult>",
+					class)
 				return true
 			}
 			object, err := objstore.Find(t.Context(), s, "k")

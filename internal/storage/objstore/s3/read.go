@@ -114,7 +114,8 @@ func (d *download) Read(p []byte) (int, error) {
 	if d.left > 0 {
 		d.left -= int64(n)
 	}
-	// The caller must not get io.ErrUnexpectedEOF, which io.ReadFull also returns at the end of an object.
+	// The caller must not get io.ErrUnexpectedEOF, which io.ReadFull also returns at the end of an
+	// object.
 	if err == io.EOF && d.left > 0 || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = errors.New("the connection was closed before the end of the answer")
 	}

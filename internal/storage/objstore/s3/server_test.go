@@ -42,11 +42,15 @@ func TestOnS3OfSeaweedFS(t *testing.T) {
 
 	t.Run("AWrongBucketOrKeyIsRefusedWithItsCause", func(t *testing.T) {
 		for cause, o := range map[string]Options{
-			"the bucket does not exist":    {Bucket: "other", Credentials: keys},
-			"does not know the access key": {Bucket: server.Bucket, Credentials: credentials.Options{AccessKey: "x", SecretKey: "very-secret"}},
-			"does not belong":              {Bucket: server.Bucket, Credentials: credentials.Options{AccessKey: keys.AccessKey, SecretKey: "very-secret"}},
-			"access is denied":             {Bucket: server.Bucket, Credentials: credentials.Options{Source: credentials.Anonymous}},
-			"no usable credentials":        {Bucket: server.Bucket},
+			"the bucket does not exist": {Bucket: "other", Credentials: keys},
+			"does not know the access key": {
+				Bucket: server.Bucket, Credentials: credentials.Options{AccessKey: "x", SecretKey: "very-secret"},
+			},
+			"does not belong": {
+				Bucket: server.Bucket, Credentials: credentials.Options{AccessKey: keys.AccessKey, SecretKey: "very-secret"},
+			},
+			"access is denied":      {Bucket: server.Bucket, Credentials: credentials.Options{Source: credentials.Anonymous}},
+			"no usable credentials": {Bucket: server.Bucket},
 		} {
 			o.Endpoint = server.Endpoint
 			_, _, err := open(t, o).Load(t.Context(), "k")

@@ -161,7 +161,8 @@ func (b *memoryBody) Read(p []byte) (int, error) {
 
 func (b *memoryBody) Close() error { return nil }
 
-// ListAfter implements objstore.Store. Each page is a request, and shows the objects as they are at that time.
+// ListAfter implements objstore.Store. Each page is a request, and shows the objects as they are at
+// that time.
 func (m *Memory) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[objstore.Object, error] {
 	return func(yield func(objstore.Object, error) bool) {
 		last := after

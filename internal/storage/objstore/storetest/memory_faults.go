@@ -55,7 +55,8 @@ type Fault struct {
 	// Cut interrupts the request with ErrCut. A read returns the first half of the body, a Put
 	// leaves an unfinished upload, and a Delete removes only the second half of its keys.
 	Cut bool
-	// Corrupt inverts one byte of a body: the one at CorruptAt, modulo the length. The stored object stays intact.
+	// Corrupt inverts one byte of a body: the one at CorruptAt, modulo the length. The stored
+	// object stays intact.
 	Corrupt   bool
 	CorruptAt int
 }

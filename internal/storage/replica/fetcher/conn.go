@@ -6,12 +6,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Conn is a connection to another broker's inter-broker listener. Requests are sent in the order of the calls, and responses
-// come in that order. Each done is called exactly once, on any goroutine, with an error when the connection is broken; it must
-// return soon.
+// Conn is a connection to another broker's inter-broker listener. Requests are sent in the order of
+// the calls, and responses come in that order. Each done is called exactly once, on any goroutine,
+// with an error when the connection is broken; it must return soon.
 type Conn interface {
-	// SendFetch sends a Fetch. The records of the response are valid until release, which the receiver of done calls once;
-	// release is nil with an error.
+	// SendFetch sends a Fetch. The records of the response are valid until release, which the
+	// receiver of done calls once; release is nil with an error.
 	SendFetch(req *kmsg.FetchRequest, done func(resp *kmsg.FetchResponse, release func(), err error))
 	// Send sends any other request.
 	Send(req kmsg.Request, done func(kmsg.Response, error))

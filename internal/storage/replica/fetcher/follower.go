@@ -7,11 +7,13 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Follower is a local replica during one leader epoch of another broker. A fetcher decides what to ask the leader, and
-// the Follower applies the answers to its log. Once the replica has another role, the methods must change nothing, and
-// must fail with an error of the class [RoleEnded]. Followers are compared with ==.
+// Follower is a local replica during one leader epoch of another broker. A fetcher decides what to
+// ask the leader, and the Follower applies the answers to its log. Once the replica has another
+// role, the methods must change nothing, and must fail with an error of the class [RoleEnded].
+// Followers are compared with ==.
 type Follower interface {
-	// Assignment returns which partition is followed, and from which leader. The result never changes.
+	// Assignment returns which partition is followed, and from which leader. The result never
+	// changes.
 	Assignment() Assignment
 	// IsCurrent reports whether this Follower still is the role of its replica.
 	IsCurrent() bool
@@ -22,25 +24,32 @@ type Follower interface {
 
 	// Position returns where the next fetch begins.
 	Position() (Position, error)
-	// FetchDelay returns how long to wait before a fetch from offset, or 0 to fetch now. leaderHW is the high watermark
-	// in the leader's last response, or UnknownHighWatermark.
+	// FetchDelay returns how long to wait before a fetch from offset, or 0 to fetch now. leaderHW
+	// is the high watermark in the leader's last response, or UnknownHighWatermark.
 	FetchDelay(offset, leaderHW int64) time.Duration
-	// AppendFetched appends records, if there are any, and adopts the leader's high watermark and log start offset.
+	// AppendFetched appends records, if there are any, and adopts the leader's high watermark and
+	// log start offset.
 	AppendFetched(records []byte, highWatermark, leaderStart int64) error
 
-	// TruncateDiverged truncates the log after the leader has reported a diverging epoch and its end offset.
+	// TruncateDiverged truncates the log after the leader has reported a diverging epoch and its
+	// end offset.
 	TruncateDiverged(epoch int32, endOffset int64) error
-	// TruncateToLeaderEnd truncates the log if it is longer than the leader's log, and reports whether it was.
+	// TruncateToLeaderEnd truncates the log if it is longer than the leader's log, and reports
+	// whether it was.
 	TruncateToLeaderEnd(leaderEnd int64) (bool, error)
-	// RestartAtLeaderStart empties the log and restarts it at leaderStart, if the log ends below that offset.
+	// RestartAtLeaderStart empties the log and restarts it at leaderStart, if the log ends below
+	// that offset.
 	RestartAtLeaderStart(leaderStart int64) error
-	// SkipsCopiedRecords reports whether a log at this position skips all records that are in the remote tier.
+	// SkipsCopiedRecords reports whether a log at this position skips all records that are in the
+	// remote tier.
 	SkipsCopiedRecords(at Position) bool
-	// StartAfterTier makes the log continue after a remote segment. It works in the background, and calls done.
+	// StartAfterTier makes the log continue after a remote segment. It works in the background, and
+	// calls done.
 	StartAfterTier(at TierStart, done func(error))
 }
 
-// UnknownHighWatermark stands for the leader's high watermark until the leader has answered a fetch.
+// UnknownHighWatermark stands for the leader's high watermark until the leader has answered a
+// fetch.
 const UnknownHighWatermark = math.MaxInt64
 
 // Assignment names a partition and the leader to fetch it from.

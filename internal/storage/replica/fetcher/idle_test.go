@@ -37,7 +37,8 @@ func nextFetch(t *testing.T, pool *Pool) *kmsg.FetchRequest {
 	return decoded
 }
 
-// An idle follower allows a longer wait only within its configuration, and asks other leaders for the usual one.
+// An idle follower allows a longer wait only within its configuration, and asks other leaders for
+// the usual one.
 func TestIdleWaitFollowsTheConfiguration(t *testing.T) {
 	for name, c := range map[string]struct {
 		configure func(*Config)
@@ -57,7 +58,8 @@ func TestIdleWaitFollowsTheConfiguration(t *testing.T) {
 	}
 }
 
-// A follower reports a new partition and a new broker epoch without waiting for the end of its long poll.
+// A follower reports a new partition and a new broker epoch without waiting for the end of its long
+// poll.
 func TestChangesDoNotWaitForALongPoll(t *testing.T) {
 	for name, happen := range map[string]func(*Pool){
 		"a new partition":    func(p *Pool) { p.Add(emptyFollower{topic: "new"}, ident.UUID{}) },

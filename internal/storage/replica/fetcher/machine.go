@@ -141,7 +141,8 @@ func (m *Machine) remove(f Follower) {
 	}
 }
 
-// keyOf returns the key of a partition in a response without topic ids; zero if the partition is not followed.
+// keyOf returns the key of a partition in a response without topic ids; zero if the partition is
+// not followed.
 func (m *Machine) keyOf(topic string, partition int32) ident.TopicIDPartition {
 	if fp := m.byName[ident.TopicPartition{Topic: topic, Partition: partition}]; fp != nil {
 		return fp.key
@@ -160,8 +161,8 @@ func (m *Machine) leave(fp *followedPartition) {
 	}
 }
 
-// queuePosition reads the follower's position, and queues it for the next fetch. It pauses the partition
-// instead if the follower asks for a delay.
+// queuePosition reads the follower's position, and queues it for the next fetch. It pauses the
+// partition instead if the follower asks for a delay.
 func (m *Machine) queuePosition(fp *followedPartition, now time.Time) {
 	at, err := fp.f.Position()
 	if err != nil {
@@ -180,8 +181,8 @@ func (m *Machine) queuePosition(fp *followedPartition, now time.Time) {
 	}
 }
 
-// minFetchPause is the first pause of a partition that failed. It is short: usually the leader does not know yet that it leads,
-// and requests with acks=all wait for this fetch.
+// minFetchPause is the first pause of a partition that failed. It is short: usually the leader does
+// not know yet that it leads, and requests with acks=all wait for this fetch.
 const minFetchPause = 10 * time.Millisecond
 
 // fail pauses a failed partition with exponential backoff, or stops it if a retry cannot help.
@@ -231,7 +232,8 @@ func (m *Machine) pauseUntil(fp *followedPartition, until time.Time) {
 // leaders can explain them. With the backoff, that covers about 2.5 seconds.
 const quietFailures = 8
 
-// failureInterval is how often the same failure is logged. Many partitions often fail for the same reason.
+// failureInterval is how often the same failure is logged. Many partitions often fail for the same
+// reason.
 const failureInterval = 30 * time.Second
 
 func (m *Machine) logFailure(fp *followedPartition, err error, now time.Time, pause time.Duration) {
@@ -239,7 +241,8 @@ func (m *Machine) logFailure(fp *followedPartition, err error, now time.Time, pa
 		return
 	}
 	m.lastFailure, m.lastFailureAt = err.Error(), now
-	m.o.Logger.Warn("fetching for a replica failed; trying again", "topic", fp.name.Topic, "partition", fp.name.Partition, "leader", m.broker, "offset", fp.Offset,
+	m.o.Logger.Warn("fetching for a replica failed; trying again",
+		"topic", fp.name.Topic, "partition", fp.name.Partition, "leader", m.broker, "offset", fp.Offset,
 		"error", err.Error(), "retry_in", pause, "failing_partitions", len(m.paused))
 }
 

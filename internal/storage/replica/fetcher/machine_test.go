@@ -7,7 +7,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// emptyFollower is an empty replica whose leader is broker 1. Its methods that would change a log panic.
+// emptyFollower is an empty replica whose leader is broker 1. Its methods that would change a log
+// panic.
 type emptyFollower struct {
 	Follower
 	topic string

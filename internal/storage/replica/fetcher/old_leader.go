@@ -18,7 +18,8 @@ import (
 var errLeaderLacksTiering = errors.New("the topic has tiered storage, but its leader runs a version of gregor without it; " +
 	"start the current version on that broker")
 
-// Connected tells the fetcher whether the broker at the other end of a new connection runs a version without tiered storage.
+// Connected tells the fetcher whether the broker at the other end of a new connection runs a
+// version without tiered storage.
 func (m *Machine) Connected(lacksTiering bool) {
 	m.leaderLacksTiering = lacksTiering
 	if !lacksTiering {

@@ -19,12 +19,14 @@ type Options struct {
 	Logger      *slog.Logger
 	// Failures collects failed fetches and connections for the node's health report.
 	Failures *health.Recent
-	// Classify returns the class of an error of a [Follower], and Other for an error that it does not know.
+	// Classify returns the class of an error of a [Follower], and Other for an error that it does
+	// not know.
 	Classify func(error) ErrorClass
-	// Connect opens a connection to a broker. If Connect is nil and Inline is not set, nothing is fetched.
+	// Connect opens a connection to a broker. If Connect is nil and Inline is not set, nothing is
+	// fetched.
 	Connect func(ctx context.Context, broker int32) (Conn, error)
-	// Inline makes the Pool deterministic for simulations. It then starts no goroutine and opens no connection, and the
-	// caller drives each [Pool.Machine].
+	// Inline makes the Pool deterministic for simulations. It then starts no goroutine and opens no
+	// connection, and the caller drives each [Pool.Machine].
 	Inline bool
 }
 
@@ -40,7 +42,8 @@ type Config struct {
 	// WaitIsDefault is set if Wait was not configured. Only then may an idle follower let its
 	// leader hold a fetch for longer (see [SetIdleWait]).
 	WaitIsDefault bool
-	// FromLastTiered is follower.fetch.last.tiered.offset.enable: an empty replica skips all records that the remote tier has.
+	// FromLastTiered is follower.fetch.last.tiered.offset.enable: an empty replica skips all
+	// records that the remote tier has.
 	FromLastTiered bool
 }
 

@@ -10,9 +10,10 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Pool holds the fetchers of a broker: up to num.replica.fetchers for each pair of a leader and a local log directory.
-// Directories share no fetcher, because a fetcher waits for its appends, and a slow disk must not delay the other disks.
-// A fetcher is never removed, but closes its connection while it has no partitions.
+// Pool holds the fetchers of a broker: up to num.replica.fetchers for each pair of a leader and a
+// local log directory. Directories share no fetcher, because a fetcher waits for its appends, and a
+// slow disk must not delay the other disks. A fetcher is never removed, but closes its connection
+// while it has no partitions.
 type Pool struct {
 	o           Options
 	brokerEpoch atomic.Int64 // brokerEpoch is the epoch that CheckBrokerEpoch saw last.
@@ -60,12 +61,14 @@ func (p *Pool) Add(f Follower, dir ident.UUID) {
 	l.enqueue(f, true)
 }
 
-// Remove stops fetching for a follower. It does not wait for the fetcher, which may still call the follower afterwards.
+// Remove stops fetching for a follower. It does not wait for the fetcher, which may still call the
+// follower afterwards.
 func (p *Pool) Remove(f Follower) {
 	leader := f.Assignment().Leader
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	// Notify every fetcher of the leader, because num.replica.fetchers or the directory may have changed since Add.
+	// Notify every fetcher of the leader, because num.replica.fetchers or the directory may have
+	// changed since Add.
 	for key, l := range p.loops {
 		if key.broker == leader && !p.closed {
 			l.enqueue(f, false)
@@ -81,8 +84,8 @@ func (p *Pool) Close() {
 	p.wg.Wait()
 }
 
-// CheckBrokerEpoch wakes the fetchers if this broker has registered again since the last call. The broker cannot join
-// an ISR until a fetch has carried its new epoch to the leader.
+// CheckBrokerEpoch wakes the fetchers if this broker has registered again since the last call. The
+// broker cannot join an ISR until a fetch has carried its new epoch to the leader.
 func (p *Pool) CheckBrokerEpoch() {
 	epoch := p.o.BrokerEpoch()
 	if p.brokerEpoch.Swap(epoch) == epoch {
@@ -98,7 +101,8 @@ func (p *Pool) CheckBrokerEpoch() {
 // Leaders returns the sorted ids of the brokers that the Pool fetches from, or has fetched from.
 func (p *Pool) Leaders() []int32 { return p.leadersWhere(func(*loop) bool { return true }) }
 
-// UnreachedLeaders returns the brokers to which a fetcher has been trying to connect for at least the given time.
+// UnreachedLeaders returns the brokers to which a fetcher has been trying to connect for at least
+// the given time.
 func (p *Pool) UnreachedLeaders(atLeast time.Duration) []int32 {
 	return p.leadersWhere(func(l *loop) bool {
 		since := l.connectingSince.Load()
@@ -118,8 +122,8 @@ func (p *Pool) leadersWhere(matches func(*loop) bool) (brokers []int32) {
 	return slices.Compact(brokers)
 }
 
-// Machine returns the state machine that fetches from a broker, with all earlier calls of Add and Remove applied, or nil
-// if there is none. Only the owner of an Inline Pool may call it.
+// Machine returns the state machine that fetches from a broker, with all earlier calls of Add and
+// Remove applied, or nil if there is none. Only the owner of an Inline Pool may call it.
 func (p *Pool) Machine(broker int32) *Machine {
 	p.mu.Lock()
 	l := p.loops[loopKey{broker: broker}]

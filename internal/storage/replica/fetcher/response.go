@@ -16,7 +16,8 @@ import (
 // errProtocol: the response does not match the request. The connection must be closed.
 var errProtocol = errors.New("unexpected response")
 
-// Received handles the response to the oldest open request. After an error the caller closes the connection.
+// Received handles the response to the oldest open request. After an error the caller closes the
+// connection.
 func (m *Machine) Received(resp kmsg.Response, now time.Time) error {
 	if len(m.sent) == 0 {
 		return fmt.Errorf("%w: there was no request", errProtocol)
@@ -49,7 +50,8 @@ func (m *Machine) fetched(s *sentRequest, r *kmsg.FetchResponse, now time.Time) 
 	switch err := kerr.ErrorForCode(r.ErrorCode); err {
 	case nil:
 	case kerr.FetchSessionIDNotFound, kerr.InvalidFetchSessionEpoch, kerr.FetchSessionTopicIDError:
-		// The leader does not know the session, or one of the two brokers has restarted. No partition has failed.
+		// The leader does not know the session, or one of the two brokers has restarted. No
+		// partition has failed.
 		m.restart()
 		return nil
 	default:
@@ -101,8 +103,9 @@ func (m *Machine) each(s *sentRequest, r *kmsg.FetchResponse, do func(*followedP
 // writesAtOnce is how many logs are written at the same time if each write waits for the disk.
 const writesAtOnce = 16
 
-// writeInParallel appends the records of all partitions with flush.messages concurrently, because each append waits for an fsync.
-// It returns the results; the other partitions are written later, one after the other.
+// writeInParallel appends the records of all partitions with flush.messages concurrently, because
+// each append waits for an fsync. It returns the results; the other partitions are written later,
+// one after the other.
 func (m *Machine) writeInParallel(s *sentRequest, r *kmsg.FetchResponse) map[*followedPartition]error {
 	if m.o.Inline {
 		return nil
@@ -165,7 +168,8 @@ func (m *Machine) fetchedPartition(fp *followedPartition, p *kmsg.FetchResponseT
 		offset, lastEpoch := fp.Offset, fp.LastEpoch
 		m.queuePosition(fp, now)
 		if fp.state == fetchReady && fp.Offset == offset && fp.LastEpoch == lastEpoch {
-			m.fail(fp, fmt.Errorf("%w: the leader's log ends epoch %d at offset %d, which changes nothing here", errProtocol, p.DivergingEpoch.Epoch, p.DivergingEpoch.EndOffset), now)
+			m.fail(fp, fmt.Errorf("%w: the leader's log ends epoch %d at offset %d, which changes nothing here",
+				errProtocol, p.DivergingEpoch.Epoch, p.DivergingEpoch.EndOffset), now)
 		}
 	default:
 		m.appended(fp, p, fp.f.AppendFetched(p.RecordBatches, p.HighWatermark, p.LogStartOffset), now)

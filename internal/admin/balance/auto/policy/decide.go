@@ -67,7 +67,9 @@ func (p *Policy) Decide(nowMs int64, s Settings, survey Survey) Decision {
 		d.Blocked["brokers"] = survey.Obstacle
 	}
 	if down := p.down(); len(down) > 1 {
-		d.Reason = fmt.Sprintf("%s are down, and nothing is moved while more than one is; start them, or remove them with gregor decommission", brokerNames(down))
+		d.Reason = fmt.Sprintf(
+			"%s are down, and nothing is moved while more than one is; start them, or remove them with gregor decommission",
+			brokerNames(down))
 		if slices.ContainsFunc(needed, func(w work) bool { return w.waitsFor == "" }) {
 			d.Blocked["brokers"] = d.Reason
 		}

@@ -119,7 +119,8 @@ func (p *Policy) Finished(nowMs int64, s Settings, d Decision, outcome Outcome, 
 		next = nil // No pause, so that another new broker can be filled promptly.
 	case outcome == Cancelled:
 		next.retryMs = nowMs + pauseAfterCancel*s.IntervalMs
-		next.pause = fmt.Sprintf("somebody has cancelled the moves, so they begin again only after %s; balance.auto.enable=false prevents that",
+		next.pause = fmt.Sprintf(
+			"somebody has cancelled the moves, so they begin again only after %s; balance.auto.enable=false prevents that",
 			formatMs(pauseAfterCancel*s.IntervalMs))
 	case d.Action == Replace:
 		next = nil
@@ -151,7 +152,8 @@ func (p *Policy) filled(ids []int32, outcome Outcome) {
 	}
 }
 
-// retrySoon ends the pauses after failures, because a change of the brokers may have removed their cause.
+// retrySoon ends the pauses after failures, because a change of the brokers may have removed their
+// cause.
 func (p *Policy) retrySoon() {
 	for _, a := range p.attempts {
 		if a.hasFailed() {

@@ -381,7 +381,8 @@ func TestOneBrokerIsResponsible(t *testing.T) {
 	}
 }
 
-// A broker that was cut off learns of the failure of its run only after its successor has ended the filling.
+// A broker that was cut off learns of the failure of its run only after its successor has ended the
+// filling.
 func TestLateFailureDoesNotReviveAFilling(t *testing.T) {
 	s := newStory(t, 8)
 	s.add()

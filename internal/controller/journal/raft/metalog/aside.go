@@ -63,7 +63,8 @@ func removeIncompleteCopies(fsys vfs.FS, parent string) {
 	}
 }
 
-// copyDir copies the files of a log to a new directory, and syncs them. It leaves out snapshots that are still being written.
+// copyDir copies the files of a log to a new directory, and syncs them. It leaves out snapshots
+// that are still being written.
 func copyDir(fsys vfs.FS, from, to string) error {
 	files, err := fsys.ReadDir(from)
 	if err != nil {

@@ -9,8 +9,9 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// indexTag is gregor's tagged field in SnapshotHeaderRecord: the Raft index of the last batch in the snapshot, as an unsigned
-// varint. Kafka skips unknown tags. See docs/decisions/0002-raft-index-and-offset.md.
+// indexTag is gregor's tagged field in SnapshotHeaderRecord: the Raft index of the last batch in
+// the snapshot, as an unsigned varint. Kafka skips unknown tags. See
+// docs/decisions/0002-raft-index-and-offset.md.
 const indexTag = 0x6772
 
 // LeaderChangeBatch builds the batch that stands for Raft's empty entry at the start of a term. It

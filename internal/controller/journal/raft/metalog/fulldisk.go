@@ -100,7 +100,8 @@ func (d *RetryingDisk) beginWait(cause error) {
 	}
 	d.mu.Unlock()
 	if first {
-		d.logger.Warn("the disk of the metadata log is full; this node takes no changes of the metadata until there is space", "error", cause.Error(),
+		d.logger.Warn("the disk of the metadata log is full; this node takes no changes of the metadata until there is space",
+			"error", cause.Error(),
 			"action", "make room on that disk; the node then continues by itself")
 	}
 }

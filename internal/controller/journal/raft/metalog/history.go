@@ -78,7 +78,8 @@ func (a BatchID) Excludes(b BatchID) bool {
 		return b.Epoch > a.Epoch
 	}
 	known := min(a.Detail, b.Detail)
-	return a.End != b.End || a.Epoch != b.Epoch || known >= WithTimestamp && a.TimestampMs != b.TimestampMs || known == WithChecksum && a.CRC != b.CRC
+	return a.End != b.End || a.Epoch != b.Epoch ||
+		known >= WithTimestamp && a.TimestampMs != b.TimestampMs || known == WithChecksum && a.CRC != b.CRC
 }
 
 // IDAt returns the id of the batch that contains the offset end-1. If the snapshot covers that

@@ -50,7 +50,8 @@ const QuorumStateFile = "quorum-state"
 // incrementing an epoch cannot overflow.
 const MaxEpoch = 1<<31 - 1<<20
 
-// ReadQuorumState returns the state in dir. If there is none, found is false, and the state has epoch 0 and no vote.
+// ReadQuorumState returns the state in dir. If there is none, found is false, and the state has
+// epoch 0 and no vote.
 func ReadQuorumState(fsys vfs.FS, dir string) (state QuorumState, found bool, err error) {
 	none := QuorumState{LeaderID: -1, VotedID: -1}
 	path := filepath.Join(dir, QuorumStateFile)
@@ -65,8 +66,10 @@ func ReadQuorumState(fsys vfs.FS, dir string) (state QuorumState, found bool, er
 	if err := json.Unmarshal(text, &state); err != nil {
 		return none, true, fmt.Errorf("%w: %s: %v", journal.ErrCorrupt, path, err)
 	}
-	if state.LeaderEpoch < 0 || state.LeaderEpoch > MaxEpoch || state.VotedID < -1 || state.DataVersion < 0 || state.DataVersion > 1 || state.Joining != nil && (*state.Joining < 0 || *state.Joining > MaxEpoch) {
-		return none, true, fmt.Errorf("%w: %s: leaderEpoch %d, votedId %d, data_version %d", journal.ErrCorrupt, path, state.LeaderEpoch, state.VotedID, state.DataVersion)
+	if state.LeaderEpoch < 0 || state.LeaderEpoch > MaxEpoch || state.VotedID < -1 || state.DataVersion < 0 ||
+		state.DataVersion > 1 || state.Joining != nil && (*state.Joining < 0 || *state.Joining > MaxEpoch) {
+		return none, true, fmt.Errorf("%w: %s: leaderEpoch %d, votedId %d, data_version %d",
+			journal.ErrCorrupt, path, state.LeaderEpoch, state.VotedID, state.DataVersion)
 	}
 	return state, true, nil
 }

@@ -38,7 +38,8 @@ func Rebuild(fsys vfs.FS, dir string, r Rebuilt) error {
 			err = logfile.WriteSetAsideReason(fsys, aside, r.Reason)
 		}
 		if err != nil {
-			return fmt.Errorf("cannot set a copy of %s aside: %w. The log is unchanged. If the disk is full, make room for the copy", logDir, err)
+			return fmt.Errorf("cannot set a copy of %s aside: %w. The log is unchanged. If the disk is full, make room for the copy",
+				logDir, err)
 		}
 	}
 	if err := fsys.MkdirAll(logDir); err != nil {

@@ -97,7 +97,8 @@ func (r *storedReader) readSnapshot(c Checkpoint, load func(journal.Snapshot) er
 	return nil
 }
 
-// readSegment reads a segment up to its first invalid batch. A torn write at the end of the last segment is no error.
+// readSegment reads a segment up to its first invalid batch. A torn write at the end of the last
+// segment is no error.
 func (r *storedReader) readSegment(base int64, last bool) error {
 	s, err := openBatchFile(r.fs, logfile.SegmentPath(r.dir, base, logfile.LogSuffix))
 	if err != nil {
@@ -123,7 +124,8 @@ func (r *storedReader) readSegment(base int64, last bool) error {
 	return nil
 }
 
-// isTorn reports whether the invalid bytes at a position of the last segment are a torn write; see cutTail.
+// isTorn reports whether the invalid bytes at a position of the last segment are a torn write; see
+// cutTail.
 func isTorn(seg *segment, pos, offset int64) bool {
 	next, damaged, err := findBatch(seg, pos+1, offset)
 	if err == nil && damaged {

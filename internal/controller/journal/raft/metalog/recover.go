@@ -39,7 +39,8 @@ func Open(fsys vfs.FS, dir string, segmentBytes int64, base VoterSet, logger *sl
 	l := &Log{fs: fsys, dir: dir, segmentBytes: segmentBytes, first: 1, base: base}
 	for _, f := range files {
 		name := f.Name()
-		if strings.HasSuffix(name, ".checkpoint.part") || strings.HasSuffix(name, ".checkpoint.deleted") || strings.HasSuffix(name, ".tmp") {
+		if strings.HasSuffix(name, ".checkpoint.part") ||
+			strings.HasSuffix(name, ".checkpoint.deleted") || strings.HasSuffix(name, ".tmp") {
 			if err := fsys.Remove(filepath.Join(dir, name)); err != nil {
 				return nil, err
 			}
@@ -107,7 +108,8 @@ func (l *Log) openSegments(bases []int64, logger *slog.Logger) error {
 			// from different backups look the same, so keep a copy before deleting the segments.
 			name, copyErr := CopyAside(l.fs, l.dir)
 			if copyErr != nil {
-				return fmt.Errorf("%s does not match the snapshot %s, and cannot be set aside: %w; if the disk is full, make room for a copy of %s",
+				return fmt.Errorf(
+					"%s does not match the snapshot %s, and cannot be set aside: %w; if the disk is full, make room for a copy of %s",
 					seg.log.Name(), l.snapshot.Name(), copyErr, l.dir)
 			}
 			ReportAside(l.fs, logger, name, fmt.Sprintf("%v: %s", err, l.snapshot.Name()))

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// segment is one file of the log with its two indexes, which are rebuilt when the segment is opened.
+// segment is one file of the log with its two indexes, which are rebuilt when the segment is
+// opened.
 type segment struct {
 	base  int64 // base is the offset of the segment's first record.
 	log   vfs.File

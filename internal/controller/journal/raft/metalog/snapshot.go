@@ -13,8 +13,9 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// A snapshot file has batches like the log, with offsets from 0: a control batch with the header, the records of the state, and
-// a control batch with the footer. A file without a footer is incomplete.
+// A snapshot file has batches like the log, with offsets from 0: a control batch with the header,
+// the records of the state, and a control batch with the footer. A file without a footer is
+// incomplete.
 
 // snapshotBatchBytes is the approximate size of a snapshot's batches.
 const snapshotBatchBytes = 64 << 10
@@ -141,7 +142,8 @@ func (h *snapshotHeader) read(r record.Record, first bool) error {
 	return err
 }
 
-// readCheckpoint returns the values of a snapshot, and an error if the file is damaged or has no footer.
+// readCheckpoint returns the values of a snapshot, and an error if the file is damaged or has no
+// footer.
 func readCheckpoint(fsys vfs.FS, path string) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		err := walkCheckpoint(fsys, path, func(v []byte) bool { return yield(v, nil) })
@@ -186,8 +188,9 @@ func walkCheckpoint(fsys vfs.FS, path string, visit func([]byte) bool) error {
 	return nil
 }
 
-// VerifyCheckpoint reads a whole snapshot file, and returns an error if it is damaged or incomplete.
-// It returns the Raft index in the file's header, which is 0 if Apache Kafka wrote the file.
+// VerifyCheckpoint reads a whole snapshot file, and returns an error if it is damaged or
+// incomplete. It returns the Raft index in the file's header, which is 0 if Apache Kafka wrote the
+// file.
 func VerifyCheckpoint(fsys vfs.FS, path string) (index uint64, err error) {
 	header, err := readCheckpointHeader(fsys, path)
 	if err != nil {

@@ -23,6 +23,7 @@ func ReadSnapshotFile(fsys vfs.FS, path string) (journal.Snapshot, error) {
 	}
 
 	return journal.Snapshot{
-		LastOffset: int64(header.raftIndex) - 1, Epoch: header.epoch, TimestampMs: header.lastContainedMs, Values: readCheckpoint(fsys, path),
+		LastOffset: int64(header.raftIndex) - 1, Epoch: header.epoch,
+		TimestampMs: header.lastContainedMs, Values: readCheckpoint(fsys, path),
 	}, nil
 }

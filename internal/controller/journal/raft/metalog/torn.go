@@ -12,7 +12,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// sectorBytes is the smallest unit that a disk writes completely or not at all. Pages consist of sectors.
+// sectorBytes is the smallest unit that a disk writes completely or not at all. Pages consist of
+// sectors.
 const sectorBytes = 512
 
 // cutTail handles invalid bytes at position pos of a segment, where the batch with the given offset
@@ -45,10 +46,12 @@ func cutTail(seg *segment, pos, offset int64, last bool, cause error, logger *sl
 		if found {
 			after = fmt.Sprintf("a valid one follows at position %d", next)
 		}
-		return fmt.Errorf("%w: %s at position %d, offset %d: %v, and %s; restore the file from a copy, or move the directory out of its log directory if this is one of several voters",
+		return fmt.Errorf(
+			"%w: %s at position %d, offset %d: %v, and %s; restore the file from a copy, or move the directory out of its log directory if this is one of several voters",
 			journal.ErrCorrupt, name, pos, offset, cause, after)
 	}
-	logger.Warn("removed a torn write from the end of the metadata log", "file", name, "position", pos, "offset", offset, "bytes", seg.size-pos, "cause", cause)
+	logger.Warn("removed a torn write from the end of the metadata log",
+		"file", name, "position", pos, "offset", offset, "bytes", seg.size-pos, "cause", cause)
 	return seg.cutTail(pos)
 }
 

@@ -80,8 +80,8 @@ func (l *tornLog) patch(change func(b []byte) []byte) {
 	}
 }
 
-// Power fails while batches are written, and pages of them do not reach the disk. The log ends before the first one that is
-// not whole, and goes on from there.
+// Power fails while batches are written, and pages of them do not reach the disk. The log ends
+// before the first one that is not whole, and goes on from there.
 func TestTornWriteIsCutWhereItBreaks(t *testing.T) {
 	many := make([]int, 40)
 	for i := range many {

@@ -18,7 +18,8 @@ import (
 // defaultPort is used if an address in zookeeper.connect has no port.
 const defaultPort = "2181"
 
-// ParseConnect parses zookeeper.connect: "host:port,host:port/chroot". chroot is "" or starts with a slash.
+// ParseConnect parses zookeeper.connect: "host:port,host:port/chroot". chroot is "" or starts with
+// a slash.
 func ParseConnect(connect string) (hosts []string, chroot string, err error) {
 	list := connect
 	if at := strings.IndexByte(connect, '/'); at >= 0 {
@@ -43,8 +44,9 @@ func ParseConnect(connect string) (hosts []string, chroot string, err error) {
 	return hosts, chroot, nil
 }
 
-// Hosts is the list of servers for the client library. Names are resolved for each connection, because addresses may
-// change. After a working connection is lost, the next server is tried without a pause.
+// Hosts is the list of servers for the client library. Names are resolved for each connection,
+// because addresses may change. After a working connection is lost, the next server is tried
+// without a pause.
 type Hosts struct {
 	mu        sync.Mutex
 	addrs     []string
@@ -120,8 +122,8 @@ func NewDialer(dial func(context.Context, string) (net.Conn, error), limit time.
 	return d
 }
 
-// MinDialTimeout is the smallest timeout for opening a connection. The library alone would allow only one
-// second.
+// MinDialTimeout is the smallest timeout for opening a connection. The library alone would allow
+// only one second.
 const MinDialTimeout = 2 * time.Second
 
 // Dial opens a connection for the library. It fails after Deny or Close.

@@ -31,7 +31,8 @@ func TestOnlyTheHandshakeHasTheZxid(t *testing.T) {
 	var last atomic.Int64
 	answers := slices.Concat(frameWith(0, 99), frameWith(1, 6), frameWith(2, 7), frameWith(3, 0), frameWith(ping, 8))
 	want := slices.Concat(frameWith(0, 99), frameWith(1, 0), frameWith(2, 0), frameWith(3, 0), frameWith(ping, 0))
-	if err := iotest.TestReader(&zxidHider{Conn: &scripted{answers: iotest.HalfReader(bytes.NewReader(answers))}, last: &last}, want); err != nil {
+	if err := iotest.TestReader(&zxidHider{Conn: &scripted{answers: iotest.HalfReader(bytes.NewReader(answers))}, last: &last},
+		want); err != nil {
 		t.Error(err)
 	}
 

@@ -123,7 +123,8 @@ func BrokerJSON(rack string, listeners []metadata.Endpoint, nowMs int64) []byte 
 	if rack != "" {
 		o.text("rack", rack)
 	}
-	return o.number("jmx_port", -1).number("port", port).raw("host", host).number("version", 5).text("timestamp", strconv.FormatInt(nowMs, 10)).end()
+	return o.number("jmx_port", -1).number("port", port).raw("host", host).number("version", 5).
+		text("timestamp", strconv.FormatInt(nowMs, 10)).end()
 }
 
 // Address formats an endpoint as host:port, with brackets around an IPv6 address.
@@ -168,7 +169,8 @@ func ConfigJSON(values map[string]string) []byte {
 	return newObject().number("version", 1).raw("config", config.end()).end()
 }
 
-// ParseConfig reads the data of a znode below /config. The error does not show the data, which may be a secret.
+// ParseConfig reads the data of a znode below /config. The error does not show the data, which may
+// be a secret.
 func ParseConfig(data []byte) (map[string]string, error) {
 	var v struct{ Config map[string]string }
 	if len(data) > 0 && json.Unmarshal(data, &v) != nil {
