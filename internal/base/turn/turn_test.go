@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+
+	"gregor/test/kit"
 )
 
 func TestAnEndedContextOnlyPreventsWaiting(t *testing.T) {
@@ -24,7 +26,7 @@ func TestAnEndedContextOnlyPreventsWaiting(t *testing.T) {
 }
 
 func TestWaitersGetTheLockInOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		var m Mutex
 		var got []int
 		release := make(chan struct{})

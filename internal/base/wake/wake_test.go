@@ -2,12 +2,13 @@ package wake
 
 import (
 	"testing"
-	"testing/synctest"
+
+	"gregor/test/kit"
 )
 
 func TestUpNeverBlocksAndLeavesOneSignal(t *testing.T) {
 	// In a bubble, a call that blocks fails the test at once.
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		c := make(chan struct{}, 1)
 		Up(c)
 		Up(c)
