@@ -12,15 +12,16 @@ import (
 )
 
 // ReadProperties reads a properties file as Java does (see [properties.Parse]). Blanks at the end
-// of a value are part of it. A path that loses its backslashes is refused with [ErrBackslashes].
+// of a value are part of it. A path such as C:\kafka is refused with [ErrBackslashes], because
+// parsing would drop its unescaped backslashes.
 func ReadProperties(path string) (map[string]string, error) {
 	props, _, err := ReadServerProperties(path, nil)
 	return props, err
 }
 
 // ReadServerProperties is like [ReadProperties], but also applies the key=value pairs from the
-// command line. It returns warnings for paths that lose their backslashes but are accepted, because
-// the server already has data.
+// command line. It accepts a path with unescaped backslashes, such as C:\kafka, if the server
+// already has data. In that case it returns a warning.
 func ReadServerProperties(path string, pairs []string) (map[string]string, []Warning, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {

@@ -90,8 +90,8 @@ func (l replicaLog) contradicts(other replicaLog) bool {
 	return i >= 0 && l.epochs[i].Epoch != other.lastEpoch
 }
 
-// lacksRecordsOf reports whether the log other may contain records that l lacks because an operator
-// has removed segments from l.
+// lacksRecordsOf reports whether an operator has removed segments from l whose records the other
+// log may still have.
 func (l replicaLog) lacksRecordsOf(other replicaLog) bool {
 	return other.state == logPresent && other.endOffset > 0 && other.holeEnd < l.holeEnd
 }
@@ -182,8 +182,8 @@ func (c *partitionChange) isOverruled(id int32, l replicaLog, candidate func(bro
 	})
 }
 
-// electByReports chooses a leader from the reported logs, when no replica in the ISR or the ELR can
-// lead. It returns none if the partition must wait.
+// electByReports chooses a leader when no replica in the ISR or the ELR can lead. It compares the
+// log ends that the brokers have reported. It returns the constant none if the partition must wait.
 func (c *partitionChange) electByReports() int32 {
 	// If a live replica is proven to have all committed records, the missing brokers are not
 	// needed. The most complete live log is at least as good.
@@ -224,9 +224,9 @@ func (c *partitionChange) mayHaveAll(id int32) bool {
 	return c.logOf(id).state == logPresent && !c.departureOf(id).Behind || c.isProvenComplete(id)
 }
 
-// coversMissingReplica reports whether an election need not wait for the absent replica on the
-// broker missing. That is so once the grace period is over, if the log l contains all records that
-// were committed while that replica was in sync.
+// coversMissingReplica reports whether an election can proceed without an absent replica. The
+// missing argument is that replica's broker id. The grace period must be over, and l must contain
+// all records that were committed while that replica was in sync.
 func (c *partitionChange) coversMissingReplica(l replicaLog, missing int32) bool {
 	return l.graceOver && l.reaches(c.departureOf(missing))
 }
@@ -242,10 +242,11 @@ func (c *partitionChange) electMostComplete() int32 {
 	best := c.mostComplete(anyReplica)
 	bestLog := c.logOf(best)
 	anyLost := false
-	// After a power failure, each replica may have lost a different part of its unsynced tail, and
-	// a committed record may survive on just one of them. Followers truncate to the new leader's
-	// log, so electing too early would remove that record. Wait for every log, unless bestLog
-	// already covers all committed records that it can contain.
+	// After a power failure, each replica may have lost a different part of its unsynced tail, so a
+	// committed record may survive on just one replica. Electing another replica would remove that
+	// record, because followers truncate to the leader's log. So wait until every replica has
+	// reported its log. Skip a replica only if it cannot have a committed record that bestLog
+	// lacks.
 	for _, id := range c.replicas {
 		switch c.logOf(id).state {
 		case logLost:
@@ -264,8 +265,9 @@ func (c *partitionChange) electMostComplete() int32 {
 		}
 	}
 	if anyLost && bestLog.filling {
-		// The best log is an unfinished copy, whose original may be on the missing disk. Elect only
-		// a finished copy that has at least as many records.
+		// The best log belongs to a new replica that may never have caught up. The log that it was
+		// copying may be on the missing disk. So elect only a replica that did catch up, and that
+		// has at least as many records.
 		finished := c.mostComplete(func(id int32) bool { return !c.logOf(id).filling })
 		if finished == none || bestLog.hasMoreThan(c.logOf(finished)) {
 			return none

@@ -58,9 +58,9 @@ func (s pendingSettings) lacksAllDefaultsOf(brokers []int32) bool {
 	return len(s.cleanupsOn(brokers, nil)) == 0
 }
 
-// pins returns the topic settings that preserve a topic's retention when its replicas move. With
-// these settings, each broker in the list after retains records as long as any broker in the list
-// before.
+// pins returns the topic settings that preserve a topic's retention when its replicas move. The
+// before and after arguments list the old and the new brokers. With these settings, every new
+// broker keeps records at least as long as any old broker.
 func (s pendingSettings) pins(topic string, overrides map[string]string, before, after []int32) (map[string]string, *apiError) {
 	for _, id := range difference(after, before) {
 		if b := s.image.Broker(id); b != nil && !b.HonoursProtection() {
@@ -76,9 +76,11 @@ func (s pendingSettings) pins(topic string, overrides map[string]string, before,
 	return pins, nil
 }
 
-// beginProtection does nothing unless overrides enables deletion.protection. In that case it adds
-// the retention settings that keep any replica from deleting records sooner than the others.
-// candidates are the brokers on which the controller could have placed a new topic. Their defaults
+// beginProtection prepares a topic whose settings, given as overrides, enable deletion.protection.
+// It adds explicit retention settings to overrides, so that no replica deletes records sooner than
+// the others. It does nothing for other topics.
+//
+// For a new topic, candidates lists all brokers that could have received a replica. Their defaults
 // count too, so that the retention does not depend on the random placement.
 func (m *machine) beginProtection(
 	s pendingSettings, topic string, overrides map[string]string, partitions []*metadata.Partition, candidates []int32,
@@ -99,8 +101,9 @@ func (m *machine) beginProtection(
 	return err
 }
 
-// pinsForReplicas returns the records that preserve the retention of a protected topic on the given
-// brokers. They must precede the records that place replicas there.
+// pinsForReplicas returns records that write the current retention into the settings of a topic
+// with deletion.protection, so that the defaults of the given brokers cannot shorten it. They must
+// precede the records that place replicas on these brokers.
 func (m *machine) pinsForReplicas(topic string, brokers []int32) ([]metadata.Record, *apiError) {
 	if !m.isProtected(topic) {
 		return nil, nil
@@ -110,9 +113,10 @@ func (m *machine) pinsForReplicas(topic string, brokers []int32) ([]metadata.Rec
 	return topicConfigRecords(topic, pins), err
 }
 
-// pinsForRegistration returns the records that preserve the retention of protected topics if a
-// broker registers with shorter defaults. They must precede the registration, because a broker
-// starts deleting records once it has seen its registration.
+// pinsForRegistration handles a broker that registers with shorter retention defaults. It returns
+// records that write the current retention into the settings of topics with deletion.protection.
+// These records must precede the registration, because a broker starts deleting data once it has
+// seen its registration.
 func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records []metadata.Record, warnings []warning) {
 	b := metadata.Broker{Features: map[string]metadata.VersionRange{}}
 	for _, f := range r.Features {
@@ -161,9 +165,9 @@ func (m *machine) pinsForRollback(broker int32) (records []metadata.Record) {
 	return records
 }
 
-// pinsForUnregistration returns the records that preserve the retention of the protected topics
-// whose defaults are known only from this broker's registration. They must precede the
-// unregistration.
+// pinsForUnregistration handles topics with deletion.protection whose inherited retention is known
+// only from this broker's registration. It returns records that write that retention into the
+// topics' own settings. They must precede the unregistration.
 func (m *machine) pinsForUnregistration(broker int32) (records []metadata.Record) {
 	s := m.newPendingSettings()
 	for _, topic := range m.sortedTopics(m.hard.replicasOn[broker]) {
@@ -186,9 +190,10 @@ func PinsForAnyBroker(image *metadata.Image, topic *metadata.Topic) map[string]s
 	return pins
 }
 
-// pinsForDefaults returns the records that preserve the retention of protected topics when changes
-// alter the brokers' defaults. They must precede changes in the log. The changes cannot be refused,
-// because kafka-configs --zookeeper may have reported success while the brokers were stopped.
+// pinsForDefaults handles changes of the brokers' defaults. It returns records that write the
+// current retention into the settings of topics with deletion.protection. These records must
+// precede the changes in the log. The changes cannot be refused, because kafka-configs --zookeeper
+// may have reported success while the brokers were stopped.
 func (m *machine) pinsForDefaults(changes []metadata.Record) (records []metadata.Record, warnings []warning) {
 	before := m.newPendingSettings()
 	after := m.newPendingSettings()

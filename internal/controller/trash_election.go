@@ -44,8 +44,8 @@ func (c *partitionChange) completeAfterTrash() int32 {
 		return best
 	}
 	if slices.ContainsFunc(c.old.Departures, func(d metadata.Departure) bool { return !d.Behind && d.HasEnd() }) {
-		// An in-sync replica has reported its log end after the deletion, and no running replica
-		// reaches that end.
+		// After the topic was deleted, an in-sync replica reported its log end offset. No running
+		// replica reaches that offset, so any election would lose records.
 		return none
 	}
 	// The brokers stopped before they could report their log ends, so elect as after a power

@@ -31,9 +31,10 @@ func isKeyStore(key string) bool {
 
 func isOfStore(key string) bool { return hasPrefix(key, "remote.log.storage.", "rsm.config.") }
 
-// mustAgree reports whether copying a setting from the wrong broker could grant access, disable
-// auditing, or lose remote segments. It covers more than the comparison between running brokers
-// does, because the files also reveal passwords and trust stores.
+// mustAgree reports whether all brokers must have the same value for a setting before it is copied
+// to a new broker. That is so if a wrong value could grant access, disable auditing, or lose remote
+// segments. Passwords and trust stores are included: running brokers cannot compare them, but they
+// are visible in the properties files.
 func mustAgree(key string) bool {
 	return isOfStore(key) || watch.IsSecuritySetting(key) ||
 		!isKeyStore(key) && hasPrefix(key, "ssl.", "sasl.", "listener.", "authorizer.", "principal.", "delegation.", "audit.")
@@ -43,9 +44,10 @@ func hasPrefix(key string, prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
-// compared returns the part of a setting that should be equal across brokers: nothing for
-// node-specific settings, only the presence of addresses and of the audit file, and otherwise the
-// value.
+// compared returns the part of a setting that should be equal across brokers:
+//   - for a node-specific setting, nothing
+//   - for an address or the audit file, only whether it is set
+//   - for any other setting, its value
 func (d draft) compared(key string) string {
 	value := d.Get(key)
 	switch {

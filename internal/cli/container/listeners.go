@@ -59,9 +59,10 @@ func (s *Settings) deriveListeners() {
 	}
 }
 
-// requireCertificates applies a listener's ssl.client.auth=required even if the variable misspells
-// the listener name, with _ instead of __ or ___. Other misspelled variables only cause a warning:
-// the original images ignore them, and applying them could override a stricter setting.
+// requireCertificates applies a listener's ssl.client.auth=required even if the environment
+// variable misspells the listener name, with _ instead of __ or ___. Other misspelled variables
+// only cause a warning. Kafka's container images ignore them, and applying them could override a
+// stricter setting.
 func (s *Settings) requireCertificates() {
 	const key = "ssl.client.auth"
 	for _, l := range s.listeners() {

@@ -80,8 +80,8 @@ func (d *deletion) run(ctx context.Context, c *groupsClient, groups []string) er
 	return nil
 }
 
-// print reports the result. After a partial success, end is appended to the list of deleted groups,
-// because Kafka's tools differ in their punctuation.
+// print reports the result. The end argument is the punctuation that follows the list of deleted
+// groups after a partial success. It differs between Kafka's tools.
 func (d *deletion) print(io tool.IO, k kind, end string) {
 	if len(d.failed) == 0 {
 		fmt.Fprintf(io.Out, "Deletion of requested %s groups (%s) was successful.\n", k.name, quoted(d.deleted))

@@ -201,7 +201,7 @@ func (p *sharePerf) printTotals(start progress, interrupted bool) {
 	}
 }
 
-// columns formats the rates between from and to, and the totals at to.
+// columns formats the rates between two measurements, and the totals of the later measurement.
 func (p *sharePerf) columns(from, to progress) string {
 	elapsed := to.at.Sub(from.at)
 	mbPerSecond := float64(to.bytes-from.bytes) / megabyte / elapsed.Seconds()

@@ -188,8 +188,8 @@ func (l *layout) checkStopped() error {
 func relocate(c *clusterdir.Cluster) error {
 	for _, n := range c.Nodes {
 		if c.Kind == clusterdir.Plain && strings.Contains(string(n.Text()), rewrittenComment) {
-			// The release that wrote this file always used the data next to the file, so that data
-			// is not stale.
+			// This file is from a release that ignored the stored paths, and always used the data
+			// next to the file. So that data is current, and the paths can safely point to it.
 			c.Relocate(n)
 		} else if _, err := c.RelocateUnasked(n); err != nil {
 			return err

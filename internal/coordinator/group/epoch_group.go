@@ -52,8 +52,8 @@ type groupSoft struct {
 	// expressions is the state of each regular expression that a consumer group subscribes to.
 	expressions map[string]*expression
 
-	// ledgerFor records the versions of the topics and subscriptions at which prepareState last
-	// found no share state to initialize or delete. It spares later heartbeats that search.
+	// ledgerFor lets heartbeats skip the search for share state to initialize or delete. It holds
+	// the versions of the topics and subscriptions from the last search that found nothing.
 	ledgerFor inputs
 	// checkMs is when a share group next checks that its initialized partitions still have state.
 	checkMs int64

@@ -82,7 +82,7 @@ type topicsSummary struct {
 	partitions int64 // number of assignable partitions
 }
 
-// add adds a topic to the summary if by is 1, and subtracts it if by is -1. It ignores a nil topic.
+// add adds a topic to the summary (by = 1), or subtracts it (by = -1). It ignores a nil topic.
 func (s *topicsSummary) add(by int64, t *metadata.Topic, assignable func(*metadata.Topic) int32) {
 	if t == nil {
 		return

@@ -63,8 +63,9 @@ type Request struct {
 	// transactions with unknown results (Topic.Undecided). Incomplete partitions get a leader only
 	// through an unclean election.
 	AcceptLoss bool
-	// EndWait makes a topic that is already restored stop waiting for transactions: its leaders
-	// abort the transactions that have no result. It requires AcceptLoss.
+	// EndWait is for a topic that is already restored, but still waits to learn whether its open
+	// transactions were committed. It makes the leaders abort those transactions. It requires
+	// AcceptLoss.
 	EndWait      bool
 	ValidateOnly bool
 }
@@ -110,8 +111,9 @@ func Empty(ctx context.Context, to kmsg.Requestor, ids ...metadata.UUID) error {
 		req := &kmsg.DeleteTopicsRequest{TimeoutMillis: int32(timeout.Milliseconds())}
 		req.Version = req.MaxVersion()
 		for _, id := range some {
-			// Set both a name and an id, which is invalid in Kafka. Given only the id, a controller
-			// that ignores the tag would delete the topic if it has been restored in the meantime.
+			// A controller that does not know trashTag sees an ordinary DeleteTopics request. If
+			// the topic has just been restored, it would delete the live topic. To make such a
+			// controller refuse the request, set both a name and an id, which is invalid in Kafka.
 			topic := kmsg.DeleteTopicsRequestTopic{Topic: new(""), TopicID: id}
 			topic.UnknownTags.Set(trashTag, nil)
 			req.Topics = append(req.Topics, topic)

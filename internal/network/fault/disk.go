@@ -19,9 +19,9 @@ func (p *Process) Disk(below vfs.FS) vfs.FS {
 	}}
 }
 
-// fillable is a file system that appears full while Machine.DiskFull is set, except for the space
-// that a broker reserves for its internal writes. The broker checks the free space only
-// periodically, so appends to the segments of user topics fail too.
+// fillable is a file system that simulates a full disk while Machine.DiskFull is set. It leaves
+// only the space that a broker reserves for its internal writes. It also fails appends to the
+// segments of user topics, because the broker checks the free space only periodically.
 type fillable struct {
 	vfs.FS
 	machine *Machine

@@ -106,7 +106,8 @@ func (r *Request) throttled(ms int32) int32 {
 	return ms
 }
 
-// throttle is like throttled, but reads and updates the throttle time in resp.
+// throttle mutes the connection if the client has exceeded a quota. It raises the throttle time in
+// resp if the request_percentage quota demands a longer time.
 func (r *Request) throttle(resp kmsg.Response) {
 	t, ok := resp.(kmsg.ThrottleResponse)
 	if !ok {

@@ -29,11 +29,11 @@ func (s *situation) configuredVoters() []int32 {
 }
 
 // oldVoters returns the sorted ids of the static voters that wrote this node's log, or nil if they
-// are unknown.
-//
-// The file quorum-state contains the voters of the node's last election, even if that list was a
-// mistake and elected no leader. The node state contains the last list that had a leader. So the
-// node state takes precedence, unless the log has records of a later epoch.
+// are unknown. There are two sources:
+//   - quorum-state has the voters of the node's last election, even if that list was a mistake and
+//     elected no leader.
+//   - gregor-node.json has the last list that had a leader. It takes precedence, unless the log has
+//     records of a later epoch.
 func (s *situation) oldVoters() (ids []int32) {
 	held := s.own.MetadataLog
 	switch {
@@ -92,9 +92,9 @@ func (s *situation) oldVotersSetting() string {
 	return "controller.quorum.voters=" + strings.Join(list, ",")
 }
 
-// staticVotersRemoved matches a static voter whose settings no longer contain
-// controller.quorum.voters. The node would stop voting, and the quorum would lose its leader once
-// most voters had restarted in this way.
+// staticVotersRemoved returns a Finding if this node is a voter of a static quorum, but
+// controller.quorum.voters is no longer set. The node would stop voting. Once most voters had
+// restarted in this way, the quorum would lose its leader.
 func staticVotersRemoved(s *situation) *Finding {
 	if !s.Settings.Roles.Controller || s.isStaticVoter() || s.own.MetadataLog.Observer || !slices.Contains(s.oldVoters(), s.nodeID) {
 		return nil
@@ -105,8 +105,9 @@ func staticVotersRemoved(s *situation) *Finding {
 			s.oldVotersSetting())
 }
 
-// votersReplaced matches a change of the voters that can never become safe: the new list lacks a
-// majority of the old voters, or makes a former observer the only voter.
+// votersReplaced returns a Finding if the configured voters have changed in a way that can never
+// become safe. Either the new list lacks a majority of the old voters, or it makes a former
+// observer the only voter.
 func votersReplaced(s *situation) *Finding {
 	if s.onlyVoter() && s.isStaticVoter() && s.own.hasMetadata() && s.own.MetadataLog.Observer {
 		return because("the settings make this node the only voter, but its metadata log is a copy of that of other controllers").
@@ -123,8 +124,9 @@ func votersReplaced(s *situation) *Finding {
 			s.oldVotersSetting(), recoverCommand)
 }
 
-// votersNotConfirmed matches until a majority of the old voters run with the new list. From then
-// on, the remaining voters are too few to elect a second leader with the old list.
+// votersNotConfirmed returns a Finding until a majority of the old voters run with the new list of
+// voters. From then on, the remaining voters are too few to elect a second leader with the old
+// list.
 func votersNotConfirmed(s *situation) *Finding {
 	if !s.needsConfirmation() {
 		return nil
@@ -209,9 +211,9 @@ func (s *situation) anybodyHasPast() bool {
 		slices.ContainsFunc(s.Callers, func(c Caller) bool { return c.HasPast })
 }
 
-// firstElectionIsOpen matches a voter with an empty log that cannot tell whether the cluster's
-// first election has produced a leader. The voter must wait, because the decision to catch up
-// before voting is irreversible, and the election may still need its vote.
+// firstElectionIsOpen returns a Finding if this voter has an empty log, and cannot tell whether the
+// cluster's first election has produced a leader. The voter must wait. If it chose to catch up
+// before voting, it could not go back, and the election may still need its vote.
 func firstElectionIsOpen(s *situation) *Finding {
 	if s.Joined != "" || !s.emptyVoter() || !s.isStaticVoter() || !s.mustJoin() || s.anybodyHasPast() {
 		return nil
@@ -227,8 +229,9 @@ func (s *situation) wouldFoundTogether() bool {
 	return s.Joined == "" && s.emptyVoter() && s.isStaticVoter() && !s.mustJoin()
 }
 
-// noVoterHasTheLog matches if the voters are about to create a new cluster, although some node has
-// been part of an earlier one. They would begin an empty log, in which all topics are unknown.
+// noVoterHasTheLog returns a Finding if the voters are about to create a new cluster, although some
+// node has been part of an earlier cluster. They would begin an empty metadata log, in which all
+// topics are unknown.
 func noVoterHasTheLog(s *situation) *Finding {
 	if !s.wouldFoundTogether() {
 		return nil
@@ -257,10 +260,10 @@ func noVoterHasTheLog(s *situation) *Finding {
 			recoverCommand).orBeginAnew(s)
 }
 
-// votersNotAgreed matches until the empty voters agree to create a cluster. All voters must
-// respond, because an unreachable voter may have a log. Only the voter with the lowest id generates
-// the cluster id. By formatting the directory, the operator declares that the quorum is new, and a
-// majority is then enough.
+// votersNotAgreed returns a Finding until the voters, whose logs are empty, agree to create a
+// cluster. All voters must respond, because an unreachable voter may have a log. A majority is
+// enough if the operator has formatted the directory, which declares that the quorum is new. Only
+// the voter with the lowest id generates the cluster id.
 func votersNotAgreed(s *situation) *Finding {
 	if !s.wouldFoundTogether() {
 		return nil

@@ -65,9 +65,10 @@ func (p *parser) group(f *field) {
 	p.block(func() { body.add(p.labelledField()) })
 }
 
-// moveToEnd moves the option default or json_name to the end of a field's options, and quotes it as
-// in the stored text. Confluent's registry quotes only strings there, not even bytes. Other values
-// keep their quotes only if the text could not be parsed without them.
+// moveToEnd moves the named option, "default" or "json_name", to the end of a field's options. It
+// also quotes the value as Confluent's registry does when it stores a schema: strings get quotes,
+// and other types, including bytes, do not. As an exception, a value keeps its quotes if it could
+// not be parsed without them.
 func (p *parser) moveToEnd(f *field, name string, isString bool) {
 	v := f.options.get(name)
 	switch {

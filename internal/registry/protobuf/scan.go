@@ -36,8 +36,8 @@ func (s *scanner) failf(format string, args ...any) {
 	s.at = len(s.text)
 }
 
-// count charges parts to the meter, and fails at the limit. Each word, number, string and pair of
-// brackets is one part.
+// count adds parts to the measured size of the schema, and fails if the size limit is exceeded.
+// Each word, number, string and pair of brackets is one part.
 func (s *scanner) count(parts int) {
 	if !s.meter.Add(parts) && s.err == nil {
 		s.failf("%w", s.meter.Err())

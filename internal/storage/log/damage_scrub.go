@@ -5,10 +5,11 @@ import (
 	"errors"
 )
 
-// Scrub verifies the segments from the one that contains the offset from, and records their damage.
-// It passes the work for each segment to run, so that the caller can save its progress or give up
-// on a hung disk. throttle is called with the size of each batch. An error of either ends the
-// scrub.
+// Scrub verifies segments, and records their damage. It begins with the segment that contains the
+// given offset. It stops if either callback returns an error:
+//   - run is called for each segment, and must call read to verify it. This lets the caller save
+//     its progress, or give up on a hung disk.
+//   - throttle is called with the size of each batch.
 func (l Maintenance) Scrub(from int64, run func(base int64, read func() error) error, throttle func(int) error) error {
 	list := *l.segments.Load()
 	first := max(floor(list, from), 0)

@@ -216,8 +216,9 @@ func (l *Log) damageFrom(s *segment, position int64, cause error) error {
 var errRemoteProducersLost = errors.New("no producer snapshot has the state after the remote records")
 
 // producersAtOrBefore loads the newest intact producer snapshot at or below offset, and returns it
-// with its offset. Without such a snapshot, it returns an empty table and the offset first,
-// together with errRemoteProducersLost if the log has a remote part.
+// with its offset. If there is no such snapshot, it returns an empty table, and the argument named
+// first as the offset. In that case it also returns errRemoteProducersLost if part of the log is in
+// the remote store.
 func (l *Log) producersAtOrBefore(offset, first int64, snapshots []int64) (*producer.Table, int64, error) {
 	ps := new(producer.Table)
 	for _, at := range slices.Backward(snapshots) {

@@ -26,8 +26,8 @@ type revision int64
 
 func (l *Log) revision() revision { return revision(l.damage.rewrites.Load()) }
 
-// rewrittenSince waits for a running truncation, and reports whether the log has been truncated or
-// repaired since the revision seen.
+// rewrittenSince reports whether the log has been truncated or repaired since the caller read the
+// given revision. It first waits for a running truncation to end.
 func (l *Log) rewrittenSince(seen revision) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

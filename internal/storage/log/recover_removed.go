@@ -88,9 +88,9 @@ func (l *Log) removeHoleFile() error {
 	return l.fs.SyncDir(l.dir)
 }
 
-// missingIn compares the current segments, list, with the earlier segments, had, and returns the
-// offset ranges that have disappeared. Segments missing at the end are not reported; they only make
-// the log shorter.
+// missingIn returns the offset ranges whose segments have disappeared. The had argument contains
+// the earlier segments, and the list argument the current segments. Segments missing at the end are
+// not reported; they only make the log shorter.
 func missingIn(had logfile.SegmentList, list []*segment) (ranges []Hole) {
 	if had.Start < list[0].base {
 		ranges = append(ranges, Hole{had.Start, list[0].base})
@@ -171,9 +171,10 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) er
 	return l.removeEmptied(emptied)
 }
 
-// restoreStart reapplies the start offset from the hole file after the operator has put segments
-// back, so that deleted records stay deleted. It does nothing with tiered storage, where the hole
-// file has only the local start offset, and the remote note has the log start offset.
+// restoreStart handles segments that an operator has removed and then put back. It reapplies the
+// start offset that was saved in gregor-removed-segments, so that deleted records stay deleted. It
+// does nothing with tiered storage: that file then has only the local start offset, and the log
+// start offset comes from gregor-remote-part.
 func (l *Log) restoreStart(start, firstBase int64) {
 	if firstBase < start && !l.remote.possible.Load() {
 		l.o.LogStartOffset = max(l.o.LogStartOffset, start)
@@ -191,8 +192,9 @@ func (l *Log) segmentsAtStop(list []*segment) (logfile.SegmentList, bool) {
 		}
 		return had, true
 	}
-	// After a clean stop of any release, or of Apache Kafka, the stored epochs begin at the log
-	// start offset. With tiered storage, they do not show where the local segments began.
+	// There is no list of segments, so use the leader epoch checkpoint. After a clean stop of
+	// gregor or Apache Kafka, its first entry is at the log start offset. That does not help with
+	// tiered storage, where the local segments may begin later.
 	epochs := l.epochs.entries()
 	if !l.o.CleanShutdown && !l.o.EpochsShowStart || len(epochs) == 0 || l.remote.confirmed.Load() {
 		return logfile.SegmentList{}, false
@@ -200,10 +202,11 @@ func (l *Log) segmentsAtStop(list []*segment) (logfile.SegmentList, bool) {
 	return logfile.SegmentList{Start: max(epochs[0].Start, l.o.LogStartOffset)}, true
 }
 
-// ListSegments returns the list that a clean stop records for a closed log. needed is false for a
-// log with one segment, because without that segment the whole log counts as missing. It is also
-// false if the remote note could not be written: suspectRemotePart concludes from a list without a
-// note that the log has no remote part.
+// ListSegments lists the segments of a closed log. A clean stop saves the list, so that the next
+// start can detect removed segments. needed is false in two cases:
+//   - The log has one segment. If that is removed, the whole log counts as missing anyway.
+//   - The file gregor-remote-part could not be written. If the next start found a list but not that
+//     file, it would conclude that the log has no remote segments.
 func (l Maintenance) ListSegments() (list logfile.SegmentList, needed bool) {
 	list.Start = l.LocalStartOffset()
 	for _, s := range *l.segments.Load() {

@@ -11,23 +11,24 @@ import (
 // Continuation as JSON, for the command "gregor recover".
 const ContinuationTag = 26530
 
-// HighWatermarkTag is like ContinuationTag, but carries the replica's high watermark in eight
-// bytes.
+// HighWatermarkTag is a tagged field of a partition in a ListOffsets response. It carries the
+// replica's high watermark in eight bytes.
 const HighWatermarkTag = 26539
 
 // CleanSinceTag is a tagged field that carries, in four bytes, the leader epoch since which all
 // elections are known to be clean.
 const CleanSinceTag = 26538
 
-// Continuation reports how a leader has continued its log after waiting for the remote tier.
+// Continuation describes where a new leader has resumed writing, after it has waited to learn
+// whether the remote store has newer records than its log.
 type Continuation struct {
 	Compared bool                      `json:"compared"`
 	End      int64                     `json:"end"` // End is the offset at which the leader's new records begin.
 	Cut      []producer.CutTransaction `json:"cut,omitempty"`
 }
 
-// olderCopyFile is an empty marker file. It is the only evidence that an intact log has replaced a
-// longer log, so it must survive restarts.
+// olderCopyFile is an empty file that marks a log as an outdated copy, which has replaced a longer
+// log. Such a log looks intact, so after a restart this file is the only evidence.
 const olderCopyFile = "gregor-older-copy"
 
 // MarkOlderCopy marks a closed log as an outdated copy: a longer log has existed, and the remote
@@ -39,7 +40,8 @@ func MarkOlderCopy(fsys vfs.FS, dir string) error {
 	return fsys.SyncDir(dir)
 }
 
-// IsOlderCopy reports whether the log has the mark of MarkOlderCopy.
+// IsOlderCopy reports whether MarkOlderCopy has marked the log as outdated, because a longer log of
+// the partition has existed.
 func (l *Log) IsOlderCopy() bool {
 	_, err := l.fs.Stat(filepath.Join(l.dir, olderCopyFile))
 	return err == nil

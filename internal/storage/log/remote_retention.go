@@ -35,8 +35,8 @@ func (l *Log) FirstSegmentEnd() int64 {
 }
 
 // DeleteSeen deletes up to deletionStep local segments that have exceeded local retention, and
-// whose remote copies the caller has just checked, as described by seen. It returns the number of
-// deleted segments.
+// returns their number. It deletes only segments that the caller has just found in the remote
+// store. The seen argument is the result of that check.
 func (l *Log) DeleteSeen(seen SeenCopies) (int, error) { return l.deleteOld(seen) }
 
 // deleteTiered implements deleteOld for a log that has tiered storage, or may have a remote part.
@@ -115,9 +115,10 @@ func (l *Log) seenEnd(seen SeenCopies) int64 {
 	return min(seen.End, l.Copied())
 }
 
-// countDispensable returns how many leading sealed segments may be deleted if the object store has
-// all records below the offset stored. Local retention must keep every record readable, so each
-// such segment must end at or below stored or the log start offset. mu is held.
+// countDispensable returns how many of the oldest sealed segments can be deleted without making a
+// record unreadable. The stored argument is the offset below which the object store has all
+// records. A segment qualifies if it lies entirely below that offset, or below the log start
+// offset. mu is held.
 func (l *Log) countDispensable(cfg *Config, stored int64) int {
 	list := *l.segments.Load()
 	if !cfg.Tiering.copies() {
@@ -196,9 +197,9 @@ func (l *Log) takeTiered(cfg *Config, n int, seen SeenCopies) (snapshots []int64
 
 // dropTiered deletes the files of the segments that takeTiered has removed.
 func (l *Log) dropTiered(old []*segment, snapshots []int64) error {
-	// Save the epochs and the remote note before deleting any file. Without them, Open could take
-	// the new first segment for the log start, and as the leader this replica would then delete the
-	// remote records below it.
+	// Before deleting any segment, save the leader epochs and the file gregor-remote-part, which
+	// show where the log starts. Without them, Open could mistake the first local segment for the
+	// log start. As the leader, this replica would then delete the remote records below it.
 	if err := l.trySaveEpochs(); err != nil {
 		return err
 	}
@@ -214,10 +215,10 @@ func (l *Log) dropTiered(old []*segment, snapshots []int64) error {
 	return l.refreshRemoteNote() // If the disk was full above, it may have room now.
 }
 
-// ExpiredEnd returns the offset up to which committed sealed segments have expired under
-// retention.ms and retention.bytes, given that all records below the local offset from have
-// expired. It stops at a segment whose age cannot be read; the upload of that segment reports the
-// error.
+// ExpiredEnd returns the offset below which the local segments have expired under retention.ms and
+// retention.bytes. It starts at the from argument, and assumes that all earlier records have
+// expired. Only sealed segments below the high watermark count. It stops at a segment whose age
+// cannot be read; the upload of that segment reports the error.
 func (l *Log) ExpiredEnd(cfg *Config, from, nowMs int64) int64 {
 	list := *l.segments.Load()
 	first := floor(list, from)

@@ -49,10 +49,10 @@ func (l *Log) truncateAndDrop(list []*segment, offset int64) error {
 
 // truncateAll removes all segments, and continues at offset. mu is held.
 //
-// A log with a remote part continues at no more than its start offset. It cannot end inside the
-// remote part, because the producer state there is unknown. Nor may it start there, because as the
-// leader it would delete the remote records below. The current leader later tells it where to
-// continue.
+// If the log has records in the remote store, offset is capped at the log start offset. The empty
+// log cannot end among the remote records, because the producer state there is unknown. Nor may it
+// start among them: as the leader, it would delete the remote records below its start. The current
+// leader later tells it where to continue.
 func (l *Log) truncateAll(offset int64, drop func([]*segment) error) error {
 	if l.HasRemotePart() {
 		offset = min(offset, l.start.Load())
@@ -97,13 +97,14 @@ func (l *Log) truncationNotBegun(err error) error {
 func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop func([]*segment) error) error {
 	defer l.damage.rewrites.Add(1)
 	// Lower the offsets first, so that no new read reaches the bytes that are about to change. A
-	// read in progress detects the change through the revision, which the deferred call raises.
+	// read in progress notices the change because the deferred call increments l.damage.rewrites.
 	l.lowerEnd(end)
 	l.start.Store(min(l.start.Load(), end))
 	l.setSegments(list[:i+1])
-	// A snapshot proves to recovery that no record below it was lost; see lostBefore. So the
-	// snapshots above end must be durably gone first. Otherwise a power failure could leave one
-	// that vouches for a gap among the removed segments, or for records that are appended later.
+	// Durably remove the producer snapshots above the new log end first. Recovery takes a snapshot
+	// as proof that no record below it was lost; see lostBefore. After a power failure, a leftover
+	// snapshot could hide a gap among the removed segments, or the loss of records that are
+	// appended later.
 	snapshots := l.forgetSnapshots(func(offset int64) bool { return offset > end })
 	if err := l.removeSnapshotFiles(snapshots); err != nil {
 		return err
@@ -130,9 +131,9 @@ func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop
 		return err
 	}
 	l.unmarkTruncation()
-	// Trim the epochs after the records. Open drops epochs beyond the log end, whereas records that
-	// outlived their epochs would seem to belong to an older epoch, which could hide the
-	// divergence.
+	// Truncate the leader epochs only after the records. A crash in between then leaves extra
+	// epochs, which Open drops. In the other order it would leave records without their epoch.
+	// These would seem to belong to an older epoch, which could hide that the log has diverged.
 	if err := l.epochs.truncateFromEnd(end); err != nil {
 		return err
 	}
@@ -176,9 +177,11 @@ func (l *Log) lowerEnd(end int64) {
 	}
 }
 
-// positionOf finds the first batch that ends at or after offset. It returns that batch's position,
-// the log end offset after a truncation there, and the offset after the last record before that
-// position. end and last differ if compaction has left a gap.
+// positionOf finds the first batch that ends at or after offset. It returns:
+//   - position, the byte position of that batch
+//   - end, the log end offset after a truncation there
+//   - last, the offset after the last remaining record, which differs from end if compaction has
+//     left a gap
 func (s *segment) positionOf(offset int64) (position, end, last int64, err error) {
 	end, last = offset, s.base
 	position, err = s.headersNear(offset-1, s.writtenBytes(), func(b record.Batch) bool {
@@ -211,13 +214,13 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	return l.restartAt(offset, l.dropSegments)
 }
 
-// restartAt removes all segments through drop, and continues with an empty segment at offset. mu is
-// held.
+// restartAt removes all segments by calling drop, and continues with an empty segment at offset. mu
+// is held.
 func (l *Log) restartAt(offset int64, drop func([]*segment) error) error {
 	list := *l.segments.Load()
-	// If a power failure brings back deleted segments below offset, they are served again, so none
-	// may be missing between them. Only replaceAll, which is slower, deletes in an order that
-	// guarantees this.
+	// A power failure can undo the deletion of some segments, and those below offset are then
+	// served again. They must not have gaps between them. Only replaceAll, which is slower, deletes
+	// in an order that guarantees this.
 	mayLeaveHole := offset > list[0].base && len(list) > 1
 	if l.remote.possible.Load() || mayLeaveHole {
 		return l.replaceAll(RemoteState{Start: offset, End: offset}, nil, nil, drop)
@@ -274,9 +277,12 @@ func (l *Log) reloadProducers(end int64) error {
 	return nil
 }
 
-// restoreProducers restores the producers' state at an offset, from the last snapshot and the
-// batches after it. A snapshot does not contain transactions that ended above the high watermark,
-// which still limit the last stable offset. These are found from an earlier snapshot.
+// restoreProducers rebuilds the producer state as of the given end offset, from the last snapshot
+// and the batches after it.
+//
+// A transaction whose marker is above the high watermark still holds back the last stable offset.
+// But a snapshot taken after the marker omits that transaction. To find it, the log is replayed
+// from an earlier snapshot.
 func (l *Log) restoreProducers(end, highWatermark int64) error {
 	from, err := l.restoreSnapshot(end)
 	if err != nil {

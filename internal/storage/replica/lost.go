@@ -35,16 +35,17 @@ type losses struct {
 }
 
 type loss struct {
-	// shown is set once the metadata has recorded the loss. Only then does an unclean election mean
-	// that the records were given up: an Apache Kafka controller that is unaware of the loss may
-	// elect the replica uncleanly on its own.
+	// shown is set once the cluster metadata has recorded that the log is lost. From then on, an
+	// unclean election of this replica means that the operator has given up its records. An earlier
+	// election proves nothing: an Apache Kafka controller may have held it without knowing of the
+	// loss.
 	shown    bool
 	reported bool
 }
 
-// noteStart marks the replicas of the first metadata image, before their logs are opened. If the
-// metadata places a replica in a log directory that is gone, noteStart records that a directory is
-// missing, because replicas without a known directory may have been in it too.
+// noteStart records which replicas this broker had at startup, before their logs are opened. If the
+// metadata places a replica in a log directory that is gone, it also records that a directory is
+// missing. That matters for replicas whose directory is unknown: they may have been in it too.
 func (m *Manager) noteStart(steps []*step) {
 	absent := false
 	for _, s := range steps {
@@ -103,9 +104,9 @@ func (m *Manager) showsLoss(mp *metadata.Partition) bool {
 	return metadata.IsLostDir(mp.Dir(m.o.NodeID)) || m.inAbsentDir(mp) || !m.current.Load().HasDirectories()
 }
 
-// mayRefill reports whether a lost replica may get an empty log that is filled from the leader. The
-// metadata must record the loss first, so that the new log is not mistaken for a complete log after
-// a restart.
+// mayRefill reports whether a replica whose log has disappeared may get an empty log, and fetch the
+// records from the leader. The metadata must record the loss first, so that the new log is not
+// mistaken for a complete log after a restart.
 func (m *Manager) mayRefill(mp *metadata.Partition) bool {
 	me := m.o.NodeID
 	otherLeads := mp.Leader != me && mp.Leader != metadata.NoLeader
@@ -117,7 +118,8 @@ func (m *Manager) mayRefill(mp *metadata.Partition) bool {
 	return otherLeads && !countedOn && (m.showsLoss(mp) || m.o.AssignDirs == nil)
 }
 
-// isGivenUp reports whether a controller that knew of the loss has elected a lost replica.
+// isGivenUp reports whether the controller has made this replica the leader, although it knew that
+// the replica's log is gone. Such an election gives up the log's records.
 func (m *Manager) isGivenUp(p *Partition, mp *metadata.Partition) bool {
 	elected := mp.Leader == m.o.NodeID && mp.RecoveryState == metadata.LeaderRecovering
 	return elected && (m.showsLoss(mp) || m.losses.wasShown(p))
@@ -135,7 +137,8 @@ func (m *Manager) prepareReplacing(steps []*step) {
 	m.o.Dirs.PrepareReplacing(names...)
 }
 
-// replaceLost returns ErrLogLost unless a lost replica may get a new log.
+// replaceLost decides whether a replica whose log has disappeared may get a new, empty log. It
+// returns ErrLogLost if not.
 func (m *Manager) replaceLost(p *Partition, mp *metadata.Partition) error {
 	dir, shownNow := mp.Dir(m.o.NodeID), m.showsLoss(mp)
 	m.losses.add(p, shownNow)
@@ -173,7 +176,8 @@ func (ls *losses) add(p *Partition, shownNow bool) {
 	p.lost.Store(true)
 }
 
-// wasShown reports whether the metadata has ever shown the loss of a replica.
+// wasShown reports whether the cluster metadata has ever recorded that this replica has lost its
+// log.
 func (ls *losses) wasShown(p *Partition) bool {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()

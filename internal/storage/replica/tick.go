@@ -165,8 +165,8 @@ func (m *Manager) reviewWatched() {
 	}
 	now := m.now()
 	for _, ld := range list {
-		// Remove the leader before the review. Removing it afterwards could undo a concurrent call
-		// of watch.
+		// Take ld out of the set before reviewing it. If it were taken out afterwards, that could
+		// undo a concurrent call of watch, which adds it.
 		m.watched.mu.Lock()
 		delete(m.watched.leaders, ld)
 		m.watched.mu.Unlock()

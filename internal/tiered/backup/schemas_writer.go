@@ -14,10 +14,10 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// A copy of the schemas is never overwritten. A broker uploads a new copy before any file refers to
-// it, and deletes a copy only after the last generation that refers to it. So every file refers to
-// a complete copy, wherever the broker crashes. A broker never touches the copies of other brokers
-// or clusters.
+// A backup file refers to a separately uploaded copy of the schemas topic. Such a copy is never
+// overwritten. A broker uploads it before the first backup that refers to it, and deletes it only
+// after the last such backup. So even after a crash, every backup refers to a complete copy. A
+// broker never touches the copies of other brokers or clusters.
 
 func (w *Writer) schemasFolders() []string {
 	return schemasFolders(w.o.Cluster().MetadataTopic, w.o.Broker)
@@ -66,8 +66,8 @@ func (w *Writer) uploadSchemas(ctx context.Context, observed *Observation, fresh
 	return nil
 }
 
-// deleteOldSchemas deletes the complete and partial copies of the schemas that no generation in
-// kept refers to.
+// deleteOldSchemas deletes the uploaded copies of the schemas topic, including partial uploads,
+// that none of the kept backups refers to.
 func (w *Writer) deleteOldSchemas(ctx context.Context, kept []Generation) error {
 	var old []string
 	for _, folder := range w.schemasFolders() {

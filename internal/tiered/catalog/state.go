@@ -187,9 +187,9 @@ func (p *partitionState) count(e *entry, sign int) {
 	p.bytes[e.state] += int64(sign) * int64(e.size)
 }
 
-// isReplaced reports whether other finished segments contain all records of e. A leader deletes
-// such a segment after it has uploaded a lost copy again. That deletion discards no records, so it
-// must not be taken as evidence of a higher log start.
+// isReplaced reports whether other uploaded segments contain all records of e. That happens if e
+// was lost in the store, and the leader has uploaded its records again. The leader then deletes e.
+// This discards no records, so it must not be taken as evidence of a higher log start.
 func (p *partitionState) isReplaced(e *entry) bool {
 	var room [1]logfile.EpochStart
 	own := Lineage{Epochs: e.epochs(&room), Start: e.first, End: e.last + 1}

@@ -12,7 +12,8 @@ import (
 type Report struct {
 	Store  string `json:"store"`
 	Prefix string `json:"prefix"`
-	// NotOwner explains why the cluster does not own the prefix. It is empty for the owner.
+	// NotOwner explains why the cluster does not own its key prefix in the remote store. It is
+	// empty if the cluster is the owner.
 	NotOwner string    `json:"notOwner,omitempty"`
 	BackupAt time.Time `json:"backupAt,omitzero"` // when a broker last saved settings and offsets
 

@@ -95,8 +95,9 @@ func (f *Feed) trim(ctx context.Context, o TrimOptions, home, n int32) error {
 			return err
 		}
 	}
-	// Commit the trim record before raising the log start. A reader that finds a higher start
-	// without this record must assume that records were lost.
+	// Before raising the log start, commit a record which says that the older records are removed
+	// on purpose. Without it, a reader that finds the higher start must assume that records were
+	// lost.
 	value, err := catalog.EncodeTrim(p, needed, f.o.NodeID, time.Now().UnixMilli())
 	if err == nil {
 		_, err = f.appendOnce(ctx, p, [][]byte{value})
@@ -110,7 +111,9 @@ func (f *Feed) trim(ctx context.Context, o TrimOptions, home, n int32) error {
 	return err
 }
 
-// repeat appends the records from [catalog.Needs.Repeats] for a partition that has no segments.
+// repeat appends again the catalog records that show how far a partition's log was deleted, so that
+// trimming does not lose this information. The partition must have no remote segments. The records
+// come from [catalog.Needs.Repeats].
 func (f *Feed) repeat(ctx context.Context, idle tiered.Partition, records []catalog.Record) error {
 	view, err := f.View(idle)
 	if err != nil {

@@ -18,9 +18,9 @@ const concurrentProbes = 4
 // probe.
 const probeRetryPeriod = 10 * time.Second
 
-// LostEnd probes all finished segments of a lineage. It returns the end offset of the last segment
-// that is in the catalog but missing or damaged in the store, or 0 if there is none. It has no
-// overall timeout, but fails if the store stops responding.
+// LostEnd checks all uploaded segments that match a log's leader epoch history, given as lineage.
+// It returns the end offset of the last segment that is missing or damaged in the store, or 0 if
+// there is none. It has no overall timeout, but fails if the store stops responding.
 func (r *Reader) LostEnd(ctx context.Context, p tiered.Partition, lineage catalog.Lineage) (int64, error) {
 	view, err := r.o.Catalog.View(p)
 	if err != nil {
@@ -35,8 +35,8 @@ func (r *Reader) LostEnd(ctx context.Context, p tiered.Partition, lineage catalo
 	return 0, err
 }
 
-// CheckCopies returns nil if the store contains all finished segments, of any lineage, that have
-// records in [from, end).
+// CheckCopies returns nil if the store contains all uploaded segments that have records in [from,
+// end), whatever their leader epochs.
 func (r *Reader) CheckCopies(ctx context.Context, p tiered.Partition, from, end int64) error {
 	view, err := r.currentView(ctx, p)
 	if err != nil {
@@ -75,8 +75,9 @@ func (r *Reader) probe(ctx context.Context, s tiered.Segment) error {
 	})
 }
 
-// checkStillListed returns nil if the catalog still lists s as finished, so that s is really lost.
-// If s was deleted on purpose, it returns cause, and the caller starts over with the new log start.
+// checkStillListed is called when segment s cannot be read from the store. It returns nil if the
+// catalog still lists s as uploaded, which means that s is really lost. If s was deleted on
+// purpose, it returns the cause argument, and the caller starts over with the new log start.
 func (r *Reader) checkStillListed(ctx context.Context, s tiered.Segment, cause error) error {
 	view, err := r.currentView(ctx, s.Partition)
 	if err != nil {

@@ -214,8 +214,8 @@ func (w *walk) bad(cause error) error {
 	return withNextReadable(w.contents.BadBatch(w.position, cause), w.contents.offsetAfter(w.segment.Segment, w.position+1))
 }
 
-// spendPassed marks the pages that the walk has left behind since position from as evictable. The
-// caller holds mu.
+// spendPassed lets the cache evict the pages that the walk has passed, beginning at the given
+// position. The caller holds mu.
 func (w *walk) spendPassed(from int64) {
 	after := w.position / pageSize
 	if w.atEnd() {

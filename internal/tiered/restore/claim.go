@@ -17,18 +17,18 @@ import (
 type ClaimOptions struct {
 	Execute bool // if false, Claim only checks and changes nothing
 	Force   bool // the prefix is taken over even if its owner runs
-	// OwnTopics confirms that this cluster's state of its tiered topics, including retention and
-	// deleted records, may be applied to the store.
+	// OwnTopics is the operator's consent that this cluster's view of its tiered topics is applied
+	// to the store. That includes their retention settings, and which records are deleted.
 	OwnTopics bool
-	// GiveUpSegments confirms that the store may lose segments that are newer than this cluster's
-	// catalog, and topics that this cluster has deleted.
+	// GiveUpSegments is the operator's consent to lose two kinds of remote data: segments that are
+	// newer than this cluster's catalog, and topics that this cluster has deleted.
 	GiveUpSegments bool
 
 	Say func(line string) // receives a progress message for each step
 }
 
-// Claim makes a cluster the owner of its prefix, and restores nothing. It returns who owned the
-// prefix before.
+// Claim makes a cluster the owner of its key prefix in the remote store, so that it may write
+// there. It restores no data. It returns who owned the prefix before.
 func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o ClaimOptions) (Ownership, error) {
 	r, err := newRestorer(ctx, client, bucket, Options{Say: o.Say})
 	if err != nil {
@@ -61,13 +61,13 @@ func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Cl
 	return before, err
 }
 
-// writerTimeout limits awaitWriter. It exceeds the time that a broker needs to notice a new claim
-// and become its first writer.
+// writerTimeout limits awaitWriter. It exceeds the time that a broker needs to notice a new
+// ownership record in the store, and to add itself to it.
 const writerTimeout = 9 * owner.DefaultLease
 
-// awaitWriter waits until a broker of this cluster has added itself to the claim as a writer. Until
-// then the claim does not identify any broker's log directories, so the cluster cannot be
-// distinguished from a clone.
+// awaitWriter waits until a broker of this cluster has added itself to the ownership record in the
+// remote store. Until then, the record identifies no broker's log directories. So a cluster started
+// from copies of these directories could become the owner instead.
 func (r *restorer) awaitWriter(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, writerTimeout)
 	defer cancel()
@@ -86,17 +86,21 @@ func (r *restorer) awaitWriter(ctx context.Context) {
 		"No broker has taken the claim up yet; see gregor doctor. Until one has, a copy of this cluster could become the owner, so start none.")
 }
 
-// confirm double-checks a cluster that appears to own the prefix, because its catalog contains the
-// ownership token. The cluster may still be a clone, or its brokers may refuse to write for a
-// reason that only the operator can override. So unless running brokers answer [owner.Challenge],
-// the cluster is treated as outdated, and must take the prefix over.
+// confirm double-checks a cluster that appears to own its prefix in the remote store. The cluster
+// may be a clone, started from copies of the owner's disks. Or its brokers may refuse to write for
+// a reason that only the operator can override.
+//
+// So the running brokers must prove that they can write, by answering [owner.Challenge]. If they do
+// not, the cluster is treated as outdated, and must take the prefix over.
 func (p *place) confirm(ctx context.Context, before Ownership, options ClaimOptions) (Ownership, error) {
 	claim := before.Claim
 	switch {
 	case claim.Token.IsZero() && options.Force:
 		return p.disown(ctx, claim)
 	case !claim.HadWriters():
-		return before, nil // the claim is from a tool or an older release, so nobody would answer
+		// A tool or an older release wrote the ownership record, so no broker would answer a
+		// challenge.
+		return before, nil
 	case !options.Execute && (!claim.HasWriters() || claim.HasApplicants()):
 		return p.disown(ctx, claim)
 	case !options.Execute:
@@ -113,15 +117,17 @@ func (p *place) confirm(ctx context.Context, before Ownership, options ClaimOpti
 	}
 	o, err := p.ownership(ctx)
 	if err == nil && o.Ours && options.Force {
-		// Rewrite the claim to clear its list of brokers that may write. The listed broker may be
-		// cut off from the controllers, and so refuse to admit the other brokers.
+		// Rewrite the ownership record in the store, to clear its list of brokers that may write. A
+		// broker joins that list only if a listed broker admits it. A listed broker that is cut off
+		// from the controllers may refuse to do so.
 		err = p.writeClaim(ctx, o.Claim)
 	}
 	return o, err
 }
 
-// disown makes p's ownership checks fail with owner.ErrBehind until a takeover replaces the given
-// claim. It returns the resulting ownership.
+// disown makes p treat the cluster as outdated, and no longer as the owner of its prefix in the
+// store. old is the store's current ownership record. Until a takeover replaces it, p's ownership
+// checks fail with owner.ErrBehind. disown returns the result of such a check.
 func (p *place) disown(ctx context.Context, old owner.Claim) (Ownership, error) {
 	check := p.check
 	p.check = func(ctx context.Context, claim owner.Claim) error {
@@ -156,8 +162,8 @@ func (r *restorer) obstaclesToClaim(ctx context.Context, o ClaimOptions, isBehin
 	return left.obstacles(), nil
 }
 
-// costsWhenBehind returns messages that explain which data is lost if an outdated cluster takes its
-// prefix over, and which command accepts that loss.
+// costsWhenBehind returns messages for an outdated cluster that is about to become the owner of the
+// remote data. They explain which data would be lost, and which command accepts that loss.
 func (l leftovers) costsWhenBehind() []string {
 	lines := []string{"After a takeover, all that has expired or was deleted in this cluster is deleted from the store."}
 	if len(l.outdated) > 0 {

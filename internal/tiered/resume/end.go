@@ -78,9 +78,9 @@ func (a *attempt) winnersAmong(ctx context.Context, segments []tiered.Segment) (
 	if err != nil && !layout.IsLost(err) {
 		return nil, fmt.Errorf("the log and the last segment in the store have different records: %w", err)
 	}
-	// The segment replaces the local log only if all epochs that followed it in its source log are
-	// below this leader's epoch. Higher epochs occur if the metadata was restored from an older
-	// copy.
+	// later lists the leader epochs that followed the remote segment in the uploader's log. The
+	// segment may replace the local log only if all of them are below this leader's epoch. Higher
+	// epochs occur if the cluster metadata was restored from an older backup.
 	if isOverruled(a.local, later) && slices.Max(later) < a.Epoch {
 		return []tiered.Segment{last}, nil
 	}
@@ -94,9 +94,8 @@ func (a *attempt) storeShowsNoMore(ctx context.Context) bool {
 	if a.Restore || a.isLost() && !isUnused {
 		return false
 	}
-	// A cluster that never had __remote_log_metadata has neither claimed the store nor uploaded
-	// segments. So its leader need not wait for an unreachable store, unless the local log was
-	// lost.
+	// A cluster that never had the topic __remote_log_metadata has written nothing to the store. So
+	// this leader need not wait for an unreachable store, unless the local log was lost.
 	if err := a.checkStore(ctx); err != nil && !(isUnused && errors.Is(err, objstore.ErrNotFound)) {
 		return isUnused && !a.isLost()
 	}
@@ -126,9 +125,10 @@ func (a *attempt) findCopies(ctx context.Context, view catalog.View) (copies, er
 		return copies{view: view}, err
 	}
 	c, err := a.listCopies(ctx, view)
-	// If a restored log is not in this cluster's backup, this cluster has not copied segments of it
-	// either. Any additional segments in the store were omitted by the restore, or belong to the
-	// owner of a prefix that this cluster only reads.
+	// Suppose that the topic was restored from the store, and this cluster's own backup does not
+	// mention the partition. Then this cluster has uploaded no segments of it, so ignore segments
+	// that only the listing has found. Either the restore left them out, or they belong to another
+	// cluster whose prefix this cluster only reads.
 	topic := a.o.Image().TopicByID(a.name.TopicID)
 	if topic != nil && topic.Restored && c.saved.At.IsZero() && (!a.isLost() || view.Len() > 0) {
 		return copies{view: view, listed: true}, err
@@ -136,18 +136,20 @@ func (a *attempt) findCopies(ctx context.Context, view catalog.View) (copies, er
 	return c, err
 }
 
-// needsListing reports whether the store must be listed. It returns an error, which keeps the
-// leader waiting for the store, only if the log has certainly lost records.
+// needsListing reports whether the leader must list the objects in the remote store, instead of
+// relying on the catalog. It returns an error only if the log has certainly lost records. The
+// leader then keeps waiting for the store.
 //
 // After a plain power failure the catalog is complete, because each of its records is synced. A
-// sole replica must not list the store in that case: if all directories of the cluster were
-// restored from an older copy, the store has different records under the same epochs.
+// partition's only replica must not list the store in that case. The whole cluster may instead have
+// been restored from an older backup, and the store then has different records under the same
+// leader epochs.
 func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, error) {
 	newest, hasCopies := Newest(view)
 	catalogMayLack := CatalogLoss(a.o.Image(), a.name) > 0
-	// If the catalog lists no segments of the partition, its topic may have been deleted and
-	// recreated. But if it records that the segments were deleted, it is as trustworthy as if it
-	// still listed them.
+	// A catalog without segments of the partition may be incomplete, because __remote_log_metadata
+	// may have been deleted and recreated. But the catalog can be trusted if it records the
+	// deletion of those segments.
 	isKnown := hasCopies || hasPassedDeletions(view, a.local)
 	switch {
 	case a.Restore:
@@ -201,8 +203,9 @@ func (a *attempt) continueAfter(ctx context.Context, c copies, last tiered.Segme
 	if s := c.unreadableBelow(state.Start); s != nil {
 		state.Start = max(s.First, history.Start)
 	}
-	// Replacing the log drops its local records. From the first record whose copy cannot be
-	// verified in the store, the local records are set aside instead of deleted.
+	// Replacing the log drops its local records. Find the first record that cannot be shown to be
+	// in the remote store. That record and all later records are kept on disk instead of being
+	// deleted.
 	isStored := func(s tiered.Segment) bool { return a.isStored(ctx, s) }
 	return a.replaceLog(state, firstUnsaved(view, history, a.local, max(history.Start, a.Log.LocalStartOffset()), isStored))
 }
@@ -256,10 +259,12 @@ func (a *attempt) keepLog(ctx context.Context, c copies) error {
 	return a.Replica.Resume(how, a.Epoch)
 }
 
-// startAfterDeletions returns the log start that the partition had reached, if all its remote
-// segments were deleted. Deletions in the catalog alone never make a replica drop records, because
-// copies of live records are also deleted: when tiering is disabled, and when a damaged copy is
-// replaced.
+// startAfterDeletions returns the log start offset that the partition had reached, if all its
+// remote segments were deleted.
+//
+// A deletion in the catalog is never enough to make a replica drop local records, because it does
+// not prove that they have expired. Remote segments are also deleted when tiering is disabled, and
+// when a damaged segment is uploaded again.
 func (a *attempt) startAfterDeletions(ctx context.Context, c copies) (int64, error) {
 	if a.Restore {
 		return a.RestoreStart, nil

@@ -71,14 +71,15 @@ func noticesOf(view catalog.View) []tiered.Segment {
 	return notices
 }
 
-// openNotices returns the catalog entries that announce a deletion of the partition's remote
-// segments, and are not yet closed. The announced deletion records may still reach the catalog.
+// openNotices returns the catalog entries that announce an unfinished deletion of the partition's
+// remote segments. While such an entry exists, the records that carry out the deletion may still
+// reach the catalog.
 func openNotices(view catalog.View) []tiered.Segment {
 	return slices.DeleteFunc(noticesOf(view), func(s tiered.Segment) bool { return s.State != tiered.CopyStarted })
 }
 
-// isSpent reports whether a notice, the catalog entry that announced the deletion of the remote
-// segments, can be removed after tiering was enabled again.
+// isSpent reports whether a notice can be removed, now that tiering is enabled again. A notice is
+// the catalog entry that announced the deletion of the remote segments when tiering was disabled.
 func isSpent(f facts, notice tiered.Segment) bool {
 	if notice.State == tiered.CopyStarted {
 		return false
@@ -87,9 +88,9 @@ func isSpent(f facts, notice tiered.Segment) bool {
 	return isCopied || !hasRecordsOfLog(f, notice)
 }
 
-// withLastNotices appends the notices (the catalog entries that announced the deletion) to a batch
-// of segments to delete, if the batch contains all other segments of the partition. Notices must be
-// deleted last.
+// withLastNotices extends a batch of remote segments to delete. If the batch contains all of the
+// partition's remaining segments, it appends the notices: the catalog entries that announced this
+// deletion. They must be deleted last.
 func withLastNotices(batch []tiered.Segment, view catalog.View) []tiered.Segment {
 	notices := noticesOf(view)
 	if len(batch)+len(notices) < view.Len() {

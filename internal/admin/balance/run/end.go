@@ -41,9 +41,9 @@ func (r *runner) cancel(ctx context.Context) error {
 		return err
 	}
 	if len(found.claims) > 0 {
-		// The run being cancelled may be alive, and start more moves before it notices. So keep its
-		// records of moves in the cluster, wait, and let r.end cancel the recorded moves a second
-		// time.
+		// The process whose run is being cancelled may be alive, and may start more moves before it
+		// notices. So cancel twice: now, and again in r.end after a pause. Until then, keep the
+		// cluster settings that list its moves.
 		err = request.Retry(ctx, r.o.WaitTimeout, func() error { return r.takeBackAll(ctx) })
 		if err == nil {
 			err = sleep(ctx, r.o.Interval)
@@ -88,8 +88,9 @@ func (r *runner) end(ctx context.Context, cause error) error {
 	return errors.Join(cause, fmt.Errorf("%s: %w", advice, err))
 }
 
-// detach ends a run without cancelling its moves. It makes a brief attempt to remove throttles that
-// are no longer needed, and releases the claim so that the next run need not wait.
+// detach ends a run without cancelling its moves. It briefly tries to remove throttles that are no
+// longer needed. It then releases the run's lock on the cluster, so that the next run need not
+// wait.
 func (r *runner) detach(ctx context.Context) {
 	r.queue = nil
 	r.awaited = nil
@@ -105,8 +106,8 @@ func (r *runner) detach(ctx context.Context) {
 	r.release(ctx)
 }
 
-// release deletes the run's claim, even if ctx has ended. If that fails, the next run treats this
-// run as crashed.
+// release gives up the run's lock on the cluster, even if ctx has ended. If that fails, the next
+// run treats this run as crashed.
 func (r *runner) release(ctx context.Context) {
 	brief, cancel := context.WithTimeout(context.WithoutCancel(ctx), detachTimeout)
 	defer cancel()
@@ -146,9 +147,10 @@ func (r *runner) takeBackAll(ctx context.Context) error {
 	return r.unthrottleEnded(ctx, f)
 }
 
-// takeBack cancels and retires moves. It first rereads their state, because a cancellation names
-// only the partition, and would also cancel another tool's reassignment that has replaced ours. A
-// move that cannot be cancelled safely is left running.
+// takeBack cancels moves, and stops tracking them. It first rereads their state, because another
+// tool may have replaced our reassignment with its own. A cancellation names only the partition,
+// and would cancel that reassignment instead. A move that cannot be cancelled safely is left
+// running.
 func (r *runner) takeBack(ctx context.Context, moves []*move) error {
 	if len(moves) == 0 {
 		return nil
@@ -276,8 +278,8 @@ func (r *runner) cleanUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Delete the move marks last. Until the throttles are gone, a run that takes over after a crash
-	// needs the marks to find them.
+	// Delete the settings that record the moves last. If this run crashes, the next run needs them
+	// to find the remaining throttles.
 	edits = append(edits, deleteMarks(sortedKeys(r.marked))...)
 	err = r.marker.release(ctx, edits...)
 	if err == nil {

@@ -27,13 +27,15 @@ import (
 // So after a crash at any point, the marks cover everything that needs cleaning up.
 const markPrefix = "gregor.balance."
 
-// IsMark reports whether name is a cluster-wide setting in which a run stores its state. Execute
-// with the zero Goal cleans up the marks of a run that has died.
+// IsMark reports whether name is a cluster-wide setting in which a balancing run stores its state.
+// To clean up the settings of a run that has died, call Execute with the zero Goal.
 func IsMark(name string) bool { return strings.HasPrefix(name, markPrefix) }
 
-// marks contains the parsed marks of a cluster.
+// marks is the state that balancing runs have stored in cluster-wide settings, in parsed form.
 type marks struct {
-	claims []claim // claims is sorted. The first claim holds the cluster.
+	// claims lists the runs that want to lock the cluster. It is sorted, and the first run holds
+	// the lock.
+	claims []claim
 	stamps []stamp
 	rates  []rateMark
 	moves  []*move
@@ -41,18 +43,22 @@ type marks struct {
 
 func (m *marks) isEmpty() bool { return len(m.claims)+len(m.stamps)+len(m.rates)+len(m.moves) == 0 }
 
-// role determines how a claim competes with the claims of other runs.
+// role decides which run wins when several balancing runs want to lock the cluster.
 type role string
 
 const (
-	ordinary   role = "ordinary"   // An ordinary run refuses later runs.
-	yielding   role = "yielding"   // A yielding run is displaced by any non-yielding run.
-	cancelling role = "cancelling" // A cancelling run displaces all other runs.
+	// While an ordinary run is active, later runs are refused.
+	ordinary role = "ordinary"
+	// A yielding run stops when a run with another role starts.
+	yielding role = "yielding"
+	// A run that cancels moves takes over from any other run.
+	cancelling role = "cancelling"
 )
 
 // claim is a run's request for the exclusive right to move replicas.
 type claim struct {
-	generation int64 // generation exceeds the generations of all claims the run has seen.
+	// generation is higher than that of any other lock request that the run has seen.
+	generation int64
 	id         string
 	role       role
 }
@@ -65,8 +71,8 @@ func (c claim) displaces(other claim) bool {
 	return c.role == cancelling || c.role == ordinary && other.role == yielding
 }
 
-// stamp is a mark that numbers a run's writes, so that the run can tell whether a broker has
-// applied them.
+// stamp is a counter that a run stores in a cluster-wide setting along with its writes. A broker
+// that shows the stamp has applied those writes.
 type stamp struct {
 	id    string
 	count int64
@@ -76,9 +82,10 @@ func (s stamp) name() string { return fmt.Sprintf("%sstamp.%s.%d", markPrefix, s
 
 // rateMark records that a run has set a throttle rate, and the rate's previous value.
 type rateMark struct {
-	broker       int32 // broker is a broker id or allBrokers.
-	kind         rateKind
-	earlier, set int64 // earlier may be noRate
+	broker int32 // broker is a broker id or allBrokers.
+	kind   rateKind
+	// earlier is the previous throttle rate, or noRate. set is the rate that replaced it.
+	earlier, set int64
 }
 
 func (r rateMark) name() string {
@@ -109,9 +116,9 @@ func formatBrokers(label string, brokers []int32) string {
 	return text.String()
 }
 
-// parseMarks extracts the marks from the cluster-wide settings. It accepts a name only if
-// formatting the parsed mark gives the same name. So it ignores marks from later releases, and
-// every parsed mark can be deleted by name.
+// parseMarks extracts the state of balancing runs from the names of the cluster-wide settings. It
+// accepts a name only if formatting the parsed value gives the same name again. So it ignores the
+// formats of later releases, and everything that it has parsed can be deleted by name.
 func parseMarks(shared settings) *marks {
 	m := &marks{}
 	for _, name := range sortedKeys(shared) {
@@ -152,8 +159,8 @@ func (m *marks) add(name string) {
 	}
 }
 
-// parseMove parses the fields of a move mark. It counts fields from the end, because a topic name
-// may contain dots.
+// parseMove parses the dot-separated fields of a setting name that records a replica move. It
+// counts fields from the end, because a topic name may contain dots.
 func parseMove(fields []string) *move {
 	topic := strings.Join(fields[:len(fields)-6], ".")
 	fields = fields[len(fields)-6:]
@@ -167,7 +174,8 @@ func parseMove(fields []string) *move {
 		adopted:         true,
 		marked:          true,
 	}
-	// The original ISR size is unknown. Assuming a full ISR makes canBeTakenBack most cautious.
+	// The original ISR size is unknown. Assume a full ISR, which makes the check whether the move
+	// can be cancelled most cautious.
 	m.inSyncBefore = len(m.from)
 	return m
 }

@@ -26,8 +26,9 @@ import (
 //     leader of that epoch was elected without this voter and has all committed entries, so at that
 //     point this voter has them too.
 type joining struct {
-	epochs map[int32]uint64 // epochs stores the epoch that each voter reported in the first stage.
-	ticks  int              // ticks counts the ticks since joining began.
+	// epochs maps each other voter to the current epoch that it has reported.
+	epochs map[int32]uint64
+	ticks  int // ticks counts the ticks since joining began.
 }
 
 // askTicks is how long a joining voter waits for the epochs of all voters before it settles for a
@@ -92,9 +93,9 @@ func (e *eventLoop) joinAgain(heartbeat *pb.Message) error {
 // epochs of the other voters.
 func (e *eventLoop) asking() bool { return e.join != nil && *e.quorum.Joining == 0 }
 
-// mayHandle reports whether a joining voter may pass a message to Raft. In the first stage it
-// passes nothing, and records the reported epochs. In the second stage it passes only a leader's
-// messages.
+// mayHandle reports whether a voter that is still joining the quorum may pass a message to Raft.
+// While the voter collects the epochs of the other voters, it only records those epochs, and passes
+// nothing. After that it passes only a leader's messages.
 func (e *eventLoop) mayHandle(m *pb.Message) (bool, error) {
 	if e.asking() {
 		if from := nodeID(m.GetFrom()); m.GetType() == pb.MsgPreVoteResp && e.voters.Find(from) != nil {
@@ -108,7 +109,7 @@ func (e *eventLoop) mayHandle(m *pb.Message) (bool, error) {
 }
 
 // askEpochs requests the current epoch from each voter that has not reported it yet. It does
-// nothing outside the first stage of joining.
+// nothing unless this voter is joining the quorum and still collecting epochs.
 func (e *eventLoop) askEpochs() error {
 	if !e.asking() {
 		return nil
@@ -133,16 +134,16 @@ func (e *eventLoop) askEpochs() error {
 func (e *eventLoop) tickJoining() error {
 	e.join.ticks++
 	if !e.asking() {
-		// A leader may have been elected in the very epoch that this voter chose, perhaps with a
-		// vote that this voter has forgotten. Joining ends only in a later epoch, which might never
-		// come. So force another election.
+		// This voter may vote again only in an epoch after the epoch that it chose for joining. But
+		// a leader may exist in that very epoch, perhaps elected with a vote that this voter has
+		// forgotten. A later epoch might then never come, so force another election.
 		s := e.node.BasicStatus()
 		if s.Lead != 0 && s.GetTerm() == uint64(*e.quorum.Joining) {
 			return e.beginEpoch(s.GetTerm())
 		}
-		// The other voters' logs may list this node id with its former disk, in which case no
-		// leader will contact this node. Keep asking them: during the first stage they may not have
-		// known yet that their voter set is committed.
+		// The voter set may list this node id with the directory id of its former disk. No leader
+		// would then contact this node, so ask the other voters whether that is the case. Keep
+		// asking, because earlier they may not have known that their voter set is committed.
 		if s.Lead == 0 && e.join.ticks%electionTicks == 0 {
 			e.askWhetherLeftOut()
 		}
@@ -156,7 +157,8 @@ func (e *eventLoop) tickJoining() error {
 	return e.finishAsking()
 }
 
-// finishAsking ends the first stage of joining if enough voters have reported their epochs.
+// finishAsking lets a joining voter begin to accept entries, if enough other voters have told it
+// their epochs.
 func (e *eventLoop) finishAsking() error {
 	others := len(e.voters.Voters) - 1
 	majority := len(e.voters.Voters)/2 + 1
@@ -182,9 +184,10 @@ func (e *eventLoop) beginEpoch(highest uint64) error {
 	if err := e.node.Step(e.message(pb.MsgForgetLeader, e.o.NodeID, int32(epoch))); err != nil {
 		return err
 	}
-	// Store the epoch and the stage in one atomic write, before any message of the new epoch is
-	// sent. A restart in the second stage with the old epoch would accept entries from a leader
-	// that still counts this voter's lost acknowledgements.
+	// Setting Joining to the new epoch allows this voter to accept entries. Store it and
+	// LeaderEpoch in one atomic write, before any message of the new epoch is sent. If only Joining
+	// survived a restart, the voter would accept entries from the old leader. That leader still
+	// counts acknowledgements for entries that this voter has lost.
 	e.quorum.LeaderEpoch, e.quorum.VotedID, e.quorum.LeaderID = int32(epoch), -1, -1
 	e.quorum.Joining = new(int32(epoch))
 	return e.saveQuorum()
@@ -214,10 +217,12 @@ func (e *eventLoop) finishJoining() error {
 // awaitsLog reports whether this voter must wait to receive the log from another voter. While it
 // waits, it does not campaign, and does not vote for a candidate with an empty log.
 //
-// A new voter has forgotten nothing, so it may vote. But new voters can form a majority, and must
-// not elect one of themselves, because the log was committed without them. With Options.NeverVoted
-// a voter waits until it has a batch of a leader's own epoch, which follows all earlier commits. A
-// voter that may have been restored from a backup waits too; see reportedEnd.
+// A newly added voter has no earlier votes to forget, so it may vote. But several new voters could
+// form a majority and elect one of themselves, which would lose the committed log. So with
+// Options.NeverVoted, a voter waits until it has a batch from the current leader's epoch. It then
+// has all earlier commits too.
+//
+// A voter that may have been restored from a backup also waits; see reportedEnd.
 func (e *eventLoop) awaitsLog() bool {
 	if e.quorum.NewVoter || e.log.EndOffset() < e.reportedEnd() {
 		return true

@@ -8,20 +8,23 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// If an operator opens /config of a protected cluster to everybody, an unauthorized client can
-// announce a new user. But open znodes alone are no reason to drop announcements, because the first
-// users of a new cluster may be pending in open znodes. So brokers and tools record that they have
-// seen /config protected. If they later find it open, they protect it again, and drop the pending
-// announcements.
+// If an operator makes /config writable for everybody, an unauthorized client can add a user,
+// together with a change notification. Such notifications must be dropped. But a new cluster may
+// have the same open ACLs, and the notifications for its first users must be kept.
+//
+// To tell the two cases apart, brokers and tools record that they have seen /config protected. If
+// they later find it open, they protect it again, and drop the pending notifications.
 const (
-	// configsClosedPath exists once /config has been seen protected. Its data is configsFoundOpen
-	// while announcements still have to be dropped, so that the work resumes after a crash.
+	// configsClosedPath is a znode that is created once a broker or tool has seen /config protected
+	// by ACLs. While untrusted change notifications still have to be deleted, its data is
+	// configsFoundOpen, so that this work resumes after a crash.
 	configsClosedPath = ownPath + "/config-closed"
 	configsFoundOpen  = "the znodes were found open"
 )
 
-// changeParents are the znodes whose ACLs decide who can announce a change, or can slip values into
-// a change by Apache Kafka's kafka-configs.
+// changeParents are the znodes whose ACLs protect dynamic settings. A client that may write to them
+// can create a change notification. Or it can plant values, which the next run of Apache Kafka's
+// kafka-configs would include in its change.
 var changeParents = []string{configsPath, changesPath, usersPath, brokerConfigsPath}
 
 // configsAreOpen reports whether everybody may change one of changeParents. Distrusted znodes are
@@ -37,8 +40,8 @@ func (s *session) configsAreOpen(ctx context.Context) (bool, error) {
 		}
 		found, err := s.getACL(ctx, p)
 		// An unreadable configsPath is an error, because its ACL may let everybody replace
-		// changesPath. The other parents may be unreadable without risk: if changesPath is
-		// unreadable, no announcement can be listed or applied.
+		// changesPath. The other znodes may be unreadable without risk: if changesPath is
+		// unreadable, no change notification can be listed or applied.
 		if errors.Is(err, gozk.ErrNoNode) || errors.Is(err, gozk.ErrNoAuth) && p != configsPath {
 			continue
 		}
@@ -52,10 +55,10 @@ func (s *session) configsAreOpen(ctx context.Context) (bool, error) {
 	return false, nil
 }
 
-// readConfigsState returns the znode at configsClosedPath, and whether /config was open at the same
-// time. It returns a conflict if another broker or tool changes that znode during the call.
-// closeConfigsAgain writes the znode before it changes any ACL, so no opening is missed or counted
-// twice.
+// readConfigsState returns the znode at configsClosedPath, and whether the ACLs of /config let
+// everybody write. It returns gozk.ErrBadVersion if another broker or tool changes that znode
+// during the call. The two results are consistent with each other, because closeConfigsAgain writes
+// the znode before it repairs any ACL.
 func (s *session) readConfigsState(ctx context.Context) (note znode, open bool, err error) {
 	note, err = s.find(ctx, configsClosedPath)
 	if err != nil {
@@ -72,9 +75,9 @@ func (s *session) readConfigsState(ctx context.Context) (note znode, open bool, 
 	return note, open, err
 }
 
-// keepConfigsClosed protects changeParents again if somebody has opened them. It returns the zxid
-// at which they were last protected again, or 0. An announcement can be trusted if it was created
-// after that zxid, and before the call.
+// keepConfigsClosed repairs the ACLs of the configuration znodes if somebody has made them writable
+// for everybody. It returns the zxid of the last such repair, or 0. A change notification can be
+// trusted if it was created after that zxid, and before this call.
 func (s *session) keepConfigsClosed(ctx context.Context) (closingZxid int64, err error) {
 	if !s.c.o.OwnZnodes || s.c.currentOwners() == nil {
 		return 0, nil
@@ -108,9 +111,10 @@ func (s *session) keepConfigsClosed(ctx context.Context) (closingZxid int64, err
 
 var errClusterOpen = errors.New("the whole cluster has been opened")
 
-// closeConfigsAgain replaces the ACLs below /config, and drops the data that unauthorized clients
-// may have written. note is the znode at configsClosedPath. Each drop checks its version, because
-// another broker or tool may have finished the same work, after which new announcements are valid.
+// closeConfigsAgain replaces the ACLs below /config, and deletes the data that unauthorized clients
+// may have written. The note argument is the znode at configsClosedPath. Each deletion checks that
+// this znode is unchanged. Otherwise another broker or tool may have finished the same work, and
+// new change notifications would be valid.
 func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 	owners, err := s.findOwners(ctx)
 	if err != nil {
@@ -131,7 +135,8 @@ func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 		return err
 	}
 	if c.isLocked(configsPath) || c.isLocked(changesPath) {
-		// An unauthorized client may still be able to write announcements, so none may be applied.
+		// An unauthorized client may still be able to write change notifications, so none may be
+		// applied.
 		return c.lockedError()
 	}
 	unchanged := s.check(configsClosedPath, version)
@@ -144,8 +149,8 @@ func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 	}
 	for _, p := range childPaths(changesPath, names) {
 		_, err := s.removeTree(ctx, p, unchanged)
-		// An announcement that cannot be deleted is harmless: the controller ignores it, because it
-		// is older than the write of configsClosedPath below.
+		// A change notification that cannot be deleted is harmless. The controller ignores it,
+		// because it is older than the write of configsClosedPath below.
 		if err != nil && !isStuck(err) {
 			return fmt.Errorf("znode %s: %w", s.c.path(p), err)
 		}

@@ -162,8 +162,9 @@ func (t *loadTree) sharedTags(thread int, holders []holder) (shared int, allowed
 	return shared, true
 }
 
-// isHeld reports whether any holder runs in the process n or, if n is a tag node, has the tag value
-// of n. height is the number of levels by which n is above the processes.
+// isHeld reports whether a task is already present at tree node n. holders are the threads that
+// have the task. If n is a process, one of them must run in it. If n is a tag value, one of them
+// must have that value. height is the distance from n down to the level of the processes.
 func (t *loadTree) isHeld(n *loadNode, height int, holders []holder) bool {
 	for _, h := range holders {
 		other := t.leaves[h.thread].parent
@@ -180,8 +181,9 @@ func (t *loadTree) isHeld(n *loadNode, height int, holders []holder) bool {
 // candidate is a thread that could get a task.
 type candidate struct{ thread, sharedTags int }
 
-// best returns the least loaded of the threads that share the fewest tags with the holders of a
-// task. The thread is noThread if every process already holds the task.
+// best chooses a thread for another replica of a task. holders are the threads that already have
+// the task. It prefers the thread that shares the fewest rack tags with them, and then the least
+// loaded thread. The result is noThread if every process already has the task.
 func (t *loadTree) best(holders []holder) candidate {
 	if len(holders) == 0 {
 		return candidate{thread: t.root.least}
@@ -202,10 +204,13 @@ type loadSearch struct {
 	visits  int // the cost of the search, for tests
 }
 
-// visit searches the child at the given position of parent's heap, and that child's descendants in
-// the heap. shared is the number of tags shared with the holders on the path to parent. No thread
-// in this part of the tree shares fewer tags, or has a lower load than the child's least loaded
-// thread. So visit returns early if these two bounds cannot beat the best candidate.
+// visit searches part of parent's heap for a better thread: the entry at position, and all entries
+// below it. shared counts the tags on the path to parent that match a thread which already has the
+// task.
+//
+// Every thread in this part shares at least that many tags. None has a lower load than the least
+// loaded thread of the entry at position. visit returns early if even these best values cannot beat
+// the best candidate so far.
 func (s *loadSearch) visit(parent *loadNode, position, height, shared int) {
 	if position >= len(parent.children) {
 		return

@@ -147,8 +147,8 @@ type Dead struct {
 	Rejected bool // true if a consumer rejected the records, false if they were delivered too often
 }
 
-// Dead returns the records that must be sent to the dead-letter queue. These are the records in
-// state Archiving, once Changes has returned that state for storing.
+// Dead returns the records that must be sent to the dead-letter queue: those in state Archiving. It
+// omits a record until Changes has handed its new state to the caller for storing.
 func (w *Window) Dead() (all []Dead) {
 	for _, s := range w.spans {
 		if s.state == sharestate.Archiving && !s.unsaved {
@@ -165,7 +165,9 @@ func (w *Window) Archive(ranges []Range) {
 	for _, r := range ranges {
 		bounds = append(bounds, r.First, r.Last+1)
 	}
-	w.cutAll(bounds) // a span may meanwhile include further records that are Archiving
+	// Split the spans at the bounds of the ranges. Since Dead returned them, a span may have grown
+	// to include other records in state Archiving.
+	w.cutAll(bounds)
 	for _, r := range ranges {
 		for s := range w.within(r.First, r.Last) {
 			if s.state == sharestate.Archiving {

@@ -8,9 +8,10 @@ import (
 	"gregor/internal/metadata"
 )
 
-// restoredFromTrash returns the current names of the topics that the chosen metadata lists as
-// deleted, although a log shows that they were restored later. If these topics stayed in the trash,
-// they would expire, along with all records written since the restore.
+// restoredFromTrash finds topics that were deleted and later restored, although the metadata used
+// for the recovery knows only of the deletion. The evidence comes from their logs. It returns their
+// current names. If these topics stayed in the trash, they would expire, along with all records
+// written since the restore.
 func (b *builder) restoredFromTrash() map[metadata.UUID]string {
 	names := map[metadata.UUID]string{}
 	for _, d := range b.Directories {
@@ -23,8 +24,8 @@ func (b *builder) restoredFromTrash() map[metadata.UUID]string {
 	return names
 }
 
-// showsRestore reports whether the chosen metadata lists the replica's topic as deleted, but the
-// replica's leader epoch shows that the topic was restored later.
+// showsRestore reports whether a replica's leader epoch proves that its topic was restored from the
+// trash, although the metadata used for the recovery lists the topic as deleted.
 func (b *builder) showsRestore(r Replica) bool {
 	p := b.base.Trashed(r.TopicID).Partition(r.Partition)
 	return p != nil && r.LatestEpoch >= p.LeaderEpoch
@@ -32,7 +33,8 @@ func (b *builder) showsRestore(r Replica) bool {
 
 func (b *builder) addFromTrash(name string, old *metadata.TrashedTopic) {
 	t := &topic{name: name, id: old.ID, config: old.SettingsAs(name)}
-	// Keep the partitions in their restoring state, because some may not have had a leader yet.
+	// Keep the partitions marked as being restored from the trash, because some may not have had a
+	// leader since then.
 	t.partitions = slices.Clone(old.Partitions)
 	b.topics[name] = t
 	b.change("Take topic %s (id %s) out of the trash with its settings and replicas, because the directories show that it was restored.",

@@ -41,10 +41,11 @@ type dirSpace struct {
 	fullLoggedMs atomic.Int64              // fullLoggedMs is when a full disk was last logged; 0 once it has space.
 
 	noSpace atomic.Pointer[error] // noSpace is the error for clients' appends, or nil if there is space.
-	// lastPart is true if the only free space is the part of the reserve that is kept for writes
-	// that help to free space; see lastPartBytes.
+	// lastPart is true if the disk is so full that it only accepts writes that help to free space,
+	// such as metadata records; see lastPartBytes.
 	lastPart atomic.Bool
-	// lastHalf is like lastPart, but is true only when less than half of that space is free.
+	// lastHalf is true if the disk is almost completely full: more than half of the space kept for
+	// writes that help to free space (see lastPartBytes) is used up.
 	lastHalf        atomic.Bool
 	writtenSince    atomic.Int64 // bytes written since the last check of the free space
 	checkAfterBytes atomic.Int64 // checkAfterBytes is the value of writtenSince that triggers a check.

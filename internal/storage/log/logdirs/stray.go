@@ -68,7 +68,8 @@ func (d *Dirs) Abandon(names ...ident.TopicPartition) error {
 	})
 }
 
-// setAside sets logs aside with the given reason. The partitions' locks in Dirs.moving are held.
+// setAside takes the named logs out of use by renaming their directories, and records the reason.
+// The partitions' locks in Dirs.moving are held.
 func (d *Dirs) setAside(reason string, names ...ident.TopicPartition) error {
 	return d.removeWith(names, func(l *removedLog) error { return d.writeNote(l, reason) })
 }
@@ -108,9 +109,9 @@ func prepareAll(list []removedLog, prepare func(*removedLog) error) error {
 	return nil
 }
 
-// writeNote prepares a log for being set aside. It flushes the log for the last time, and saves its
-// offsets in a note, because the checkpoints are about to drop them. It sets l.note and l.retired
-// even if it returns an error.
+// writeNote prepares a log whose directory is about to be renamed and taken out of use. It flushes
+// the log for the last time. It saves the log's offsets in a separate file, because the checkpoint
+// files will no longer list them. It sets l.note and l.retired even if it returns an error.
 func (d *Dirs) writeNote(l *removedLog, reason string) error {
 	l.retired = logfile.NewRetiredPath(l.dir.path, l.TopicPartition, logfile.StrayDirSuffix)
 	l.note = &logfile.AsideNote{
@@ -150,8 +151,8 @@ func (d *Dirs) writeNote(l *removedLog, reason string) error {
 	return d.handleError(l.dir, err)
 }
 
-// foundSetAside logs a set-aside directory found at startup, and registers it if it can be
-// restored.
+// foundSetAside handles a -stray directory found at startup. It logs the directory, and remembers
+// it if Restore may bring it back.
 func (d *Dirs) foundSetAside(dir *logDir, path string) error {
 	var note logfile.AsideNote
 	var id [16]byte

@@ -116,7 +116,8 @@ func (p *Policy) Finished(nowMs int64, s Settings, d Decision, outcome Outcome, 
 		next.retryMs = nowMs + doubled(s.IntervalMs, next.failures)
 		next.pause = "the last attempt has failed"
 	case d.Action == Fill:
-		next = nil // No pause, so that another new broker can be filled promptly.
+		// Do not pause, so that another new broker can get its replicas promptly.
+		next = nil
 	case outcome == Cancelled:
 		next.retryMs = nowMs + pauseAfterCancel*s.IntervalMs
 		next.pause = fmt.Sprintf(
@@ -143,7 +144,9 @@ func (p *Policy) filled(ids []int32, outcome Outcome) {
 		}
 		unfinished := outcome != Done && outcome != Cancelled
 		if unfinished && b.State != Filling {
-			continue // The filling never began, or another broker has since ended it.
+			// Moving replicas to b never began, or the balancer on another broker has since ended
+			// that work.
+			continue
 		}
 		// Override the state that observe derived. An unfinished run may have cancelled its own
 		// moves, which must not be mistaken for an operator emptying the broker.
@@ -162,9 +165,10 @@ func (p *Policy) retrySoon() {
 	}
 }
 
-// forgetAttemptsExcept forgets failed attempts and Replace attempts whose task is not in needed.
-// Other attempts are kept, so that a disk that fills up again right after replicas were moved off
-// it still waits for the usual pause.
+// forgetAttemptsExcept cleans up after tasks that are no longer needed. It forgets a task's last
+// attempt if that attempt failed, or was to replace a dead broker. Other attempts are kept, so that
+// their pause still applies. For example, a disk may fill up again right after replicas were moved
+// off it.
 func (p *Policy) forgetAttemptsExcept(needed []work) {
 	maps.DeleteFunc(p.attempts, func(t task, a *attempt) bool {
 		isNeeded := slices.ContainsFunc(needed, func(w work) bool { return w.task() == t })

@@ -23,7 +23,9 @@ type Broker struct {
 	Replicas int   // Replicas is the replica count once the running reassignments complete.
 	Lost     bool  // Lost is set if a replica was reassigned away since the last observation.
 	State    State
-	Replaced int // Replaced is the stored count of how often the broker was replaced.
+	// Replaced counts the outages in which the broker's replicas were moved to other brokers, as
+	// stored in the metadata.
+	Replaced int
 }
 
 // State is the balancing state of a broker. It is stored in the metadata, so that it survives
@@ -54,7 +56,8 @@ type Policy struct {
 	controller   Controller
 	changedMs    int64 // when a broker or the controller has last changed
 	reassignedMs int64
-	// movedMs is the last time at which a replica may have left a disk, or 0 if none has since New.
+	// movedMs is the last time at which a replica may have been moved off a disk. It is 0 if that
+	// has not happened since the Policy was created.
 	movedMs  int64
 	attempts map[task]*attempt
 }
@@ -72,9 +75,13 @@ type broker struct {
 	// first saw the broker.
 	sinceMs      int64
 	needsFilling bool
-	leaveAlone   bool // leaveAlone prevents filling a broker that lost a replica while running.
-	replacements int  // replacements counts the outages in which the broker lost replicas.
-	replacedNow  bool // replacedNow is set if replacements includes the current outage.
+	// leaveAlone stops the balancer from filling this broker with replicas. It is set, for example,
+	// when a replica was moved off the broker while it was running.
+	leaveAlone   bool
+	replacements int // replacements counts the outages in which the broker lost replicas.
+	// replacedNow is set once the broker's current outage has been counted in the replacements
+	// field.
+	replacedNow bool
 }
 
 // New returns the policy for the broker self. The policy has no history yet, so all waiting periods
@@ -125,8 +132,9 @@ func (b *broker) observe(now Broker, share int) {
 		b.leaveAlone = now.State == Emptied || b.leaveAlone && b.State != Emptied
 	}
 	if now.Replaced != b.Replaced {
-		// Adopt the stored count. This process may itself be the replaced broker, and so have
-		// missed the replacement while it was down.
+		// The metadata counts the outages in which the broker's replicas were moved away. Adopt
+		// that count. This process may be that very broker, and so have missed the moves while it
+		// was down.
 		isNews := now.Replaced > b.replacements
 		b.needsFilling = b.needsFilling || isNews && !b.leaveAlone && 2*now.Replicas < share
 		b.replacements = now.Replaced
@@ -135,7 +143,8 @@ func (b *broker) observe(now Broker, share int) {
 	switch {
 	case !b.Lost:
 	case b.Cordoned:
-		b.needsFilling = false // An empty broker is filled once its cordon is removed.
+		// If the broker is empty, it gets replicas once it is no longer cordoned.
+		b.needsFilling = false
 	case b.Down:
 		b.needsFilling = true
 		b.leaveAlone = false
@@ -204,8 +213,9 @@ func (p *Policy) Responsible() int32 {
 	return -1
 }
 
-// States returns the running brokers whose stored State is stale, each with its correct State. It
-// must be called only between actions. The caller itself stores Filling when it begins a Fill.
+// States returns the running brokers whose State in the metadata is stale, each with its correct
+// State. It must not be called while an action runs. It never returns Filling: the caller stores
+// that state itself when it begins to move replicas to a broker.
 func (p *Policy) States() (outdated []Broker) {
 	for _, b := range p.brokers {
 		want := Ordinary
@@ -222,8 +232,9 @@ func (p *Policy) States() (outdated []Broker) {
 	return outdated
 }
 
-// Replacements returns how often each broker was replaced, for the caller to store in the metadata.
-// It omits brokers that have since stayed up for longer than the maximum wait before a Fill.
+// Replacements counts, for each broker, the outages in which its replicas were moved to other
+// brokers. The caller stores the counts in the metadata. A broker is omitted once its uptime
+// exceeds the longest possible wait before it gets replicas again.
 func (p *Policy) Replacements(nowMs int64, s Settings) map[int32]int {
 	counts := map[int32]int{}
 	for _, b := range p.brokers {

@@ -52,10 +52,12 @@ func Rebuild(fsys vfs.FS, dir string, r Rebuilt) error {
 		return err
 	}
 	voters := VoterSet{Version: 1, Voters: []journal.Voter{r.Voter}}
-	// The snapshot's rename is the commit point. A crash before it leaves the old log intact. After
-	// it, a starting node takes its voters and its epoch from the snapshot, and ignores the older
-	// segments, so the remaining steps may be interrupted. The copy and the list of former voters
-	// cannot be reconstructed, and are therefore written first.
+	// Renaming the snapshot into place commits the rebuild. A crash before the rename leaves the
+	// old log intact. A crash after it is safe too: a starting node takes its voters and its epoch
+	// from the snapshot, and ignores the older segments.
+	//
+	// The backup of the old log and the list of former voters were written first, because they
+	// cannot be reconstructed.
 	if err := WriteCheckpoint(fsys, logDir, c, voters, r.Snapshot, r.Snapshot.TimestampMs); err != nil {
 		return err
 	}
@@ -71,9 +73,11 @@ func SnapshotName(id journal.SnapshotID) string {
 	return Checkpoint{End: id.End, Epoch: id.Epoch}.Name()
 }
 
-// SetAsideBeforeRecovery preserves a file written by WriteSnapshotFile if it predates a run of
-// gregor recover, that is, if epoch is at least RecoveryEpochGap above the file's epoch. It moves
-// the file into a new backup directory next to it, and returns that directory's path. It does
+// SetAsideBeforeRecovery backs up the snapshot file at path if gregor recover has run since
+// WriteSnapshotFile wrote it. That is the case if the epoch argument is at least RecoveryEpochGap
+// above the file's epoch.
+//
+// It moves the file into a new directory next to it, and returns that directory's path. It does
 // nothing and returns "" if the file is more recent or unreadable.
 func SetAsideBeforeRecovery(fsys vfs.FS, path string, epoch int32) (string, error) {
 	s, err := ReadSnapshotFile(fsys, path)
