@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeGroups: versions 0-6 (KIP-430 authorized operations in 3, KIP-345 instance ids in 4,
-// KIP-1043 an error instead of state Dead in 6).
+// DescribeGroups: versions 0-6. Version 3 adds authorized operations (KIP-430), and version 4 adds
+// instance ids (KIP-345). Version 6 returns an error instead of the state Dead (KIP-1043).
 //
 // If a group is named twice, the response contains it once, because it may be large. Kafka answers
 // twice.
@@ -21,7 +21,7 @@ func (b *Broker) describeGroups(_ context.Context, r *server.Request) {
 	b.groups.DescribeGroups(groupCaller(r), req, outsideLoopIfLarge(b, r, func(resp *kmsg.DescribeGroupsResponse) {
 		for i := range resp.Groups {
 			if text := resp.Groups[i].ErrorMessage; text != nil {
-				// It quotes the group id, which may be very long.
+				// The message quotes the group id, which may be very long.
 				resp.Groups[i].ErrorMessage = new(controller.ClipText(*text))
 			}
 			resp.Groups[i].AuthorizedOperations = response.NotRequested

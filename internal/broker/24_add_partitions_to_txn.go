@@ -56,8 +56,9 @@ func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnR
 		done(resp)
 	})
 	image := b.image()
-	// The coordinator may hold a request back only if that delays no other producer. A producer has
-	// its own connection, but a broker's connection may carry the requests of many producers.
+	// Delaying a response also delays later responses on the same connection. That is harmless on a
+	// producer's own connection. But a broker's connection may carry the requests of many
+	// producers, so its request waits only if it explicitly allows that.
 	mayWait := version <= response.LastProducerVersion || txn.AllowsWaiting(req)
 	for i := range all {
 		waiting.begin()

@@ -48,8 +48,8 @@ type sequenceGap struct {
 	epoch int16
 	next  int32 // first missing sequence number: its batch must be written before the others
 	last  int32 // last refused sequence number
-	// seen is the last sequence number that has arrived in the producer's current round of retries.
-	// A batch at or below seen starts another round.
+	// seen is the last sequence number of the most recently arrived batch. If a batch at or below
+	// this number arrives, the producer has gone back and is resending.
 	seen int32
 	err  error
 }

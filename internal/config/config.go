@@ -97,7 +97,7 @@ func (s Source) String() string {
 	return "UNKNOWN"
 }
 
-// Key defines one setting. It is a row of a table in the folder facts.
+// Key defines one setting. The definitions are loaded from the tables in the directory facts/.
 type Key struct {
 	Scope   Scope
 	Name    string
@@ -131,14 +131,14 @@ type Key struct {
 type Status int8
 
 const (
-	// Used keys work as in Kafka.
+	// Used marks a key that works as in Kafka.
 	Used Status = iota
-	// Refused keys accept only their default, because ignoring another value would cost security,
-	// durability or data.
+	// Refused marks a key that accepts only its default, because ignoring another value would cost
+	// security, durability or data.
 	Refused
 	// Irrelevant keys have no meaning in gregor, and are ignored.
 	Irrelevant
-	// Later keys belong to a feature that this version lacks. They are accepted with a warning.
+	// Later marks a key of a feature that this version lacks. The key is accepted with a warning.
 	Later
 )
 

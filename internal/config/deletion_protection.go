@@ -75,13 +75,14 @@ func DeleteRecordsRefusal(topic string) string {
 	return ProtectionRefusal(topic, "so its records cannot be deleted")
 }
 
-// Pins returns the topic overrides that are needed so that a change of the brokers' defaults does
-// not remove the topic's records sooner. The two arguments list the topic's effective retention and
-// compaction settings on the brokers, before and after the change. With the overrides, no broker
-// removes a record that any broker would have kept before the change.
+// Pins protects a topic's records from a change of the brokers' defaults. It returns the overrides
+// to set on the topic. With them, no broker removes a record that any broker would have kept before
+// the change. The arguments list the topic's effective retention and compaction settings on the
+// brokers, before and after the change.
 //
-// undecided names a setting for which none of the old values achieves that, for example if one
-// broker deletes and another compacts. Pins then uses the value of before[0], if it is valid.
+// For some setting, none of the old values may be safe, for example if one broker deletes and
+// another compacts. The undecided result then names that setting, and Pins uses its value from
+// before[0], if that is valid.
 func Pins(before, after []Cleanup) (pins map[string]string, undecided string) {
 	// A broker never compacts a tiered topic, even if compact is its default policy. So ignore the
 	// entries that combine tiering with compaction.

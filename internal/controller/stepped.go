@@ -22,7 +22,7 @@ func (c *Controller) Step() (next time.Duration, did bool) {
 // Tick lets the controller handle timeouts, and returns the time until the next Tick.
 func (c *Controller) Tick() time.Duration { return c.tick() }
 
-// StepLoader handles everything in the loader's queue and reports whether there was anything.
+// StepLoader handles all events queued for the metadata loader, and reports whether there were any.
 func (c *Controller) StepLoader() bool { return c.loader.step() }
 
 func (l *loader) step() bool {

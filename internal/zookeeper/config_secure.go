@@ -25,7 +25,8 @@ type Secure struct {
 	Java map[string]string // JVM properties, as collected by config.AddJava
 
 	SSL map[string]string // ssl.* settings, by ZooKeeper's names
-	// timeout for a TLS client's first byte (ssl.handshakeDetectionTimeoutMillis); default 5 s
+	// FirstByte is the timeout for a TLS client's first byte (ssl.handshakeDetectionTimeoutMillis).
+	// The default is 5 s.
 	FirstByte      time.Duration
 	SuperSubject   string // X509AuthenticationProvider.superUser
 	CertificateACL bool   // ACLs may have the scheme x509

@@ -114,8 +114,8 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 	return &c.facts, nil
 }
 
-// bootstrap requests the metadata from all seeds concurrently. Among the seeds that respond, it
-// returns the connection and metadata of the first in the list.
+// bootstrap requests the metadata from all bootstrap addresses concurrently. It returns the
+// connection and metadata of the first address in the list that responds.
 func (c *collector) bootstrap(ctx context.Context, seeds []string) (first *connection, metadata *kmsg.MetadataResponse, err error) {
 	type attempt struct {
 		conn *connection

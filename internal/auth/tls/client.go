@@ -34,7 +34,8 @@ type clientConfig struct {
 	warnings  warnings
 	keys      []tls.Certificate
 	checkHost bool
-	selfTest  bool // see peer.selfTest
+	// selfTest is true if the node is only trying its own settings in an in-memory handshake.
+	selfTest bool
 }
 
 // NewClient loads a client's settings and stores. If there is a key store, the client presents its
@@ -144,7 +145,9 @@ func (c *clientConfig) readKeys(s Settings) error {
 	c.config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		pair := clientKey(pairs, request)
 		if isJavas && request.SupportsCertificate(pair) != nil {
-			return &tls.Certificate{}, nil // send no certificate: the process-wide key is not for this server
+			// The certificate comes from javax.net.ssl.keyStore, and this server does not accept
+			// it. Send none.
+			return &tls.Certificate{}, nil
 		}
 		return pair, nil
 	}

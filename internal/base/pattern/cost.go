@@ -44,11 +44,11 @@ func optionalCopies(re *syntax.Regexp) int {
 // width is an upper bound for the number of positions in a subexpression that the matcher can
 // occupy at the same time. The bound depends on what precedes the subexpression.
 type width struct {
-	// once is the bound if the subexpression is entered only once, as after a prefix of fixed
-	// length.
+	// once is the maximum number of simultaneous match attempts in the subexpression if it can
+	// start at only one position of the text, as after a prefix of fixed length.
 	once int
-	// often is the bound if the subexpression may be entered again at every character, as after .*,
-	// while earlier attempts continue.
+	// often is the maximum number of simultaneous match attempts in the subexpression if a new
+	// attempt can start at every character, as after .*.
 	often int
 	// length is the common length of all texts that the subexpression matches, or 0 if their
 	// lengths differ.
@@ -93,8 +93,9 @@ func overlaps(literal *syntax.Regexp) int {
 	return n
 }
 
-// measureSequence returns the width of a concatenation. While the leading parts have a fixed
-// length, the matcher is in only one of them at a time, so only the widest of them counts.
+// measureSequence bounds the number of simultaneous match attempts in a concatenation. While the
+// leading parts have a fixed length, the matcher is in only one of them at a time. So they
+// contribute their maximum, not their sum.
 func measureSequence(parts []*syntax.Regexp) width {
 	var w width
 	fixed := true // fixed is true while all parts so far have a fixed length.
@@ -125,8 +126,9 @@ func measureSequence(parts []*syntax.Regexp) width {
 	return w
 }
 
-// measureAlternatives returns the width of an alternation. Alternatives that start with different
-// literal characters exclude each other after that character, so their widths do not add up.
+// measureAlternatives bounds the number of simultaneous match attempts in an alternation. If
+// alternatives start with different characters, as in ab|cd, only one survives the first character.
+// So their attempts do not add up.
 func measureAlternatives(parts []*syntax.Regexp) width {
 	var w width
 	literals := 0

@@ -15,7 +15,7 @@ import (
 
 type partitionOffsets = map[ident.TopicPartition]int64
 
-// applicationOffsets is the plan for the offsets of an application.
+// applicationOffsets holds the offsets to which a Kafka Streams application is to be reset.
 type applicationOffsets struct {
 	group            string
 	starts, ends     partitionOffsets // the log start and end offsets
@@ -157,8 +157,8 @@ func (p *applicationOffsets) moveTo(offsets partitionOffsets, partitions []ident
 	}
 }
 
-// moveNear plans offset for a partition, clamped to the log's range. Like Kafka's tool, it prints a
-// remark even if offset equals the start or the end.
+// moveNear sets the planned offset of a partition, clamped to the log's range. Like Kafka's tool,
+// it prints a remark even if the offset equals the start or the end.
 func (p *applicationOffsets) moveNear(offset int64, tp ident.TopicPartition) {
 	switch {
 	case offset >= p.ends[tp]:

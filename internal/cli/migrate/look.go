@@ -23,8 +23,7 @@ import (
 
 const (
 	answerTimeout = 5 * time.Second
-	// behindMs is how long ago a voter may have last caught up with the metadata log before it
-	// counts as lagging.
+	// A voter counts as lagging if it has not caught up with the metadata log for behindMs.
 	behindMs = 2000
 )
 
@@ -146,8 +145,8 @@ func (n *nodes) identify(ctx context.Context, c *cluster) {
 			case peer.HasGregorTag(resp):
 				m.Program = gregor
 			case request.Supports(resp, kmsg.DescribeQuorum, 2) && request.Supports(resp, kmsg.CreateDelegationToken, 0):
-				// This is Apache Kafka 3.9 or later. gregor's first release did not identify itself
-				// in ApiVersions either, but did not support delegation tokens.
+				// This is Apache Kafka 3.9 or later. gregor's first release also lacks the gregor
+				// tag, but the check for delegation tokens rules it out.
 				m.Program = apache
 			case request.Supports(resp, kmsg.DescribeQuorum, 0):
 				m.Program = tooOld

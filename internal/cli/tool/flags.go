@@ -388,7 +388,7 @@ func Require(flags ...*Flag) error {
 	return nil
 }
 
-// Exclude returns Kafka's usage error if the option used is combined with any of others.
+// Exclude returns Kafka's usage error if the first option is combined with any of the others.
 func Exclude(used *Flag, others ...*Flag) error {
 	if !used.Seen() {
 		return nil

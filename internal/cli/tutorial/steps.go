@@ -44,8 +44,8 @@ func (t *tutorial) steps() []tutorialStep {
 	}
 }
 
-// missing returns the error for an unexpected outcome. look lists the terminals whose output may
-// explain it.
+// missing returns the error for an unexpected outcome. The first argument lists the terminals whose
+// output may explain it.
 func missing(look []*terminal, format string, args ...any) error {
 	look = slices.DeleteFunc(slices.Clone(look), func(n *terminal) bool { return n == nil })
 	return &finding{wrong: fmt.Sprintf(format, args...), look: look}
@@ -390,7 +390,7 @@ func (t *tutorial) partitionOf(ctx context.Context) (map[string]int32, error) {
 	return where, nil
 }
 
-// awaitFacts polls the state of a topic and a group until the callback hold returns nil.
+// awaitFacts polls the state of a topic and a group until the callback returns nil for it.
 func (t *tutorial) awaitFacts(ctx context.Context, topic, group string, hold func(clusterFacts) error) error {
 	return t.until(ctx, func(ctx context.Context) error {
 		f, err := askFacts(ctx, t.client, topic, group)

@@ -8,7 +8,7 @@ import (
 	"gregor/internal/cli/process"
 )
 
-// broker is one broker of a cluster that up started.
+// broker is one broker of a cluster started by `gregor up`.
 type broker struct {
 	*process.Child
 	id   int

@@ -25,15 +25,16 @@ const maxHeldHeartbeats = 10_000
 
 // regexWork tracks a machine's unfinished work on regular expressions.
 type regexWork struct {
-	// held contains the queue of held heartbeats for each group id. The group may not exist yet. A
-	// job is pending for the first heartbeat of each queue.
+	// held contains, for each group id, the heartbeats that wait for a regular expression to be
+	// resolved. The group may not exist yet. A job is pending for the first heartbeat of each
+	// queue.
 	held map[string][]*heldHeartbeat
-	// heldOf counts the held heartbeats of each member.
+	// heldOf counts the waiting heartbeats of each member.
 	heldOf map[memberName]int
 
-	// heartbeats runs the long jobs of held heartbeats, and scans runs the long jobs of background
-	// scans. A shard thus runs at most two long jobs for all expressions, so costly expressions
-	// cannot crowd out other jobs.
+	// These two queues run the expensive regular expression jobs: one for waiting heartbeats, and
+	// one for background scans of the topics. Each runs one job at a time, so costly expressions
+	// cannot crowd out the coordinator's other jobs.
 	heartbeats serialJobs
 	scans      serialJobs
 
@@ -105,8 +106,10 @@ func (m *Machine) resolveFirst(group string) {
 type resolution struct {
 	heartbeat heldHeartbeat
 	cluster   Cluster
-	long      bool // this is the long job that follows an unfinished short job
-	isNew     bool // no member subscribes to the expression yet
+	// long is set for the second attempt, which gets a larger work budget because the first has run
+	// out.
+	long  bool
+	isNew bool // no member subscribes to the expression yet
 	// advances is set if the job must match topic names against the expression. It is false if the
 	// matches are up to date, or a background scan is already updating them.
 	advances bool
@@ -114,12 +117,14 @@ type resolution struct {
 	matching matching   // the job does nothing if matching.regex is empty
 	view     *regexView // the member's permissions for the matched topics
 
-	unfinished bool  // the short job reached its limit, so a long job must follow
+	// unfinished is set if the first, short attempt has used up its work budget. A job with a
+	// larger budget must follow.
+	unfinished bool
 	err        error // why the expression is refused
 }
 
-// resolutionFor returns the input of the job that must run before h can be decided, or nil if h
-// needs no job.
+// resolutionFor prepares the job that resolves the regular expression of a heartbeat. It returns
+// nil if the heartbeat can be answered without such a job.
 func (m *Machine) resolutionFor(h *heldHeartbeat) *resolution {
 	req := h.request
 	g, _ := m.find(req.Group, Consumer)
@@ -157,13 +162,13 @@ func (m *Machine) resolutionFor(h *heldHeartbeat) *resolution {
 	return &resolution{heartbeat: *h, cluster: *m.cluster, isNew: !x.accepted, advances: advances, matching: x, view: view}
 }
 
-// viewOf returns the member's cached permissions for regex if they are still valid, and otherwise
-// an empty view. mb may be nil. A member that switches back to an earlier expression gets an empty
-// view, because the group may have dropped the topics that only this member may describe.
+// viewOf returns the cache of which topics matching regex the member may describe. It returns an
+// empty cache if mb is nil, or if its cache is outdated. A member that switches back to an earlier
+// expression also starts empty, because the group may have dropped the topics that only this member
+// may describe.
 //
-// The authorizer receives an ACL change before Cluster.AccessVersion changes. So a job never checks
-// older ACLs than the version that its view records, and a revoked permission cannot be cached as
-// current.
+// The cache is tagged with Cluster.AccessVersion. That version changes only after the authorizer
+// has applied an ACL change, so a revoked permission is never cached under the new version.
 func (m *Machine) viewOf(mb *epochMember, regex string, c Caller) *regexView {
 	now := access{principal: c.Principal, host: c.ClientHost, version: m.cluster.AccessVersion}
 	if mb != nil && mb.regex == regex && mb.view != nil {
@@ -217,13 +222,15 @@ func (r resolution) run(ctx context.Context) outcome {
 	return &r
 }
 
-// apply decides the held heartbeat, or starts another job for it. The decision looks up the group
-// and the member again, since either may have been removed while the job ran.
+// apply answers the heartbeat that has waited for its regular expression to be resolved, or starts
+// another job if work remains. The group and the member are looked up again, since either may have
+// been removed while the job ran.
 func (r *resolution) apply(m *Machine) {
 	work := &m.regexWork
 	group := r.heartbeat.request.Group
 	if r.matching.regex == "" && m.resolutionFor(&r.heartbeat) != nil {
-		m.resolveFirst(group) // the expression became stale while the empty job was queued
+		// There was nothing to resolve when the job was queued, but now there is.
+		m.resolveFirst(group)
 		return
 	}
 	if r.unfinished {
@@ -256,8 +263,8 @@ type serialJobs struct {
 	waiting []func() bool
 }
 
-// add calls start once all earlier jobs have finished. start reports whether it has started a job.
-// If it has, the job's outcome must call finished.
+// add queues a job. It calls the start callback once all earlier jobs have finished. The callback
+// reports whether it has really started a job. If so, l.finished must be called when that job ends.
 func (l *serialJobs) add(start func() bool) {
 	l.waiting = append(l.waiting, start)
 	if !l.running {

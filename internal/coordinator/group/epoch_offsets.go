@@ -57,8 +57,9 @@ func (mb *epochMember) stale() *kerr.Error {
 	return kerr.StaleMemberEpoch
 }
 
-// setOfTopic returns the assign.Task.Set of the tasks that read a topic: the subtopology in a
-// streams group, and otherwise the topic id. It returns "" for an unknown topic.
+// setOfTopic returns the key under which assignments list a topic's partitions (assign.Task.Set).
+// In a streams group it is the subtopology that reads the topic, and otherwise the topic id. It
+// returns "" for an unknown topic.
 func (m *Machine) setOfTopic(g *epochGroup, topic string) string {
 	if g.topology != nil {
 		return g.topologyIndex().Reader[topic]

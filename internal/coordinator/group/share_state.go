@@ -8,16 +8,16 @@ import (
 	"gregor/internal/metadata"
 )
 
-// stateCheckIntervalMs is how often a share group with members verifies that the share coordinators
-// still have the state of its initialized partitions.
+// stateCheckIntervalMs is the interval at which a non-empty share group checks that the share
+// coordinators have not lost the state of its partitions.
 const stateCheckIntervalMs = 10 * 60 * 1000
 
 // prepareState returns the work that the share coordinators must do so that all subscribed
 // partitions of a share group have state.
 //
-// The work is derived from the ledger, the subscriptions and the topics alone. Only the result
-// "nothing to do" is cached, in soft.ledgerFor. So work that fails or is lost is found again by a
-// later heartbeat.
+// It compares the subscribed topics with the group's record of initialized partitions. It caches
+// only the result "nothing to do", in soft.ledgerFor. So if work fails or is lost, a later
+// heartbeat finds it again.
 func (m *Machine) prepareState(g *epochGroup) Work {
 	if m.now < g.soft.retryMs {
 		return Work{}
@@ -52,7 +52,8 @@ func (m *Machine) prepareState(g *epochGroup) Work {
 	return w
 }
 
-// subscribe adds a subscribed topic to the ledger, and returns the partitions that need state.
+// subscribe adds a topic to the share group's list of known topics, and returns the partitions
+// whose share state must be initialized.
 //
 // If the group already knows the topic, a partition without state starts at offset 0, as in Kafka
 // 4.4 (KAFKA-20742). Such a partition was added later or has lost its state, so any other start
@@ -73,10 +74,12 @@ func (l stateLedger) subscribe(topic *metadata.Topic) []SharePartition {
 	return sharePartitions(topic, missing, 0)
 }
 
-// checkState returns work that verifies that the subscribed partitions still have their state. It
-// does so once after loading, and then every stateCheckIntervalMs. A delayed deletion, from gregor
-// or Apache Kafka, can remove state that the ledger lists as initialized. The partition's leader
-// would then refuse all consumers forever, and has no way to notify the group.
+// checkState returns work that verifies that the share coordinators still have the state of the
+// subscribed partitions. It does so once after loading, and then every stateCheckIntervalMs.
+//
+// A delayed deletion, from gregor or Apache Kafka, can remove state that the group considers
+// initialized. The partition's leader would then refuse all consumers forever, and has no way to
+// notify the group.
 func (m *Machine) checkState(g *epochGroup) Work {
 	if m.now < g.soft.checkMs {
 		return Work{}
@@ -116,8 +119,8 @@ func (m *Machine) stateChecked(g *epochGroup, w *Work) {
 	m.storeLedger(g, l)
 }
 
-// stateChanged updates the ledger with the deletions and initializations that the share
-// coordinators have completed.
+// stateChanged records in the share group which partitions the share coordinators have initialized
+// or deleted.
 func (m *Machine) stateChanged(g *epochGroup, w *Work) {
 	l := m.ledger(g)
 	for id, deleted := range byTopic(w.Delete) {
@@ -136,8 +139,9 @@ func (m *Machine) stateChanged(g *epochGroup, w *Work) {
 		if t == nil {
 			continue
 		}
-		// A topic stays new until all its partitions are initialized. Otherwise the failed
-		// partitions would look as if they were added later, and would start at offset 0.
+		// Record a newly subscribed topic as initialized only if all its partitions have succeeded.
+		// Otherwise the failed partitions would look as if they were added later, and would start
+		// at offset 0.
 		if t.isNew && m.areAllPartitions(id, done) {
 			t.beginInitializing(done)
 		}

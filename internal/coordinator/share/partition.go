@@ -27,18 +27,25 @@ type partition struct {
 
 	deniedSince time.Time // when ACLs began to deny dead letters; used only by sendDeadLetters
 
-	mu           sync.Mutex
-	leaderEpoch  int32          // the epoch that the coordinator knows; written only by the goroutine
-	window       *flight.Window // nil until the state is loaded
-	begun, ended int64          // numbers of the last round that has begun, and the last that has ended
-	roundEnd     chan struct{}  // closed at the end of the next round
-	compare      bool           // the next round must check that the stored state was not reset or deleted
-	servesAfter  int64          // no record is acquired until this round has ended
-	archiving    bool           // records are on their way to the dead-letter queue
-	alarmMs      int64          // when the goroutine's timer starts the next round, by the monotonic clock
-	used         time.Time
-	polls        map[replica.Waiter]*replica.Watch // the long polls and idle session entries to wake after a change
-	stopPending  func() bool                       // cancels the notification that wakeAfter has registered; may be nil
+	mu          sync.Mutex
+	leaderEpoch int32          // the epoch that the coordinator knows; written only by the goroutine
+	window      *flight.Window // nil until the state is loaded
+	// begun and ended count the iterations of partition.run that have begun and ended.
+	begun, ended int64
+	// roundEnd is closed when partition.run next finishes storing changes.
+	roundEnd chan struct{}
+	// compare asks the partition's goroutine to check that the state at the share coordinator was
+	// not reset or deleted.
+	compare bool
+	// servesAfter is the iteration of partition.run that must end before consumers may acquire
+	// records.
+	servesAfter int64
+	archiving   bool // records are on their way to the dead-letter queue
+	// alarmMs is when the timer next wakes the partition's goroutine, by the monotonic clock.
+	alarmMs     int64
+	used        time.Time
+	polls       map[replica.Waiter]*replica.Watch // the long polls and idle session entries to wake after a change
+	stopPending func() bool                       // cancels the notification that wakeAfter has registered; may be nil
 
 	remoteBytesUsed int // how much of the last remote read was used; see minRemoteBytes
 }
@@ -47,8 +54,9 @@ type partition struct {
 // again.
 var errStale = errors.New("the share partition must be loaded again")
 
-// idleTime is how long a share partition without consumers stays in memory. A share partition with
-// consumers compares its state with the coordinator's when it has stored nothing for that long.
+// idleTime has two uses. A share partition without consumers is dropped from memory after this
+// time. A share partition with consumers that has stored nothing for this time checks that its
+// state still matches the share coordinator's.
 const idleTime = time.Minute
 
 func newPartition(m *Manager, key sharestate.Key, r *replica.Partition, leadership replica.Leadership) *partition {
@@ -66,8 +74,8 @@ func (p *partition) logger() *slog.Logger {
 	return p.m.o.Logger.With("group", p.key.Group, "topic", p.replica.Topic(), "partition", p.key.Partition)
 }
 
-// run loads the state, and then runs rounds until the partition must be dropped. It returns the
-// reason.
+// run loads the state from the share coordinator, and then keeps storing changes there until the
+// partition must be dropped. It returns the reason.
 func (p *partition) run() error {
 	if err := p.load(); err != nil {
 		return err
@@ -85,8 +93,8 @@ func (p *partition) run() error {
 		if err != nil {
 			return err
 		}
-		// beginRound has already marked the changes as saved. If storing them fails, the window is
-		// ahead of the coordinator for good, so the partition must be dropped.
+		// beginRound has already marked the changes as saved, so they would never be sent again. If
+		// storing them fails, the partition must therefore be dropped from memory.
 		if err := p.store(r); err != nil {
 			return err
 		}

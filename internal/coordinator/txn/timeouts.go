@@ -10,8 +10,9 @@ import (
 // other events.
 const maxPerStep = 500
 
-// changedNow restarts the expiry time of t before next is applied. If next starts a transaction, it
-// also starts the transaction timeout.
+// changedNow must be called just before t changes to the given state. It restarts the expiration
+// timer of the transactional id. If the change begins a transaction, it also starts the transaction
+// timeout.
 func (t *transaction) changedNow(next *stored, monotonicMs int64) {
 	t.updatedMs = monotonicMs
 	if next.state == Ongoing && t.state != Ongoing {
@@ -30,12 +31,14 @@ func (t *transaction) loadedAt(now clock.Time) {
 // round is one pass of a periodic check over the transactional ids. It runs in steps, with other
 // events in between.
 type round struct {
-	remaining []string // ids that were due when the round began
+	// remaining lists the transactional ids that the running check has yet to handle.
+	remaining []string
 }
 
-// step calls handle for the next maxPerStep ids of the round, and reports whether the round has
-// ended. If no round is running, it first collects and sorts the ids that are due. It checks due
-// again before each call, because other events happen between two steps.
+// step continues a periodic check: it calls handle for up to maxPerStep transactions, and reports
+// whether none are left. The first step of a check uses the due callback to select the
+// transactions. Each is tested again before it is handled, because it may have changed between two
+// steps.
 func (r *round) step(all map[string]*transaction, due func(*transaction) bool, handle func(*transaction)) (ended bool) {
 	if len(r.remaining) == 0 {
 		for id, t := range all {

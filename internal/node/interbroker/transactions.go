@@ -55,7 +55,8 @@ type TransactionsOptions struct {
 	// Broker returns the local broker. It is not called until the coordinator leads a partition or
 	// records arrive, so the broker may be created later.
 	Broker func() LocalBroker
-	// TellTrash sends a report to the active controller. It must not block.
+	// TellTrash tells the active controller how transactions that wrote to deleted topics have
+	// ended. It must not block.
 	TellTrash func(news logreport.TrashNews, done func(error))
 	WallClock func() time.Time
 	Logger    *slog.Logger

@@ -29,8 +29,9 @@ type trashEnds struct {
 	image *metadata.Image
 	// writtenAs maps each deleted topic to the names under which producers wrote to it. An entry
 	// remains until all partitions of the topic have a leader again, or the topic is purged.
-	writtenAs  map[metadata.UUID][]string
-	byName     map[string][]deletedTopic // the reverse of writtenAs
+	writtenAs map[metadata.UUID][]string
+	// byName lists the deleted topics by the name under which producers wrote to them.
+	byName     map[string][]deletedTopic
 	unsent     []logreport.TxnEnd
 	unanswered map[logreport.TxnEnd]bool // the outcomes that are queued or in flight
 }
@@ -61,7 +62,8 @@ func (t *trashEnds) publish(delta *metadata.Delta, image *metadata.Image) {
 	}
 }
 
-// index updates the entries of a topic in writtenAs and byName.
+// index records the names under which producers wrote to a deleted topic, so that their
+// transactions can find the topic by name. It also removes outdated names.
 func (t *trashEnds) index(id metadata.UUID) {
 	var names []string
 	for i := int32(0); t.image.KeptPartition(id, i) != nil; i++ {
@@ -160,8 +162,9 @@ func (t *trashEnds) DelaysWrites(producer txn.Producer, partitions []ident.Topic
 	return wait
 }
 
-// mayStillBeWritten reports whether a broker that had all records of p when the topic was deleted
-// may still be running without knowing of the deletion.
+// mayStillBeWritten reports whether a broker may still accept records for p, a partition of a
+// deleted topic, because it has not learned of the deletion. Only brokers that had all records of p
+// at the deletion count.
 func (t *trashEnds) mayStillBeWritten(p *metadata.Partition) bool {
 	return slices.ContainsFunc(p.Comeback.Unlisted, func(id int32) bool {
 		d, _ := p.Departure(id)
@@ -171,7 +174,8 @@ func (t *trashEnds) mayStillBeWritten(p *metadata.Partition) bool {
 	})
 }
 
-// HoldsUpRestore implements txn.Trash.
+// HoldsUpRestore implements txn.Trash. It reports whether a deleted topic that was restored under a
+// new name is waiting for the outcome of this producer's transaction.
 func (t *trashEnds) HoldsUpRestore(producerID int64, partitions []ident.TopicPartition) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -22,7 +22,8 @@ func (m *Member) recordCaller(principal string, c Caller) {
 	}
 }
 
-// witnesses are the nodes of this cluster that have sent or answered a Hello within callerTTL.
+// witnesses tracks the nodes of this cluster that have been in contact within callerTTL, and the
+// newest metadata batch that each has seen.
 type witnesses struct {
 	mu     sync.Mutex
 	byNode map[int32]witness

@@ -17,7 +17,7 @@ import (
 // node therefore comes with a row that waits until that node has been asked, or is repeated in
 // casesAfterStart.
 var cases = []startCase{
-	// The directories and the settings. See decide_disks.go and decide_anew.go.
+	// These rows check the directories and the settings. See decide_disks.go and decide_anew.go.
 	{"the metadata directory, or every log directory, cannot be read", Refuse, neededDirectoryUnreadable},
 	{"switched between ZooKeeper and controllers", Refuse, otherKindOfCluster},
 	{"a directory of another cluster", Refuse, directoryOfOtherCluster},
@@ -36,7 +36,8 @@ var cases = []startCase{
 	{"meta.properties is missing beside data", Serve, missingMetaProperties},
 	{"the node state is damaged", Serve, damagedNodeState},
 
-	// The controllers. See decide_quorum.go, decide_voters.go and decide_recovered.go.
+	// These rows check the controllers. See decide_quorum.go, decide_voters.go and
+	// decide_recovered.go.
 	{"a static voter without controller.quorum.voters", Refuse, staticVotersRemoved},
 	{"the old voters cannot confirm the new list", Refuse, votersReplaced},
 	{"this voter's own address has not been asked", Wait, ownAddressNotAsked},
@@ -56,11 +57,11 @@ var cases = []startCase{
 	{"the other first voters have not been asked", Wait, firstVotersNotAsked},
 	{"no controller has told the cluster id", Wait, clusterIDUnknown},
 
-	// ZooKeeper. See decide_zookeeper.go.
+	// These rows check the data in ZooKeeper. See decide_zookeeper.go.
 	{"ZooKeeper has another cluster", Refuse, zooKeeperHasOtherCluster},
 	{"ZooKeeper has lost the cluster", Refuse, zooKeeperHasNoCluster},
 
-	// The current metadata. See decide_metadata.go and decide_zookeeper.go.
+	// These rows check the current metadata. See decide_metadata.go and decide_zookeeper.go.
 	{"a disk was mounted or taken away during the start", Refuse, directoryChanged},
 	{"the metadata is not current", Wait, metadataNotCurrent},
 	{"the registered address has not been asked", Wait, registeredAddressNotAsked},
@@ -74,8 +75,8 @@ var cases = []startCase{
 	{"a log directory is empty or gone", Serve, logDirectoryMissing},
 }
 
-// casesAfterStart are the rows of the startup decision table that a node keeps checking while it
-// runs, because an ordinary restart does not wait for the responses of the other controllers.
+// casesAfterStart are the startup checks that a node repeats while it runs. They depend on
+// responses from the other controllers, for which an ordinary restart does not wait.
 var casesAfterStart = []startCase{
 	{"most controllers belong to another cluster", Refuse, mostControllersForeign},
 	{"a controller is not the one that the settings name", Serve, someControllersForeign},
@@ -94,9 +95,11 @@ type Verdict int
 
 // The verdicts.
 const (
-	Serve  Verdict = iota // take the next step of the start
-	Wait                  // decide again when there are new facts
-	Refuse                // end the start
+	// Serve lets the node continue its startup.
+	Serve Verdict = iota
+	Wait          // decide again when there are new facts
+	// Refuse makes the startup fail.
+	Refuse
 )
 
 func (v Verdict) String() string { return [...]string{"serve", "wait", "refuse"}[v] }

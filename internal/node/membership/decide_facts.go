@@ -21,15 +21,16 @@ type Facts struct {
 
 	// Answers maps each address to the result of the last Hello request to it. An address that was
 	// not tried yet has no entry.
-	Answers  map[string]Answer
-	Callers  []Caller
-	Listened bool // the controller listeners have been open for listenForCallers
+	Answers map[string]Answer
+	Callers []Caller
+	// Listened is true once the controller listeners have been open long enough for other nodes to
+	// connect (listenForCallers).
+	Listened bool
 
 	ZooKeeper *zk.Cluster // what the path in zookeeper.connect holds; nil until it was read
 
 	// Joined is the id of the cluster that the node has decided to join, or "" before that
-	// decision. Once it is set, the cases that guard the opening of the metadata log no longer
-	// apply.
+	// decision. Once it is set, Decide no longer checks whether the metadata log may be opened.
 	Joined string
 	// Changed is the path of a log directory whose meta.properties has changed since Disks was
 	// read, or "".
@@ -40,15 +41,18 @@ type Facts struct {
 	// Metadata is the current metadata. It is nil until the node has applied the log up to a high
 	// watermark that a leader has reported.
 	Metadata *metadata.Image
-	// OtherHistory is true if the metadata log has diverged from the log that this node knew: it
-	// has a different batch at the offset of [NodeState.Seen].
+	// OtherHistory is true if the metadata log has diverged from the log that this node knew.
+	// gregor-node.json records a batch that the node has seen, and the log now has a different
+	// batch at that offset.
 	OtherHistory bool
-	// MetadataCopy is the content of the newest MetadataCopyFile. It is read only if the metadata
-	// in ZooKeeper is older than the node state.
+	// MetadataCopy is the broker's newest local snapshot of the metadata
+	// (gregor-metadata.checkpoint). It is read only if gregor-node.json shows that the broker has
+	// seen newer metadata than ZooKeeper has.
 	MetadataCopy *metadata.Image
 }
 
-// Answer is the result of the last Hello to an address.
+// Answer is the result of the last Hello request to an address. Hello asks a node to identify
+// itself.
 type Answer struct {
 	peer.Identity
 	Err error
@@ -62,8 +66,9 @@ type Caller struct {
 	ClusterID string // "" if the request had no cluster id
 	Voter     bool   // the caller considers this node a voter of its quorum
 	HasPast   bool   // the caller has seen metadata of its cluster
-	// New is true if the caller has seen no metadata. Such a Caller never appears in Facts.Callers.
-	// It only removes an earlier entry of the same node that has HasPast set.
+	// New is true if the calling node has seen no metadata. Such a node is not added to
+	// Facts.Callers. If it has earlier reported that it had metadata (HasPast), that entry is
+	// removed.
 	New bool
 }
 
@@ -137,9 +142,11 @@ func (p Peer) String() string {
 // situation contains the Facts, and derived values that several rows of the decision table share.
 type situation struct {
 	Facts
-	state *NodeState // the newest node state of all directories; never nil
-	own   *Directory // the configured metadata directory; an empty Directory on ZooKeeper
-	past  *Directory // a directory that shows earlier membership in a cluster, or nil
+	// state is the newest gregor-node.json of all directories. It is never nil.
+	state *NodeState
+	// own is the configured metadata directory. In ZooKeeper mode it is an empty Directory.
+	own  *Directory
+	past *Directory // a directory that shows earlier membership in a cluster, or nil
 
 	nodeID        int32 // from the settings or a directory; noNodeID if unknown
 	nodeIDFrom    string
@@ -214,7 +221,8 @@ func (s *situation) statusOf(peers []Peer) string {
 	return strings.Join(list, ", ")
 }
 
-// peersToAsk returns the peers whose responses to Hello the decision table depends on.
+// peersToAsk returns the nodes that this node must ask for their identity, with a Hello request, to
+// decide whether it may start.
 func (s *situation) peersToAsk() []Peer {
 	peers := append(s.controllers(), s.formerVoters()...)
 	if own, ok := s.ownVoterAddress(); ok {

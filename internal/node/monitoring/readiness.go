@@ -62,8 +62,8 @@ func (h *Listener) Ready(restart bool) error {
 	return err
 }
 
-// firstBehind returns an error that names the first out-of-sync replica for which counts returns
-// true. It ignores replicas that a reassignment is adding.
+// firstBehind returns an error that names the first out-of-sync replica. It considers only replicas
+// that the callback selects, and ignores those that a reassignment is adding.
 func firstBehind(image *metadata.Image, counts func(p *metadata.Partition, broker int32) bool) error {
 	for t := range image.Topics() {
 		for index, p := range t.Partitions {

@@ -63,9 +63,10 @@ func (s *survey) planForward(ctx context.Context) error {
 	}
 	for _, n := range s.plan.changed {
 		_, votes := quorum.find(n.id)
-		// Never copy the metadata to the same voter twice. If its log is gone after the first time,
-		// it may have voted and acknowledged changes. With a fresh copy it would vote as if it had
-		// forgotten nothing. It must instead catch up first, like any voter with an empty disk.
+		// Never copy the metadata to the same voter twice. The voter may have voted and
+		// acknowledged records since the first time, and then lost its log. A second copy would
+		// hide that loss, and let it vote at once. It must instead catch up first, like any voter
+		// with an empty disk.
 		if votes && !slices.Contains(move.Seeded, n.id) {
 			s.plan.step(func(ctx context.Context) error { return s.seed(ctx, n, quorum) },
 				"Copy the metadata to %s.", filepath.Join(n.settings.MetadataDir(), metalog.TopicDir))
@@ -92,8 +93,8 @@ func (s *survey) quorum() (voters, error) {
 	return chosen, err
 }
 
-// checkNode checks that a broker's directories can be moved, and records in the plan whether they
-// must be changed.
+// checkNode checks that a broker's log directories can be migrated from ZooKeeper to controllers.
+// It records in the plan whether they must still be changed.
 func (s *survey) checkNode(n *node, quorum voters) error {
 	move := s.stored.Move
 	_, votes := quorum.find(n.id)

@@ -109,8 +109,8 @@ func (m *Migration) Plan(ctx context.Context) (*Plan, error) {
 	return s.plan, err
 }
 
-// maxPlans limits how often Execute plans again because a run on another machine has changed
-// ZooKeeper first.
+// maxPlans limits the number of attempts in Execute. It starts over whenever the same command on
+// another machine has changed ZooKeeper first.
 const maxPlans = 100
 
 // Execute carries out the remaining steps, and calls done after each step. It returns the plan that
@@ -128,8 +128,8 @@ func (m *Migration) Execute(ctx context.Context, done func(Step)) (*Plan, error)
 	return nil, zk.ErrChanged
 }
 
-// errPlannedWithoutLocks makes Execute plan again, now under the locks. A node may have run after
-// its directories were read and before they were locked.
+// errPlannedWithoutLocks makes Execute plan again after it has locked the log directories. The
+// first plan may be stale: a broker may have changed the directories before they were locked.
 var errPlannedWithoutLocks = errors.New("the directories were read before they were locked")
 
 func (m *Migration) execute(ctx context.Context, p *Plan, done func(Step)) error {

@@ -132,7 +132,8 @@ func Inline(head []byte, parts []Part, limit int, get func(n int) []byte) ([]byt
 	return b, nil
 }
 
-// fetchWriter encodes the response and records the positions of the ranges.
+// fetchWriter encodes a Fetch response without the records. It notes the byte positions at which
+// the records of each partition must be inserted.
 type fetchWriter struct {
 	encoder
 	version int16

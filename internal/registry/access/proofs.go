@@ -32,10 +32,11 @@ type proofKey [sha256.Size]byte
 // proof is the cached result of a successful login.
 type proof struct {
 	principal string
-	token     string    // the id of the delegation token used for the login, if any
-	until     time.Time // when the proof expires; zero means never
-	under     conditions
-	first     bool // true for the first login with these credentials from this address
+	token     string // the id of the delegation token used for the login, if any
+	// until is when the cached login expires. Zero means never.
+	until time.Time
+	under conditions
+	first bool // true for the first login with these credentials from this address
 }
 
 // conditions is the broker state under which a login was verified. The cached login is valid only

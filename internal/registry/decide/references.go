@@ -92,8 +92,8 @@ const (
 	asNew strictness = iota
 	// asImported tolerates defects that another registry may have accepted.
 	asImported
-	// asStored is like asImported, but requires no permission on the referenced subjects. The
-	// referenced texts must therefore not appear in the response.
+	// asStored tolerates the same schema defects as asImported, and also skips the permission check
+	// on referenced subjects. So the response must not contain the referenced schemas.
 	asStored
 )
 

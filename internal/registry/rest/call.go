@@ -139,9 +139,9 @@ func (c *call) currentWithin(timeout time.Duration) (decide.Decider, error) {
 	return c.decider(state), err
 }
 
-// currentOrLastKnown is like current, but falls back to the last known state after fallbackDelay,
-// so that running applications survive an outage. It falls back only if suffices reports that this
-// state has an answer which later writes cannot have made wrong.
+// currentOrLastKnown waits for the registry's up-to-date state. After fallbackDelay it tries the
+// last known state instead, so that running applications survive an outage. The callback must
+// confirm that this state answers the request, and that no later write can have changed the answer.
 func (c *call) currentOrLastKnown(suffices func(decide.Decider) bool) (decide.Decider, error) {
 	if d, err := c.currentWithin(fallbackDelay); err == nil {
 		return d, nil
@@ -153,8 +153,8 @@ func (c *call) currentOrLastKnown(suffices func(decide.Decider) bool) (decide.De
 	return d, nil
 }
 
-// write appends the records that change returns to the schemas topic. If they are only one batch of
-// a larger change, it calls change again on the new state, until the change is complete.
+// write calls the callback, and appends the resulting records to the schemas topic. A large change
+// takes several batches, so write repeats this on the updated state until the change is complete.
 func (c *call) write(change func(decide.Decider) (subjects.Decision, error)) error {
 	ctx, cancel := context.WithTimeout(c.r.Context(), writeTimeout)
 	defer cancel()

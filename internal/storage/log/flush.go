@@ -23,8 +23,8 @@ type flusher struct {
 	// point is the recovery point. The records below it are durable, together with their leader
 	// epochs and the indexes of the segments that end at or below it.
 	point atomic.Int64
-	// synced is the offset below which the records are durable. It is ahead of point while the
-	// leader epochs cannot be saved, as on a full disk.
+	// synced is the offset below which the records are durable. It is ahead of the recovery point
+	// while the leader epochs cannot be saved, as on a full disk.
 	synced       atomic.Int64
 	lastMs       atomic.Int64 // when the last flush ended
 	dirty        atomic.Bool  // files were created or removed since the last sync of the directory

@@ -23,15 +23,16 @@ type Status struct {
 	Offsets logfile.Offsets
 	// CommittedEnd is the end offset that the log must reach when it is opened again.
 	CommittedEnd int64
-	// NeverFlushed is true while the name of the log's directory may not be durable.
+	// NeverFlushed is true while a power failure could still lose the log's newly created
+	// directory.
 	NeverFlushed bool
 	// LostRecords is true if Open removed a torn write or records after a gap, or found a hole.
 	LostRecords bool
 	// NeedsSync is true if the log was recovered, and SyncRecovered must still make the result
 	// durable.
 	NeedsSync bool
-	// HasSuspects is true while segments that an earlier process found damaged await
-	// RecheckSuspects.
+	// HasSuspects is true if segments were found damaged before the last restart, and
+	// RecheckSuspects has not yet checked them again.
 	HasSuspects bool
 	// Damage lists the damaged ranges that reach above the log start offset.
 	Damage []Damage
@@ -74,8 +75,8 @@ func (l Maintenance) SaveEpochs() error { return l.epochs.save() }
 // reports whether the log is usable.
 func (l Maintenance) AwaitTruncation() bool { return l.checkUsable() == nil }
 
-// CheckCopy returns ErrUnexpectedOffset unless a future log has all the offsets that it needs to
-// replace this log.
+// CheckCopy is for a move between log directories. It returns ErrUnexpectedOffset unless the log in
+// the new directory (the future argument) has all the offsets that it needs to replace l.
 func (l Maintenance) CheckCopy(future *Log) error {
 	if have, want := future.EndOffset(), l.EndOffset(); have != want {
 		return fmt.Errorf("%w: the copy %s ends at %d and its log at %d, so the log stays", ErrUnexpectedOffset, future.Dir(), have, want)
@@ -89,11 +90,11 @@ func (l Maintenance) CheckCopy(future *Log) error {
 	return nil
 }
 
-// TakeOver copies the state that exists only in memory from a closed log with the same records. It
-// must be called before anybody else uses l.
+// TakeOver completes a move between log directories. It copies the in-memory state of the old,
+// closed log to l, which has the same records. It must be called before anybody else uses l.
 //
-// The compaction progress is deliberately not copied. A compaction that overlapped the start of the
-// move may have removed values that the copy still has. If their tombstones counted as compacted,
+// The compaction progress is deliberately not copied. During the move, a compaction may have
+// removed values from the old log that l still has. If their tombstones counted as compacted in l,
 // they would expire without removing these values.
 func (l Maintenance) TakeOver(closed *Log) {
 	l.unconfirmed.Store(closed.unconfirmed.Load())

@@ -21,7 +21,8 @@ type Slice struct {
 	start    int64
 	bound    int64 // bound is an exclusive upper bound of the offsets in the slice.
 	full     bool  // full is true if the slice is empty because the first batch exceeds maxBytes.
-	old      bool  // old is true if the whole segment lies below the read's limit.
+	// old is true if the whole segment lies below the offset up to which the reader may read.
+	old bool
 }
 
 // Len returns the number of bytes.

@@ -62,9 +62,9 @@ type Options struct {
 	// happen later, and Publish makes an additional, early call of OnResign.
 	OnLeader func(topic string, partition, epoch int32, p *Partition)
 	OnResign func(topic string, partition, epoch int32)
-	// SpansEpochs reports whether a topic's leaderships continue across a new leader epoch with the
-	// same leader. In that case neither OnResign nor OnLeader is called, and a [CoordinatorLog]
-	// stays valid. If SpansEpochs is nil, every epoch is a new leadership.
+	// SpansEpochs reports whether, for this topic, a leader simply carries on when the leader epoch
+	// changes but the leader does not. Then neither OnResign nor OnLeader is called, and a
+	// [CoordinatorLog] stays valid. A nil function means false.
 	SpansEpochs func(topic string) bool
 
 	// Alter sends ISR changes to the active controller (KIP-497). It must call done exactly once,
@@ -72,22 +72,26 @@ type Options struct {
 	// changes.
 	Alter func(ctx context.Context, req *kmsg.AlterPartitionRequest, done func(*kmsg.AlterPartitionResponse, error))
 	// AssignDirs reports to the active controller which log directories hold this broker's replicas
-	// (KIP-858). It calls done as Alter does, and may be nil.
+	// (KIP-858). It must call done exactly once, on any goroutine, possibly before it returns. The
+	// field may be nil.
 	AssignDirs func(ctx context.Context, req *kmsg.AssignReplicasToDirsRequest, done func(*kmsg.AssignReplicasToDirsResponse, error))
 	// ReportLogs reports to the active controller how complete the logs of leaderless partitions
-	// are. It calls done as Alter does, and may be nil.
+	// are. It must call done exactly once, on any goroutine, possibly before it returns. The field
+	// may be nil.
 	ReportLogs func(ctx context.Context, req *logreport.Request, done func(*logreport.Response, error))
 	// Verify asks the transaction coordinator whether partitions belong to a producer's
-	// transaction. It calls done as Alter does, with one error for each partition (a kerr error or
-	// a connection error), or with nil if all partitions are valid. If Verify is nil, transactional
-	// batches are not verified.
+	// transaction. If Verify is nil, transactional batches are not verified.
+	//
+	// It must call done exactly once, on any goroutine, possibly before it returns. It passes nil
+	// if all partitions are valid. Otherwise it passes one error for each partition (a kerr error
+	// or a connection error).
 	Verify func(v Verification, done func(errs []error))
 	// SettleDoubts asks the coordinators about transactions that may have missed their markers, and
 	// writes the missing markers. It must not block. Transactions that are still unresolved when it
 	// calls done are passed again later. If SettleDoubts is nil, they are never resolved.
 	SettleDoubts func(doubts []*Doubt, done func())
-	// Verified returns transaction.partition.verification.enable, which is true if the field is
-	// nil. Producers that use transaction version 2 are always verified.
+	// Verified returns transaction.partition.verification.enable. A nil function means true.
+	// Producers that use transaction version 2 are always verified.
 	Verified func() bool
 	// Nearest reports whether clients are sent to a replica in their own rack
 	// (replica.selector.class). A nil function means false.

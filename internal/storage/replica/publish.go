@@ -24,10 +24,12 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 	timeout := m.o.DiskTimeout
 	if first {
 		timeout = 0
-		// NewManager may have read the rates before the broker had caught up with the metadata.
+		// NewManager may have read the replication throttles from outdated metadata, so read them
+		// again.
 		m.setRates()
 	}
-	// Batch the changes of all partitions into one request of each kind.
+	// Hold back AlterPartition and AssignReplicasToDirs until Publish returns, so that one request
+	// of each kind covers all partitions.
 	defer m.proposals.hold(m.proposals.send)()
 	defer m.placements.hold(m.placements.send)()
 	steps, removed := m.prepare(delta)
@@ -157,7 +159,7 @@ func (m *Manager) addRemovals(r *round, removed []*step, image *metadata.Image, 
 	}
 }
 
-// remove ends the role and the waiting requests of a replica.
+// remove makes a replica stop leading or following, and ends the requests that wait on it.
 func (m *Manager) remove(p *Partition) {
 	p.resign(m, &role{leaderID: metadata.NoLeader, leaderEpoch: p.role.Load().leaderEpoch, gone: true})
 	p.log.Store(nil)
@@ -199,14 +201,14 @@ func (m *Manager) planDisk(s *step) {
 	if wanted.IsReserved() {
 		wanted = cmp.Or(m.preferred.of(s.p.name()), m.workers.awaitedDir(s.p.name()))
 	}
-	// The swap fails if a worker has just given the replica a log, and with it the actual
-	// directory.
+	// A worker may just have opened the replica's log, and stored its actual disk. The swap then
+	// fails, so the planned disk does not replace the actual one.
 	s.p.disk.CompareAndSwap(known, m.diskWith(m.o.Dirs.Plan(s.p.name(), wanted)))
 }
 
-// takeStep gives a replica its log and its role. Like every holder of lockReplica, it reads the
-// newest metadata, so a role never goes back to an older state. Skipping intermediate states is
-// safe, because a single delta can also contain many changes.
+// takeStep opens a replica's log, and makes the replica a leader or a follower. Like all code that
+// holds lockReplica, it reads the newest metadata, so it never applies an outdated role. It may
+// skip intermediate states. That is safe, because a single metadata delta can skip them too.
 func (m *Manager) takeStep(p *Partition) {
 	defer m.o.Dirs.Unplan(p.name())
 	// Clear the flag before reading the metadata. A concurrent Publish then either is visible to
@@ -222,16 +224,17 @@ func (m *Manager) takeStep(p *Partition) {
 	m.place(p, mp)
 	p.become(m, mp)
 	p.begun.Store(true)
-	// The directory may have failed, and DirsFailed may have run, before the replica had its log.
+	// If the log directory failed before p.log was set, DirsFailed has missed this replica. So
+	// check for a failure now.
 	m.logFailed(p, p.log.Load())
 	m.resumeMove(p)
 }
 
 // metadataOf returns the newest metadata of a replica, or nil if the replica is being removed.
 func (m *Manager) metadataOf(p *Partition) *metadata.Partition {
-	// Load the image before p.removed. If the partition was moved away and this image assigns it
-	// here again, it belongs to a new Partition value, and an earlier Publish has already marked p
-	// as removed.
+	// Load the image before p.removed. The partition may have been reassigned to another broker and
+	// back. The image then lists this broker, but p is the old replica. In this order, p.removed is
+	// sure to be set in that case.
 	t := m.current.Load().TopicByID(p.id)
 	if t == nil || int(p.index) >= len(t.Partitions) || p.removed.Load() {
 		return nil

@@ -24,8 +24,8 @@ type ReadOptions struct {
 	// Replica is set if a follower reads: then it reads up to the end of the log, and the leader
 	// learns its position.
 	Replica *ReplicaRead
-	// Client is set for a client that may read from a follower, and so may be sent to one (Fetch
-	// from version 11, KIP-392).
+	// Client is set if the client supports fetching from followers (KIP-392, Fetch version 11 and
+	// up). The leader may then redirect it to a follower.
 	Client *ClientRead
 }
 
@@ -41,8 +41,8 @@ type ReplicaRead struct {
 	BrokerEpoch    int64         // BrokerEpoch is -1 before Fetch version 15.
 	LogStartOffset int64         // where the follower's log starts; -1: unknown
 	Dir            metadata.UUID // the log directory of the follower's log; zero: unknown
-	// Connection numbers the connection of the request. A connection that was opened later has a
-	// higher number.
+	// Connection is the serial number of the request's connection. A connection that was opened
+	// later has a higher number.
 	Connection uint64
 	// Again is set for the repeated read at the end of a long poll. The first read has already
 	// recorded the follower's position.
@@ -79,8 +79,9 @@ type EpochEnd struct {
 }
 
 // Read returns whole batches, starting with the batch that contains Offset. It never waits for the
-// remote tier. Below the local log start, a client gets cached records, Pending or
-// ErrTierUnavailable, and a follower gets ErrMovedToTier with the offsets of the result set.
+// remote tier. If Offset is below the local log start:
+//   - A client gets cached records, a result with Pending set, or ErrTierUnavailable.
+//   - A follower gets ErrMovedToTier. The offsets in the result are still filled in.
 func (p *Partition) Read(o ReadOptions) (ReadResult, error) {
 	res, err := p.read(&o)
 	if err != nil && p.awaitSwitch(err) {
@@ -108,8 +109,9 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 			return ReadResult{}, err
 		}
 	}
-	// Read StartInDoubt before the start offset. The log corrects the offset first and clears that
-	// flag afterwards, so a cleared flag guarantees a correct offset.
+	// StartInDoubt means that the log start offset may be too high. Read the flag before the
+	// offset. The log corrects the offset before it clears the flag, so a cleared flag then
+	// guarantees a correct offset.
 	startInDoubt := ld.log.Load().StartInDoubt()
 	res := ReadResult{
 		LogStartOffset:   ld.log.Load().StartOffset(),
@@ -133,8 +135,8 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 		}
 	}
 	end := ld.log.Load().EndOffset()
-	// If DeleteRecords has just raised the start, the offset passes this check, and the read of the
-	// log returns the error.
+	// A concurrent DeleteRecords may have made res.LogStartOffset stale. That is harmless: a
+	// deleted offset passes this check, but reading the log then fails.
 	if o.Offset < res.LogStartOffset || o.Offset > end {
 		return res, p.outOfRange(o.Offset, res.LogStartOffset, end)
 	}

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// keepHandedOver is how long a broker keeps its last entry for a partition in its file after
-	// another broker has become the leader.
+	// keepHandedOver is how long a partition stays in a broker's backup file after another broker
+	// has become its leader.
 	keepHandedOver = 24 * time.Hour
 	// keptDeletions is how many deleted topics a broker remembers.
 	keptDeletions = 10_000
@@ -38,9 +38,9 @@ type Observation struct {
 	ReadErr error
 }
 
-// next returns the file that replaces last. It carries over the entries of partitions that the
-// broker no longer leads, because a new leader may not exist or may not have saved them yet. So a
-// broker that is starting or stopping never empties the backup.
+// next builds this broker's next backup file from the previous file and the current state. It keeps
+// the entries of partitions that the broker no longer leads, because a new leader may not exist or
+// may not have saved them yet. So a broker that is starting or stopping never empties the backup.
 func next(last *File, now *Observation) *File {
 	f := now.File
 	f.Version = fileVersion
@@ -115,7 +115,8 @@ func nextShards(last *File, now *Observation) []Shard {
 	return shards
 }
 
-// keepUnread copies the offsets from the last file into the groups that could not be read.
+// keepUnread handles the groups whose committed offsets could not be read. They keep their offsets
+// from the previous backup file.
 func keepUnread(shards []Shard, last *File) {
 	known := map[string][]Offset{}
 	for _, s := range last.Shards {

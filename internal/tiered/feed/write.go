@@ -82,8 +82,8 @@ func (f *Feed) Update(ctx context.Context, segments ...tiered.Segment) error {
 }
 
 // MarkDeleted records that the topic of a partition was deleted. It returns when the record is
-// committed and View has it. The mark is never removed, so a copy that a former leader finishes
-// later is deleted too.
+// committed and visible in View. The partition stays marked forever, so a segment that a former
+// leader uploads later is deleted too.
 func (f *Feed) MarkDeleted(ctx context.Context, p tiered.Partition) error {
 	value, err := catalog.EncodeMarkDeleted(p, f.o.NodeID, time.Now().UnixMilli())
 	if err != nil {
@@ -181,7 +181,8 @@ func isPermanent(err error) bool {
 	return isAnswer && (!refusal.Retriable || refusal == kerr.NotEnoughReplicas)
 }
 
-// destination identifies a catalog partition and the leader to which requests for it are sent.
+// destination identifies a partition of __remote_log_metadata, and the leader to which requests for
+// it are sent.
 type destination struct {
 	leadership
 	broker  int32

@@ -12,17 +12,21 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// The clone of a stopped cluster has the current token, and no writer answers its application. It
-// differs from the original only in the identity of its files, because cp, tar and rsync create new
-// inodes. So a new process replaces silent writers only if it runs on the files of a former writer.
-// Any other process waits to be admitted by a writer or by the operator, who alone knows whether
-// the cluster has moved.
+// A clone is a cluster started from copies of another cluster's log directories. It must not write
+// to the original's remote store. If the original is stopped, the clone's data is up to date, and
+// no running broker can refuse it. Only the inodes differ, because cp, tar and rsync create new
+// files.
+//
+// So if no broker with write access responds, a new process takes over only if it runs on the very
+// files of such a broker. Any other process waits until such a broker or the operator grants it
+// access. Only the operator knows whether the cluster was cloned or moved.
 
 // AnyDirectoriesName is the key, relative to the prefix, of a marker object. If it exists, brokers
 // skip the check that their log directories are the originals and not copies.
 const AnyDirectoriesName = Folder + "any-directories"
 
-// These cases of ErrBehind also occur if the original cluster has merely moved.
+// These errors mean that the broker may belong to a clone of the cluster that owns the store. They
+// also occur if the original cluster was moved to other disks or machines. Both match ErrBehind.
 var (
 	ErrCopiedFiles error = &specialError{
 		ErrBehind, "the log directories of this broker are copies or new, and no broker of the owner admits it",
@@ -38,7 +42,7 @@ type Files string
 
 const originFormat = "%d.%d"
 
-// FilesOf encodes file origins as Files.
+// FilesOf encodes the inode numbers and creation times of files as text.
 func FilesOf(origins ...vfs.Origin) Files {
 	var texts []string
 	for _, o := range origins {
@@ -63,12 +67,13 @@ func (f Files) overlaps(other Files) bool {
 	return slices.ContainsFunc(f.origins(), func(o vfs.Origin) bool { return slices.ContainsFunc(other.origins(), o.Same) })
 }
 
-// checkFiles returns nil if the claim lists a former writer with this broker's id and files, and
-// with either the same address or a common entry in Places.
+// checkFiles returns nil if this broker runs on its original log directories, and not on a clone.
+// gregor/owner.json (the claim argument) must list an earlier process with the same broker id and
+// the same files. That process must also have had the same address, or the same machine or mount.
 func (e *Evidence) checkFiles(ctx context.Context, claim Claim) error {
-	// Skip the check if a broker of this cluster that was downgraded to an older release already
-	// uses the store, because that broker cannot grant write access to this process.
-	// checkOlderRelease verifies that the downgraded broker is really running.
+	// A process that fails this check needs a running broker to grant it write access. A broker
+	// that was downgraded to an older release cannot do that. So skip the check if such a broker of
+	// this cluster already uses the store. checkOlderRelease verifies that it is really running.
 	if e.hasRolledBackWriter(claim) {
 		return nil
 	}
@@ -86,8 +91,9 @@ func (e *Evidence) checkFiles(ctx context.Context, claim Claim) error {
 	return e.refuseCopy(ctx, refusal, "gregor tiered claim --own-topics --execute")
 }
 
-// checkAgeOfFiles is like checkFiles, but handles an older release, which records no files in the
-// claim. If all files were created after the cluster's last backup, they must be copies.
+// checkAgeOfFiles detects cloned log directories if gregor/owner.json comes from an older release,
+// which records no inodes in it. If all files were created after the cluster's last backup, they
+// must be copies.
 func (e *Evidence) checkAgeOfFiles(ctx context.Context, lastBackup time.Time) error {
 	limit := lastBackup
 	if limit.Nanosecond() == 0 {

@@ -23,7 +23,7 @@ const (
 	// failureLease is how long Allow caches an error, so that its callers do not flood a store that
 	// is down.
 	failureLease = time.Second
-	// shortestPause limits the request rate if the lease is very short.
+	// shortestPause limits the rate of requests to the store if Options.Lease is very short.
 	shortestPause = 50 * time.Millisecond
 )
 
@@ -42,25 +42,28 @@ type Options struct {
 	// Registered reports whether a process is the currently registered incarnation of its broker.
 	Registered func(Process) bool
 	Tokens     Tokens
-	// MayClaim decides whether a free prefix may be claimed; see [Evidence.MayClaim]. If it is nil,
-	// claiming is always allowed.
+	// MayClaim decides whether this cluster may become the owner of a key prefix in the store that
+	// has no owner; see [Evidence.MayClaim]. If it is nil, that is always allowed.
 	MayClaim func(ctx context.Context, cluster Cluster, past Past) (hasSegments bool, err error)
-	// MayResume decides whether this process may replace stopped writers; see [Evidence.MayResume].
-	// It may be nil. failedReadings counts the failed reads of the claim.
+	// MayResume decides whether this process may take over write access to the remote store from
+	// broker processes that have stopped; see [Evidence.MayResume]. It may be nil. failedReadings
+	// counts the failed reads of gregor/owner.json.
 	MayResume func(ctx context.Context, claim Claim, past Past, failedReadings int) error
 	// Needed reports whether any topic uses tiered storage. If it is nil, true is assumed.
 	Needed func() bool
-	Lease  time.Duration // how long a reading of the claim is trusted; 0 is DefaultLease
+	// Lease is how long gregor/owner.json is cached after a read. 0 means DefaultLease.
+	Lease time.Duration
 
 	Log   *slog.Logger // may be nil
 	Board *health.Board
 }
 
-// Guard decides whether this broker may write and delete in the remote store, by reading and
-// updating the [Claim].
+// Guard decides whether this broker may write and delete in the remote store. It reads and updates
+// gregor/owner.json (see [Claim]), which names the cluster and the processes that may do so.
 type Guard struct {
 	Options
-	// mu is held while a goroutine reads and updates the claim. It guards the next three fields.
+	// mu is held while a goroutine reads and updates gregor/owner.json in the remote store. It
+	// guards the next three fields.
 	mu           turn.Mutex
 	admission    admission
 	reported     refusal
@@ -71,7 +74,8 @@ type Guard struct {
 	hasBallast atomic.Bool
 }
 
-// verdict is the result of one reading of the claim.
+// verdict is the cached result of reading gregor/owner.json, the object that says who may write to
+// the remote store.
 type verdict struct {
 	cluster Cluster
 	claim   Claim
@@ -115,18 +119,21 @@ func (g *Guard) pauseAfter(err error) time.Duration {
 	case err == nil || errors.Is(err, ErrWaiting):
 		return time.Until(last.expires) + time.Millisecond
 	case IsRefusal(err) && last.claim.Free():
-		return 6 * g.Lease // each attempt to claim lists the store, which is expensive
+		// Wait longer, because each attempt to become the owner lists the store, which is
+		// expensive.
+		return 6 * g.Lease
 	}
 	return g.Lease
 }
 
-// Allow returns nil if this process may write and delete now. It claims the prefix if it is free.
-// Call Allow immediately before each write or deletion. The result is cached, so all callers
-// together cause one request per lease.
+// Allow returns nil if this process may now write and delete in the remote store. It checks
+// gregor/owner.json, which names the cluster that owns the key prefix. If there is no owner, this
+// cluster becomes the owner. Call Allow immediately before each write or deletion.
 //
-// A lease counts from the start of the read, and is never longer than the lease stored in the
-// claim. So any call that begins one lease after the claim was replaced fails, regardless of this
-// broker's settings and wall clock. A restore waits that long after a takeover.
+// The result is cached for a period called the lease. The lease counts from the start of the read,
+// and owner.json limits its length. So if another cluster takes over, Allow fails at most one lease
+// later, regardless of this broker's settings and wall clock. A restore waits that long after a
+// takeover.
 func (g *Guard) Allow(ctx context.Context) error {
 	asked := time.Now()
 	cluster := g.Cluster()
@@ -157,13 +164,14 @@ func (g *Guard) Allow(ctx context.Context) error {
 	return next.err
 }
 
-// OwnerSince is like Allow, but also returns when this cluster claimed the prefix.
+// OwnerSince is like Allow, but also returns the time at which this cluster became the owner of its
+// key prefix in the store.
 func (g *Guard) OwnerSince(ctx context.Context) (time.Time, error) {
 	claim, err := g.Current(ctx)
 	return claim.Since, err
 }
 
-// Current is like Allow, but also returns the claim.
+// Current checks write access as Allow does, and also returns the content of gregor/owner.json.
 func (g *Guard) Current(ctx context.Context) (Claim, error) {
 	if err := g.Allow(ctx); err != nil {
 		return Claim{}, err

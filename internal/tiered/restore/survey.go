@@ -65,7 +65,7 @@ func Prepare(ctx context.Context, client admin.Client, bucket *layout.Bucket, o 
 }
 
 // readStore reads the backup into r.backup, and then lists the segments. In this order the listing
-// includes all uploads that the backup mentions, even while the owner is running.
+// includes all uploads that the backup mentions, even if the original cluster is still uploading.
 func (r *restorer) readStore(ctx context.Context) (*inventory.Inventory, error) {
 	var err error
 	r.latest, r.clusters, err = backup.Read(ctx, r.bucket.Store(), r.bucket.Prefix())
@@ -207,7 +207,8 @@ func (c *candidate) partition(index int32) tiered.Partition {
 	return tiered.Partition{Topic: c.name, TopicID: c.id, Index: index}
 }
 
-// inStore returns a partition with the topic name that object keys and the catalog use.
+// inStore identifies a partition as the remote store knows it. The topic name in the object keys
+// may differ from the name of the restored topic.
 func (c *candidate) inStore(index int32) tiered.Partition {
 	return tiered.Partition{Topic: cmp.Or(c.keyName, c.name), TopicID: c.id, Index: index}
 }
@@ -255,8 +256,9 @@ func (r *restorer) readManifests(ctx context.Context, topics []*candidate) error
 	return nil
 }
 
-// sourceOf collects the inputs for planning a partition. If the topic already exists, the segments
-// come from the catalog instead of the listing.
+// sourceOf collects the inputs for planning the restore of a partition. The segments normally come
+// from a listing of the remote store. If the topic already exists (begun is true), they come from
+// __remote_log_metadata.
 func (r *restorer) sourceOf(c *candidate, index int32, begun bool) partitionSource {
 	source := partitionSource{name: c.partition(index), recorded: r.catalog.View(c.inStore(index))}
 	if c.saved != nil {

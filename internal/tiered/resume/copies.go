@@ -13,9 +13,13 @@ type copies struct {
 	view   catalog.View
 	listed bool // the store was listed; otherwise the fields below are empty
 
-	found      []tiered.Segment    // segments that are in the store, but not finished in the view
-	unreadable []*inventory.Stored // segments that are not in the view and cannot be read
-	saved      backup.Log          // the partition's entry in this cluster's backup, or zero
+	// found lists the segments that are in the store, but that __remote_log_metadata does not
+	// record as finished.
+	found []tiered.Segment
+	// unreadable lists the segments in the store that cannot be read, and that
+	// __remote_log_metadata does not know.
+	unreadable []*inventory.Stored
+	saved      backup.Log // the partition's entry in this cluster's backup, or zero
 }
 
 // usable returns the segments after which the log may continue: the finished segments in the

@@ -121,12 +121,13 @@ func (t *Tasks) unconfirmedPlan(p *partition, view catalog.View) (facts, deletio
 	return f, planDeletion(f)
 }
 
-// confirmedPlan is like unconfirmedPlan, but first waits for current metadata. On an error it
-// returns an empty plan.
+// confirmedPlan waits for current cluster metadata, and then plans which remote segments to delete.
+// On an error it returns an empty plan.
 //
-// A broker that is cut off from the controllers may still believe that it leads, and may have
-// outdated settings, such as a short retention or disabled tiering. It would delete segments that
-// the real leader has copied. So only a plan whose metadata is newer than the view may be executed.
+// A broker that is cut off from the controllers may still believe that it leads. It may also have
+// outdated settings, such as a short retention or disabled tiering. It would then delete segments
+// that the real leader has uploaded. So the metadata must be newer than the list of segments in the
+// view argument.
 func (t *Tasks) confirmedPlan(ctx context.Context, p *partition, view catalog.View) (facts, deletionPlan, error) {
 	if err := t.awaitMetadata(ctx); err != nil {
 		return facts{}, deletionPlan{}, err
@@ -191,7 +192,8 @@ func (t *Tasks) deleteSegments(ctx context.Context, id tiered.Partition, view ca
 	return storeErr
 }
 
-// notYet returns the segments that a view has in an earlier state than the given one.
+// notYet returns the segments that have not yet reached the given state, according to the view. It
+// omits segments that the view does not list.
 func notYet(state tiered.State, view catalog.View, segments []tiered.Segment) []tiered.Segment {
 	return slices.DeleteFunc(slices.Clone(segments), func(s tiered.Segment) bool {
 		recorded, found := view.Get(s.First, s.ID)
@@ -199,16 +201,20 @@ func notYet(state tiered.State, view catalog.View, segments []tiered.Segment) []
 	})
 }
 
-// deleteObjects removes the objects of segments in order, and returns the number of deleted
-// segments. Some stores need one request per object, so a large call might never succeed on an
-// unreliable store. Therefore each failed step halves the size of the next step's calls, and each
-// successful call allows one retry. A store that is down gets no retries.
+// deleteObjects deletes segments from the remote store in order, and returns how many it has
+// deleted.
+//
+// Some stores need one request per object, so a large batch might never succeed on an unreliable
+// store. The batch size is therefore halved for each consecutive failure of the partition's
+// deletion job. Each successful batch earns one retry, so a store that is down gets no retries.
 func (t *Tasks) deleteObjects(ctx context.Context, id tiered.Partition, segments []tiered.Segment) (deleted int, err error) {
 	failed := t.deletions.failureOf(id)
 	partSize := max(len(segments)>>failed.pauses.Failures(), 1)
 	retries := 0
 	for deleted < len(segments) {
-		err = t.o.Guard.Allow(ctx) // the ownership lease may have expired during earlier calls
+		// Check again that this cluster owns the store, because the earlier calls may have taken
+		// long.
+		err = t.o.Guard.Allow(ctx)
 		if err != nil {
 			return deleted, err
 		}
@@ -241,16 +247,16 @@ func withAbandoned(batch, abandoned []tiered.Segment) []tiered.Segment {
 	return batch
 }
 
-// abandon schedules the deletion of a copy that this process began and that can never finish,
-// because its CopyFinished record was never sent or was ignored. Only this process knows that, so
-// it deletes the copy even if it is no longer the leader.
+// abandon schedules the deletion of a segment that this process began to upload. The upload can
+// never finish, because its CopyFinished record was never sent or was ignored. Only this process
+// knows that, so it deletes the segment even if it is no longer the leader.
 func (t *Tasks) abandon(s tiered.Segment) {
 	t.abandoned.add(s)
 	t.deletions.add(s.Partition)
 }
 
-// maxAbandoned limits the abandoned copies that are remembered per partition. The leader deletes a
-// forgotten copy once finished segments cover its records.
+// maxAbandoned limits how many failed uploads per partition are remembered for deletion. The leader
+// still deletes the others, once finished segments cover their records.
 const maxAbandoned = 30
 
 // abandonedCopies tracks this process's uploads that can never finish, until their objects are

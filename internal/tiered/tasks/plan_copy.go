@@ -5,13 +5,14 @@ import (
 	"gregor/internal/tiered"
 )
 
-// copiedEnd returns the offset below which the catalog lists a copy of every local record.
+// copiedEnd returns the offset below which all local records are recorded as uploaded to the remote
+// store.
 //
 // Local retention deletes only below this offset, so three restrictions apply:
-//   - Only finished segments count, because a new leader may delete an unfinished segment.
-//   - Only the replica's own lineage counts, because different records may have the same offsets
-//     after an unclean election.
-//   - Counting stops at the first gap, because a copied offset proves nothing about lower offsets.
+//   - Only finished uploads count, because a new leader may delete an unfinished one.
+//   - Only segments that match the replica's leader epochs count, because different records may
+//     have the same offsets after an unclean election.
+//   - Counting stops at the first gap, because an uploaded offset proves nothing about lower ones.
 func copiedEnd(f facts) int64 {
 	committed := f.lineage
 	committed.End = min(committed.End, f.highWatermark)

@@ -14,10 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// brokerTag is a private tagged field of DescribeLogDirs. In a request it asks the broker to
-// describe itself, and in a response it contains a Broker as JSON. Every plan needs permission for
-// DescribeLogDirs anyway. DescribeConfigs needs another permission, and reveals neither the remote
-// store's keys nor its environment.
+// brokerTag is a private tagged field of DescribeLogDirs. In a request it asks for the broker's
+// settings, and in a response it contains a Broker as JSON.
+//
+// DescribeLogDirs is used because the balancer needs permission for it anyway. DescribeConfigs
+// needs another permission, and hides the settings and environment variables of the remote store.
 const brokerTag = 26540
 
 // Broker contains the settings of a broker that determine how long, and where, it retains records.
@@ -29,14 +30,16 @@ type Broker struct {
 	OnlyDefaults bool `json:"-"`
 }
 
-// Ask returns a request for a broker's description. The broker responds by calling Tell.
+// Ask returns a DescribeLogDirs request with a tagged field that asks the broker for its retention
+// and remote store settings. The broker responds by calling Tell.
 func Ask() *kmsg.DescribeLogDirsRequest {
 	req := request.NewDescribeLogDirs()
 	req.UnknownTags.Set(brokerTag, nil)
 	return req
 }
 
-// Tell adds this broker's description to the tags of a response, if the request was built by Ask.
+// Tell adds this broker's retention and remote store settings to a DescribeLogDirs response, as a
+// tagged field. It does so only if the request asks for them (see Ask).
 func Tell(live *config.Live, store *setup.Identity, question, answer *kmsg.Tags) {
 	if !tagged.Has(question, brokerTag) {
 		return
@@ -52,8 +55,9 @@ func Tell(live *config.Live, store *setup.Identity, question, answer *kmsg.Tags)
 	answer.Set(brokerTag, text)
 }
 
-// Told parses the description that Tell added to a response. ok is false for Apache Kafka and older
-// releases, which add none.
+// Told reads a broker's retention and remote store settings from the tagged fields of a
+// DescribeLogDirs response. ok is false for Apache Kafka and older releases, which do not send
+// them.
 func Told(answer *kmsg.Tags) (b Broker, ok bool) {
 	text, _ := tagged.Value(answer, brokerTag)
 	ok = json.Unmarshal(text, &b) == nil
@@ -94,8 +98,9 @@ func ReadBroker(r kmsg.DescribeConfigsResponseResource) Broker {
 	return b
 }
 
-// AskDefaults returns the DescribeConfigs resources whose results ReadDefaults parses. For each
-// cleanup setting it selects a topic that inherits the broker's default.
+// AskDefaults builds a DescribeConfigs query for a broker's default retention and compaction
+// settings. It reads each default indirectly, from a topic that does not override it. ReadDefaults
+// parses the results.
 func AskDefaults(topics map[string]Topic) (questions []kmsg.DescribeConfigsRequestResource) {
 	open := slices.Sorted(maps.Keys(Normalized(config.Cleanup{})))
 	for _, name := range slices.Sorted(maps.Keys(topics)) {

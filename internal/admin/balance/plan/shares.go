@@ -2,11 +2,13 @@ package plan
 
 import "math"
 
-// byteMargin returns how close to its share of bytes a plan brings a broker or disk. A deviation of
-// up to twice the margin causes no moves.
+// byteMargin returns a tolerance for a broker or disk whose ideal size is share bytes. Replicas are
+// moved only if the actual size is off by more than twice the tolerance. The moves then aim to get
+// within the tolerance.
 func byteMargin(share float64) float64 { return max(share/20, 512<<10) }
 
-// roundingError is how far from a whole number a share may be and still count as that number.
+// roundingError is the floating-point tolerance for rounding an ideal replica count, so that
+// 2.9999999 counts as 3.
 const roundingError = 1e-6
 
 func (g *gauge) setCountShare(share float64) {
@@ -48,9 +50,10 @@ type bounds struct{ least, most float64 }
 
 func (b bounds) clamp(value float64) float64 { return min(max(value, b.least), b.most) }
 
-// census contains the totals from which the shares of brokers and disks are computed.
+// census contains the totals from which the ideal load of each broker and disk is computed.
 type census struct {
-	// total covers the unplaced replicas, and the replicas on brokers that may receive more.
+	// total is the load to distribute: the replicas that have no broker yet, plus those on brokers
+	// that may receive replicas.
 	total        amount
 	least, most  []amount  // least and most bound the load of each rack.
 	fixed        []amount  // fixed is each disk's load that balancing does not move.
@@ -60,9 +63,10 @@ type census struct {
 // layout contains the properties of a partition that determine how its replicas can be spread over
 // racks.
 type layout struct {
-	movable    int16
-	fixed      int16
-	fixedRacks [4]int32 // fixedRacks holds the racks of the first unmovable replicas.
+	movable int16
+	fixed   int16
+	// fixedRacks holds the racks of up to four replicas that cannot change racks.
+	fixedRacks [4]int32
 }
 
 // setShares sets the usage limits of the file systems, and the acceptable load ranges of all
@@ -133,8 +137,8 @@ func (m *model) takeCensus() *census {
 	return c
 }
 
-// countPartition adds the replicas of a partition that cannot change racks to the census, and
-// returns the partition's layout.
+// countPartition finds the replicas of partition p that must stay in their racks, and adds their
+// load to c. It returns the racks of these replicas, and the number of movable replicas.
 func (m *model) countPartition(c *census, p int32) layout {
 	one := amount{1, m.partitions[p].bytes}
 	keepsRacks := m.hasUnknownRack(p)
@@ -170,9 +174,9 @@ func (m *model) countPartition(c *census, p int32) layout {
 	return l
 }
 
-// rackBounds returns the minimum and maximum number of movable replicas per rack for a well-spread
-// partition. Replicas are dealt to the racks in rounds, and any rack may get a replica of the last,
-// incomplete round.
+// rackBounds returns the minimum and maximum number of a partition's movable replicas for each
+// rack, if the partition is spread evenly. For example, with 4 replicas and 3 large racks, each
+// rack gets 1 or 2.
 func (m *model) rackBounds(l layout) []bounds {
 	fixed := make([]int, len(m.racks))
 	for _, rack := range l.fixedRacks[:l.fixed] {
@@ -239,8 +243,8 @@ func (m *model) divide(total float64, racks, brokers []bounds) []float64 {
 	return shares
 }
 
-// levelFor uses bisection to find the lowest level at which sum reaches total. sum must be
-// non-decreasing.
+// levelFor uses bisection to find the smallest x for which sum(x) >= total. The sum function must
+// be non-decreasing.
 func levelFor(total float64, sum func(level float64) float64) float64 {
 	low := 0.0
 	high := total
@@ -288,7 +292,8 @@ func (c *census) setDiskShares(b *broker) {
 	}
 }
 
-// divideAmong divides a total as equally as some bounds allow.
+// divideAmong splits total into parts that are as equal as possible, while each part stays between
+// its own minimum and maximum.
 func divideAmong(total float64, parts []bounds) []float64 {
 	level := levelFor(max(total, 0), func(level float64) float64 {
 		sum := 0.0

@@ -79,7 +79,8 @@ func (r *runner) conclude(ctx context.Context) (done bool, err error) {
 		r.waiting = "the cluster to allow the remaining moves"
 		return false, nil
 	}
-	// Wait until the broker has applied all completed moves. A stale survey would plan them again.
+	// Wait until the broker's metadata shows all completed moves. Otherwise the next plan would be
+	// based on the old replicas, and repeat those moves.
 	err = r.marker.write(ctx)
 	if err != nil {
 		return false, err

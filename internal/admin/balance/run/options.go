@@ -38,7 +38,8 @@ type Options struct {
 	WaitTimeout time.Duration
 	// StallTimeout is how long the run waits for copies that make no progress. 0 means WaitTimeout.
 	StallTimeout time.Duration
-	// Yield lets a non-yielding run take over immediately. The yielding run then ends with ErrBusy.
+	// Yield gives this run a low priority. Another run that does not set Yield may take over
+	// immediately, and this run then ends with ErrBusy.
 	Yield bool
 
 	// Planned is called with the first plan before any move starts, and with each later plan that
@@ -117,10 +118,11 @@ type Result struct {
 	Cancelled int   // Cancelled counts the cancelled moves.
 	// Notes explains what the run left unchanged, and why.
 	Notes []string
-	// Withheld is Plan.Withheld of the last plan that covered the whole goal.
+	// Withheld explains which broker settings prevent some of the requested moves, or is empty. It
+	// comes from the last plan that covered the whole goal.
 	Withheld string
-	// Cluster is the last complete survey, or nil if there was none. If Execute succeeds, the
-	// survey was taken after the last move.
+	// Cluster is the state of the cluster when it was last read completely, or nil if it never was.
+	// If Execute succeeds, it was read after the last move.
 	Cluster *plan.Cluster
 }
 

@@ -74,9 +74,9 @@ func (e *eventLoop) answerApache(req kmsg.Request, reply func(kmsg.Response)) er
 	return err
 }
 
-// answerIn returns the basic response to a request of the given epoch. The response names a leader
-// only if this node leads. This node may still take a restarted Apache Kafka voter for the leader,
-// and Apache Kafka halts if a response wrongly names it as the leader.
+// answerIn returns the basic response to a request of the given epoch. The response never names
+// another node as the leader, because that node may have restarted and no longer lead. An Apache
+// Kafka voter halts if a response wrongly names it as the leader.
 func (e *eventLoop) answerIn(epoch int32) apacheResponse {
 	a := apacheResponse{
 		epoch:  max(e.quorum.LeaderEpoch, e.log.LastEpoch()),
@@ -183,8 +183,8 @@ func (e *eventLoop) serveFetch(q apacheRequest, req *kmsg.FetchRequest, reply fu
 		return nil
 	}
 	if dir := e.directoryOf(p.id); dir != (journal.DirectoryID{}) && dir != q.fromDirectory {
-		// The node has a different disk than the voter with its id, so its fetch must not count
-		// toward a commit.
+		// The sender has a voter's node id but a different directory id, so its fetch must not
+		// count toward a commit.
 		e.ObserverFetched(p.id, q.fromDirectory, from.FetchOffset, e.o.Now().UnixMilli())
 		return nil
 	}
@@ -192,9 +192,9 @@ func (e *eventLoop) serveFetch(q apacheRequest, req *kmsg.FetchRequest, reply fu
 	e.shared.directoryIDs[p.id] = q.fromDirectory
 	e.shared.mu.Unlock()
 	m := e.message(pb.MsgHeartbeatResp, p.id, q.epoch)
-	// The offset is an acknowledgement only if the voter's last batch has the same end and epoch in
-	// this log. A voter with a diverging log stores other records at these offsets, and counting it
-	// would commit batches that no majority has.
+	// The fetch offset acknowledges the records below it only if the voter's log matches this one.
+	// So this log must have a batch that ends at that offset, with the voter's last epoch. Counting
+	// a diverged voter would commit batches that no majority has.
 	if index, ok := e.matching(from.FetchOffset, from.LastFetchedEpoch); ok {
 		m.Type, m.Index = new(pb.MsgAppResp), &index
 	}

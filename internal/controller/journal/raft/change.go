@@ -13,10 +13,12 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// ChangeVoters implements journal.Quorum. A change is a control batch that lists all voters, and
-// takes effect on a node as soon as it is in that node's log; see metalog.VoterSet. The engine
-// appends the batch itself, which shifts the handler's offsets. The handler therefore receives
-// Follow before the change, and Lead after its commit.
+// ChangeVoters implements journal.Quorum. A change is a control batch that lists all voters. It
+// takes effect on a node as soon as it is in that node's log; see metalog.VoterSet.
+//
+// The batch takes up offsets that the controller expects to use for its own next records. So the
+// engine pauses the controller with Handler.Follow, and resumes it with Handler.Lead after the
+// commit.
 func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) error {
 	if change.Add != nil {
 		if err := e.awaitCaughtUp(ctx, *change.Add, change.AckWhenWritten); err != nil {
@@ -72,10 +74,10 @@ func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 // committed (done), or may have been replaced by a later leader (lost).
 func (e *eventLoop) outcome(index uint64, epoch int32) (done, lost bool) {
 	if index < e.log.FirstIndex() {
-		// A snapshot covers the index, so some entry is committed there. It is certainly this
-		// node's entry only if no other leader was elected since. Otherwise the caller must ask
-		// again: an operator who trusts a false success might switch off a voter that is still
-		// needed.
+		// The entry at this index is committed, but a snapshot has replaced it, so it cannot be
+		// examined. If another leader was elected meanwhile, it may not be the proposed entry.
+		// Report it as lost then, so that the caller retries. After a false success, an operator
+		// might switch off a voter that is still needed.
 		sameEpoch := e.quorum.LeaderEpoch == epoch
 		return sameEpoch, !sameEpoch
 	}
@@ -148,9 +150,10 @@ func (e *eventLoop) proposeChange(change journal.VoterChange) (uint64, error) {
 	}
 	// Changing one voter at a time is safe because every majority of the old set overlaps every
 	// majority of the new set. Two uncommitted changes would break that overlap and allow two
-	// leaders. So this log must have no uncommitted change, and this leader must have committed a
-	// batch of its own epoch, which handlerLeads implies. That commit ensures that an earlier
-	// leader's uncommitted change, which this node may never have seen, can no longer be committed.
+	// leaders. So two conditions must hold:
+	//   - This log has no uncommitted change.
+	//   - This leader has committed a batch of its own epoch, which handlerLeads implies. After
+	//     that, no unseen change by an earlier leader can still be committed.
 	if !e.handlerLeads || e.log.ChangesVotersAfter(e.applied) {
 		return 0, journal.ErrChangePending
 	}
@@ -198,8 +201,8 @@ func (e *eventLoop) recordVersion() bool {
 		return false
 	}
 	if e.node.HasReady() {
-		// The pending work may already contain the batch, so do not propose it twice. The next step
-		// calls recordVersion again.
+		// Raft has unprocessed output, which may already contain the batch. Do not propose it
+		// twice. The event loop will call recordVersion again.
 		return true
 	}
 	_, err := e.proposeVoters(e.voters)
@@ -215,9 +218,9 @@ func (e *eventLoop) proposeVoters(next metalog.VoterSet) (uint64, error) {
 		return 0, err
 	}
 	index := e.log.LastIndex() + 1
-	// Apply the new set before the entry is sent, so that a removed voter does not receive the
-	// entry. Otherwise that voter would stop campaigning but refuse its vote to shorter logs, which
-	// could block elections if the change is never committed.
+	// Apply the new voter set before the entry is sent, so that a removed voter does not receive
+	// the entry. If it did, it would stop campaigning. It would also refuse to vote for candidates
+	// that lack the entry. That could block elections if the change is never committed.
 	before := e.config
 	e.configure(next)
 	m := &pb.Message{
@@ -232,10 +235,10 @@ func (e *eventLoop) proposeVoters(next metalog.VoterSet) (uint64, error) {
 	return index, nil
 }
 
-// votersForLog returns the current voters in the form that the log requires, each with a directory
-// id and an endpoint. For configured voters it takes the directory ids from their messages. The
-// voter named by removed is exempt: it will not be written, and may have died before this node was
-// elected.
+// votersForLog returns the current voters, each with the directory id and endpoint that a Voters
+// record requires. controller.quorum.voters has no directory ids, so they come from the messages
+// that the voters have sent. The voter that is being removed needs neither: it will not be written,
+// and may have died before this node was elected.
 func (e *eventLoop) votersForLog(removed *journal.VoterKey) (metalog.VoterSet, error) {
 	if e.voters.Version > 0 {
 		return e.voters, nil

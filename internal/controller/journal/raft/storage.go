@@ -80,9 +80,11 @@ func (s *storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	return entries, nil
 }
 
-// raftEntry wraps a batch in a Raft entry. A batch that changes the voters becomes the context of a
-// ConfChangeV2. A LeaderChange batch is not turned back into an empty entry, so that all voters
-// store the same bytes.
+// raftEntry wraps a batch in a Raft entry. A batch that changes the voters goes into the Context
+// field of a ConfChangeV2.
+//
+// The log stores Raft's empty entry at the start of a term as a LeaderChange batch. That batch is
+// wrapped like any other, so that all voters store the same bytes.
 func raftEntry(index uint64, b record.Batch, voters bool) (*pb.Entry, error) {
 	e := &pb.Entry{Index: new(index), Term: new(uint64(b.LeaderEpoch())), Type: new(pb.EntryNormal), Data: b}
 	if voters {

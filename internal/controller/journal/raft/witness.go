@@ -35,8 +35,8 @@ type Witness struct {
 // a leader makes an attempt at least every half second.
 const ListenForCallers = 700 * time.Millisecond
 
-// heedsWitnesses reports whether this voter still refuses candidates that lack a batch which
-// another node, a witness, reports as committed.
+// heedsWitnesses reports whether this voter still applies an extra check in elections: a candidate
+// must have every batch that other nodes report as committed.
 func (e *eventLoop) heedsWitnesses() bool {
 	return e.o.Self.Witnesses != nil && e.guard.leaderCommitted < 0 && e.guard.allHeardTicks < deferTicks && e.log.HasMetadata()
 }
@@ -66,9 +66,9 @@ func (e *eventLoop) witnessesAllow(epoch int32, end int64) bool {
 	return !found
 }
 
-// witnessAgainst returns a node that reports a committed batch which a log with the given last
-// epoch and end offset cannot contain. It ignores nodes whose batch belongs to a different metadata
-// log.
+// witnessAgainst checks whether a log lacks committed records, given its last epoch and end offset.
+// It returns a node that has seen a committed batch beyond that point, if there is one. It ignores
+// nodes whose batch belongs to a different metadata log.
 func (e *eventLoop) witnessAgainst(epoch int32, end int64) (Witness, bool) {
 	for _, w := range e.o.Self.Witnesses() {
 		lacks := epoch < w.Seen.Epoch || end >= 0 && end <= w.Seen.Offset
@@ -83,16 +83,18 @@ func (e *eventLoop) witnessAgainst(epoch int32, end int64) (Witness, bool) {
 // tolerates.
 const maxClockDifference = time.Minute
 
-// isOfEarlierCluster reports whether a witness's batch has a much older timestamp than this voter's
-// newest committed batch, and so cannot come later in the same log.
+// isOfEarlierCluster reports whether node w is left over from an earlier cluster with the same id.
+// That is assumed if the batch it reports is much older than this voter's newest committed batch.
+// Such a batch cannot come later in the same log.
 func (e *eventLoop) isOfEarlierCluster(w Witness) bool {
 	own := e.guard.seen
 	return !own.IsZero() && w.Seen.TimestampMs != 0 && w.Seen.TimestampMs < own.TimestampMs-maxClockDifference.Milliseconds()
 }
 
-// tickWitnesses counts the ticks during which all voters are present. It also warns periodically if
-// this voter cannot be elected because another node reports a committed batch that the local log
-// lacks.
+// tickWitnesses has an effect only while this voter rejects candidates that lack committed
+// metadata. Once it has heard from all voters, it counts the ticks, so that the rejections can time
+// out. Until then it warns periodically if its own log lacks a batch that another node has seen
+// committed.
 func (e *eventLoop) tickWitnesses() {
 	if !e.heedsWitnesses() {
 		return

@@ -13,14 +13,14 @@ import (
 	"gregor/internal/metadata"
 )
 
-// configChange is the JSON of an announcement below /config/changes.
+// configChange is the JSON of a config change notification, a znode below /config/changes.
 type configChange struct {
 	Version int `json:"version"`
 	// Entity is the path of the changed znode relative to /config, such as users/ann.
 	Entity string `json:"entity_path"`
-	// Set and Delete are gregor's additions. Apache Kafka's tool does not write them, and its
-	// brokers ignore them. They make the change independent of the entity's znode, which the
-	// controller may overwrite at any time.
+	// Set and Delete list the changed settings. Without them, the change must be read from the
+	// entity's znode, which the controller may overwrite at any time. They are gregor's additions:
+	// Apache Kafka's tool does not write them, and its brokers ignore them.
 	Set    map[string]string `json:"set,omitempty"`
 	Delete []string          `json:"delete,omitempty"`
 }
@@ -28,15 +28,16 @@ type configChange struct {
 // path returns the path of the changed znode, such as /config/users/ann.
 func (c configChange) path() string { return configsPath + "/" + c.Entity }
 
-// hasValues reports whether the announcement itself contains the change. Only gregor's
-// kafka-configs writes such announcements.
+// hasValues reports whether the notification in /config/changes lists the changed settings, and not
+// just the entity. Only gregor's kafka-configs writes such notifications.
 func (c configChange) hasValues() bool { return c.Set != nil || c.Delete != nil }
 
 func (c configChange) keys() []string {
 	return slices.Concat(slices.Sorted(maps.Keys(c.Set)), c.Delete)
 }
 
-// supportedKeys returns the keys that are SCRAM credentials or settings of a broker.
+// supportedKeys returns the changed keys that gregor applies: all keys for a broker, and only the
+// SCRAM credentials for a user.
 func (c configChange) supportedKeys() []string {
 	switch {
 	case c.isOfUser():

@@ -24,8 +24,9 @@ type BrokerInfo struct {
 	ID        int32
 	Endpoints []metadata.Endpoint // advertised addresses
 	Rack      string
-	// Directory is the id of a log directory that this process has locked, or "". It proves that a
-	// znode of an earlier process with the same directory is left over from a dead process.
+	// Directory is the id of a log directory that this process has locked, or "". If an earlier
+	// process registered with the same directory, it must be dead, because it would otherwise still
+	// hold the lock.
 	Directory string
 	// Dial connects to the address of an earlier process with this broker id, to check whether that
 	// process still runs. The default is plain TCP.
@@ -35,7 +36,8 @@ type BrokerInfo struct {
 // ErrInUse is returned if a running process has registered the same broker id.
 var ErrInUse = errors.New("the broker id is in use")
 
-// registration is a broker that is registered in each new session.
+// registration is the content of this broker's znode. It is kept to create the znode again in each
+// new ZooKeeper session.
 type registration struct {
 	info BrokerInfo
 	data []byte
@@ -77,8 +79,8 @@ func (c *Client) Register(ctx context.Context, info BrokerInfo) error {
 			return ErrClosed
 		}
 		c.regs = append(c.regs, r)
-		// The registration proves that an earlier leader with this broker id is dead, so the
-		// engines may now take over.
+		// An earlier process with this broker id may have been the active controller. The
+		// registration proves that it is dead, so try to take over.
 		for _, e := range c.engines {
 			e.Campaign()
 		}
@@ -212,8 +214,8 @@ func waitFor(ctx context.Context, watch <-chan gozk.Event, limit time.Duration) 
 	return false
 }
 
-// isDead finds out whether the process that registered a broker is dead. where is its address if it
-// is running.
+// isDead finds out whether the process that registered a broker is dead. If the process is running,
+// isDead also returns its address.
 func (c *Client) isDead(ctx context.Context, s *session, r *registration, old znode) (dead bool, where string, err error) {
 	if r.info.Directory != "" {
 		n, err := s.get(ctx, processPath(r.info.ID))

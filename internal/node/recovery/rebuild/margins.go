@@ -10,10 +10,12 @@ import (
 // counter describes a kind of number that must never repeat, such as an epoch. A recovery may not
 // have seen the highest value in use, so it raises the number in two ways.
 //
-// It adds a margin, which covers nodes that are not among the sources, and records that are lost.
-// It also applies a floor, which grows with the wall clock, faster than the number grows in a
-// cluster. The floor covers an unknown earlier recovery from the same backup, which has added the
-// same margin to the same value. A wrong clock defeats only the floor.
+// First, it adds a margin. Higher values may exist on nodes that the recovery has not read, or in
+// lost records.
+//
+// Second, it enforces a minimum that grows with the wall clock, faster than the number grows in a
+// cluster. Without it, two recoveries from the same backup would arrive at the same value. If the
+// clock is wrong, the margin still applies.
 type counter struct {
 	name      string
 	margin    int64
@@ -41,9 +43,11 @@ func IsRecovered(image *metadata.Image) bool {
 	return image.Offset() >= offsets.margin-1 && int64(image.Epoch()) >= epochs.margin
 }
 
-// above returns a number far above highest. Near the limit, the margin shrinks to half of the
-// remaining range. above fails if that is less than a hundredth of the usual margin, because nodes
-// recognize a recovered log by the gap in its epoch: see metalog.RecoveryEpochGap.
+// above returns a number far above the highest argument, by adding at least a margin. Close to
+// c.limit, the margin shrinks to half of the remaining range.
+//
+// It fails if the margin falls below a hundredth of c.margin. The jump must be large, because nodes
+// recognize a recovered log by the jump in its epoch (see metalog.RecoveryEpochGap).
 func (c counter) above(highest, nowMs int64) (int64, error) {
 	highest = max(highest, 0)
 	margin := min(c.margin, (c.limit-highest)/2)

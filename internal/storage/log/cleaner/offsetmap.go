@@ -15,9 +15,9 @@ type OffsetMap struct {
 	limit int   // largest number of keys
 	last  int64 // last is the offset up to which all records have been added, or -1.
 
-	// replaced is a bitmap over the offsets from first on. A bit is set if Put has seen a later
-	// record with the same key. For offsets within the bitmap, Superseded avoids a lookup in slots,
-	// which is much larger than the CPU cache.
+	// replaced has one bit per offset, starting at m.first. A bit is set if Put has seen a later
+	// record with the same key. The bitmap saves Superseded a lookup in the hash table, which is
+	// much larger than the CPU cache.
 	replaced []byte
 	first    int64
 }

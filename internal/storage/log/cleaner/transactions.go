@@ -41,7 +41,8 @@ func (t *Transactions) Add(list []Aborted) {
 	slices.SortFunc(t.waiting, func(a, b Aborted) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
 }
 
-// Kept returns and forgets the transactions whose abort markers were read and are kept.
+// Kept returns the aborted transactions whose markers survive the compaction. Each call returns
+// only those read since the previous call.
 func (t *Transactions) Kept() []Aborted {
 	kept := t.kept
 	t.kept = nil

@@ -199,8 +199,8 @@ func (b *background) every(dir *logDir, interval time.Duration, do func()) {
 	})
 }
 
-// repeat calls do after the delay first, and then repeatedly. do returns the interval from the
-// start of this call to the start of the next.
+// repeat runs a task periodically. The argument named first is the initial delay. Each run of the
+// task returns the interval from its own start to the start of the next run.
 func (b *background) repeat(dir *logDir, first time.Duration, do func() time.Duration) {
 	if b.d.o.Stepped {
 		b.periodic = append(b.periodic, &periodic{b.d.o.Clock().Add(first), do})
@@ -249,9 +249,9 @@ func (b *background) saveIndexes(dir *logDir) {
 	})
 }
 
-// saveFollowedStarts writes the leader epochs of followers whose log start offset has moved. It
-// must precede the checkpoint of the start offsets, because log.Open trusts that checkpoint only as
-// far as the epochs confirm it.
+// saveFollowedStarts writes leader-epoch-checkpoint for each follower whose log start offset has
+// changed. Call it before checkpointing the start offsets: log.Open trusts a checkpointed start
+// offset only as far as leader-epoch-checkpoint confirms it.
 func (b *background) saveFollowedStarts(dir *logDir) {
 	b.eachLog(dir, func(l *log.Log) { b.reportFlush(dir, l, l.Maintenance().SaveFollowedStart()) })
 }

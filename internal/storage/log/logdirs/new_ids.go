@@ -22,8 +22,8 @@ import (
 // log that was never flushed. The last line for a name wins.
 
 const (
-	// newIDsSlack is the number of bytes by which the file may exceed twice its pruned size before
-	// it is pruned again.
+	// .gregor_new_ids is pruned when it exceeds 2 * (its size after the last pruning) +
+	// newIDsSlack.
 	newIDsSlack = 64 << 10
 	// maxPendingIDs is the number of unwritten lines above which prune writes them, even if none of
 	// their logs has received a record.
@@ -72,8 +72,8 @@ func (n *newIDs) note(path string, id [16]byte) (end int64) {
 	return n.synced + int64(len(n.pending))
 }
 
-// sync makes the queued topic ids durable up to end, which is a result of note. If it has to write,
-// it writes all queued ids.
+// sync makes a queued topic id durable. The end argument is the queue position that newIDs.note
+// returned for it. If a write is needed, it includes all queued ids.
 func (n *newIDs) sync(fsys vfs.FS, dir string, end int64) error {
 	if n.linesFor(end) == nil {
 		return nil
@@ -83,8 +83,8 @@ func (n *newIDs) sync(fsys vfs.FS, dir string, end int64) error {
 	return n.write(fsys, dir, n.linesFor(end))
 }
 
-// write makes lines durable, and removes them from pending, of which they must be a prefix. writing
-// is held.
+// write appends the given lines to .gregor_new_ids, syncs it, and removes them from n.pending. They
+// must be a prefix of n.pending. The caller must hold n.writing.
 func (n *newIDs) write(fsys vfs.FS, dir string, lines []idLine) error {
 	if len(lines) == 0 {
 		return nil
@@ -142,8 +142,8 @@ func (n *newIDs) prune(fsys vfs.FS, dir string) error {
 	return nil
 }
 
-// neededNewIDs returns the file's lines for the logs that exist. A log that is created meanwhile
-// has its line in pending.
+// neededNewIDs returns the lines of .gregor_new_ids whose logs still exist. A log that is created
+// meanwhile loses nothing, because its line is still queued in memory.
 func neededNewIDs(fsys vfs.FS, dir string) (lines []byte, err error) {
 	ids, err := readNewIDs(fsys, dir)
 	if err != nil {
@@ -158,8 +158,8 @@ func neededNewIDs(fsys vfs.FS, dir string) (lines []byte, err error) {
 			lines = line.appendTo(lines)
 		}
 	}
-	// Make the deletions durable, so that a power failure cannot bring back a log whose line is
-	// dropped.
+	// The topic ids of deleted logs were left out. Make those deletions durable, so that a power
+	// failure cannot bring back such a log without its id.
 	return lines, fsys.SyncDir(dir)
 }
 
