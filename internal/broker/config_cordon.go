@@ -10,11 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// asCordonRemoval recognizes the request with which `gregor decommission` removes its own cordon
-// from a stopped broker. It reports whether res only deletes cordoned.log.dirs of a fenced or
-// unregistered broker, and the operator has set no part of that value. If so, the returned resource
-// also deletes the settings that mark the cordon as the command's, because a client cannot list
-// them once the broker is down.
+// asCordonRemoval recognizes the cleanup request of `gregor decommission`. That command sets
+// cordoned.log.dirs on a broker, and deletes the setting after the broker has stopped. The result
+// is true if all of these hold:
+//   - res does nothing but delete cordoned.log.dirs.
+//   - The broker is fenced or unregistered.
+//   - The operator has set no part of the value.
+//
+// The returned resource then also deletes the command's bookkeeping settings, because a client
+// cannot list them once the broker is down.
 //
 // Kafka's brokers refuse every change for another broker. This exception lets the command clean up
 // without access to a controller listener. Do not extend it: a fenced broker may still be alive and

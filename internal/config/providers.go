@@ -73,8 +73,8 @@ type replacement struct {
 	text string
 	// values maps each replaced reference to its value.
 	values map[string]string
-	// missing is a reference for which the provider has no value, if there is one. It remains in
-	// text.
+	// missing is a ${...} reference that its provider could not resolve, or "". Such a reference is
+	// left in the text.
 	missing string
 }
 

@@ -50,11 +50,12 @@ const NoProducer = -1
 // Marker is a control batch that ends a transaction. CoordinatorEpoch and TransactionVersion are
 // only used to write the marker, and are zero in a replayed marker.
 type Marker struct {
-	ProducerID         int64
-	ProducerEpoch      int16
-	Commit             bool
-	CoordinatorEpoch   int32 // epoch of the transaction coordinator that sent the marker
-	TransactionVersion int8  // selects the log's check of ProducerEpoch (KIP-1228)
+	ProducerID       int64
+	ProducerEpoch    int16
+	Commit           bool
+	CoordinatorEpoch int32 // epoch of the transaction coordinator that sent the marker
+	// TransactionVersion determines how strictly the log validates ProducerEpoch (KIP-1228).
+	TransactionVersion int8
 }
 
 // Refused wraps an append error that concerns only one producer: its epoch is too old, or its
@@ -73,9 +74,9 @@ type Token uint64
 type Reply[R any] struct {
 	To   Token
 	Body R
-	// Early sends the reply at once. By default a reply is held until the records of its decision
-	// and of all earlier decisions are committed, so that no client acts on state that a failover
-	// can revert.
+	// Early sends the reply at once. By default a reply waits until the records of its own event
+	// and of all earlier events are committed, so that no client acts on state that a failover can
+	// revert.
 	Early bool
 }
 
@@ -84,9 +85,9 @@ type Reply[R any] struct {
 type Effects[R any] struct {
 	Records []Record
 	Replies []Reply[R]
-	// Outgoing lists messages for Options.Outbox, which receives them when all records decided so
-	// far are committed. If the machine is discarded before that, the messages are lost, and the
-	// next machine must send them again from Elected.
+	// Outgoing lists messages for Options.Outbox. They are sent when all records that the machine
+	// has produced so far are committed. If the machine is discarded before that, they are lost, so
+	// its successor must send them again in its Elected method.
 	Outgoing []R
 	// Guard is passed to Log.AppendTransactional if Records belong to a transaction. In that case
 	// all Records must be from the same producer.
@@ -109,13 +110,15 @@ func (e *Effects[R]) reset() {
 // Start runs a job outside the event loop.
 func (e *Effects[R]) Start(job Job) { e.Jobs = append(e.Jobs, job) }
 
-// Send passes body to Options.Outbox when everything decided so far is committed.
+// Send passes body to Options.Outbox as soon as all records that the machine has produced so far
+// are committed.
 func (e *Effects[R]) Send(body R) { e.Outgoing = append(e.Outgoing, body) }
 
 // Append adds r to the records that the shard appends to the log.
 func (e *Effects[R]) Append(r Record) { e.Records = append(e.Records, r) }
 
-// Reply answers a request when everything decided so far is committed.
+// Reply answers a request as soon as all records that the machine has produced so far are
+// committed.
 func (e *Effects[R]) Reply(to Token, body R) {
 	if to != 0 {
 		e.Replies = append(e.Replies, Reply[R]{To: to, Body: body})

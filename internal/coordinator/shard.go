@@ -58,13 +58,13 @@ type submission[E, R any] struct {
 	event  E
 	marker *Marker // if set, the shard writes this marker and ignores event
 	done   func(R, error)
-	// startedIn is nil unless event is the result of a job. In that case it is the machineContext
-	// of the machine that started the job.
+	// startedIn is set if the event is the result of a background job. It identifies the instance
+	// of the state machine that started the job.
 	startedIn context.Context
 }
 
-// startShard starts the goroutine of a new shard. before is the partition's previous shard, which
-// startShard stops, or nil.
+// startShard starts the goroutine of a new shard. If the partition already has a shard, the caller
+// passes it as the before argument, and startShard stops it.
 func startShard[E, R any](o *Options[E, R], jobs *jobQueues, partition, leaderEpoch int32, log Log, before *Shard[E, R]) *Shard[E, R] {
 	s := &Shard[E, R]{
 		options:     o,
@@ -179,9 +179,11 @@ func (s *Shard[E, R]) run() {
 			err = s.serve()
 		}
 		// The machine may have applied records that never reached the log, so it cannot be used
-		// again. Leave the serving state before dropAll drains the inbox. accept checks the state
-		// and queues under the same lock, so each request is either refused by accept or failed by
-		// dropAll, and none stays unanswered.
+		// again.
+		//
+		// Stop accepting requests before failing the queued ones. The state check and the queuing
+		// of a request happen under one lock, so no request can slip in afterwards and stay
+		// unanswered.
 		if !s.setState(loading) {
 			s.dropAll(ErrNotCoordinator)
 			return
@@ -265,10 +267,10 @@ func (s *Shard[E, R]) serve() error {
 			return nil
 		default:
 		}
-		// The order matters: read the clock, then drain the inbox, then run the timers. Every
-		// heartbeat that arrived before now is thus decided before any timer that is due at now. In
-		// another order, a slow turn could expire a member whose heartbeat was waiting in the
-		// inbox.
+		// The order matters: read the clock, then handle the queued events, then run the timers
+		// that were due at that reading. So every heartbeat that had arrived by then is handled
+		// before the timers. Otherwise a slow iteration could expire a member whose heartbeat was
+		// still queued.
 		now := s.clock.Now()
 		if err := s.decide(s.takeInbox(), now, &out); err != nil {
 			return err
@@ -293,7 +295,8 @@ func (s *Shard[E, R]) serve() error {
 	}
 }
 
-// These limits bound how long the timers of one turn can delay events.
+// These limit the work on timers in one iteration of the event loop, so that events do not wait
+// long.
 const (
 	maxTicks    = 1000
 	tickSliceMs = 2
@@ -337,8 +340,8 @@ func (s *Shard[E, R]) decide(taken []submission[E, R], now clock.Time, out *Effe
 			s.machine.Decide(0, sub.event, now, out)
 			err = s.execute(out)
 		case sub.startedIn != nil:
-			// Ignore the result of a job that an earlier machine started. The result may depend on
-			// records that were never written.
+			// The job was started before the state machine was reloaded. Ignore its result, which
+			// may depend on records that were never written.
 		default:
 			out.reset()
 			s.machine.Decide(s.replies.open(sub.done), sub.event, now, out)
@@ -363,9 +366,9 @@ func (s *Shard[E, R]) takeInbox() []submission[E, R] {
 	return taken
 }
 
-// execute executes a decision. It applies the records to the machine, so that the next decision
-// sees them, and adds them to the batch that flush appends. After an error the caller must discard
-// the machine.
+// execute carries out the state machine's output for one event. It applies the records to the
+// machine, so that the next event sees them. It also adds them to the next batch for the log. After
+// an error the caller must discard the machine.
 func (s *Shard[E, R]) execute(out *Effects[R]) error {
 	s.startJobs(out.Jobs)
 	if len(out.Records) > 0 && out.Records[0].ProducerID != NoProducer {
@@ -375,10 +378,10 @@ func (s *Shard[E, R]) execute(out *Effects[R]) error {
 	} else if err := s.stageAll(out); err != nil {
 		return err
 	}
-	// Messages and replies wait for the last applied position, even if this decision wrote nothing.
-	// A retried request, for example, finds its change already applied, but the record of the first
-	// attempt may still be uncommitted. Replying at once would confirm a change that a failover can
-	// revert.
+	// Hold messages and replies until all applied records are committed, even if this event wrote
+	// nothing. A retried request, for example, finds its change already applied, but the record of
+	// the first attempt may still be uncommitted. Replying at once would confirm a change that a
+	// failover can revert.
 	for _, body := range out.Outgoing {
 		s.replies.send(body, s.batch.position)
 	}
@@ -423,7 +426,7 @@ func (s *Shard[E, R]) stage(records []Record) error {
 	return nil
 }
 
-// flush appends everything decided since the last flush as one batch.
+// flush appends all records that the machine has produced since the last flush, as one batch.
 func (s *Shard[E, R]) flush(now clock.Time) error {
 	if s.batch.size > 0 {
 		last, err := s.log.Append(s.leaderEpoch, s.batch.encode(now.WallMs))

@@ -16,9 +16,9 @@ const (
 	irrelevant         // accepted; it has no meaning in this server
 )
 
-// setting is a group of settings in zoo.cfg with the same effect for the same reason. A name that
-// ends with * stands for all names with that prefix. off is the value that disables the setting; it
-// then has no effect.
+// setting describes one or more keys of zoo.cfg that this server treats alike. A name that ends
+// with * stands for all keys with that prefix. The off field is the value that disables the
+// feature; a key with that value is ignored.
 type setting struct {
 	names  string
 	off    string
@@ -111,8 +111,8 @@ func settingOf(key string) *setting {
 	return found
 }
 
-// checkUnusedKeys refuses, warns about or ignores each key that parse has not read, according to
-// its entry in settings.
+// checkUnusedKeys handles the configuration keys that the parser has not read. The settings table
+// says whether such a key causes an error, causes a warning, or is ignored.
 func (r *reader) checkUnusedKeys() {
 	var keys []string
 	for k := range r.props {

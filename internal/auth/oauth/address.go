@@ -25,8 +25,9 @@ func (s Settings) address(name string) (*url.URL, error) {
 		return nil, fmt.Errorf(
 			"%s is not a URL with http, https or file, such as https://login.example.com/keys or file:///etc/kafka/keys.json", name)
 	}
-	// Kafka checks a file: URL only against the URL list, and refuses it if that list is not set.
-	// Here an unset list allows everything, so fall back to the file list.
+	// There is one allow list for URLs and one for files. Kafka checks a file: URL only against the
+	// first, and refuses it if that list is unset. In gregor an unset list allows everything, so in
+	// that case check the list for files instead.
 	list, entry := AllowedURLs, s.get(name)
 	if _, set := s(AllowedURLs); !set && isFile(u) {
 		list, entry = allowedFiles, filePath(u)

@@ -42,10 +42,12 @@ type Call struct {
 	session        *session // nil: the request has no session, or creates one
 	createsSession bool
 	superseded     bool // the follower has since fetched on a newer connection
-	requestNo      int  // the value of session.requestNo when this request was accepted
-	parts          []part
-	skipped        int          // the number of session partitions that are not in parts
-	pooled         *partsMemory // the pooled memory behind parts, or nil
+	// requestNo is the sequence number of this request within its fetch session.
+	requestNo int
+	parts     []part
+	// skipped counts the partitions of the fetch session that this request does not read.
+	skipped int
+	pooled  *partsMemory // the pooled memory behind parts, or nil
 
 	began  *time.Time    // when waiting began; nil unless the request has waited for the remote tier
 	waited time.Duration // time waited so far, at least the sum of the expired poll timeouts

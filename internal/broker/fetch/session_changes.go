@@ -77,9 +77,10 @@ func (s *session) park(waiting *poll) bool {
 	if !s.isCurrent(waiting.call) {
 		return false
 	}
-	// A partition may have changed between the read and now, when there was no poll to wake, and
-	// may have stopped its watch. So watch each changed partition again, and then check it. s.mu is
-	// held until s.parked is set, so every later Wake finds the poll.
+	// A partition may have changed since this request read it. No long poll was registered then, so
+	// the partition may also have unsubscribed from its replica's changes. So subscribe again, and
+	// then check the partition. A later change cannot be missed, because s.mu is held until the
+	// poll is registered.
 	for _, p := range s.changed {
 		p.watchReplica(p.replica)
 		if p.ends(waiting) {

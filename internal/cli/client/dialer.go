@@ -62,7 +62,8 @@ type dialer struct {
 	option string
 	seeds  []string
 	tls    *tls.Client // nil for plaintext
-	// timeout limits all attempts to make the first connection. Zero means no limit.
+	// timeout limits the total time, including retries, until the first connection succeeds. Zero
+	// means no limit.
 	timeout time.Duration
 	// setup limits one connection attempt and, separately, its TLS handshake. Zero means
 	// dialTimeout.

@@ -22,7 +22,8 @@ type options struct {
 	short                                 []entityFlag
 }
 
-// entityFlag is a shortcut such as --topic (named) or --broker-defaults.
+// entityFlag is a flag that selects an entity directly. It either takes a name, like --topic, or
+// takes none, like --broker-defaults.
 type entityFlag struct {
 	*tool.Flag
 	kind  string

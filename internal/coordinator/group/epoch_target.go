@@ -13,8 +13,9 @@ import (
 // targetSoft is the in-memory state that a group uses to decide when to raise its epoch and compute
 // a new target assignment.
 type targetSoft struct {
-	summary    topicsSummary
-	summaryFor inputs // the versions from which summary was computed
+	summary topicsSummary
+	// summaryFor records what the summary was computed from, to detect when it is stale.
+	summaryFor inputs
 
 	assigning  bool  // a target is being computed or stored
 	assignedMs int64 // when the target was stored, by the monotonic clock
@@ -27,8 +28,9 @@ func (m *Machine) updateEpoch(g *epochGroup, changed bool) {
 	m.planOf(g) // refreshes g.soft.plan, which epochRecord reads
 	hash := m.stateHash(g)
 	configs := m.assignmentConfigs(g)
-	// handOver replaces a static member with several records. If a failover loses the last of these
-	// records, the new member has no target assignment. The hash does not detect that case.
+	// It takes several records to replace a static member with its new instance. If a failover
+	// loses the last of them, the new member has no target assignment. The hash does not detect
+	// that, so compare the numbers of targets and members.
 	incomplete := g.targetEpoch >= g.epoch && len(g.target) < len(g.members)
 	if changed || incomplete || hash != g.topicsHash || !slices.Equal(configs, g.configs) {
 		m.write(g.epochRecord(max(g.epoch, g.targetEpoch)+1, hash, configs))
@@ -87,30 +89,33 @@ func (m *Machine) leaveJoinEpoch(g *epochGroup) {
 
 // nextTarget is the target assignment that an assignor has computed from a snapshot of the group.
 //
-// The group epoch may rise while the assignor's job runs. The target is stored anyway, with the
-// epoch of the snapshot. Otherwise a group that changes faster than its assignor runs would never
-// get a target. Storing a stale target is safe, because every group has one between a change and
-// the next assignment: the group epoch is above the target epoch, so another assignment follows.
-// Members that have left are skipped, and targetOf filters out the topics that a member no longer
-// subscribes to.
+// The group may change, and its epoch rise, while the assignor runs. The target is stored anyway,
+// with the epoch of the snapshot. Otherwise a group that changes faster than its assignor runs
+// would never get a target.
+//
+// Storing a stale target is safe:
+//   - The group epoch stays above the target epoch, so another assignment follows.
+//   - Members that have left are skipped.
+//   - Topics that a member no longer subscribes to are filtered out when its target is read.
 type nextTarget struct {
-	group   *epochGroup
-	epoch   int32
-	members []*epochMember // the members at the time of the snapshot
+	group *epochGroup
+	epoch int32
+	// members lists the group's members at the time when the assignor started.
+	members []*epochMember
 	tasks   []assign.Tasks // tasks[i] is the target of members[i]
 }
 
-// tasksPerWork is the number of stored tasks that count as one unit of the budget stepWork, which
-// limits how much of an assignment is stored at a time.
+// tasksPerWork converts tasks to units of work. A large assignment is stored in several steps, and
+// each step is limited to stepWork units.
 const tasksPerWork = 4
 
-// apply stores the target of each member, and finally the target epoch. A large assignment takes
-// several decisions, with other events in between.
+// apply stores the target assignment of each member, and finally the target epoch. A large
+// assignment is stored in several steps, with other events in between.
 //
-// Until the last step, the stored targets are a mix of two assignments, so a task may appear in two
-// targets. The task still cannot get two owners, because isFree checks current assignments and not
-// targets. A coordinator that loads such a mix finds the target epoch below the group epoch, and
-// assigns again.
+// Until the last step, some members have old targets and some have new ones, so a task may appear
+// twice. It still cannot get two owners, because a member receives a task only if no other member
+// currently holds it. After a failover in this phase, the new coordinator finds the target epoch
+// below the group epoch, and assigns again.
 func (n *nextTarget) apply(m *Machine) {
 	g := n.group
 	// Discard the result if the group was deleted or converted, or if it became empty meanwhile,
@@ -135,9 +140,9 @@ func (n *nextTarget) apply(m *Machine) {
 	})
 }
 
-// storeTargetOf stores the target of a member of the snapshot. If mb is a static member that has
-// since been replaced, its successor gets the target, because a replacement triggers no new
-// assignment.
+// storeTargetOf stores the target assignment that was computed for mb. If mb is a static member
+// that a new instance has replaced meanwhile, the new instance gets the target, because such a
+// replacement triggers no new assignment.
 func (m *Machine) storeTargetOf(g *epochGroup, mb *epochMember, tasks assign.Tasks) {
 	for mb.successor != nil {
 		mb = mb.successor
@@ -175,7 +180,8 @@ const (
 	storedTopicBytes     = 2 * (16 + storedSetBytes)
 )
 
-// truncateToFit cuts a target down to what fits into the member's record.
+// truncateToFit shortens a member's target assignment until it fits into one record of
+// __consumer_offsets.
 func (m *Machine) truncateToFit(g *epochGroup, mb *epochMember, ts assign.Tasks) assign.Tasks {
 	room := m.maxRecordBytes() - len(g.id) - len(mb.id)
 	for i, t := range ts {

@@ -13,9 +13,9 @@ import (
 // Machine is the group coordinator of one partition of __consumer_offsets. It implements
 // [coordinator.Machine].
 //
-// Its hard state, which is rebuilt from the log, consists of the stored part of each group, the
-// offsets and the open transactions. The timers and the types live and groupSoft are soft state,
-// which is lost in a failover.
+// After a failover, the stored part of each group, the offsets and the open transactions are
+// rebuilt from the log. The timers exist only in memory and are lost, as are the structs named live
+// and groupSoft.
 type Machine struct {
 	config func() Config
 	logger *slog.Logger
@@ -24,8 +24,8 @@ type Machine struct {
 
 	groups  map[string]*group
 	offsets map[string]offsets // by group; offsets of a deleted group stay until the deletion is committed
-	// epochGroups contains the consumer, share and streams groups. If an id is also in groups, that
-	// entry only represents the group's offsets.
+	// epochGroups contains the consumer, share and streams groups. Such a group may also have an
+	// entry in the groups field, which then only stands for its committed offsets.
 	epochGroups  map[string]*epochGroup
 	transactions map[int64]transaction // the open transaction of each producer id
 	// groupsByTopic maps each topic name to the groups that have offsets for it.
@@ -137,7 +137,8 @@ func (m *Machine) applyGroup(id string, s *stored) {
 	g := m.groups[id]
 	if s == nil {
 		delete(m.groups, id)
-		if g != nil && len(m.places(g, nil)) > 0 { // the group has become an epoch group, and keeps its offsets
+		// A classic group that was converted to a newer group type keeps its offsets.
+		if g != nil && len(m.places(g, nil)) > 0 {
 			m.create(id)
 		}
 		return

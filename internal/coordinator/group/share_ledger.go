@@ -17,8 +17,11 @@ import (
 // A stateLedger is a working copy. Changes take effect only when storeLedger writes it.
 type stateLedger map[records.UUID]*ledgerTopic
 
-// ledgerTopic is the entry of one topic in a stateLedger. It has one of three forms: isNew is set,
-// deleting is set, or it lists initializing and initialized partitions.
+// ledgerTopic records which partitions of one topic have state at the share coordinators. Only one
+// of these applies at a time:
+//   - The group has just subscribed to the topic (isNew).
+//   - The state is being deleted (deleting).
+//   - The partitions are listed as initializing or initialized.
 type ledgerTopic struct {
 	name string
 

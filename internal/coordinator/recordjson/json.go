@@ -189,8 +189,8 @@ func (d *recordDecoder) tags(s *Schema, values []string) {
 	}
 }
 
-// taggedValue reads a field inside its tagged section, where a nullable struct
-// is marked by a varint; elsewhere the mark is an int8.
+// taggedValue reads the value of a tagged field. In a tagged field, the prefix that says whether a
+// struct is null is a varint. Elsewhere it is an int8.
 func (d *recordDecoder) taggedValue(f SchemaField) string {
 	if f.Schema.Kind == "struct" && f.Schema.nullable {
 		if d.uvarint() == 0 {

@@ -33,9 +33,11 @@ type Session struct {
 
 	mu      sync.Mutex
 	sources map[ident.TopicIDPartition]*source
-	active  []*source // the partitions that fetches do not skip as idle, in the order of the last fetch
-	polls   []*poll
-	access  any // Fetch.Access of the last fetch
+	// active lists the partitions that are not idle, in the order of the last fetch. Fetches skip
+	// all other partitions.
+	active []*source
+	polls  []*poll
+	access any // Fetch.Access of the last fetch
 }
 
 // Session validates the session epoch of a request, and returns the member's session. OpenEpoch
@@ -124,7 +126,9 @@ func (s *Session) remove(partitions []ident.TopicIDPartition) (removed []*source
 	for _, tp := range partitions {
 		if src := s.sources[tp]; src != nil {
 			delete(s.sources, tp)
-			src.quiet = false // keeps a late Wake from adding the source to active again
+			// Clear the idle flag. Otherwise a late notification of new records would put the
+			// removed partition back into s.active.
+			src.quiet = false
 			removed = append(removed, src)
 		}
 	}
@@ -172,9 +176,9 @@ func (s *Session) Acknowledge(tp ident.TopicIDPartition, acks []flight.Ack) Rece
 // later.
 func (r Receipt) Wait(ctx context.Context) error {
 	for r.p != nil {
-		// Read isDropped before isStored. In the opposite order, the round could end and the
-		// partition be dropped between the two reads, and stored acknowledgements would be reported
-		// as failed.
+		// Read isDropped before isStored. Between the two reads, the write to the share coordinator
+		// may finish and the partition be dropped. In the opposite order, the stored
+		// acknowledgements would then be reported as failed.
 		isDropped := r.p.ctx.Err() != nil
 		r.p.mu.Lock()
 		isStored := r.p.ended >= r.round

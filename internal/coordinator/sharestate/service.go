@@ -30,8 +30,8 @@ type prunedLog struct {
 	epoch        int32
 	deleteBefore func(offset int64)
 	from         int64 // the log end before the last round of snapshots; earlier records are obsolete
-	// to is the offset at which the log would end if only those snapshots had been appended since.
-	// If the log is longer, new snapshots are needed.
+	// to is the offset in the from field plus the number of snapshot records last written. If the
+	// log ends beyond it, there have been updates, and new snapshots are needed.
 	to int64
 }
 
@@ -109,20 +109,22 @@ func (s *Service) prune() {
 		if end <= l.to {
 			continue
 		}
-		// Advance l.from only when all snapshots are committed, because the next call deletes
-		// everything before it. Compute l.to from the number of snapshot records, and not from the
-		// new log end. The log end would include concurrent updates, which would then never be
-		// pruned if the log became idle.
+		// The next call deletes everything before l.from, so advance it only when all snapshots are
+		// committed.
+		//
+		// l.to must count only the snapshot records. If it were the new log end, updates that were
+		// appended meanwhile would look like snapshots. They would never be pruned if the log then
+		// became idle.
 		if written, ok := s.snapshotAll(partition); ok {
 			l.from, l.to = end, end+int64(written)
 		}
 	}
 }
 
-// snapshotAll writes a snapshot of each share partition, and returns the number of records. It uses
-// several decisions if there are many share partitions, so that acknowledgements are not delayed. A
-// share partition that is created meanwhile is skipped, which is safe because its first record is a
-// snapshot.
+// snapshotAll writes a snapshot of each share partition, and returns the number of records. If
+// there are many share partitions, it works in several steps, so that acknowledgements can be
+// handled in between. A share partition that is created meanwhile is skipped, which is safe because
+// its first record is a snapshot.
 func (s *Service) snapshotAll(partition int32) (written int, ok bool) {
 	first := <-s.Submit(partition, Event{Op: snapshotAll})
 	if first.Err != nil {

@@ -49,7 +49,8 @@ type addReply struct {
 	missing []bool
 }
 
-// endTxn is an EndTxn. The reply is an endReply or needsID.
+// endTxn is the event for an EndTxn request. The reply has the type endReply, or the type needsID
+// if the machine first needs a new producer id.
 type endTxn struct {
 	id       string
 	producer Producer
@@ -69,9 +70,9 @@ type describe struct{ id string }
 // list is a ListTransactions. The reply is a []kmsg.ListTransactionsResponseTransactionState.
 type list struct{ filter filter }
 
-// askRulings is a partition leader's question about open transactions whose markers it may have
-// missed. The reply is a map[int]Ruling, keyed by the index in doubts. It omits producers that the
-// machine does not know.
+// askRulings asks for the outcome of transactions that are still open in a partition, because the
+// partition's leader may have missed their markers. The reply is a map[int]Ruling, whose keys are
+// indexes into the doubts field. It omits producers that the machine does not know.
 type askRulings struct{ doubts []Doubt }
 
 // countOpen asks about the open transactions. The reply is an openReply.
@@ -85,7 +86,9 @@ type openReply struct {
 // markersWritten says that each partition of a transaction has its marker or is deleted. The reply
 // is nil.
 type markersWritten struct {
-	markers   *Markers   // the same pointer as was sent, because markers of an earlier transaction may be equal
+	// markers must be the same pointer that the machine emitted. Comparing values would not do,
+	// because an earlier transaction may have had equal markers.
+	markers   *Markers
 	positions []Position // where the markers were written, as far as the leaders have reported it
 }
 

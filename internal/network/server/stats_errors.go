@@ -39,7 +39,7 @@ func (e *ErrorCounts) addError(code int16) {
 	e.byCode.Load()[code].Add(1)
 }
 
-// All yields each code that has occurred, and how often.
+// All yields each error code that has occurred, with its count.
 func (e *ErrorCounts) All() iter.Seq2[int16, int64] {
 	return func(yield func(int16, int64) bool) {
 		counts := e.byCode.Load()

@@ -17,10 +17,12 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// prepareOlderCopy plans to let the broker start on directories that were replaced by an older
-// copy, such as a backup, and reports whether it has made a plan. current is the metadata in
-// ZooKeeper, or the node's own metadata log, which the broker brought up to date before it refused
-// to start.
+// prepareOlderCopy handles a broker that refuses to start because its log directories were replaced
+// by an older copy, such as a backup. It plans to let the broker start anyway, and reports whether
+// it has made a plan.
+//
+// The current argument is the up-to-date metadata. It comes from ZooKeeper, or from the node's own
+// metadata log, which the broker updated before it refused to start.
 func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 	if current == nil || len(r.From) > 0 || !r.Config.Roles().Broker || !current.Covers(r.own) {
 		return false
@@ -50,9 +52,10 @@ func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 	add(&r.plan.Next, "Start this node: %s", r.startCommand())
 	r.plan.execute = func(context.Context, io.Writer) error {
 		return r.locked("", func() error {
-			// Mark the tiered logs before the copy is accepted. After a crash in between, the
-			// broker still refuses to start, so it never serves a log without comparing it with the
-			// remote store.
+			// The data directory is an outdated copy, so its tiered logs must be compared with the
+			// remote store before they are served. Flag them for that first, and only then allow
+			// the broker to start. After a crash between the two steps, the broker still refuses to
+			// start.
 			for _, dir := range tiered {
 				// The directory is missing if the log was being moved or deleted. Such a log is not
 				// served.
@@ -66,8 +69,9 @@ func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 	return true
 }
 
-// onlyReplicas describes the loss for each partition whose only replica is in d. It also returns
-// the paths of the tiered logs among these partitions.
+// onlyReplicas finds the partitions whose only replica is in the outdated directory d, and
+// describes which records each would lose. It also returns the log paths of those that use tiered
+// storage.
 func (r *recovery) onlyReplicas(d *rebuild.Directory, current *rebuild.Copy) (losses, tiered []string) {
 	for t := range current.Image.Topics() {
 		hasTopic := slices.ContainsFunc(d.Replicas, func(l rebuild.Replica) bool { return l.Topic == t.Name })

@@ -11,9 +11,10 @@ import (
 )
 
 var (
-	// ErrNotNeeded is wrapped if there is nothing to recover.
+	// ErrNotNeeded means that there is nothing to recover. It is returned wrapped in another error.
 	ErrNotNeeded = errors.New("nothing to recover")
-	// ErrRunning is wrapped if a node runs that must be stopped first.
+	// ErrRunning means that a running node must be stopped first. It is returned wrapped in another
+	// error.
 	ErrRunning = errors.New("a node is running")
 )
 
@@ -83,7 +84,8 @@ func printable(text string) string {
 	return b.String()
 }
 
-// printableError escapes the text of an error, which may contain names from a source.
+// printableError escapes unprintable characters in the text of an error, which may contain names
+// that clients have chosen.
 type printableError struct{ error }
 
 func (e printableError) Error() string { return printable(e.error.Error()) }

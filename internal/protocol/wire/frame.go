@@ -34,13 +34,13 @@ const firstChunk = 64 << 10
 // Budget limits the memory of requests. The frame reader only counts memory that it allocates, not
 // what a peer announces.
 type Budget interface {
-	// Acquire waits until n bytes are available, and reserves them. held is the amount that the
-	// caller must pass to Release: n, or 0 if the budget does not count the memory. After an error
-	// the reader gives up.
+	// Acquire waits until n bytes are available, and reserves them. It returns the amount to pass
+	// to Release: n, or 0 if the budget does not count the memory. After an error the reader gives
+	// up.
 	//
-	// more is set if the frame already holds part of the budget. The budget must then admit one
-	// such frame even when it is exhausted. Otherwise partly read frames could wait for each other
-	// for ever.
+	// The more argument is true if the frame already has a reservation and needs to grow. Even an
+	// exhausted budget must let one such frame proceed. Otherwise partly read frames could wait for
+	// each other for ever.
 	Acquire(n int, more bool) (held int, err error)
 	// Charge reserves n bytes without waiting, even if that exceeds the budget.
 	Charge(n int)
@@ -85,7 +85,8 @@ func (f *Frame) Own() {
 	}
 }
 
-// Borrowed reports whether the bytes are in the reader's memory.
+// Borrowed reports whether f.Bytes points into the FrameReader's buffer, rather than into a buffer
+// that the frame owns.
 func (f *Frame) Borrowed() bool { return f.borrowed }
 
 // Charge reserves n more bytes of the memory budget, to account for the decoded request.
@@ -106,9 +107,9 @@ type PooledReader interface {
 
 // FrameReader reads the frames of one connection. Only one goroutine may use it.
 type FrameReader struct {
-	// FewSizes rounds the buffers of large frames up to powers of two. A reader that gets frames of
-	// many sizes, like a follower, would otherwise leave buffers of four times as many sizes in the
-	// pool.
+	// FewSizes rounds the buffer sizes of large frames up to powers of two. Set it if frame sizes
+	// vary widely, as they do for a follower. Without it the pool has four times as many size
+	// classes, and idle buffers would collect in each.
 	FewSizes bool
 	// Far enables read-ahead buffers of up to 1 MB for large frames, if the connection is a
 	// [PooledReader]. These buffers are not charged to the budget. A caller that sets Far must call
@@ -170,8 +171,8 @@ func (fr *FrameReader) Read(limit int) (*Frame, error) {
 	return f, nil
 }
 
-// Next reads the next frame into f, which must be empty. The Bytes of a frame that is small, or was
-// read ahead, are borrowed from the reader.
+// Next reads the next frame into f, which must be empty. If the frame is small or already buffered,
+// f.Bytes points into the reader's buffer, and is valid only until the next use of the reader.
 func (fr *FrameReader) Next(f *Frame, limit int) error {
 	for fr.end-fr.pos < 4 {
 		if err := fr.more(); err != nil {
@@ -247,8 +248,9 @@ func (fr *FrameReader) borrow(f *Frame, size int) error {
 	return nil
 }
 
-// fill reads a frame that is larger than the buffered bytes into its own memory. Beyond the size
-// fr.trusted, that memory grows eightfold each time the arriving bytes fill it.
+// fill reads a frame that has not arrived completely into a separate buffer. The announced size may
+// be false, so the buffer is at first limited to fr.trusted bytes, or to the bytes already
+// received. It grows eightfold whenever it is full.
 func (fr *FrameReader) fill(f *Frame, size int) error {
 	next := min(size, max(fr.trusted, fr.end-fr.pos))
 	if err := f.acquire(next); err != nil {

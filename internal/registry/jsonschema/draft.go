@@ -15,8 +15,8 @@ const (
 	draft2020 // also used for draft 2019-09, as in Confluent's registry
 )
 
-// draftOf returns the draft that the $schema of root declares. If $schema is missing or unknown, it
-// returns its second argument.
+// draftOf returns the JSON Schema version that root declares in $schema. If $schema is missing or
+// unknown, it returns the given default.
 func draftOf(root *jsontree.Value, otherwise draft) draft {
 	if d, ok := draftAt(textOf(root, "$schema")); ok {
 		return d

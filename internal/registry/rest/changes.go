@@ -35,9 +35,9 @@ func register(c *call) (any, error) {
 	return c.addVersion(func(d decide.Decider) (decide.Match, subjects.Decision, error) { return d.Register(r) })
 }
 
-// registered returns the existing version that satisfies a registration, or a zero Match if the
-// registration would write or fail. It logs no denial, because the write that follows logs the same
-// denial.
+// registered returns the existing version if the schema is already registered. It returns a zero
+// Match if the request would write a record or fail. It does not log a denied permission, because
+// the caller then tries the write, which logs it.
 func registered(d decide.Decider, r decide.Registration) decide.Match {
 	if !d.State.Has(r.Subject, subjects.Live) {
 		return decide.Match{}

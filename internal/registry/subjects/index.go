@@ -24,8 +24,9 @@ func (s *State) put(v *Version) error {
 	default:
 		s.remove(old)
 		if len(s.keys.get(v.entry())) > 1 {
-			// The log contains this version under several encodings of its key, and one of these
-			// records may still have the old id. Mark the version to be rewritten.
+			// Registries encode the same key as different bytes, so compaction has kept several
+			// records for this version. One of them may still have the old schema id. Mark the
+			// version to be rewritten.
 			s.unsettled.set(v.entry(), true)
 		}
 	}
@@ -54,8 +55,9 @@ func (s *State) remove(v *Version) {
 	}
 }
 
-// reserve keeps an id from being assigned, unless the id is in use or already retired. It changes
-// only the memory; State.Repairs later returns the record for the log.
+// reserve prevents a schema id from being given to a new schema. It does nothing if the id is in
+// use or already blocked. The change is made only in memory; State.Repairs later returns the record
+// that stores it.
 func (s *State) reserve(id contextID, guid GUID) {
 	if s.FirstUse(id.context, id.id) == nil && s.retired.get(id) == nil {
 		s.retired.set(id, new(guid))

@@ -23,7 +23,7 @@ import (
 
 // Dirtiness describes the part of a log that can be compacted.
 type Dirtiness struct {
-	// from and To bound the offsets of the dirty part that may be compacted. To is exclusive.
+	// The offsets in [from, To) are not compacted yet, and may be compacted now.
 	from, To  int64
 	clean     int64 // clean is the size in bytes of the compacted segments.
 	cleanable int64 // cleanable is the size in bytes of the dirty part.

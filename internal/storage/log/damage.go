@@ -66,8 +66,10 @@ type inspection struct {
 	epochs *epochs // epochs is nil if the log's leader epochs cannot be trusted.
 	next   int64   // the lowest offset that the next batch may have; -1: unknown
 
-	trustedTo int64           // the checksums of the batches before this position are known to be right
-	headers   *record.Scanner // headers reads the batch headers below trustedTo, in smaller chunks than w.
+	trustedTo int64 // the checksums of the batches before this position are known to be right
+	// headers reads the batches whose checksums are already verified. Only their headers are
+	// needed, so it reads small chunks.
+	headers *record.Scanner
 
 	before    int64 // before is the position of the previous batch, or -1.
 	beforeEnd int64 // beforeEnd is the offset that was expected for the previous batch.
@@ -76,10 +78,12 @@ type inspection struct {
 	earlier   int32 // earlier is the leader epoch two batches back, or -1.
 }
 
-// run verifies the batches between the positions from and to. It calls throttle, unless nil, after
-// each batch. It returns the position at which it stopped, and the offset that it expected there.
-// If the batch at that position is invalid, bad is the reason. err is an error of reading or of
-// throttle.
+// run verifies the batches between two file positions. It calls throttle, unless nil, after each
+// batch. Its results are:
+//   - reached: the position at which it stopped.
+//   - offset: the offset that it expected there.
+//   - bad: why the batch there is invalid, or nil.
+//   - err: an error from reading or from throttle.
 func (n *inspection) run(from, to int64, throttle func(int) error) (reached, offset int64, bad, err error) {
 	n.reset()
 	return n.advance(from, to, throttle)
@@ -88,7 +92,8 @@ func (n *inspection) run(from, to int64, throttle func(int) error) (reached, off
 // reset forgets the previous batches, so that a check can start at another position.
 func (n *inspection) reset() { n.before, n.epoch, n.earlier = -1, -1, -1 }
 
-// advance is like run, but continues after the batches of the previous call.
+// advance verifies the batches between two file positions, and has the same results as run. Unlike
+// run, it treats them as the continuation of the batches of the previous call.
 func (n *inspection) advance(from, to int64, throttle func(int) error) (reached, offset int64, bad, err error) {
 	pos := from
 	for pos < to {
@@ -157,9 +162,11 @@ func (n *inspection) follows(b record.Batch) error {
 	case n.next >= 0 && first < n.next, first < n.base, b.LastOffsetDelta() < 0, last >= n.top:
 		return fmt.Errorf("%w: offsets %d to %d, expected from %d to below %d", record.ErrCorrupt, first, last, max(n.next, n.base), n.top)
 	}
-	// A leader epoch counts as damaged only if it differs from the checkpoint and is also out of
-	// order. Without a checkpoint, the two previous epochs show whether this batch or the previous
-	// batch is the outlier.
+	// If the log has a leader epoch checkpoint, a batch's epoch counts as damaged only if it
+	// contradicts the checkpoint and is also out of order.
+	//
+	// Without a checkpoint, a falling epoch means that one of two batches is damaged. With the
+	// epochs 3, 9, 4 it is the previous batch (9). With 3, 4, 1 it is this one.
 	switch e := b.LeaderEpoch(); {
 	case n.epochs == nil && e >= 0 && e < n.epoch && e >= n.earlier:
 		return errEpochBefore
@@ -194,12 +201,15 @@ func (l *Log) inspect(s *segment, f vfs.File, size, top, next int64) *inspection
 	return &inspection{w: record.NewScanner(f, logfile.ScanChunk), s: s, base: s.base, size: size, top: top, epochs: l.epochs, next: next}
 }
 
-// findDamage determines why a read failed. It verifies the batches from position lo to size, and
-// records the first new damage. If there is none, the indexes must be wrong, and it rebuilds them.
-// It returns errReadAgain in both cases.
+// findDamage determines why a read failed. It verifies the batches at the file positions [lo,
+// size), and records the first new damage. If there is none, the indexes must be wrong, and it
+// rebuilds them. It returns errReadAgain in both cases.
 //
-// lo must be the start of a batch whose offset is at least first. The caller must have read seen
-// before it computed the other arguments.
+// The arguments must satisfy:
+//   - lo: the start of a batch.
+//   - first: a lower bound of that batch's offset.
+//   - seen: the log's count of truncations and repairs, read before the other arguments were
+//     computed.
 func (l *Log) findDamage(s *segment, f vfs.File, seen revision, size, lo, first int64) error {
 	top, err := l.topOf(s)
 	if err != nil {
@@ -258,9 +268,10 @@ func (l *Log) damagedAt(s *segment, f vfs.File, seen revision, size, top, pos, o
 	return errReadAgain
 }
 
-// nextIntact returns the position and base offset of the first intact batch after the damaged batch
-// at pos, or size and top if there is none. It first tries the length in the damaged header, and
-// then searches byte by byte.
+// nextIntact finds the first intact batch after the damaged batch at pos, and returns its file
+// position and base offset. It first tries the length in the damaged header, and then searches byte
+// by byte. If no intact batch follows, it returns the end of the segment, which is given by the
+// size and top arguments.
 func nextIntact(f io.ReaderAt, pos, size, offset, base, top int64) (end, endOffset int64, err error) {
 	head := make([]byte, record.LogOverhead)
 	if k, _ := f.ReadAt(head, pos); k == len(head) {

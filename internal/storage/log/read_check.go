@@ -11,23 +11,24 @@ import (
 // errBadIndex means that an index entry does not match the batch that it points to.
 var errBadIndex = fmt.Errorf("%w: an index entry does not fit the segment", ErrCorrupt)
 
-// readCheck verifies the untrusted batches of one read before they are served. It advances in
-// steps, just ahead of the rangeSearch, so that the file is read sequentially.
+// readCheck verifies the batches of one read that have not been verified before. It advances in
+// steps, just ahead of the search for the bytes to return, so that the file is read sequentially.
 type readCheck struct {
-	l       *Log
-	s       *segment
-	f       *segmentFile
-	headers *record.Scanner // headers is the scanner of the rangeSearch.
-	size    int64           // the batches that may be read end here
-	from    int64           // from is the position at which the search began.
-	next    int64           // next is the lowest valid offset of the first batch, or -1 if unknown.
+	l *Log
+	s *segment
+	f *segmentFile
+	// headers reads batch headers. It is shared with the search for the bytes to return.
+	headers *record.Scanner
+	size    int64 // the batches that may be read end here
+	from    int64 // from is the position at which the search began.
+	next    int64 // next is the lowest valid offset of the first batch, or -1 if unknown.
 
 	inspection *inspection // inspection is nil until the read reaches an unverified batch.
 	reached    int64       // reached is the position up to which batches are verified.
 }
 
-// upTo verifies the batches before the position to, which must be a batch boundary. If the error
-// satisfies record.IsBadBatch, the caller must call findDamage.
+// upTo verifies the batches up to the given file position, which must be a batch boundary. If the
+// error satisfies record.IsBadBatch, the caller must call findDamage.
 func (c *readCheck) upTo(to int64) error {
 	if c.inspection == nil {
 		if c.from >= c.s.trust.from.Load() {
@@ -54,9 +55,9 @@ func (c *readCheck) upTo(to int64) error {
 	return nil
 }
 
-// begin prepares the verification. It starts at c.from instead of the first unverified batch: no
-// checksum covers that batch's offset and leader epoch, so they must be compared with the preceding
-// batches.
+// begin prepares the verification. It starts at c.from, even if the batches there are already
+// verified. A batch's checksum does not cover its offset and leader epoch, so these can only be
+// checked against the preceding batches.
 func (c *readCheck) begin(trustedTo int64) error {
 	top, err := c.l.topOf(c.s)
 	if err != nil {

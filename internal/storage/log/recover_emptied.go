@@ -11,8 +11,8 @@ import (
 // segments too, but their time indexes are also empty, which tells the cases apart. A file that is
 // cut at another size normally ends inside a batch, and is reported as damage.
 
-// withoutEmptied separates the segments that an operator has emptied from list, and returns their
-// base offsets.
+// withoutEmptied filters out the segments whose files an operator has truncated to zero bytes. It
+// returns the remaining segments, and the base offsets of the truncated ones.
 func (l *Log) withoutEmptied(list []*segment) (kept []*segment, emptied []int64) {
 	for i, s := range list {
 		if l.o.MustExist && s.written == 0 && i+1 < len(list) && s.hasTimeEntry() && l.wasOnDisk(s.base, list[i+1]) {
@@ -27,15 +27,16 @@ func (s *segment) hasTimeEntry() bool {
 	return s.readLastEntry(logfile.TimeIndexSuffix, entry[:]) && logfile.DecodeTimeEntry(entry[:]).TimestampMs > 0
 }
 
-// wasOnDisk reports whether the missing records between the offset from and the segment next cannot
-// have been lost in a power failure.
+// wasOnDisk reports whether some missing records had reached the disk, so that a power failure
+// cannot explain their loss. They lie between the given offset and the start of the given segment.
 func (l *Log) wasOnDisk(from int64, next *segment) bool {
 	lost, err := l.lostBefore(next, from)
 	return err == nil && !lost
 }
 
-// removeEmptied removes the files of emptied segments. The loss must already be recorded in the
-// hole file, or lie below the log start offset.
+// removeEmptied removes the files of segments that an operator has truncated to zero bytes. The
+// caller must have recorded the lost offset ranges on disk, unless they lie below the log start
+// offset.
 func (l *Log) removeEmptied(bases []int64) error {
 	for _, base := range bases {
 		for _, suffix := range [...]string{logfile.LogSuffix, logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix} {

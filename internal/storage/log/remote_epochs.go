@@ -27,10 +27,12 @@ func (l *Log) NextBatchOffset(from int64) (int64, error) {
 	return max(from, record.Batch(batches).BaseOffset()), nil
 }
 
-// AdoptEpochs copies another replica's leader epochs for the gap between the offset from and the
-// next local batch. theirEnd is the offset at which theirs ends. It does nothing unless both
-// replicas have the same epoch at that batch, which proves that their histories agree up to there.
-// It never changes the epoch of a local record.
+// AdoptEpochs fills in the leader epochs for a range of offsets that has no local records. The
+// range reaches from the given offset to the next local batch. The epochs come from another
+// replica, whose epoch history ends at theirEnd.
+//
+// It does nothing unless both replicas have the same epoch at that batch, which proves that their
+// histories agree up to there. It never changes the epoch of a local record.
 func (l *Log) AdoptEpochs(from int64, theirs []logfile.EpochStart, theirEnd int64) (changed bool, err error) {
 	seen := l.revision()
 	next, err := l.NextBatchOffset(from)

@@ -48,9 +48,11 @@ func (l *Log) SetStartOffset(offset int64) error {
 	return l.raiseStart(min(offset, l.end.Load()))
 }
 
-// FollowStart is like SetStartOffset, but avoids disk I/O, because producers with acks=all wait for
-// the calling fetcher. Without tiered storage, a start offset survives a crash only through the
-// periodic checkpoint, so the leader epochs can be saved then too; see SaveFollowedStart.
+// FollowStart raises a follower's log start offset like SetStartOffset, but avoids disk I/O. The
+// replica fetcher calls it, so any delay would hold up producers with acks=all.
+//
+// Without tiered storage, the start offset is saved only by the periodic checkpoint. So saving the
+// trimmed leader epochs can wait until then too; see SaveFollowedStart.
 func (l *Log) FollowStart(offset int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -67,8 +69,9 @@ func (l *Log) FollowStart(offset int64) error {
 	return nil
 }
 
-// SaveFollowedStart writes the leader epochs that FollowStart has trimmed, unless the first segment
-// implies the start offset. It does not block appends.
+// SaveFollowedStart saves the leader epochs after a follower has raised its log start offset only
+// in memory (see FollowStart). That is unnecessary if the start offset can be derived from the
+// first segment. It does not block appends.
 func (l Maintenance) SaveFollowedStart() error {
 	if l.checkpointedStart() < 0 || !l.epochs.followed.Swap(false) {
 		return nil
@@ -85,9 +88,10 @@ func (l Maintenance) SaveFollowedStart() error {
 	return l.writeFailed(err)
 }
 
-// raiseStart is like moveStart, but also saves the leader epochs and the remote note. Open trusts a
-// checkpointed start offset only as far as the epochs confirm it; see startAfter. Temporary errors
-// such as a full disk are ignored, so that they do not prevent a deletion. mu is held.
+// raiseStart raises the log start offset, and saves the leader epochs and the file that describes
+// the log's remote part. The epochs are saved because Open trusts a checkpointed start offset only
+// if they confirm it; see startAfter. Temporary errors such as a full disk are ignored, so that
+// they do not prevent a deletion. mu is held.
 func (l *Log) raiseStart(offset int64) error {
 	if !l.moveStart(offset) {
 		return nil
@@ -204,8 +208,9 @@ func (l *Log) deleteUntiered(onlySynced bool, limit int) (int, error) {
 	if len(old) == 0 || err != nil {
 		return 0, err
 	}
-	// Save the trimmed epochs before deleting files. If a crash left epochs that begin below the
-	// first segment, Open would suspect a remote part or removed segments.
+	// Save the trimmed list of leader epochs before deleting files. Otherwise a crash could leave
+	// epochs that begin below the first segment. Open would then suspect that earlier segments are
+	// in the remote store, or that somebody has removed them.
 	if err := l.trySaveEpochs(); err != nil {
 		return 0, l.writeFailed(err)
 	}
@@ -242,8 +247,8 @@ func (l *Log) takeDeletable(onlySynced bool, limit int) (old []*segment, snapsho
 	if n == 0 || err != nil {
 		return nil, nil, err
 	}
-	// Create the next segment before the last one goes. Its name is then the record of the end
-	// offset, so that no offset is ever assigned twice.
+	// All segments are about to be deleted, so create a new one first. Its file name preserves the
+	// log end offset, so that no offset is ever assigned twice.
 	if n == len(list) {
 		_, err := l.roll(l.next, cfg)
 		switch {
@@ -275,9 +280,9 @@ func (l *Log) retentionOf(cfg *Config) retentionLimits {
 	case cfg.Tiering.copies(): // As in Apache Kafka, this applies even with an empty cleanup.policy.
 		return retentionLimits{bytes: cfg.Tiering.LocalRetentionBytes, ms: cfg.Tiering.LocalRetentionMs, local: true}
 	case cfg.Tiering.Enabled && l.HasRemotePart():
-		// Deleting a local segment would raise the start offset above all remote records, which may
-		// have newer timestamps. Leave it to the leader's remote retention to raise the start
-		// offset.
+		// Delete nothing here. Deleting a local segment would raise the log start offset past all
+		// records in the remote store, and those may have newer timestamps. The leader raises the
+		// start offset when it applies retention to the remote segments.
 		return retentionLimits{bytes: -1, ms: -1}
 	case !cfg.CleanupDelete || l.keepsRemotePart(cfg):
 		return retentionLimits{bytes: -1, ms: -1}
@@ -331,9 +336,9 @@ func (l *Log) countDeletable(limits retentionLimits) (int, error) {
 	return len(list), nil
 }
 
-// isOverAge reports whether a segment exceeds the time limit. Local retention loses no records, so
-// for it an old modification time is also enough. That keeps a timestamp in the future from filling
-// the disk.
+// isOverAge reports whether a segment exceeds the retention time. If its records stay in the remote
+// store, it also expires when the file's modification time is too old. Otherwise one record with a
+// timestamp in the future could make the disk fill up.
 func (l *Log) isOverAge(s *segment, limits retentionLimits, nowMs int64) (bool, error) {
 	ts, err := l.ageTimestamp(s)
 	if err == nil && limits.local && nowMs-ts <= limits.ms {

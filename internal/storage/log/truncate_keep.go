@@ -21,9 +21,9 @@ import (
 // "unconfirmed" until the high watermark passes them. A follower that can prove from the metadata
 // that they were never committed uses TruncateTo instead.
 
-// TruncateAndKeep is like TruncateTo, but sets the removed records aside if any of them may be
-// committed. reason is shown to the operator. If the disk has no room for that, it returns
-// ErrNoSpace and leaves the log unchanged.
+// TruncateAndKeep is like TruncateTo, but if any removed record may be committed, it saves the
+// removed records in a separate directory. The given reason is shown to the operator. If the disk
+// has no room for the records, it returns ErrNoSpace and leaves the log unchanged.
 func (l *Log) TruncateAndKeep(offset int64, reason string) error {
 	return l.truncateKeepingBelow(offset, reason, func() int64 { return max(l.highWatermark.Load(), l.unconfirmed.Load()) })
 }
@@ -59,8 +59,8 @@ func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) erro
 			return l.truncationNotBegun(err)
 		}
 	}
-	// A log with a remote part keeps its first segment even if it becomes empty, because that
-	// segment marks where the remote part ends.
+	// If older records are in the remote store, the log keeps its first local segment even if that
+	// becomes empty. The segment marks where the remote records end.
 	split := position > 0 || i == 0 && l.HasRemotePart()
 	// The cut is at the start of list[i], so the whole segment can be moved.
 	if !split && i >= 0 {
@@ -114,9 +114,9 @@ func (l *Log) newAsideDir() asideDir {
 	return asideDir{l: l, path: logfile.NewRetiredPath(filepath.Dir(l.dir), l.Name(), logfile.StrayDirSuffix)}
 }
 
-// create creates the directory, and syncs the segments in whole, which will be moved into it. It
-// writes the note before the topic id, because a directory with an id and no note would count as a
-// complete stray log, and could be restored.
+// create creates the directory, and syncs the given segments, which will be moved into it. It
+// writes the note that describes the truncation before it writes the topic id. A directory with
+// only the id would be mistaken for a complete log of the partition, and could be restored.
 func (a asideDir) create(note logfile.AsideNote, whole []*segment) error {
 	l := a.l
 	for _, s := range whole {
@@ -170,8 +170,8 @@ func (a asideDir) copyFrom(s *segment, position, base int64) error {
 	return to.Commit()
 }
 
-// take is like Log.dropSegments, but moves the .log files into the directory. It moves the last
-// segment first, so that a kill leaves no hole in the log.
+// take removes segments from the log by moving their .log files into this directory. It moves the
+// last segment first, so that a crash of the process leaves no gap in the log.
 func (a asideDir) take(list []*segment) error {
 	if len(list) == 0 {
 		return nil
@@ -195,8 +195,8 @@ func (a asideDir) take(list []*segment) error {
 // discard removes the directory. It may be called only while the log still contains all the
 // records.
 func (a asideDir) discard() {
-	// RemoveAll needs a free descriptor, but a rename does not. The next start removes a -delete
-	// directory.
+	// RemoveAll fails if no file descriptor is free, but a rename needs none. So fall back to
+	// giving the directory the suffix -delete, which makes the next start remove it.
 	if a.l.fs.RemoveAll(a.path) != nil {
 		name := a.l.Name()
 		_ = a.l.fs.Rename(a.path, logfile.NewRetiredPath(filepath.Dir(a.path), name, logfile.DeleteDirSuffix))

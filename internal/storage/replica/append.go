@@ -91,9 +91,9 @@ func (p *Partition) WaitCommitted(ctx context.Context, appended Appended) error 
 	}
 }
 
-// appendUnlessHung appends with acks=all, but stops waiting if the disk hangs (see OnDisk). It
-// serves callers inside the broker, which cannot escape a hung append by closing a connection as a
-// client can.
+// appendUnlessHung appends with acks=all, but stops waiting if the disk hangs (see OnDisk). It is
+// for callers inside the broker. A client can give up by closing its connection, but these callers
+// would stay blocked.
 func (p *Partition) appendUnlessHung(epoch int32, a appendArgs) (Appended, error) {
 	return OnDisk(p, func() (Appended, error) { return p.append(AcksAll, epoch, a) })
 }
@@ -121,8 +121,9 @@ func (a *appendArgs) to(ld *leader) (log.AppendInfo, error) {
 	return ld.log.Load().AppendGuarded(a.records, ld.epoch, a.origin, a.guard)
 }
 
-// checkRestored refuses an append while the topic is being restored from the remote tier. Markers
-// are allowed, because the restore itself aborts the transactions whose markers were not copied.
+// checkRestored refuses an append while the topic is being restored from the remote tier.
+// Transaction markers are allowed, because the restore itself writes them: it aborts the
+// transactions whose end never reached the remote tier.
 func (a *appendArgs) checkRestored(ld *leader) error {
 	if a.marker != nil {
 		return nil

@@ -127,7 +127,8 @@ func (m *Manager) repairStep(ctx context.Context) (more bool) {
 	return len(logs)+len(broken)+len(closed) > 0
 }
 
-// repairOf returns the state of a partition's repair, and whether its pause is over.
+// repairOf returns the state of a partition's repair, and whether the backoff before the next
+// attempt has ended.
 func (m *Manager) repairOf(p *Partition) (r *repairState, now bool) {
 	m.repairs.mu.Lock()
 	defer m.repairs.mu.Unlock()
@@ -338,9 +339,9 @@ func (m *Manager) copyAgain(p *Partition, l *log.Log) {
 	if mp == nil || p.log.Load() != l || p.role.Load().gone || !metadata.IsLostDir(mp.Dir(m.o.NodeID)) {
 		return // Wait until the metadata shows the loss, so that the leader learns of it.
 	}
-	// Replace the log only if another replica is complete and this replica cannot be elected. Check
-	// that again here, because the other replicas may have failed since giveUp, and the damaged log
-	// would then be the best copy.
+	// Replace the damaged log only if another replica has all records and this replica cannot be
+	// elected. This was checked before, but the other replicas may have failed since. The damaged
+	// log would then be the best that is left.
 	switch whole, needed := m.hasOtherCompleteReplica(ids, mp), m.isLeaderOrElectable(mp); {
 	case whole && !needed:
 		m.recreate(p, mp)
@@ -353,9 +354,9 @@ func (m *Manager) copyAgain(p *Partition, l *log.Log) {
 // recreate replaces a replica's log with an empty log, which fetches then fill. The caller holds
 // lockReplica.
 //
-// The old log is deleted if it has followed the leader, because the leader then has all its
-// records. A log that was never compared with the leader's log may contain records that an election
-// has lost, so it is set aside.
+// The old log is deleted if it is known to match the leader's, because the leader then has all its
+// records. If the two were never compared, the old log may have records that the leader lacks, so
+// it is kept in a separate directory.
 func (m *Manager) recreate(p *Partition, mp *metadata.Partition) {
 	old := p.log.Load()
 	m.offline(p)
@@ -384,7 +385,8 @@ func (m *Manager) recreate(p *Partition, mp *metadata.Partition) {
 	m.backInService(p, mp)
 }
 
-// backInService gives a replica its role again after a repair. The caller holds lockReplica.
+// backInService makes a replica a leader or follower again after a repair. The caller holds
+// lockReplica.
 func (m *Manager) backInService(p *Partition, mp *metadata.Partition) {
 	p.leaving.Store(false)
 	m.place(p, mp)

@@ -5,14 +5,15 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// A lost replica gets an empty log as soon as the metadata names another leader. But after a power
-// failure that leader may be dead too, and may also return without its disk. If the empty log were
-// reported as a normal log, it would win the election, and the partition would restart empty
-// although both disks may only be unmounted.
+// A replica that has lost its log gets a new, empty log as soon as another broker is the leader.
+// But after a power failure that leader may be dead too, and may also return without its disk. If
+// the controller took the empty log for a normal one, it would elect this replica. The partition
+// would restart empty, although both disks may only be unmounted.
 //
-// So the new log is reported as lost until a leader has answered a fetch. Until then the metadata
-// also keeps the old directory, so that the loss is still known after a restart. Afterwards the log
-// is reported as unfinished until it has reached the leader's high watermark.
+// So the broker reports the new log in two stages:
+//   - As lost, until a leader has answered a fetch. Meanwhile the metadata keeps the old log
+//     directory, so that the loss is still known after a restart.
+//   - As unfinished, until it has reached the leader's high watermark.
 
 // The values of Partition.refill: the stages of filling a log that replaces a lost log.
 const (
@@ -21,8 +22,8 @@ const (
 	refillRunning
 )
 
-// awaitsLeader updates p.refill, and reports whether l replaces a lost log and no leader has
-// answered a fetch yet. The caller holds lockReplica.
+// awaitsLeader reports whether l is an empty replacement for a lost log that still waits for its
+// first fetch response from a leader. It also updates p.refill. The caller holds lockReplica.
 func (m *Manager) awaitsLeader(p *Partition, l *log.Log, mp *metadata.Partition) bool {
 	replaces := l.EndOffset() == 0 && !isOriginal(p, mp, l) && (metadata.IsLostDir(mp.Dir(m.o.NodeID)) || m.inAbsentDir(mp))
 	switch {
@@ -47,8 +48,9 @@ func (p *Partition) noteAnswer(l *log.Log) {
 	}
 }
 
-// noteAppended is like noteAnswer, but also ends the refill once the log has reached the leader's
-// high watermark. Call it after appending the records of a response without a diverging epoch.
+// noteAppended tracks the progress of a log that replaces a lost log. It records that the leader
+// has answered, and marks the log as complete once it has reached the leader's high watermark. Call
+// it after appending the records of a fetch response that has no diverging epoch.
 func (p *Partition) noteAppended(l *log.Log, highWatermark int64) {
 	if p.refill.Load() == refillNone {
 		return

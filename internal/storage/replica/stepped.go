@@ -10,9 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// This file runs an Inline Manager without goroutines and connections. A simulation takes the
-// requests of its followers, passes them to other Managers, and returns the answers. ISR changes
-// use Options.Alter, and Tick sends them.
+// This file lets a simulation run a Manager without goroutines and connections (see
+// Options.Inline). The simulation collects the fetch requests of one Manager, passes them to other
+// Managers, and hands the responses back. ISR changes are sent through Options.Alter when it calls
+// Tick.
 
 // Remotes lists the brokers that this one fetches from, or has fetched from.
 func (m *Manager) Remotes() []int32 { return m.fetchers.Leaders() }

@@ -90,9 +90,9 @@ func visitBatches(batches []byte, visit func(record.Batch)) error {
 	}
 }
 
-// AppendAt appends records so that each gets the offset in its Offset field. The offsets must be
-// consecutive, and begin at the end of the partition. AppendAt produces idempotently, so a retry
-// does not shift offsets. It returns ErrOtherWriter if another producer interferes.
+// AppendAt appends records at exactly the offsets in their Offset fields. The offsets must be
+// consecutive, and begin at the end of the partition. It uses an idempotent producer, so a retry
+// appends nothing twice. It returns ErrOtherWriter if another producer interferes.
 func (c Client) AppendAt(ctx context.Context, p tiered.Partition, records iter.Seq[record.Record]) error {
 	producer, err := c.newProducer(ctx, p)
 	if err != nil {

@@ -20,20 +20,22 @@ const (
 	leaderTimeout = 5 * time.Second
 )
 
-// logs holds the offsets that leaders report for tiered partitions. Partitions in map keys are
-// [tiered.Partition.Unnamed].
+// logs holds the offsets that leaders report for tiered partitions. The partitions that serve as
+// map keys have only a topic id and an index, and no topic name.
 type logs struct {
 	partitions []tiered.Partition
 	names      map[metadata.UUID]string // current topic names, by topic id
 	localStart map[tiered.Partition]int64
 	start      map[tiered.Partition]int64
-	// doubt maps a partition to the reason why it may need segments that the catalog lacks. The
-	// complete orphans of such a partition are kept.
+	// doubt contains the partitions whose remote segment metadata may be incomplete, each with the
+	// reason. Such a partition may need segments in the store that the metadata does not list, so
+	// these are kept if they are complete.
 	doubt map[tiered.Partition]string
 }
 
-// readLogs fetches the local start offsets. It must run before the catalog is refreshed, so that
-// the catalog lists the copies of all records that were deleted locally.
+// readLogs fetches the local log start offset of each partition. It must run before the remote
+// segment metadata is refreshed. Otherwise a segment could be uploaded and deleted locally in
+// between, and would seem to be missing.
 func (c *Check) readLogs(ctx context.Context) error {
 	cluster, err := c.client.DescribeAll(ctx)
 	if err != nil {
@@ -76,9 +78,9 @@ func (c *Check) readLogs(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// findGaps fetches the log start offsets, and reports the ranges that no segment covers. It must
-// run after the catalog is refreshed: a leader raises the log start before it deletes a segment, so
-// an expired segment never looks like a gap.
+// findGaps fetches the log start offsets, and reports the offset ranges that no segment covers. It
+// must run after the remote segment metadata is refreshed. A leader raises the log start before it
+// deletes a segment, so in this order an expired segment never looks like a gap.
 func (c *Check) findGaps(ctx context.Context) error {
 	answered := slices.SortedFunc(maps.Keys(c.logs.localStart), comparePartitions)
 	var err error

@@ -14,14 +14,15 @@ import (
 // deletionsAtOnce is the number of segments that are deleted between two ownership checks.
 const deletionsAtOnce = 300
 
-// These are values of Orphan.Kept.
+// These are reasons for not deleting an orphaned segment; see Orphan.Kept.
 const (
 	KeptYoung        = "it is too young"
 	KeptUnknownTopic = "the cluster does not know its topic, which a restore may need"
 )
 
-// findOrphans finds the stored segments that the catalog lacks. It also finds the catalog's
-// segments of topics that have disappeared without a recorded deletion.
+// findOrphans finds two kinds of segments in the remote store:
+//   - Segments that the remote segment metadata does not list.
+//   - Listed segments whose topic has disappeared, although no deletion was recorded.
 func (c *Check) findOrphans() {
 	deleted := c.deletedTopics()
 	for _, stored := range c.listed.Segments {
@@ -48,9 +49,9 @@ func (c *Check) findOrphans() {
 	}
 }
 
-// deletedTopics returns the topics whose deletion a broker has recorded in the catalog. The backup
-// is not sufficient evidence, because it also marks a topic as deleted that vanished with lost
-// metadata.
+// deletedTopics returns the topics that a broker has recorded as deleted in the remote segment
+// metadata. The backup cannot be used for this: it also lists a topic as deleted if the topic
+// vanished because the cluster's metadata was lost.
 func (c *Check) deletedTopics() map[metadata.UUID]bool {
 	deleted := map[metadata.UUID]bool{}
 	for _, p := range c.partitions() {
@@ -84,7 +85,8 @@ func (c *Check) addOrphan(stored *inventory.Stored, o Orphan, deletedTopics map[
 	c.Orphans = append(c.Orphans, o)
 }
 
-// DeleteOrphans deletes the orphans that need not be kept, and marks them in the report.
+// DeleteOrphans deletes the remote segments that belong to no log, unless the check has found a
+// reason to keep them. It marks them as deleted in the report.
 func (c *Check) DeleteOrphans(ctx context.Context) error {
 	if c.NotOwner != "" {
 		return fmt.Errorf("nothing was deleted: %s", c.NotOwner)
@@ -133,8 +135,8 @@ func (c *Check) delete(ctx context.Context, orphans []*Orphan) error {
 		return err
 	}
 	err = inventory.Retry(ctx, func() error {
-		// Check ownership before every attempt. Another cluster may have taken the prefix over and
-		// restored these segments in the meantime.
+		// Check before every attempt that this cluster still owns its key prefix in the store.
+		// Another cluster may have taken it over and restored these segments in the meantime.
 		err := c.checkOwner(ctx)
 		if err != nil {
 			return err
@@ -150,8 +152,8 @@ func (c *Check) delete(ctx context.Context, orphans []*Orphan) error {
 	return nil
 }
 
-// stillOrphans returns the given orphans, except for segments that a restore has adopted since the
-// check.
+// stillOrphans checks again that the given remote segments belong to no topic, and returns those
+// for which this still holds. A restore may have put some back into use.
 func (c *Check) stillOrphans(ctx context.Context, orphans []*Orphan) ([]*Orphan, error) {
 	err := c.catalog.Sync(ctx)
 	if err != nil {

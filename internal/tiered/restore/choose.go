@@ -67,9 +67,10 @@ func (c *candidate) wasDeleted(b *backup.Backup) bool {
 	return c.modified.Add(clockSlack).Before(b.CompleteAt)
 }
 
-// isLocal reports whether the topic had no tiered storage. If the backup says so but segments
-// exist, tiering is assumed to have been enabled after the last backup, unless the saved settings
-// show that it was disabled.
+// isLocal reports whether the topic had no tiered storage. The metadata backup may say that it had
+// none although the store contains segments of it. Then tiering was presumably enabled after the
+// backup, and the result is false. The exception is a backup whose settings show that tiering had
+// been switched off.
 func (c *candidate) isLocal() bool {
 	if c.saved == nil || c.saved.Tiered {
 		return false

@@ -8,29 +8,35 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A cluster that does not own its prefix deletes nothing in the store. So after a read-only restore
-// (a drill), an operator can safely let topics expire, delete their records, or disable their
-// tiering. All these changes would take effect in the store as soon as the cluster became the
-// owner. New records would also reuse the offsets of segments that the owner has copied since, and
-// orphan these segments. So a cluster with such leftover topics must not take the prefix over. A
-// takeover affects the whole prefix, so this includes topics that are not being restored.
+// Only the cluster that owns a key prefix in the remote store deletes objects there. A cluster that
+// was restored read-only, for example as a drill, is not the owner. So its operator can safely let
+// topics expire, delete their records, or disable their tiering.
+//
+// If that cluster later became the owner, two things would go wrong:
+//   - All these changes would take effect in the store.
+//   - New records would reuse the offsets of segments that the former owner has uploaded since the
+//     restore. These segments would no longer belong to any log.
+//
+// So a cluster that still has such topics must not become the owner. Ownership covers the whole
+// prefix, so topics that are not being restored count too.
 
 // shownTopics is how many topics a message names.
 const shownTopics = 10
 
-// leftovers are the names of the topics in the store that a cluster has used without owning the
-// prefix.
+// leftovers lists the topics that this cluster has used or deleted while it had only read access to
+// their objects in the remote store.
 type leftovers struct {
-	used     []string // existing topics that are outdated or have been open to clients
-	outdated []string // the subset of used for which the store has newer segments
+	used []string // existing topics that are outdated or have been open to clients
+	// outdated lists the topics for which the remote store has newer segments than this cluster.
+	outdated []string
 	deleted  []string // topics whose deletion this cluster has recorded
 }
 
 // findLeftovers finds the topics whose stored segments a takeover would endanger. The cluster must
 // not be the owner yet.
 func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftovers, error) {
-	// DescribeAll silently omits topics that the user may not see. Request the catalog's topics by
-	// name first, which fails for such topics.
+	// DescribeAll silently omits topics that the user may not see. So first request the topics with
+	// remote segments by name, which fails if the user may not see one of them.
 	var recorded []string
 	for _, p := range r.catalog.Partitions() {
 		if r.catalog.View(p).Len() > 0 {
@@ -77,16 +83,18 @@ func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftove
 	return left, nil
 }
 
-// wouldDelete reports whether the brokers would delete a topic's objects after a takeover. Even a
-// read-only cluster records a topic's deletion if it cannot read the claim at that moment. A
-// deletion in the backup does not make this harmless, because the backup also marks topics as
-// deleted that vanished with lost metadata.
+// wouldDelete reports whether the brokers would delete a topic's remote objects if this cluster
+// became their owner. They would if they have recorded the topic as deleted. Even a read-only
+// cluster does that if it cannot find out who the owner is at the time.
+//
+// The objects may be needed even if the backup lists the topic as deleted too. The backup also says
+// that of topics that vanished because metadata was lost.
 func (r *restorer) wouldDelete(c *candidate) bool {
 	return len(c.stored) > 0 && r.wasDeletedHere(c)
 }
 
-// hasNewerSegments reports whether the store has a segment of a topic that begins after all those
-// in the catalog.
+// hasNewerSegments reports whether the remote store has a segment of the topic that begins after
+// all segments that this cluster knows of.
 func (r *restorer) hasNewerSegments(c *candidate) bool {
 	for index, segments := range c.stored {
 		lastKnown := int64(-1)
@@ -107,7 +115,8 @@ const deletionAdvice = "If this was only a drill with --read-only, delete what t
 	"If the cluster has a trash, also remove them from there with gregor trash empty. " +
 	"That leaves the store as it is, but loses all records that were produced to those topics in this cluster."
 
-// obstacles returns why the cluster must not take the prefix over, and what to do.
+// obstacles returns the reasons why this cluster must not become the owner of the objects in the
+// remote store, with advice for the operator.
 func (l leftovers) obstacles() []string {
 	var reasons []string
 	if len(l.used) > 0 {
@@ -135,8 +144,8 @@ func (l leftovers) outdatedSentence() string {
 	return "The store has newer segments of " + words.SomeNamed("topic", l.outdated, shownTopics) + " than this cluster."
 }
 
-// checkLeftovers adds an obstacle or a note to the plan if the cluster has used stored topics
-// without owning the prefix.
+// checkLeftovers checks whether this cluster has used topics while it had only read access to their
+// remote objects. If so, it adds an obstacle or a note to the plan.
 func (r *restorer) checkLeftovers(ctx context.Context, plan *Plan, all []*candidate) error {
 	o, err := r.place().ownership(ctx)
 	if err != nil || o.Ours {

@@ -9,8 +9,8 @@ import (
 type mode int
 
 const (
-	// keeping copies nothing and deletes nothing. It is also the safe choice whenever the settings
-	// are uncertain.
+	// In the keeping mode, no segment is copied to the remote store or deleted from it. This mode
+	// is also the safe choice whenever the settings are uncertain.
 	keeping     mode = iota
 	copying          // segments are copied, and expire
 	expiring         // remote.log.copy.disable: segments expire, and no more are copied (KIP-950)
@@ -32,7 +32,8 @@ func modeOf(config *log.Config, role Role) mode {
 	return copying
 }
 
-// facts is a snapshot of a replica and its remote segments, from which a step plans its work.
+// facts is a snapshot of a replica and its remote segments. It is used to decide which segments to
+// upload or delete next.
 type facts struct {
 	view    catalog.View
 	role    Role
@@ -52,10 +53,11 @@ type facts struct {
 // readFacts takes a snapshot of a replica. The returned log is nil if the replica is offline, or if
 // its role or log changed during the call.
 //
-// The log keeps changing, so the order of the reads makes every inconsistency harmless. The local
-// start is read before the size: a segment deleted in between is not counted, so retention deletes
-// less. The last stable offset is read before the high watermark: a stable segment is therefore
-// always below the high watermark, and its copy is never overlooked.
+// The log keeps changing while it is read. The order of the reads makes that harmless:
+//   - The local start offset is read before the size. A segment that is deleted in between is not
+//     counted, so retention deletes less, never more.
+//   - The last stable offset is read before the high watermark. So a segment that may be uploaded
+//     always lies below the high watermark, and an existing upload of it is never overlooked.
 func (t *Tasks) readFacts(replica Replica, view catalog.View) (facts, *log.Log) {
 	f := facts{view: view, role: replica.Role(), nowMs: t.o.Now().UnixMilli()}
 	l := replica.Log()

@@ -20,9 +20,9 @@ func (t *Tasks) TopicPurged(id metadata.UUID, deletedMs int64) {
 	wake.Up(s.wake)
 }
 
-// notePurged marks purged topics for deletion, but only if they entered the trash while this
-// cluster owned the prefix. If the cluster only read the prefix at that time, the objects belonged
-// to the former owner, and must survive the takeover.
+// notePurged schedules the deletion of the remote objects of topics that were purged from the
+// trash. It skips a topic that entered the trash before this cluster became the owner of its key
+// prefix in the store. At that time the objects belonged to another cluster, so they must be kept.
 func (t *Tasks) notePurged(ctx context.Context) {
 	s := &t.sweeper
 	s.mu.Lock()

@@ -28,8 +28,8 @@ type Options struct {
 	// SuperSubject is the subject of a certificate whose owner may do everything
 	// (X509AuthenticationProvider.superUser).
 	SuperSubject string
-	// AnySASLUser is a user of SASL whose ACLs count for all other users of SASL, too
-	// (letAnySaslUserDoX).
+	// AnySASLUser names a SASL user. Whatever an ACL allows this user, it also allows every other
+	// SASL user (letAnySaslUserDoX).
 	AnySASLUser string
 }
 

@@ -36,9 +36,11 @@ func (m *model) restoreOrder() {
 	}
 }
 
-// replacementOf returns the replica that takes broker id's position in a replica list. That is the
-// broker's own replica if it stays. Otherwise it is the replica of the broker's successor, which is
-// removed from added, or else an empty slot.
+// replacementOf returns the replica that takes the position of the given broker in a replica list:
+//   - If the broker keeps its replica, it returns that replica.
+//   - If the broker's designated successor has a replica in *added, it removes that replica from
+//     the list, and returns it.
+//   - Otherwise it returns an empty slot.
 func (m *model) replacementOf(id int32, replicas []replica, added *[]replica) replica {
 	for _, r := range replicas {
 		if r.disk != none && m.brokers[r.broker].id == id {
@@ -55,9 +57,11 @@ func (m *model) replacementOf(id int32, replicas []replica, added *[]replica) re
 	return replica{disk: none}
 }
 
-// chooseFirstLeader picks the initial preferred leader of a partition. If the old preferred leader
-// is gone, it picks the first replica that may lead. It also demotes a preferred leader with worse
-// retention settings than the current leader, because the controller would eventually elect it.
+// chooseFirstLeader picks the preferred leader with which a partition enters the plan. It keeps the
+// old one, except in two cases, where it picks the first replica that may lead:
+//   - The old preferred leader no longer has a replica.
+//   - Its retention settings are worse than the current leader's. The controller would eventually
+//     elect it.
 func (m *model) chooseFirstLeader(p int32) {
 	replicas := m.replicasOf(p)[:m.partitions[p].factor]
 	if len(replicas) == 0 || m.partitions[p].frozen {

@@ -78,7 +78,8 @@ func (r *ranking) reinsert(i int) {
 type partners bool
 
 const (
-	// oppositeOnly pairs overloaded bins only with underloaded bins, so that each copy helps both.
+	// oppositeOnly moves replicas only from overloaded to underloaded brokers or disks, so that
+	// each move helps both sides.
 	oppositeOnly partners = false
 	anyPartner   partners = true
 )
@@ -110,8 +111,9 @@ func (m *model) evenOut(bins []*bin, measure measure, with partners, transfer fu
 	return changed
 }
 
-// transferOnce makes one transfer out of the most overloaded bin if forLast is set, and otherwise
-// into the most underloaded bin. It reports whether it found a partner.
+// transferOnce moves load once between two brokers or disks, and reports whether it could. If
+// forLast is set, the source is the most overloaded one. Otherwise the target is the most
+// underloaded one.
 func (m *model) transferOnce(r *ranking, forLast bool, with partners, transfer func(from, to *bin) bool) bool {
 	last := len(r.entries) - 1
 	for i := 0; i < last && m.hasBudget(); i++ {

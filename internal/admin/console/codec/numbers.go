@@ -84,8 +84,8 @@ func decodeUUID(data []byte) (string, error) {
 // guessByLength returns the name of a decoder that fits the length of data, or "". It never guesses
 // a short, because two bytes could be anything.
 func guessByLength(data []byte) string {
-	// Integers around a billion also decode to plausible floats, but those floats have more digits
-	// than this.
+	// The bytes of an integer around a billion also form a plausible float, but one with many
+	// digits. So guess "float" only for a number that prints as briefly as this example.
 	const shortFloat = len("1.23456e+00")
 	switch {
 	case len(data) == 4 && isOrdinary(floatOf(data)) && len(strconv.FormatFloat(math.Abs(floatOf(data)), 'e', -1, 32)) <= shortFloat:
@@ -97,7 +97,7 @@ func guessByLength(data []byte) string {
 	case len(data) == 8:
 		return "long"
 	case len(data) == 16 && data[6]>>4 >= 1 && data[6]>>4 <= 8 && data[8]>>6 == 2:
-		// The version and the variant of RFC 9562.
+		// The version and variant bits are valid for a UUID (RFC 9562).
 		return "UUID"
 	}
 	return ""

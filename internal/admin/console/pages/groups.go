@@ -13,8 +13,8 @@ import (
 	"gregor/internal/admin/console/view"
 )
 
-// group returns the group named in the URL. If the cached state lacks the group, it refreshes the
-// state, except during a live update.
+// group returns the group named in the URL. If the cached cluster state lacks the group, it reloads
+// the state, unless the request is an automatic refresh of an open page.
 func (r *Request) group(ctx context.Context) (cluster.Listing, error) {
 	named := func(g cluster.Listing) bool { return g.Name == r.name() }
 	if !slices.ContainsFunc(r.state.Groups, named) && !r.Live {

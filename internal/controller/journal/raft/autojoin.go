@@ -116,9 +116,9 @@ func (e *Observer) askToJoin(ctx context.Context) error {
 	return nil
 }
 
-// checkVoterIsGone returns an error if old, the voter with this node id and another directory id,
-// is still running. In that case this process does not replace the voter, but was started with a
-// copy of the voter's configuration.
+// checkVoterIsGone returns an error if the voter that this node would replace is still running.
+// That voter has the same node id, but another directory id. If it runs, this process was started
+// with a copy of its configuration, and must not replace it.
 func (e *Observer) checkVoterIsGone(ctx context.Context, leader *peer.Conn, old journal.Voter) error {
 	addr := old.Addr(e.o.Listener)
 	runs := fmt.Errorf(

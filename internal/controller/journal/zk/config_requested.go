@@ -11,9 +11,9 @@ import (
 // entityKeys maps the znode path of a user or a broker to keys of its credentials or settings.
 type entityKeys map[string][]string
 
-// addRequested adds the keys that req sets or deletes. If resp is not nil, the parts that the
-// controller has refused are left out. known lists the existing settings, which an AlterConfigs
-// request replaces implicitly.
+// addRequested adds the configuration keys that req sets or deletes. If resp is not nil, it leaves
+// out the changes that the controller has refused. An AlterConfigs request also replaces settings
+// that it does not name, so the known argument lists the existing settings.
 func (k entityKeys) addRequested(req kmsg.Request, resp kmsg.Response, known entityKeys) {
 	switch req := req.(type) {
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
@@ -52,9 +52,12 @@ func (k entityKeys) addCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest, r
 	}
 }
 
-// addReplaced adds the keys that an AlterConfigs request names, and the keys in known. It omits a
-// new setting whose announcement is still pending: Apache Kafka's tool up to 3.9 describes a broker
-// and sends all its settings back, so the request does not mean to delete that setting.
+// addReplaced adds the keys that an AlterConfigs request sets, and the broker's known keys, which
+// the request replaces implicitly.
+//
+// It omits a new setting that a tool has written to ZooKeeper, but that is not applied yet. The
+// request does not mean to delete that setting: Apache Kafka's tool up to 3.9 just sends back all
+// settings that the broker has described.
 func (k entityKeys) addReplaced(req *kmsg.AlterConfigsRequest, resp *kmsg.AlterConfigsResponse, known entityKeys) {
 	for i, r := range req.Resources {
 		refused := resp != nil && resp.Resources[i].ErrorCode != 0 // the controller keeps the order of the resources

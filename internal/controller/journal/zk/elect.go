@@ -14,9 +14,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// elect acts on the result of readController. This node follows the current leader, or campaigns if
-// there is no leader or the leader is dead. again is the time after which elect must be called
-// again, or 0 to wait for a watch.
+// elect acts on the content of /controller that was last read. This node follows the current
+// leader, or campaigns if there is none or the leader is dead. It returns the delay after which it
+// must be called again, or 0 if the caller should wait for a watch.
 func (e *Engine) elect(s *session) (again time.Duration, err error) {
 	gone := e.takeEnded()
 	if f := e.leading(); f != nil && f.s == s && e.controller.session == s.id() {
@@ -36,7 +36,8 @@ func (e *Engine) elect(s *session) (again time.Duration, err error) {
 			return wait, nil
 		}
 	case e.controller.id == migrationController:
-		// The migration tool holds /controller. The log exists, so its import is complete.
+		// The migration tool holds /controller. The metadata log exists only once the tool has
+		// finished its import, so this node may take over.
 		takeOver = e.controller.zxid
 	case gone >= 0 && gone == e.controller.id:
 		e.log.Info("the process of the controller has ended, taking over", "controller", gone)
@@ -65,9 +66,9 @@ func (e *Engine) elect(s *session) (again time.Duration, err error) {
 // is another process with the same node id.
 const recheckAfter = time.Second
 
-// isDead reports whether the leader, which has this node's id, is certainly dead. That is the case
-// if this process holds the lock on the leader's log directory, or has replaced its registration. A
-// running leader would have kept both.
+// isDead is called if the leader is another process with this node's id, and reports whether that
+// process has certainly ended. A running process would still hold its broker registration and the
+// lock on its log directory. So it has ended if this process holds either of them.
 func (e *Engine) isDead(s *session) (bool, error) {
 	if e.c.hasRegistered(e.o.NodeID) {
 		return true, nil
@@ -110,8 +111,8 @@ func (e *Engine) followController(s *session) error {
 	return nil
 }
 
-// campaign tries to become the leader. takeOver is the creation zxid of another session's
-// /controller that may be deleted, or 0.
+// campaign tries to become the leader. It may delete another session's /controller znode only if
+// that znode was created at the zxid takeOver. Pass 0 to delete none.
 func (e *Engine) campaign(s *session, takeOver int64) error {
 	tried := int32(-1)
 	for {
@@ -119,8 +120,9 @@ func (e *Engine) campaign(s *session, takeOver int64) error {
 		if err != nil {
 			return err
 		}
-		// Read the ACL after the epoch. A tool that changes the ACL afterwards also changes the
-		// version of the epoch, and so fences this node (see deposeController).
+		// Read the ACL only after /controller_epoch. A tool that changes the ACL also changes the
+		// version of that znode (see deposeController). So if the ACL read here becomes outdated,
+		// this node is fenced.
 		if err := s.readOwners(e.ctx); err != nil {
 			return err
 		}
@@ -128,8 +130,9 @@ func (e *Engine) campaign(s *session, takeOver int64) error {
 		if err != nil {
 			return err
 		}
-		// Read /controller after the epoch. If the epoch is unchanged when the multi succeeds,
-		// nobody was elected in between, so it deletes exactly the /controller that was read here.
+		// Read /controller only after /controller_epoch. The ZooKeeper transaction below succeeds
+		// only if the epoch is unchanged, which means that nobody was elected in between. So it
+		// cannot delete a newer /controller than the one read here.
 		if err := e.readControllerOnce(s); err != nil {
 			return err
 		}
@@ -146,13 +149,13 @@ func (e *Engine) campaign(s *session, takeOver int64) error {
 		epoch := max(epochBefore, h.Epoch) + 1
 		h.Epoch, h.Leader, h.Endpoint, h.Directory, h.Writer = epoch, e.o.NodeID, e.o.Endpoint, e.o.Directory, e.writer
 		h.BaselinesSince = cmp.Or(h.BaselinesSince, epoch)
-		// The election is one multi, which checks the versions of the epoch and the head as they
-		// were read above.
-		//
-		// Of several candidates, only one can write the epoch. That write also fences the old
-		// leader, whose writes check the old version. If the old leader has appended since the head
-		// was read, the check of the head fails, and this node starts over. So the head written
-		// here never drops a committed batch, and the old leader commits none after it.
+		// The election is one ZooKeeper transaction. It succeeds only if /controller_epoch and
+		// /gregor/head still have the versions that were read above. This has three effects:
+		//   - Only one of several candidates can win.
+		//   - The old leader can commit nothing afterwards, because its writes check the old
+		//     version of /controller_epoch.
+		//   - No committed batch is dropped. If the old leader has appended meanwhile, /gregor/head
+		//     has changed, and this node starts over.
 		var o ops
 		if there {
 			o = append(o, s.delete(controllerPath, e.controller.version))
@@ -277,7 +280,7 @@ func (e *Engine) resign(ctx context.Context) (began bool, err error) {
 	if errors.Is(err, errLeadershipLost) || errors.Is(err, gozk.ErrNoNode) || errors.Is(err, gozk.ErrBadVersion) {
 		err = nil // another node has taken over already
 	}
-	// Run the election again. After an error, this node may have to lead again.
+	// Take part in the next election. If the handover has failed, this node may have to lead again.
 	e.Campaign()
 	return true, err
 }

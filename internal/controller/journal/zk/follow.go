@@ -52,17 +52,19 @@ func (e *Engine) watchHead(s *session) (<-chan gozk.Event, error) {
 	return n.watch, e.catchUp(s, n)
 }
 
-// pollHead periodically reads /gregor/head, and signals the channel missed if a follower's watch
-// has not reported a change. ZooKeeper drops a watch without an event if the client may not read
-// the znode at the time of a change. Without polling, an ACL that was wrong for a moment would cut
-// a broker off from the metadata forever.
+// pollHead periodically reads /gregor/head. If a follower finds a change that its watch has not
+// reported, pollHead signals the given channel.
+//
+// ZooKeeper silently drops a watch if the client may not read the znode at the time of a change.
+// Without polling, an ACL that was wrong for a moment would cut a broker off from the metadata
+// forever.
 func (e *Engine) pollHead(ctx context.Context, s *session, missed chan struct{}) {
 	for clock.Sleep(ctx, retryAfter) {
 		n, err := s.get(ctx, headPath)
 		if e.leading() != nil {
-			// The leader also records whether it may read the log. If a wrong ACL has locked all
-			// brokers out, the controller must not fence them for their silence once the ACL is
-			// repaired.
+			// The leader only records whether ZooKeeper lets it read. A wrong ACL can lock all
+			// brokers out, so that they seem dead. Once the ACL is repaired, the controller must
+			// not fence them for that period.
 			e.c.noteAccess(err)
 			continue
 		}
@@ -80,9 +82,9 @@ func (e *Engine) catchUp(s *session, n znode) error {
 		if err != nil {
 			return corrupt(err)
 		}
-		// The head only moves forward, and reads never go back in time (see Client.live). An older
-		// head therefore means that committed records are lost. Following it would mix two
-		// histories, so stop.
+		// /gregor/head stores the end of the log. It only moves forward, and a read never returns
+		// older data than an earlier read (see Client.live). So if it has moved back, committed
+		// records are lost. Stop, because continuing would mix two histories.
 		if h.Last < e.position.entry || h.EndOffset < e.position.end || h.Epoch < e.head.Epoch {
 			return corrupt(fmt.Errorf(
 				"znode %s is older than before: it has offset %d, znode %d, epoch %d, but this node has offset %d, znode %d, epoch %d. This is another ZooKeeper, or it was restored from a backup",
@@ -96,8 +98,8 @@ func (e *Engine) catchUp(s *session, n znode) error {
 			e.setHead(h, n.stat.Version)
 			return nil
 		}
-		// The start of the log was deleted while this node read it. The new head says where the log
-		// starts now.
+		// The oldest znodes of the log were deleted while this node read them. Read /gregor/head
+		// again to learn where the log starts now.
 		if n, err = s.get(e.ctx, headPath); err != nil {
 			return e.explain(headPath, err)
 		}
@@ -124,9 +126,9 @@ func (e *Engine) setHead(h head, version int32) {
 	e.notify()
 }
 
-// deliver passes the log up to h to the handler, starting with the snapshot if this node needs it.
-// missed is true if the leader has deleted a needed znode after a newer snapshot. The caller must
-// then read the head again.
+// deliver passes the metadata log to the handler, up to the end recorded in h. It starts with the
+// snapshot if this node needs it. It returns true if a needed znode is gone because the leader has
+// trimmed the log meanwhile. The caller must then read /gregor/head again.
 func (e *Engine) deliver(s *session, h head) (missed bool, err error) {
 	if e.position.entry < h.First-1 {
 		if h.Snapshot == nil {
@@ -178,8 +180,8 @@ func (e *Engine) deliver(s *session, h head) (missed bool, err error) {
 // window is the largest number of log or snapshot znodes that are read or written concurrently.
 const window = 64
 
-// begins records that the log znode with the number entry starts at a batch boundary, so that the
-// log can be trimmed there after a snapshot.
+// begins records that a znode of the metadata log starts with a new batch, so that the log can be
+// trimmed there after a snapshot. The entry argument is the znode's number.
 func (e *Engine) begins(entry int64, data []byte) {
 	if len(data) < record.HeaderSize {
 		return // decode returns the error
@@ -190,8 +192,9 @@ func (e *Engine) begins(entry int64, data []byte) {
 	}
 }
 
-// hasMoved is called if a znode of the log is missing. It returns true if a newer snapshot has
-// moved the start of the log past first. Otherwise the znode is lost, and the log is corrupt.
+// hasMoved finds out why a znode of the metadata log is missing. The argument named first is the
+// znode at which the caller expected the log to start. If the log now starts later, it was trimmed
+// after a snapshot, and hasMoved returns true. Otherwise it reports a corrupt log.
 func (e *Engine) hasMoved(s *session, first int64, gone error) (missed bool, err error) {
 	now, _, err := e.readHead(s)
 	if err != nil {
@@ -263,8 +266,8 @@ func batchSize(data []byte) (int, error) {
 	return int(size), nil
 }
 
-// decodeBatch checks a batch and advances the position. It returns nil if the snapshot includes the
-// batch.
+// decodeBatch checks and decodes a batch, and advances e.position past it. It returns nil for a
+// batch that the loaded snapshot already covers.
 func (e *Engine) decodeBatch(raw record.Batch, entry int64) (*journal.Batch, error) {
 	if err := raw.CheckCRC(); err != nil {
 		return nil, e.badEntry(entry, err)

@@ -10,11 +10,14 @@ import (
 )
 
 // Import stores records as the first snapshot of the metadata log, and so completes the migration.
-// frozen is the result of Freeze.
+// The frozen argument is the result of Freeze.
 //
-// The import takes effect in one multi, which creates the head. That multi fails if the freeze has
-// ended or a standby has stopped. /controller stays until a gregor broker replaces it, because a
-// broker of Apache Kafka takes part in elections even after it has closed its logs.
+// The import takes effect in one ZooKeeper transaction, which creates /gregor/head. The transaction
+// fails if the cluster is no longer frozen, or if one of the gregor brokers that wait to take over
+// has stopped.
+//
+// /controller is not deleted, because an Apache Kafka broker takes part in elections even after it
+// has closed its logs. A gregor broker replaces that znode later.
 func (m *Migration) Import(ctx context.Context, frozen MigrationState, standbys map[int32]Standby, records []metadata.Versioned) error {
 	epoch, err := frozen.controllerEpoch()
 	if err != nil {
@@ -42,8 +45,8 @@ func (m *Migration) Import(ctx context.Context, frozen MigrationState, standbys 
 	} else if err != nil {
 		return fmt.Errorf("znode %s: %w", m.c.path(snapshotPath(ref.Name)), err)
 	}
-	// The empty log starts at znode 2, because a reader loads the snapshot only if First is above
-	// 1.
+	// Let the empty log start at znode number 2. A reader takes a log that starts at number 1 to be
+	// complete, and would not load the snapshot.
 	h := head{Epoch: epoch, Leader: -1, First: 2, Last: 1, EndOffset: end, Snapshot: ref}
 	_, err = m.change(ctx, func(st MigrationState) (ops, error) {
 		if st.Phase == PhaseDone {

@@ -4,12 +4,13 @@ package zk
 // kafka-configs --zookeeper, and then writes the settings to the znodes below /config.
 type mirrorPass struct {
 	done chan struct{} // closed after the attempt, also if it has failed
-	// endsPause makes the pass apply the announcements even during the backoff after a failure.
+	// endsPause makes this attempt apply the changes of kafka-configs at once, even during the
+	// backoff after a failure.
 	endsPause bool
 }
 
-// nextPass wakes the mirror, and returns a channel that is closed after its next attempt to
-// synchronize the settings below /config.
+// nextPass triggers an attempt to synchronize the settings with the znodes below /config. It
+// returns a channel that is closed after that attempt.
 func (m *Mirror) nextPass(endPause bool) <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -9,8 +9,9 @@ import (
 
 const maxMirrorPause = time.Minute
 
-// mirrorTask is a part of the mirror's work that has its own backoff after failures, so that a
-// znode with a wrong ACL does not delay the other parts.
+// mirrorTask is one part of the work of keeping Kafka's znodes in sync with the metadata. Each part
+// has its own backoff after failures, so that a znode with a wrong ACL does not delay the other
+// parts.
 type mirrorTask struct {
 	// name identifies the task in the log and in health reports.
 	name string
@@ -26,14 +27,15 @@ func (m *Mirror) attempt(t *mirrorTask, work func() error) bool {
 		return false
 	}
 	err := work()
-	// A conflict means that somebody else has changed mirrored znodes, so all must be compared
-	// again.
+	// A conflict means that somebody else has changed the znodes. Forget what was written to them,
+	// so that all of them are compared with the metadata again.
 	if isConflict(err) {
 		m.topicsCopy.written = nil
 		m.configsCopy.written = nil
 	}
 	switch {
-	// Not a failure: the pending announcement wakes the mirror for its next step.
+	// This is not a failure. kafka-configs has written a change notification, which must be handled
+	// first, and which triggers the next attempt.
 	case errors.Is(err, errChangesWaiting):
 	// A lost leadership needs no retry, because the engine wakes the mirror when this node leads
 	// again.

@@ -29,9 +29,9 @@ func (t *Tool) MissingPaths(ctx context.Context) (missing []string, err error) {
 // maxWalks limits the passes over all znodes in walkUntilUnchanged.
 const maxWalks = 5
 
-// SetACLs protects the znodes of a cluster for the user of this connection or, if protect is false,
-// opens them. It refuses if running brokers would be locked out, or would undo the change. It can
-// be repeated after a failure.
+// SetACLs sets the ACLs of the cluster's znodes. If protect is true, it secures them with this
+// connection's user as their owner. Otherwise it opens them to everybody. It refuses if running
+// brokers would be locked out, or would undo the change. It can be repeated after a failure.
 func (t *Tool) SetACLs(ctx context.Context, protect bool) (ACLResult, error) {
 	s, err := t.c.live(ctx)
 	if err != nil {
@@ -72,8 +72,8 @@ func (c *aclChange) protectByTool(running runningBrokers, own []gozk.ACL) error 
 		if err == nil {
 			err = c.closeOrders(st)
 		}
-		// Force an election even if the cluster was protected before, because its owners may have
-		// changed.
+		// Force an election even if the znodes already had restrictive ACLs, because the users in
+		// those ACLs may have changed.
 		if err == nil {
 			err = c.s.deposeController(c.ctx)
 		}
@@ -134,9 +134,11 @@ func (c *aclChange) walkUntilUnchanged() error {
 }
 
 // deposeController fences the active controller and forces an election, so that a changed ACL of
-// /gregor takes effect. A candidate reads that ACL after the version of /controller_epoch, which
-// all its writes check. So once this function has changed the version, no controller creates a
-// znode with the former ACL.
+// /gregor takes effect.
+//
+// It raises the version of /controller_epoch, which every write of a controller checks. A candidate
+// reads that version first and the ACL second. So any controller that can still write has read the
+// new ACL, and creates its znodes with it.
 func (s *session) deposeController(ctx context.Context) error {
 	for {
 		epoch, err := s.find(ctx, controllerEpochPath)

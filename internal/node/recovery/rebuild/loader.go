@@ -8,8 +8,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// Loader builds a Copy from a snapshot and the batches of a log. It applies as many batches as it
-// can, and records why it had to stop.
+// Loader rebuilds the cluster metadata from a snapshot and the batches of a metadata log. It
+// applies as many batches as it can, and records why it had to stop.
 type Loader struct {
 	copy    Copy
 	txn     metadata.TransactionBuffer
@@ -20,8 +20,8 @@ type Loader struct {
 
 	runStart, runEnd int64 // the offset range of the batches since the last gap
 
-	// Err is set if an intact record is unknown or contradicts the ones before it. The copy must
-	// not be used then.
+	// Err is set if an intact record is of an unknown type, or contradicts earlier records. The
+	// loaded metadata must not be used then.
 	Err error
 }
 
@@ -30,7 +30,8 @@ func NewLoader(path string, kind Kind, clusterID string) *Loader {
 	return &Loader{copy: Copy{Path: path, Kind: kind, ClusterID: clusterID}, delta: metadata.NewDelta(metadata.NewImage(clusterID))}
 }
 
-// Load initializes the copy from a snapshot. After an error it may be called with another snapshot.
+// Load loads the initial metadata from a snapshot. After an error it may be called with another
+// snapshot.
 func (l *Loader) Load(s journal.Snapshot) error {
 	delta := metadata.NewDelta(metadata.NewImage(l.copy.ClusterID))
 	for value, err := range s.Values {
@@ -51,8 +52,9 @@ func (l *Loader) Load(s journal.Snapshot) error {
 	return nil
 }
 
-// Commit applies the next batch. If the snapshot already covers the batch, Commit only adds the
-// batch to Copy.Marks, and records the topics that it deletes.
+// Commit applies the next batch of the metadata log. A batch that the snapshot already covers is
+// not applied again. Commit then only notes that the log contains it (in Copy.Marks), and which
+// topics it deletes.
 func (l *Loader) Commit(b journal.Batch) {
 	if l.stopped || l.Err != nil {
 		return
@@ -101,12 +103,12 @@ func (l *Loader) mark(b journal.Batch) {
 	l.copy.Marks = append(l.copy.Marks, mark)
 }
 
-// Copy returns the loaded copy. The arguments are the highest offset and epoch that the files
-// mention, and the damage that was found in them.
+// Copy returns the metadata that was loaded. The arguments are the highest offset and epoch that
+// the files mention, and the damage that was found in them.
 func (l *Loader) Copy(highestOffset int64, highestEpoch int32, damage []string) *Copy {
 	c := l.copy
 	c.Image = l.delta.Image(l.next-1, l.epoch)
-	// includes deletions before the snapshot
+	// The image also knows the topics that were deleted before the snapshot.
 	c.Deleted = slices.AppendSeq(slices.Clone(c.Deleted), c.Image.DeletedTopics())
 	c.HighestOffset, c.HighestEpoch = max(highestOffset, l.next), max(highestEpoch, l.epoch)
 	c.Damage = append(damage, c.Damage...)

@@ -41,13 +41,14 @@ type loop struct {
 	connErr    error     // why the connection must be closed
 }
 
-// followChange is a queued call of Pool.Add, if follow is set, or of Pool.Remove.
+// followChange is a queued request to start fetching a partition (follow is true) or to stop.
 type followChange struct {
 	f      Follower
 	follow bool
 }
 
-// tierResult is the result of Follower.StartAfterTier.
+// tierResult is the outcome of restarting a follower's log after the records that are in the remote
+// tier.
 type tierResult struct {
 	fp  *followedPartition
 	err error
@@ -215,7 +216,8 @@ func (l *loop) closeIfBroken() {
 // minConnectPause is the first pause after a connection failed.
 const minConnectPause = 20 * time.Millisecond
 
-// connectTimeout limits one attempt, because the broker may return with another address.
+// connectTimeout limits one connection attempt, because the broker may have restarted with another
+// address in the meantime.
 const connectTimeout = 5 * time.Second
 
 // drive connects if there is something to fetch, and sends requests. It returns the time at which
@@ -233,8 +235,8 @@ func (l *loop) drive() time.Time {
 	return l.sendAll()
 }
 
-// sendAll sends all requests that are ready. It returns when the next pause of a partition ends, or
-// the zero time.
+// sendAll sends all requests that are ready. It returns the earliest time at which a paused
+// partition may be fetched again, or the zero time.
 func (l *loop) sendAll() time.Time {
 	for {
 		req := l.machine.Next(l.o.Clock())

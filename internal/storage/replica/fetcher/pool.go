@@ -67,8 +67,8 @@ func (p *Pool) Remove(f Follower) {
 	leader := f.Assignment().Leader
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	// Notify every fetcher of the leader, because num.replica.fetchers or the directory may have
-	// changed since Add.
+	// Notify all fetchers that read from this leader. The fetcher that has f cannot be computed,
+	// because num.replica.fetchers or f's log directory may have changed since Add.
 	for key, l := range p.loops {
 		if key.broker == leader && !p.closed {
 			l.enqueue(f, false)

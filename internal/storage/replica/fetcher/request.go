@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// maxFetchesInFlight limits the outstanding fetches of a session to a long poll and a second fetch
-// with later changes.
+// maxFetchesInFlight allows a fetch session two outstanding requests: a long poll, and a second
+// fetch that carries the session's changes since then.
 const maxFetchesInFlight = 2
 
 // Next returns the next request, or nil if a response or the end of a pause must come first.
@@ -64,9 +64,10 @@ func (m *Machine) fetch() kmsg.Request {
 	req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = m.o.NodeID, m.o.NodeID, brokerEpoch
 	m.brokerEpoch = brokerEpoch
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(c.Wait.Milliseconds()), c.MinBytes, c.MaxBytes
-	// Do not long-poll while a lookup is in flight. Responses come in order, so the partition's
-	// next lookup would wait behind the poll, while the leader's local log start moves on. This
-	// causes no busy loop, because this fetch is answered only after the lookup.
+	// Do not long-poll while a partition waits for the leader's answer to an offset or epoch query.
+	// Responses come in order, so its next query would wait behind the poll. Meanwhile the leader's
+	// local log start could advance, and make the earlier answer useless. There is no busy loop,
+	// because this fetch is answered only after the query.
 	if m.hasOpenQuestion() {
 		req.MaxWaitMillis = 0
 	}

@@ -66,9 +66,11 @@ func isDamage(seg *segment, pos, next, offset int64) (bool, error) {
 	return farther, err
 }
 
-// lostSector reports whether a sector between the positions pos and next reads as zeros. The batch
-// with the given offset should start at pos. If pos is just before a sector boundary, the leading
-// zero bytes of that offset do not count as a lost sector.
+// lostSector reports whether a disk sector between the file positions pos and next contains only
+// zeros.
+//
+// A batch with the given base offset should start at pos, and its first bytes are usually zero. If
+// only these bytes lie before a sector boundary, that sector does not count as lost.
 func lostSector(seg *segment, pos, next, offset int64) (bool, error) {
 	var zeros, sector [sectorBytes]byte
 	begin := binary.BigEndian.AppendUint64(nil, uint64(offset))
