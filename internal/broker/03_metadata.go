@@ -149,8 +149,8 @@ func (b *Broker) metadataOf(
 			if t == nil {
 				bad.Name, bad.ErrorCode = nil, kerr.UnknownTopicID.Code
 			} else if denied[t.Name] || !b.caller(r).Sees(toDescribe, topics, t.Name) {
-				// The second check covers a topic that was created after denied was computed. The
-				// response repeats the id, but must not reveal the name.
+				// The second check covers a topic that was created after the request's topics were
+				// authorized. The response repeats the id, but must not reveal the name.
 				t, bad.Name, bad.ErrorCode = nil, nil, topicDenied
 			}
 		case requested.Topic == nil:

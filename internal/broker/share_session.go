@@ -91,7 +91,8 @@ func (s *shareCall) acknowledge() {
 	}
 }
 
-// confirm waits until the acknowledgements are stored, and leaves the outcome in the receipts.
+// confirm waits until the acknowledgements are stored, and saves each partition's error in
+// s.receipts.
 func (s *shareCall) confirm(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
 	defer cancel()

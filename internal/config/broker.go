@@ -244,9 +244,9 @@ func warnings(v *Values, props map[string]string) []Warning {
 	return append(list, v.doubts()...)
 }
 
-// mayBeSecret reports whether an unknown setting looks like a fragment of the previous value, such
-// as a password or a line of a private key after a missing backslash. The name of such a setting
-// must not be shown.
+// mayBeSecret reports whether the name of an unknown setting must be hidden. If a multi-line value
+// lacks a backslash, its next line is parsed as a new setting. The name may then be a password, or
+// a line of a private key.
 func mayBeSecret(name, value string) bool {
 	return !strings.Contains(name, ".") && strings.Trim(value, "= ") == ""
 }

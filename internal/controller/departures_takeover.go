@@ -7,15 +7,15 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// Controllers of Apache Kafka and of older releases record no departures. If a leader asks such a
-// controller for permission to commit without a replica, the request looks like an unchanged ISR,
-// and succeeds without a record. The replica is then behind without being marked. So if the
-// previous controller may have been of that kind, the new controller sets the missing marks before
-// it decides anything else.
+// Before a leader commits records without a replica, it asks the controller, which marks the
+// replica as behind (metadata.Departure). Controllers of Apache Kafka and of older releases do not
+// do that. To them the request looks like an unchanged ISR, so they accept it and write nothing. If
+// the previous controller may have been of that kind, the new controller therefore marks such
+// replicas before it decides anything else.
 //
-// The features in the registrations show whether that is possible. Only an active controller can
-// replace a registration, so the previous controller's registration is still there, even if its
-// node has been upgraded since.
+// The features in the nodes' registrations show whether it may have been. Only an active controller
+// can replace a registration. So the previous controller's old registration is still there, even if
+// its node has been upgraded since.
 
 // markMissedDepartures returns the records that set Departure.Behind on replicas outside the ISR
 // that may have missed commits. A previous controller that ran Apache Kafka or an older release did
@@ -42,9 +42,10 @@ func (m *machine) markMissedDepartures(e env) (records []metadata.Record) {
 	return records
 }
 
-// allKeepDepartures reports whether every node that can have been the controller tracks replicas
-// outside the ISR (metadata.Departure). It includes the brokers, because with ZooKeeper any broker
-// can be the controller.
+// allKeepDepartures reports whether the previous controller is certain to have tracked which
+// replicas outside the ISR have missed commits (metadata.Departure). That is so if every node
+// supports the tracking. Brokers count too, because with ZooKeeper any broker can be the
+// controller.
 func allKeepDepartures(image *metadata.Image) bool {
 	for c := range image.Controllers() {
 		if c.Features[logreport.Feature].Max < logreport.ProgressLevel {

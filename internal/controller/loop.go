@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// run is the event loop. It owns the machine.
+// run is the event loop. Only this goroutine uses the controller's state machine, c.machine.
 func (c *Controller) run() {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -82,16 +82,16 @@ func (c *Controller) env() env {
 	}
 }
 
-// When many brokers are fenced in a row, the event loop waits for the loader after maxRecordsAhead
-// records, and checks again every catchUpPause. Without this limit, heartbeat replies would queue
-// behind all the records, and both the machine and the loader would hold a copy of every changed
-// partition.
+// Fencing many brokers in a row produces records faster than the loader, which applies committed
+// records, can process them. So the event loop pauses when it is maxRecordsAhead records ahead, and
+// checks again every catchUpPause. Otherwise heartbeat replies would queue behind all the records.
+// Also, the state machine and the loader would each hold a copy of every changed partition.
 const (
 	maxRecordsAhead = 30_000
 	catchUpPause    = 5 * time.Millisecond
 )
 
-// tick lets the machine handle timeouts, and returns the time until the next tick.
+// tick lets the state machine handle timeouts, and returns the time until the next tick.
 func (c *Controller) tick() time.Duration {
 	c.retryPostponed()
 	c.renewSessions(c.waiting)
@@ -125,8 +125,8 @@ func (c *Controller) hasEvents() bool {
 	return len(c.queue) > 0
 }
 
-// decide appends the records of a decision, and sends or queues its reply. If the append fails,
-// c.machine is nil afterwards.
+// decide carries out d, the state machine's result for one event. It appends d's records to the
+// metadata log, and sends or queues the reply. If the append fails, c.machine is nil afterwards.
 func (c *Controller) decide(e event, d decision) {
 	for _, w := range append(d.warnings, c.machine.electionWarnings(d.records)...) {
 		c.o.Logger.Warn(w.message, w.attrs...)
@@ -138,9 +138,9 @@ func (c *Controller) decide(e event, d decision) {
 		}
 		refused, err := c.write(d.records[:n])
 		if err != nil {
-			// write has applied the records to the machine, but they are not in the log. Later
-			// decisions would build on them, so the machine must be discarded. The journal calls
-			// Follow or Fail next.
+			// The state machine has applied the records, but they are not in the log. Later
+			// decisions would build on them, so the state machine must be discarded. The metadata
+			// log will next call Follow or Fail, which ends this node's leadership.
 			c.o.Logger.Error("cannot write to the metadata log; the request fails and clients retry it", "error", err)
 			if errors.Is(err, journal.ErrUnexpectedOffset) {
 				c.fail(err)
@@ -185,9 +185,11 @@ func (c *Controller) decide(e event, d decision) {
 	}
 }
 
-// write applies records to the machine, and appends them to the log as one batch. If refused is not
-// nil, neither the machine nor the log has changed. If err is not nil, the caller must discard the
-// machine.
+// write applies records to the state machine, and appends them to the log as one batch. It can fail
+// in two ways:
+//
+//   - refused is not nil: neither the state machine nor the log has changed.
+//   - err is not nil: the caller must discard the state machine.
 func (c *Controller) write(records []metadata.Record) (refused *apiError, err error) {
 	offset := c.machine.nextOffset()
 	values := encode(c.machine.hard.image, records)
@@ -229,9 +231,9 @@ func (c *Controller) releaseReplies(offset int64) {
 	c.committed = offset
 	c.commits.end(offset, c.tenure.epoch, c.o.Now())
 	n := 0
-	// Comparing offsets is enough. Another leader may commit different records at the same offsets,
-	// but the journal calls Follow before it delivers them. The loader keeps that order, so drop
-	// has emptied c.waiting by then.
+	// Comparing offsets is enough, although another leader may commit different records at the same
+	// offsets. The event loop always learns of the new leader (through Follow) before it sees those
+	// records, and empties c.waiting at that point.
 	for n < len(c.waiting) && c.waiting[n].offset <= offset {
 		c.renewSessions(c.waiting[n : n+1])
 		c.waiting[n].done(c.waiting[n].reply)
@@ -241,10 +243,10 @@ func (c *Controller) releaseReplies(offset int64) {
 	c.waiting = c.waiting[n:]
 }
 
-// renewSessions renews the sessions of the brokers whose accepted heartbeats are among the given
-// unsent replies. A broker need not send its next heartbeat before it has the reply, so a slow
-// commit must not count against its session. A dead broker sends no further heartbeat, so its
-// fencing is delayed by at most one commit.
+// renewSessions looks through unsent replies for accepted heartbeats, and renews the sessions of
+// their brokers. A reply waits for a commit, and the broker may wait for the reply before its next
+// heartbeat. So a slow commit must not count against its session. A dead broker sends no further
+// heartbeat, so its fencing is delayed by at most one commit.
 func (c *Controller) renewSessions(replies []pendingReply) {
 	for _, w := range replies {
 		resp, ok := w.reply.(*kmsg.BrokerHeartbeatResponse)
@@ -257,12 +259,12 @@ func (c *Controller) renewSessions(replies []pendingReply) {
 	}
 }
 
-// lead creates the machine when this node becomes the active controller. The image has everything
-// before t.nextOffset, except the records of an open transaction.
+// lead creates the state machine when this node becomes the active controller. The image contains
+// all records before t.nextOffset, except those of an open metadata transaction.
 func (c *Controller) lead(t tenure, image *metadata.Image, inTxn bool) {
 	c.drop()
-	// A machine that lacked committed records could reuse epochs and producer ids, or elect a
-	// replica that has left the ISR.
+	// The image must contain all committed records. Otherwise the controller could reuse epochs and
+	// producer ids, or elect a replica that has left the ISR.
 	if image.Offset()+1 != t.nextOffset {
 		c.fail(fmt.Errorf("the metadata image ends at offset %d, but the next record gets offset %d", image.Offset(), t.nextOffset))
 		return
@@ -359,12 +361,13 @@ func (c *Controller) follow(leader int32) {
 	}
 }
 
-// drop discards the machine when this node stops being the active controller, and fails all pending
-// requests.
+// drop discards the state machine when this node stops being the active controller, and fails all
+// pending requests.
 func (c *Controller) drop() {
-	// This is the whole rollback. Uncommitted records have changed only the machine: the loader and
-	// the brokers see committed records alone, and no reply has revealed the rest. If this node
-	// leads again, lead builds a new machine from the committed image.
+	// Discarding the state machine is enough to roll back the uncommitted records. Nothing else has
+	// seen them: the rest of this node and the brokers receive only committed records, and replies
+	// wait for the commit. If this node leads again, it builds a new state machine from the
+	// committed image.
 	c.machine, c.tickAfter = nil, -1
 	c.leader.CompareAndSwap(c.o.NodeID, -1)
 	c.retryPostponed()

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// If the metadata is older than the brokers' logs, it may also have forgotten leader epochs and
-// producer ids that appear in no reported log, but are known to clients or to stopped brokers. So
-// new values are set a wide margin above the reported values.
+// Metadata that is older than the brokers' logs has forgotten some leader epochs and producer ids.
+// The logs that brokers report need not show them all: clients and stopped brokers may know higher
+// ones. So the controller continues far above the highest reported values.
 const (
 	leaderEpochMargin = 1000
 
@@ -23,14 +23,14 @@ const (
 	maxReportedProducerID = 1 << 62
 )
 
-// reports are the logs that brokers have reported. They are soft state: after a failover the
-// brokers send them again.
+// reports holds what brokers have reported about their logs of leaderless partitions. It is kept
+// only in memory: after a failover the brokers report again.
 //
 // A report counts only for the broker epoch and the leader epoch in which it was made. In that time
 // the log cannot change: the process is the same, and there is no leader to append or to fetch
 // from.
 type reports struct {
-	partitions partitionSet // the keys of logs, to visit them in order
+	partitions partitionSet // the keys of the map logs, for iterating in order
 	logs       map[ident.TopicIDPartition]map[int32]report
 	unfencedMs map[int32]int64 // when this controller last unfenced each broker
 }
@@ -48,18 +48,19 @@ func (r *reports) add(broker int32, next report) {
 		r.partitions.add(key.TopicID, key.Partition)
 	}
 	if old, ok := r.logs[key][broker]; ok && old.Log == next.Log && old.brokerEpoch == next.brokerEpoch {
-		// A repeated report keeps its original time, so that the grace period does not restart.
+		// An unchanged report keeps its original time. Otherwise the election would start its wait
+		// for the other brokers all over again.
 		return
 	}
 	r.logs[key][broker] = next
 }
 
-// graceLeftMs returns the rest of the grace period, during which an electable replica waits for
-// brokers that the election does not strictly need. Those brokers may have uncommitted records, or
-// records that the other replicas have lost unnoticed.
+// graceLeftMs returns how much longer an election waits for more brokers to report their logs,
+// although the given broker's replica could be elected already. The other brokers may have
+// uncommitted records, or records that the reported replicas have lost unnoticed.
 //
-// Brokers often start together, so the period lasts one session timeout from when the reporting
-// broker was unfenced. If an earlier controller unfenced it, the period starts with the report.
+// Brokers often start together, so the wait lasts one session timeout from when the given broker
+// was unfenced. If an earlier controller unfenced it, the wait starts with its report.
 func (r *reports) graceLeftMs(e env, broker int32, reported report) int64 {
 	sinceMs, ok := r.unfencedMs[broker]
 	if !ok {
@@ -68,8 +69,9 @@ func (r *reports) graceLeftMs(e env, broker int32, reported report) int64 {
 	return sinceMs + e.config.Int64("broker.session.timeout.ms") - e.nowMs
 }
 
-// forget removes a broker's reports about its current replicas. Its reports about former replicas
-// become invalid when its broker epoch changes.
+// forget removes what a broker has reported about the logs of the replicas that are assigned to it.
+// Reports about replicas that it no longer has are left in place. They become invalid when its
+// broker epoch changes.
 func (r *reports) forget(broker int32, replicas partitionSet) {
 	for topic, ids := range r.partitions.intersection(replicas) {
 		for id := range ids.all() {
@@ -78,7 +80,8 @@ func (r *reports) forget(broker int32, replicas partitionSet) {
 	}
 }
 
-// prune removes the reports about partitions that have a leader or were deleted.
+// prune forgets what brokers have reported about their logs of partitions that now have a leader,
+// or were deleted.
 func (r *reports) prune(image *metadata.Image) {
 	for key := range r.logs {
 		topic := image.TopicByID(key.TopicID)
@@ -123,8 +126,8 @@ func (m *machine) logOf(e env, at partitionAt, broker int32) replicaLog {
 		l.holeEnd = r.HoleEnd
 		l.epochs = r.Epochs
 	case r.State == logreport.Lost, metadata.IsLostDir(at.p.Dir(broker)):
-		// A broker declares a damaged replica lost only while another replica has all records, so
-		// elections need not wait for it.
+		// Elections need not wait for this replica. A broker gives up a damaged replica as lost
+		// only while another replica has all records.
 		l.state = logLost
 	}
 	return l
@@ -169,8 +172,8 @@ func (m *machine) reportLogs(e env, req *logreport.Request) decision {
 	if req.NextProducerID > next || older.partitions.count > 0 {
 		older.nextProducerID = max(next, min(req.NextProducerID, maxReportedProducerID)) + metadata.ProducerIDMargin
 		if older.nextProducerID > next { // false only if the addition has overflowed
-			// This record comes first, because no partition may get a leader while producer ids can
-			// still be allocated twice.
+			// Raise the next producer id before any of the other records elects a leader. Until it
+			// is raised, an id that is already in use could be handed out again.
 			raise := &metadata.ProducerIdsRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, NextProducerID: older.nextProducerID}
 			d.records = append([]metadata.Record{raise}, d.records...)
 		}
@@ -189,13 +192,13 @@ func (m *machine) reportedPartition(e env, broker int32, l logreport.Log) (parti
 	return at, ok && at.p.IsReplica(broker)
 }
 
-// afterReport returns the partition change that results from a log report. Reports are soft state,
-// but two facts are written to the metadata log:
+// afterReport returns the change to a partition after a broker has reported the state of its log.
+// Reports are kept only in memory, but two facts are written to the metadata log:
 //
-//   - That a log is lost, because the next controller may unfence the broker before it has received
-//     the report.
-//   - The end of a complete log whose broker is shutting down. If its disk never returns, that end
-//     shows whether another replica has all records.
+//   - The log is lost. After a failover, the next controller might otherwise unfence the broker
+//     without knowing that.
+//   - Where a complete log ends, if its broker is shutting down. Should that broker's disk never
+//     return, the end offset shows whether another replica has all records.
 func (m *machine) afterReport(e env, at partitionAt, b *metadata.Broker, l logreport.Log) *partitionChange {
 	if l.State == logreport.Lost {
 		c := m.withoutReplica(e, at, b.ID)
@@ -213,10 +216,12 @@ func (m *machine) afterReport(e env, at partitionAt, b *metadata.Broker, l logre
 	return c
 }
 
-// recoverAboveEpoch returns the record that raises a partition's leader epoch above epoch, which a
-// broker has found in its log. The metadata is older than that log, so its ISR cannot be trusted,
-// and the next leader must be elected by comparing the replicas' logs. The result is a
-// PartitionRecord, because no other record can raise the epoch by more than one.
+// recoverAboveEpoch handles a broker whose log contains a higher leader epoch than the metadata. It
+// returns the record that raises the partition's leader epoch above that epoch.
+//
+// The metadata is older than the log, so its ISR cannot be trusted. The next leader must be elected
+// by comparing the replicas' logs. The result is a PartitionRecord, because no other record can
+// raise the epoch by more than one.
 func (m *machine) recoverAboveEpoch(at partitionAt, epoch int32) *metadata.PartitionRecord {
 	r := at.p.Record(at.topic.ID, at.id)
 	ForRecovery(m.hard.image, r)
@@ -242,9 +247,9 @@ func (m *machine) electReported(e env) (records []metadata.Record, nextMs int64)
 	return records, max(nextMs, int64(len(m.soft.reports.logs)/reportedPerMs))
 }
 
-// reportedPerMs throttles electReported to this many partitions per millisecond. Each call visits
-// all partitions that wait for an election, and without the throttle there would be a separate call
-// whenever the wait for one broker ends.
+// reportedPerMs spaces out the retries of pending elections (electReported), so that they visit at
+// most this many partitions per millisecond. Each retry visits all partitions that wait for an
+// election. Without the limit, there would be a retry each time the wait for one broker ends.
 const reportedPerMs = 100
 
 // errReportsMissing postpones an unclean election until running brokers have reported their logs.

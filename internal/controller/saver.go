@@ -16,10 +16,10 @@ import (
 	"gregor/internal/metadata"
 )
 
-// saver writes snapshots of the metadata through the journal: when enough was written since the
-// last one, or enough time has passed (metadata.log.max.record.bytes.between.snapshots,
-// metadata.log.max.snapshot.interval.ms). It works in parallel with the loader, because images
-// never change.
+// saver writes snapshots of the metadata. A snapshot is due after
+// metadata.log.max.record.bytes.between.snapshots bytes of new records, or after
+// metadata.log.max.snapshot.interval.ms. Images are immutable, so further records can be applied
+// while a snapshot is being written.
 type saver struct {
 	journal journal.Journal
 	config  *config.Live

@@ -18,15 +18,16 @@ var ErrInconsistent = fmt.Errorf("metadata record does not match the image")
 type Delta struct {
 	base *Image
 	next *Image // the new image, at first a shallow copy of base
-	// owner marks the tree nodes that belong only to next, and may be modified in place. It is nil
-	// once the delta is finished.
+	// owner marks the tree nodes that the new image does not share with older images. Those may be
+	// modified in place. It is nil once the delta is finished.
 	owner *owner
 
 	topics map[UUID]*TopicDelta
 	// sortedTopics caches the sorted topics for all publishers. It is set when the delta is
 	// finished.
 	sortedTopics func() []*TopicDelta
-	// allTopicsNew means that every topic of next is new. The map topics is then left empty.
+	// allTopicsNew means that every topic in the new image was just created. The field topics is
+	// then left empty.
 	allTopicsNew bool
 
 	brokers  map[int32]*BrokerDelta
@@ -36,9 +37,11 @@ type Delta struct {
 	acls     map[UUID]struct{} // changed access control entries
 	scram    bool
 	tokens   bool
-	snapshot bool // set if the delta was computed by DeltaBetween
+	// snapshot is set if the delta was computed by comparing two images (DeltaBetween).
+	snapshot bool
 
-	deletions bool // set if next may list deleted topics that base does not
+	// deletions is set if the new image may list more topics as deleted than the base image.
+	deletions bool
 }
 
 // TopicDelta describes the change of one topic.

@@ -15,8 +15,8 @@ import (
 const originsTimeout = 10 * time.Second
 
 // ownProcess returns the identity under which this process writes to the remote store. It includes
-// the [vfs.Origin] of the broker's files and directories. Copying a file changes its origin, so a
-// broker on a copy of the directories has a different identity.
+// the file system's identity ([vfs.Origin]) of the broker's files and directories, which a copy
+// does not inherit. So a broker that runs on copied directories has a different identity.
 func (n *Node) ownProcess() owner.Process {
 	self := owner.Process{Broker: n.NodeID(), Incarnation: n.broker.registration.Incarnation()}
 	host := ""
@@ -30,8 +30,8 @@ func (n *Node) ownProcess() owner.Process {
 		var itself vfs.Origin
 		found := make(chan []vfs.Origin, 1)
 		go func() {
-			// Ignore the error. It leaves the origin zero, so the directory cannot be told apart
-			// from others on this machine.
+			// Ignore the error. The directory then has a zero file identity, so it cannot be told
+			// apart from other directories on this machine.
 			itself, _ = vfs.OriginOf(n.disk, dir)
 			found <- logfile.Origins(n.disk, dir)
 		}()

@@ -234,8 +234,8 @@ func (r *reader) millis(key string, def, least int) time.Duration {
 	return time.Duration(r.number(key, def, least, math.MaxInt32)) * time.Millisecond
 }
 
-// flag reports whether a setting is enabled, which means that its value equals the string in on,
-// ignoring case. As in ZooKeeper, all other values disable it.
+// flag reports whether a setting is enabled. The on argument is the value that enables it, ignoring
+// case. As in ZooKeeper, all other values disable it.
 func (r *reader) flag(key, on string) bool { return strings.EqualFold(r.text(key), on) }
 
 func (r *reader) compression(c *Config) {

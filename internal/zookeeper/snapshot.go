@@ -21,7 +21,7 @@ type snapshotter struct {
 	snap   *tree.Snapshot
 	want   chan struct{}
 	chunks chan []byte // closed after the last chunk
-	given  bool        // the event loop has passed the last chunk
+	given  bool        // set once the event loop has sent the last chunk
 	last   int64       // the last zxid whose effects the snapshot may contain; set before chunks is closed
 	digest storage.Digest
 }

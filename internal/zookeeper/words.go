@@ -197,8 +197,8 @@ func (l *loop) wordDump(c *conn, b *strings.Builder) {
 			fmt.Fprintf(b, "\t%s\n", path)
 		}
 	}
-	// ZooKeeper groups connections by expiry time. Here they end with their sessions, so there is
-	// one group.
+	// ZooKeeper lists connections in groups, by expiry time. In this server a connection expires
+	// only with its session, so all connections are printed as one group.
 	fmt.Fprintf(b, "Connections dump:\nConnections Sets (1)/(%d):\n%d expire at %s:\n",
 		len(l.conns), len(l.conns), javaDate(time.Now().Add(l.s.config.MaxSessionTimeout)))
 	for _, other := range l.byNumber() {

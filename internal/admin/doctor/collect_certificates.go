@@ -45,8 +45,8 @@ func (v *visit) shownCertificates(ctx context.Context, own *tls.Client) ([]tls.C
 	return tls.ChainOf(secured.ConnectionState().PeerCertificates), nil
 }
 
-// expiring returns the problems of the certificates, omitting certificates that known already
-// mentions.
+// expiring checks the certificates, and returns their problems. It skips a certificate that is
+// already named in one of the known problems.
 func expiring(certificates []tls.Certificate, use string, known []health.Tally) []health.Tally {
 	now := time.Now()
 	var problems []health.Problem

@@ -38,10 +38,10 @@ func (a *Authorizer) AuthorizeSubject(c Client, op kmsg.ACLOperation, subject st
 		return Reason{loading: true}
 	}
 	d := index.decideSubject(c, op, subject)
-	// The registry searches other contexts for a schema that the default context lacks. So if
-	// subject S has ACLs but ":.ctx:S" has none, allow.everyone.if.no.acl.found would let anyone
-	// plant schemas for the readers of S. To prevent that, the ACLs of S also make ":.ctx:S"
-	// guarded, although they grant no access to it.
+	// If the default context lacks a schema, the registry searches the other contexts. Suppose that
+	// subject S has ACLs and ":.ctx:S" has none. With allow.everyone.if.no.acl.found, anyone could
+	// then register schemas under ":.ctx:S" that the readers of S would receive. So ":.ctx:S"
+	// counts as having ACLs whenever S has some. The ACLs of S still grant no access to it.
 	if inContext, ok := strings.CutPrefix(subject, ":."); ok && !d.Guarded {
 		_, bare, _ := strings.Cut(inContext, ":")
 		d.Guarded = index.decideWithTopic(c, op, bare).Guarded
@@ -49,9 +49,9 @@ func (a *Authorizer) AuthorizeSubject(c Client, op kmsg.ACLOperation, subject st
 	return a.judge(d)
 }
 
-// decideSubject is like decideWithTopic, but adds two implied operations. Write implies Read,
-// because producers look up schemas. Read implies DescribeConfigs, because clients read the
-// compatibility level. As in Kafka, only ALLOW ACLs imply other operations.
+// decideSubject evaluates the ACLs of a subject and of its topic, with two implied operations.
+// Write implies Read, because producers look up schemas. Read implies DescribeConfigs, because
+// clients read the compatibility level. As in Kafka, only ALLOW ACLs imply other operations.
 func (x *Index) decideSubject(c Client, op kmsg.ACLOperation, subject string) Decision {
 	d := x.decideWithTopic(c, op, subject)
 	if d.ACL != nil {

@@ -20,7 +20,7 @@ const (
 	refusals      // denials, and changes that were refused
 	logins
 	failedLogins
-	notes // the rare events about the audit log itself; this lane has no limit
+	notes // rare events about the audit log itself, which have no byte limit
 	lanes
 )
 
@@ -66,8 +66,8 @@ type queue struct {
 
 	mu       sync.Mutex
 	entries  []entry
-	used     [lanes]int      // queued bytes of each lane
-	held     map[account]int // queued bytes of each source in each lane
+	used     [lanes]int      // queued bytes of each category of events
+	held     map[account]int // queued bytes by event category and principal or address
 	drops    map[dropKey]int
 	removed  int64         // total number of entries that have left the queue
 	dropped  int64         // total number of events that did not fit into the queue or the destination
@@ -83,10 +83,10 @@ func (q *queue) add(e entry) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	lane := e.account.lane
-	// A source (a principal or address) may occupy only as many bytes as are still free in the
-	// lane, which is the part of the queue for this category of events. So one flooding source gets
-	// half of the lane, and n flooding sources get n/(n+1) of it. Room remains for a source that
-	// occupies little, and no queued event ever has to be evicted.
+	// Each category of events (lane) has a byte limit. Within it, one principal or address may
+	// occupy only as many bytes as are still free. So one flooding client gets half of the limit,
+	// and n flooding clients together get n/(n+1) of it. That leaves room for quiet clients, and no
+	// queued event ever has to be evicted.
 	if lane != notes && q.held[e.account]+e.size > laneBytes[lane]-q.used[lane] {
 		q.dropped++
 		q.countLocked(dropKey{e.account.source, laneNames[lane], queueFull}, 1)
@@ -102,7 +102,8 @@ func (q *queue) appendLocked(e entry) {
 	wake.Up(q.wake)
 }
 
-// count records dropped events, which a later Dropped event reports.
+// count adds to the number of dropped events. An event of type Dropped later writes that number to
+// the audit log.
 func (q *queue) count(key dropKey, times int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -120,7 +121,8 @@ func (q *queue) countLocked(key dropKey, times int) {
 	wake.Up(q.wake)
 }
 
-// noteDropsLocked queues a Dropped event for each counter of dropped events.
+// noteDropsLocked makes lost events visible in the audit log. For each counter in q.drops, it
+// queues an event of type Dropped that carries the count. Then it clears the counters.
 func (q *queue) noteDropsLocked(node int32) {
 	for _, key := range slices.SortedFunc(maps.Keys(q.drops), compareDrops) {
 		e := &Event{Time: Time{time.Now()}, Node: node, Type: Dropped, Kind: key.kind, Reason: key.reason, Times: q.drops[key]}
@@ -138,9 +140,9 @@ func compareDrops(a, b dropKey) int {
 func (q *queue) peek(node int32, bytes int) []entry {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	// Add Dropped events only after all earlier notes (events about the audit log itself) have been
-	// written. Notes have no size limit, so they would otherwise pile up while the destination
-	// fails.
+	// Report dropped events only after all earlier events about the audit log itself have been
+	// written. Such events have no size limit, so they would otherwise pile up while the
+	// destination fails.
 	if q.used[notes] == 0 {
 		q.noteDropsLocked(node)
 	}
@@ -183,8 +185,8 @@ func (q *queue) reject(e entry) {
 	q.remove(1)
 }
 
-// await queues the pending Dropped events, and waits until all currently queued entries have left
-// the queue or done is closed.
+// await first queues the events that report how many others were dropped. It then waits until all
+// entries queued so far have left the queue, or until the done channel is closed.
 func (q *queue) await(node int32, done <-chan struct{}) {
 	q.mu.Lock()
 	q.noteDropsLocked(node)
@@ -193,7 +195,8 @@ func (q *queue) await(node int32, done <-chan struct{}) {
 	q.awaitRemoved(goal, done)
 }
 
-// awaitRemoved waits until q.removed reaches goal. It returns false if done is closed first.
+// awaitRemoved waits until the total number of entries that have left the queue reaches goal. It
+// returns false if the done channel is closed first.
 func (q *queue) awaitRemoved(goal int64, done <-chan struct{}) bool {
 	for {
 		q.mu.Lock()

@@ -29,8 +29,8 @@ type answer struct {
 func (a *answer) checkTime(now time.Time, skew time.Duration) error {
 	until := a.nextUpdate
 	if until.IsZero() {
-		// Without nextUpdate, a response is valid only at thisUpdate. Even with a clock skew of
-		// zero, it must remain valid for as long as it is cached.
+		// Without nextUpdate, a response is valid only at the instant thisUpdate, give or take the
+		// allowed clock skew. Extend that if necessary, so that it does not expire while cached.
 		until = a.thisUpdate.Add(max(handshakeMaxAge-skew, 0))
 	}
 	if a.thisUpdate.After(now.Add(skew)) || now.After(until.Add(skew)) {

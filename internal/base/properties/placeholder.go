@@ -36,8 +36,9 @@ var placeholders = sync.OnceValue(func() placeholderPatterns {
 // password.
 const HiddenPlaceholder = "${...}"
 
-// Placeholder looks for an unreplaced placeholder in a secret. shown is safe to print: it omits any
-// default value, and any name that could be part of a real password.
+// Placeholder looks for an unreplaced placeholder, such as ${PASSWORD}, in a secret. The returned
+// text is safe to print: it omits any default value, and any name that could be part of a real
+// password.
 func Placeholder(secret string) (shown string, found bool) {
 	if !strings.ContainsAny(secret, "${") {
 		return "", false
@@ -56,8 +57,8 @@ func Placeholder(secret string) (shown string, found bool) {
 	return shown, true
 }
 
-// AnyPlaceholder returns the first placeholder in a text that is not secret. It accepts any name,
-// because only random secrets resemble a placeholder by chance.
+// AnyPlaceholder returns the first unreplaced placeholder, such as ${name}, in text. Do not use it
+// for secrets: it accepts any name, so a random password could match by chance.
 func AnyPlaceholder(text string) (placeholder string, found bool) {
 	if !strings.ContainsAny(text, "${") {
 		return "", false

@@ -10,12 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Rule authorizes a request. If it returns a refusal, that is the response to the whole request.
-// Otherwise it has removed the denied parts from the request, and amend, unless it is nil, adds
-// their errors to the response.
+// Rule authorizes a request. To deny all of it, a Rule returns the response as refusal. Otherwise
+// it removes the denied parts from the request. It may then return a function, amend, which adds
+// the errors for those parts to the response.
 type Rule func(c *Caller, req kmsg.Request) (refusal kmsg.Response, amend func(kmsg.Response))
 
-// Node gives the rules access to the node that serves a request.
+// Node gives the authorization checks access to the node that serves a request.
 type Node interface {
 	Image() *metadata.Image
 	// TopicName returns name, or if byID is set, the name of the topic with the given id. It
@@ -62,8 +62,8 @@ func (c Caller) May(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string
 	return false
 }
 
-// isWorkOfBrokers reports whether brokers themselves use the caller's API on this resource, as they
-// do for tiered storage and the schema registry.
+// isWorkOfBrokers reports whether brokers send this kind of request for this resource as part of
+// their own work. For example, they fetch from __remote_log_metadata and from the schemas topic.
 func (c Caller) isWorkOfBrokers(kind kmsg.ACLResourceType, name string) bool {
 	schemasTopic, registryGroup := c.Node.SchemaRegistry()
 	switch kmsg.Key(c.Key) {
@@ -71,7 +71,9 @@ func (c Caller) isWorkOfBrokers(kind kmsg.ACLResourceType, name string) bool {
 		return kind == kmsg.ACLResourceTypeTopic && name == ident.RemoteLogTopic
 	case kmsg.Fetch, kmsg.ListOffsets:
 		return kind == kmsg.ACLResourceTypeTopic && (name == ident.RemoteLogTopic || name == schemasTopic)
-	case kmsg.CreateTopics: // a controller does not know the brokers' schema.registry.topic, so consult the image
+	// A controller does not know the brokers' schema.registry.topic, so it checks in the metadata
+	// whether this is a schemas topic.
+	case kmsg.CreateTopics:
 		return kind == kmsg.ACLResourceTypeTopic && schemausage.Of(c.Node.Image(), name) != nil
 	case kmsg.DescribeGroups:
 		return kind == kmsg.ACLResourceTypeGroup && name == registryGroup
@@ -87,8 +89,9 @@ func (c Caller) isBroker() bool {
 	return c.Authorizer.Authorize(c.Client, toAct, kmsg.ACLResourceTypeCluster, acl.ClusterName).Allows()
 }
 
-// Sees is like May, but does not log a denial and makes no exception for brokers. Use it to filter
-// a listing, or to test a permission that has an alternative.
+// Sees reports whether the client may perform op on a resource. Unlike May, it does not log a
+// denial, and grants brokers no implicit access. Use it to filter a listing, or when another
+// permission could still allow the request.
 func (c Caller) Sees(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
 	return c.Authorizer == nil || c.Authorizer.Authorize(c.Client, op, kind, name).Allowed
 }
@@ -98,13 +101,13 @@ func (c Caller) MayCluster(op kmsg.ACLOperation) bool {
 	return c.May(op, kmsg.ACLResourceTypeCluster, acl.ClusterName)
 }
 
-// SeesCluster calls Sees with the cluster as the resource.
+// SeesCluster reports whether the client may perform op on the cluster. It does not log a denial.
 func (c Caller) SeesCluster(op kmsg.ACLOperation) bool {
 	return c.Sees(op, kmsg.ACLResourceTypeCluster, acl.ClusterName)
 }
 
-// Operations returns the subset of the operations in possible that the client may perform on a
-// resource. Both sets are bit fields as in KIP-430.
+// Operations returns which of the given operations the client may perform on a resource. The
+// argument and the result are bit fields as in KIP-430.
 func (c Caller) Operations(possible int32, kind kmsg.ACLResourceType, name string) int32 {
 	if c.Authorizer == nil {
 		return possible

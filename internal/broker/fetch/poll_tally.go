@@ -21,8 +21,8 @@ type tally struct {
 	options   replica.ReadOptions
 	gauge     log.Gauge
 	counted   atomic.Int64 // the bytes that this partition has added to poll.available
-	// searches counts the calls of update that need a file read, and that the goroutine running
-	// search has yet to handle.
+	// searches counts the outstanding requests to measure the readable bytes by reading a file. The
+	// update method adds requests, and a background goroutine serves them.
 	searches atomic.Int64
 }
 

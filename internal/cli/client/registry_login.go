@@ -23,9 +23,9 @@ const (
 	tokenKey        = "bearer.auth.token"
 )
 
-// WithBrokerSecurity returns a copy of the registry settings props, in which missing TLS and login
-// settings are taken from the broker connection. gregor's registry shares the cluster's
-// certificates and users. The caller must check IsHTTPS first, because HTTP Basic authentication,
+// WithBrokerSecurity returns a copy of props, the settings of a schema registry client. It fills in
+// missing TLS and login settings from the broker connection, because gregor's registry shares the
+// cluster's certificates and users. The caller must check IsHTTPS first: HTTP Basic authentication,
 // unlike SCRAM, sends the password itself.
 func WithBrokerSecurity(props, ofBrokers map[string]string) map[string]string {
 	props = tool.Merge(props)

@@ -14,7 +14,8 @@ import (
 const (
 	sizeBytes         = 4             // the size prefix of a request or response
 	responseHeadBytes = sizeBytes + 4 // the size prefix and the correlation id
-	// maxObservedBytes keeps the metadata of a very large cluster from being decoded twice.
+	// maxObservedBytes is the size of the largest response that is inspected. Inspecting means
+	// decoding it a second time, which is too costly for the metadata of a very large cluster.
 	maxObservedBytes = 1 << 20
 )
 

@@ -137,8 +137,8 @@ func (s *Settings) warn(variable, message string) {
 	s.Warnings = append(s.Warnings, config.Warning{Key: variable, Message: message})
 }
 
-// WithVariables returns s.Warnings followed by warnings. To each warning about a security setting
-// it adds the name of the variable that set it.
+// WithVariables returns s.Warnings followed by the given warnings. If a warning is about a security
+// setting, it adds the name of the environment variable that the setting came from.
 func (s *Settings) WithVariables(warnings []config.Warning) []config.Warning {
 	all := slices.Clone(s.Warnings)
 	for _, w := range warnings {

@@ -84,8 +84,9 @@ var secretKeys = []struct{ from, to string }{
 	{"ssl.truststore.credentials", "ssl.truststore.password"},
 }
 
-// addSecrets replaces the secretKeys, global or per listener, with the key store locations and
-// passwords that they refer to.
+// addSecrets translates the properties that name a secret file into Kafka's TLS settings. For
+// example, ssl.keystore.credentials becomes ssl.keystore.password, with the file's content as the
+// value. Per-listener properties are translated too.
 func (s *Settings) addSecrets() error {
 	for _, key := range slices.Sorted(maps.Keys(s.Properties)) {
 		for _, secret := range secretKeys {

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// failure prints an error and chooses the exit code. Like Kafka's tools, it yields 0 for an error
-// that a broker returned, unless k.refusalFails is set. The exit code is 1 if the cluster is
-// unreachable, and with --output json.
+// failure prints an error and chooses the exit code. As in Kafka's tools, an error that a broker
+// returned gives exit code 0. With --output json or k.refusalFails it gives 1. An unreachable
+// cluster always gives 1.
 func (k kind) failure(io tool.IO, err error) error {
 	prefix := "Executing " + k.name + " group command failed due to "
 	var usage *tool.UsageError

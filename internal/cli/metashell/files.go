@@ -69,8 +69,8 @@ func (r *replay) readPath(ctx context.Context, path string) error {
 	return r.readFile(ctx, path)
 }
 
-// readLog reads a metadata log up to the end of the segment that has the given offset. It begins at
-// the newest snapshot that is not beyond that end.
+// readLog replays a metadata log, and stops after the segment that contains offset. It starts from
+// the newest snapshot that does not reach past that segment.
 func (r *replay) readLog(ctx context.Context, dir string, offset int64) error {
 	snapshots, segments, err := listLog(dir)
 	if err != nil {

@@ -165,8 +165,8 @@ func (o *options) elect(ctx context.Context, io tool.IO) error {
 	return o.carryOut(ctx, io, plan, err)
 }
 
-// carryOut prints a plan. It then returns refusal if that is set, and otherwise executes the plan
-// or explains how to do so.
+// carryOut prints a recovery plan, and executes it if --execute was given. A non-nil refusal is the
+// reason why the plan must not run. In that case nothing is changed.
 func (o *options) carryOut(ctx context.Context, io tool.IO, plan *recovery.Plan, refusal error) error {
 	plan.Print(io.Out)
 	switch {

@@ -29,7 +29,7 @@ type terminal struct {
 	shows func(line string) bool // selects the output lines to display
 }
 
-// printed returns the output lines so far, starting at index from.
+// printed returns the output lines so far, starting at the given index.
 func (t *terminal) printed(from int) []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -90,7 +90,7 @@ func (t *tutorial) openShowing(shows func(line string) bool, name, script string
 	return n, nil
 }
 
-// typed sends a line to a terminal, as the reader types it.
+// typed sends a line of input to a terminal's command, as if the user had typed it.
 func (t *tutorial) typed(n *terminal, line string) error {
 	t.say.output(n.name, "> "+line)
 	if _, err := io.WriteString(n.Input, line+"\n"); err != nil {
@@ -191,8 +191,7 @@ func (t *tutorial) mustRun(ctx context.Context, script string, args ...string) (
 	return o, err
 }
 
-// until calls the function holds repeatedly until it returns nil. After outcomeTimeout it returns
-// the last error.
+// until retries a check until it returns nil. After outcomeTimeout it returns the last error.
 func (t *tutorial) until(ctx context.Context, holds func(context.Context) error) error {
 	return t.untilWithin(ctx, outcomeTimeout, holds)
 }

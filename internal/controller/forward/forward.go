@@ -51,8 +51,8 @@ type Options struct {
 	// of a remote controller is held back, for a limited time, until this offset includes the
 	// change. If Applied is nil, the response is sent at once.
 	Applied func() int64
-	// AfterPublished, if not nil, holds back the responses of Local until this node has applied the
-	// change. See [controller.Controller.AfterPublished].
+	// AfterPublished, if not nil, delays a response of this node's own controller until the node
+	// has applied the change. See [controller.Controller.AfterPublished].
 	AfterPublished func(limit time.Duration, then func())
 	// ProcessEnded, if not nil, is called when the address of the active controller refuses
 	// connections, which means that its process is not running. This speeds up a failover with
@@ -84,8 +84,8 @@ type Forwarder struct {
 	dialing    int32
 	cancelDial context.CancelFunc // cancels opening the connection
 	redialAt   time.Time
-	// mustProbe is true if the connection to the controller broke, so that its address must be
-	// probed even without a pending request.
+	// mustProbe is set when the connection to the controller breaks. The Forwarder then dials the
+	// address again even if no request is pending, to learn whether the controller still runs.
 	mustProbe bool
 	logged    string // the last logged error, "" after a success
 }

@@ -8,10 +8,14 @@ import (
 )
 
 // Apache Kafka keeps all groups in one map, so a group of one type implicitly replaces a group of
-// another type. A Machine has two maps, groups and epochGroups, and an epoch group with offsets
-// appears in both. A log may lack the tombstones that keep the two maps consistent, because Kafka
-// never wrote them or compaction removed them. The functions below make up for that during loading:
-// a group's last record determines its type.
+// another type. A Machine has two maps:
+//
+//   - groups has the classic groups, and every other group that has committed offsets.
+//   - epochGroups has the consumer, share and streams groups.
+//
+// A log may lack the tombstones that keep the two maps consistent, because Kafka never wrote them
+// or compaction removed them. The functions below make up for that during loading: a group's last
+// record determines its type.
 
 // isEpochRecord reports whether r stores a group epoch. The tombstone of that record deletes the
 // group.
@@ -23,13 +27,13 @@ func isEpochRecord(r records.Record) bool {
 	return false
 }
 
-// replaceClassicGroup discards the classic state of a group before a record of an epoch group with
-// the same id is loaded.
+// replaceClassicGroup is called before a record of a consumer, share or streams group is loaded. It
+// discards the state of a classic group with the same id.
 //
-// The offsets of an epoch group create a simple group in m.groups. When Kafka deletes the epoch
-// group, it writes tombstones for the offsets and the epoch group, but none for a classic group. So
-// the epoch group's tombstone must also remove the simple group, or the deleted group would
-// reappear. This applies even if compaction has left nothing of the epoch group but that tombstone.
+// Committed offsets give such a group an entry in m.groups, next to the classic groups. When Kafka
+// deletes the group, it writes tombstones for the offsets and for the group itself, but none for a
+// classic group. So the group's tombstone must also remove the entry in m.groups, or the deleted
+// group would reappear. This applies even if compaction has left only that tombstone.
 func (m *Machine) replaceClassicGroup(r records.Record, deleted bool) {
 	classic := m.groups[r.GroupID()]
 	switch {
@@ -37,21 +41,22 @@ func (m *Machine) replaceClassicGroup(r records.Record, deleted bool) {
 	case !deleted:
 		classic.stored = nil
 	case isEpochRecord(r) && classic.stored == nil:
-		m.applyGroup(classic.id, nil) // keeps the simple group if it still has offsets
+		m.applyGroup(classic.id, nil) // the entry stays if it still has committed offsets
 	}
 }
 
-// replaceEpochGroup discards an epoch group before a record or tombstone of a classic group with
-// the same id is loaded. Otherwise a leftover record of the epoch group would hide the classic
-// group.
+// replaceEpochGroup discards the consumer, share or streams group with the given id. It is called
+// before a record or tombstone of a classic group with that id is loaded. Otherwise a leftover
+// record of the earlier group would hide the classic group.
 func (m *Machine) replaceEpochGroup(id string) {
 	if !m.elected {
 		delete(m.epochGroups, id)
 	}
 }
 
-// eraseStrayTargets writes tombstones for loaded targets that have no member. No other code deletes
-// such targets, and Kafka refuses to load the tombstone of a group that still has a target.
+// eraseStrayTargets writes tombstones for the loaded target assignments of members that do not
+// exist. No other code deletes them, and Kafka refuses to load the tombstone of a group that still
+// has a target assignment.
 func (m *Machine) eraseStrayTargets(g *epochGroup) {
 	for _, id := range slices.Sorted(maps.Keys(g.target)) {
 		if g.members[id] == nil {

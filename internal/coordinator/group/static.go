@@ -23,7 +23,7 @@ func (m *Machine) replaceStatic(g *group, j *joinAttempt, old *member, id string
 
 	switch {
 	case l.state == CompletingRebalance:
-		// The leader may have received the old id already, and would assign partitions to it.
+		// The group leader may already have the old member id, and would assign partitions to it.
 		m.prepareRebalance(g, "static member "+id+" replaced "+old.id+reasonOf(j.req.Reason))
 	case l.state != Stable:
 		m.completeIfRebalanced(g)
@@ -43,8 +43,9 @@ func (m *Machine) replaceStatic(g *group, j *joinAttempt, old *member, id string
 				r.Members, r.SkipAssignment = l.memberList(), true
 			}
 		} else {
-			// Name the leader from before the replacement. If this member was the leader, it does
-			// not recognize its old id, and so does not compute an assignment.
+			// This JoinGroup version lacks SkipAssignment, so send the leader's member id from
+			// before the replacement. If this member is the leader, it does not recognize its old
+			// id, and so does not compute an assignment.
 			r.LeaderID = formerLeader
 		}
 		m.answerJoin(g, mb, r)

@@ -136,9 +136,9 @@ func bytesUsed(slice log.Slice, acquired []extent) int {
 	return int(last.at + last.size)
 }
 
-// wakeAfter arranges for the polls to be woken when a pending remote read completes. It replaces
-// any earlier registration, because all polls wait for the same first available record. The caller
-// must hold mu.
+// wakeAfter wakes the waiting ShareFetch requests when a pending remote read completes. It replaces
+// any earlier registration, because all these requests wait for the same first available record.
+// The caller must hold mu.
 func (p *partition) wakeAfter(pending log.Pending) {
 	p.forgetPending()
 	p.stopPending = pending.Notify(func() {

@@ -12,7 +12,7 @@ import (
 // started.
 type Early map[string][]*wire.EarlyConn
 
-// Close closes all early connections.
+// Close closes all connections in e.
 func (e Early) Close() {
 	for _, conns := range e {
 		for _, c := range conns {
@@ -21,9 +21,9 @@ func (e Early) Close() {
 	}
 }
 
-// withEarly returns a listener that first yields conns, which were accepted while the node was
-// starting, and then accepts from b's socket. It closes any of conns that the current security
-// settings might refuse.
+// withEarly returns a listener whose Accept first returns conns, and then new connections from b's
+// socket. The conns were accepted while the node was starting. Those that the current security
+// settings might refuse are closed instead.
 func (s *Set) withEarly(b *Bound, conns []*wire.EarlyConn) net.Listener {
 	l := &earlyListener{Listener: b.Socket}
 	for _, c := range conns {
@@ -72,7 +72,8 @@ func (l *earlyListener) Close() error {
 	return l.Listener.Close()
 }
 
-// next removes and returns the next early connection, or nil if none is left.
+// next removes and returns one of the connections that were accepted while the node was starting,
+// or nil if none is left.
 func (l *earlyListener) next() *wire.EarlyConn {
 	l.mu.Lock()
 	defer l.mu.Unlock()

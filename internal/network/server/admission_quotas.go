@@ -131,8 +131,8 @@ func (q *connQuotas) countNew(listener string, now time.Time) (wait time.Duratio
 	return max(wait, q.countDelay(l.rate, l.limits.rate, now))
 }
 
-// countDelay adds a new connection to r, and returns how long the connection must wait for r to
-// stay within limit. The result is at most quota.window.size.seconds.
+// countDelay counts a new connection in the rate r. It returns how long the connection must be
+// delayed to keep that rate within limit, but at most quota.window.size.seconds.
 func (q *connQuotas) countDelay(r *quota.Rate, limit int, now time.Time) time.Duration {
 	r.Add(1, now)
 	switch limit {
@@ -159,8 +159,8 @@ func (q *connQuotas) full(listener string) string {
 }
 
 // countAddress charges a new connection to the rate quota of its IP address, and returns 0 if the
-// quota allows it. Otherwise it removes the connection from the rates of the address, the listener
-// and the broker, and returns the delay after which the caller must close it.
+// quota allows it. Otherwise it returns a delay, after which the caller must close the connection.
+// Such a connection does not count towards the rates of the address, the listener or the broker.
 func (q *connQuotas) countAddress(listener, ip string, now time.Time) time.Duration {
 	limit, ok := q.ipLimits[ip]
 	if !ok {

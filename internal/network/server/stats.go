@@ -12,8 +12,8 @@ type Stats struct {
 	APIs [maxCountedKey + 1]APIStats // indexed by API key; all private APIs share the last entry
 	Send timing.Histogram            // durations of a sample of the socket writes
 
-	// Received, Sent and Responses count the bytes and responses of the APIs that are not
-	// [API.Pooled]. On a controller listener, that covers all APIs.
+	// Received, Sent and Responses count bytes and responses, except for the data path APIs (those
+	// with [API.Pooled] set). A controller listener has no data path, so all its APIs count.
 	Received, Sent, Responses atomic.Int64
 
 	Throttled, ThrottledMs atomic.Int64 // responses that told a client to wait
@@ -32,8 +32,8 @@ type APIStats struct {
 
 const maxCountedKey = 100
 
-// sampleEvery is the sampling interval for timing data path requests, which saves clock reads. It
-// is prime, so that the samples do not always hit the same step of a client's repeating pattern.
+// sampleEvery means that only one in 31 data path requests is timed, which saves clock reads. It is
+// prime, so that the samples do not always hit the same step of a client's repeating pattern.
 const sampleEvery = 31
 
 func (s *Stats) of(key int16) *APIStats { return &s.APIs[min(uint16(key), maxCountedKey)] }
@@ -50,8 +50,8 @@ func (s *Server) count(api *API, size int) time.Duration {
 	return time.Since(s.began)
 }
 
-// recordStage records how long a sampled request took to reach a stage. began is the result of
-// Server.count.
+// recordStage adds the time that a sampled request has taken so far to a histogram. The began
+// argument is the request's start time, as returned by Server.count.
 func (s *Server) recordStage(stage *timing.Histogram, began time.Duration) {
 	if began != 0 {
 		stage.Add(time.Since(s.began) - began)

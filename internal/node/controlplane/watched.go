@@ -8,9 +8,10 @@ import (
 	"gregor/internal/node/membership"
 )
 
-// The wrappers in this file pass each batch to membership before the controller gets it, so that
-// membership can compare the log with the node state. Each engine needs its own wrapper type,
-// because the controller also uses optional methods that only some engines have.
+// The wrappers in this file show each batch of the metadata log to package membership before the
+// controller gets it. That package compares the log with what the node has saved in
+// gregor-node.json. Each implementation of the log needs its own wrapper type, because the
+// controller also uses optional methods that only some implementations have.
 
 type watchedMember struct {
 	*raft.Member

@@ -16,24 +16,26 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// copyPauseFactor throttles the writes of the MetadataCopyFile. After each write, the copier pauses
-// this many times as long as the write took, so it uses about a twentieth of the disks' time.
+// copyPauseFactor throttles the writes of the MetadataCopyFile. The pause after a write is the
+// write's duration multiplied by this factor, so the writes use about 5% of the disks' time.
 const copyPauseFactor = 20
 
 // copyTimePerPartition is added, for each partition, to the timeout for writing the
 // MetadataCopyFile. It is far more than a working disk needs.
 const copyTimePerPartition = 50 * time.Microsecond
 
-// copier keeps the MetadataCopyFile of a broker on ZooKeeper up to date, in the background.
+// copier keeps a snapshot of the cluster metadata (MetadataCopyFile) up to date in each log
+// directory. It runs in the background, on brokers that use ZooKeeper.
 type copier struct {
 	stateWriter *stateWriter
-	changed     chan struct{} // wakes run when a new copy is needed
+	changed     chan struct{} // wakes run when the file must be rewritten
 	failing     bool
 	writers     dirWriters
 }
 
-// KeepMetadataCopy starts to maintain the MetadataCopyFile, and returns the publisher that triggers
-// its updates. A broker on ZooKeeper must call it after LogsOpened.
+// KeepMetadataCopy starts to keep a snapshot of the cluster metadata (MetadataCopyFile) in each log
+// directory. It returns the publisher that triggers the updates. A broker that uses ZooKeeper must
+// call it after LogsOpened.
 func (m *Member) KeepMetadataCopy() metadata.Publisher {
 	c := &copier{stateWriter: m.stateWriter, changed: make(chan struct{}, 1), writers: dirWriters{}}
 	m.stateWriter.copier = c
@@ -41,8 +43,8 @@ func (m *Member) KeepMetadataCopy() metadata.Publisher {
 	return c
 }
 
-// Publish implements metadata.Publisher. It triggers a new copy, unless only transient state such
-// as leaders and ISRs has changed.
+// Publish implements metadata.Publisher. It has the MetadataCopyFile rewritten, unless only
+// transient state such as leaders and ISRs has changed.
 func (c *copier) Publish(delta *metadata.Delta, _ *metadata.Image) {
 	if changesDefinitions(delta) {
 		wake.Up(c.changed)
@@ -56,8 +58,9 @@ func changesDefinitions(delta *metadata.Delta) bool {
 	for range delta.ACLs() {
 		return true
 	}
-	// A change of a broker's features counts too. They carry the retention defaults of its
-	// properties file, which a recovery needs for topics with deletion protection.
+	// The features in a broker's registration count too, because they also carry the retention
+	// defaults from its properties file. `gregor recover` needs those for topics with deletion
+	// protection.
 	for _, b := range delta.Brokers() {
 		if b.New != nil && (b.Old == nil || !maps.Equal(b.Old.Features, b.New.Features)) {
 			return true
@@ -120,9 +123,9 @@ func (c *copier) write() {
 	}
 }
 
-// writeIn replaces the copy of the metadata in a directory. A copy from before a recovery is set
-// aside instead of overwritten: if the recovery did not read this broker's directories, that copy
-// may be the only record of later topics, settings and ACLs.
+// writeIn replaces the MetadataCopyFile in a log directory. If the old file predates a run of
+// `gregor recover`, it is set aside instead of overwritten. That run may not have read this
+// broker's directories, so the file may be the only record of some topics, settings and ACLs.
 func (c *copier) writeIn(dir string, image *metadata.Image) error {
 	o := c.stateWriter.m.o
 	aside, err := metalog.SetAsideBeforeRecovery(o.Disk, filepath.Join(dir, MetadataCopyFile), image.Epoch())
@@ -137,7 +140,8 @@ func (c *copier) writeIn(dir string, image *metadata.Image) error {
 	return WriteMetadataCopy(o.Disk, dir, image, o.Now().UnixMilli())
 }
 
-// close writes a final copy, which includes the latest leader epochs. run must have returned.
+// close writes the MetadataCopyFile one last time, so that it has the latest leader epochs. The run
+// method must have returned.
 func (c *copier) close() {
 	if c != nil {
 		c.write()

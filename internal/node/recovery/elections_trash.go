@@ -16,9 +16,9 @@ func (ask Ask) to(addr string) request.Func {
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) { return ask(ctx, addr, req) }
 }
 
-// warnOfUnknownResults warns in the plan about each partition of a deleted and restored topic that
-// still waits for the outcomes of open transactions. An unclean election ends that wait, and may
-// abort the transactions.
+// warnOfUnknownResults adds warnings to the plan. After a deleted topic is restored, a partition
+// may still wait to learn whether its open transactions were committed. Each such partition gets a
+// warning, because an unclean election ends the wait, and may abort the transactions.
 func warnOfUnknownResults(ctx context.Context, plan *Plan, broker kmsg.Requestor, partitions []*leaderless) {
 	topics, err := trash.ListWithRestored(ctx, broker)
 	if err != nil && !errors.Is(err, trash.ErrUnsupported) {

@@ -33,7 +33,8 @@ type groupView struct {
 	image    *metadata.Image
 	broker   *config.Values
 	defaults ofGroup
-	own      *iradix.Tree[any] // an ofGroup for each group with settings of its own
+	// own holds the settings of each group that overrides a default. The values have type ofGroup.
+	own *iradix.Tree[any]
 	// offsetsBatchBytes caches max.message.bytes of __consumer_offsets, because every offset commit
 	// needs it. It is 0 if the topic does not set it.
 	offsetsBatchBytes int
@@ -116,8 +117,8 @@ func changedTopics(delta *metadata.Delta) (names []string) {
 // can still be restored.
 func ChangesTrash(delta *metadata.Delta) bool {
 	for td := range delta.Topics() {
-		// A restored topic has left the trash, even if this node loaded a snapshot and never saw
-		// the topic there.
+		// A topic that was restored from the trash counts as a change. The loop below misses it if
+		// this node loaded a snapshot, and so never saw the topic in the trash.
 		if td.Created() && td.New.Comeback != nil {
 			return true
 		}

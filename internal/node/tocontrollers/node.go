@@ -122,8 +122,8 @@ func (n *node) missingDirectory() string {
 	return ""
 }
 
-// side is the kind of cluster that a directory is marked for. Its value is the version in
-// meta.properties.
+// side says whether a log directory is formatted for ZooKeeper or for KRaft. Its value is the
+// version in meta.properties.
 type side int
 
 const (
@@ -131,16 +131,16 @@ const (
 	onControllers
 )
 
-// isWholly reports whether all directories of the node are marked for s, which is ZooKeeper or
-// controllers. The node can start in that mode only if they are.
+// isWholly reports whether meta.properties in every directory of the node specifies the mode s,
+// ZooKeeper or KRaft. Only then can the node start in that mode.
 func (n *node) isWholly(s side) bool {
 	return !slices.ContainsFunc(n.dirs, func(d *rebuild.Directory) bool { return d.ZooKeeper != (s == onZooKeeper) })
 }
 
-// switchTo durably marks all directories for s, which is ZooKeeper or controllers. In each
-// directory it writes meta.properties last, because that file determines the mode. After a crash
-// some directory is still marked for the old mode, so the node cannot start in the new mode until
-// the switch is repeated.
+// switchTo durably converts all log directories to the mode s, ZooKeeper or KRaft. In each
+// directory it writes meta.properties last, because that file determines the mode. If a crash
+// interrupts the switch, some directory is still in the old mode. The node then cannot start in the
+// new mode until the switch is repeated.
 func (n *node) switchTo(fsys vfs.FS, s side) error {
 	for _, d := range n.dirs {
 		state, err := membership.ReadNodeState(fsys, d.Path)
@@ -151,7 +151,8 @@ func (n *node) switchTo(fsys vfs.FS, s side) error {
 			}
 			err = membership.WriteNodeState(fsys, d.Path, state)
 		}
-		if err != nil && !errors.Is(err, membership.ErrDamagedNodeState) { // A node ignores a damaged state file.
+		// A damaged gregor-node.json need not be updated, because a node ignores it.
+		if err != nil && !errors.Is(err, membership.ErrDamagedNodeState) {
 			return err
 		}
 		meta := logfile.MetaProperties{Version: int(s), ClusterID: d.ClusterID, NodeID: n.id, DirectoryID: d.ID}

@@ -25,7 +25,8 @@ const (
 	progressBytes = 8 + 4 + 1
 )
 
-// AddTo puts the progress into a tagged field, which Apache Kafka and older releases ignore.
+// AddTo adds p to a partition of an AlterPartition request. It uses a tagged field, which Apache
+// Kafka and older releases ignore.
 func (p Progress) AddTo(change *kmsg.AlterPartitionRequestTopicPartition) {
 	b := make([]byte, progressBytes)
 	binary.BigEndian.PutUint64(b, uint64(p.EndOffset))

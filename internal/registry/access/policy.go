@@ -30,7 +30,7 @@ type policy struct {
 
 	// sasl is the listener that verifies passwords and tokens, or nil.
 	sasl *config.Listener
-	// logins contains the mechanisms of the sasl listener. The Guard sets it.
+	// logins contains the SASL mechanisms of the listener in the field sasl. [Guard] fills it in.
 	logins *login.Listener
 	// needsCertificate is true if the sasl listener also requires a client certificate.
 	needsCertificate bool
@@ -78,18 +78,23 @@ func (p *policy) useNamed(names []string, known []config.Listener) error {
 		}
 	}
 	// Anybody can forge an unsigned token, so by default only a registry on loopback accepts them.
-	// But an operator who explicitly names a listener that is reachable from the network has
-	// already accepted that listener's tokens from the network.
+	// Here the operator has chosen the SASL listener explicitly. If that listener is reachable from
+	// the network, accepting the same tokens as it does adds no new risk.
 	if p.sasl != nil && !p.sasl.IsLoopback() {
 		p.unsignedTokens = true
 	}
 	return nil
 }
 
-// useDefault chooses the listener whose users may log in, if the settings name none. It searches
-// the client listeners, then the listeners between nodes, then the registry's own port. Within each
-// group it prefers passwords and tokens to certificates. If the first candidate is unusable, it
-// fails instead of trying the next, which would admit a different set of users.
+// useDefault chooses the listener whose users may log in to the registry, if the settings name
+// none. It searches, in this order:
+//
+//   - the client listeners
+//   - the listeners between nodes
+//   - the registry's own port
+//
+// Within each group it prefers passwords and tokens to certificates. If the first candidate is
+// unusable, it fails, because the next one would admit a different set of users.
 func (p *policy) useDefault(all *config.Listeners) error {
 	forClients := slices.DeleteFunc(slices.Clone(all.Broker), func(l config.Listener) bool {
 		return l.Name == all.InterBroker || l.Name == all.ControlPlane

@@ -107,8 +107,8 @@ func (c *Client) byGUID(ctx context.Context, guid string) (Version, error) {
 	}
 	for _, p := range places {
 		v, err := c.Named(ctx, framing.Name{ID: p.ID}, ":"+p.Context+":")
-		// Compare the guid: if the base URL contains a context, the id may have been resolved
-		// there, to a different schema.
+		// Make sure that this is the right schema. If the client's base URL names a context, the
+		// registry may have looked the id up in that context, where it means another schema.
 		if err == nil && v.GUID == guid {
 			return v, nil
 		}

@@ -49,8 +49,8 @@ type answer struct {
 	level   int32 // the nesting depth in the document at which the pair was compared
 }
 
-// questionSteps is the cost of checking a new pair of nodes. With schema.MaxSteps, it limits the
-// memoized answers to half a million.
+// questionSteps is what comparing a new pair of subschemas costs from the work budget,
+// schema.MaxSteps. This limits the number of memoized results to half a million.
 const questionSteps = 20
 
 type comparer struct {
@@ -81,8 +81,8 @@ func (p *parsed) Incompatibilities(writer schema.Parsed, how schema.Comparison) 
 	}
 	r, w := p.root, writer.(*parsed).root
 	if !top.require(r, w) && len(c.messages) == 0 {
-		// In a cyclic schema, every check may have deferred its message to the next. An
-		// incompatible result needs at least one message.
+		// The schemas are incompatible, so there must be a message. If they are cyclic, there may
+		// be none yet, because each check leaves the explanation to the check of a subschema.
 		top.refuseType(r.resolved(), w.resolved())
 	}
 	if err := how.Budget.Err(); err != nil {
@@ -91,15 +91,17 @@ func (p *parsed) Incompatibilities(writer schema.Parsed, how schema.Comparison) 
 	return c.messages, nil
 }
 
-// decide reports whether q.r covers q.w, and memoizes the result.
+// decide reports whether the reader schema q.r accepts every document that the writer schema q.w
+// accepts. It memoizes the result.
 //
-// In a cyclic schema, a question can recur while it is being checked, and is then assumed to hold.
-// If the check has descended into a property or item in between, that is a valid induction over the
-// depth of the document. Otherwise the schema contains itself directly and is meaningless, and the
-// assumption is made only if both nodes have the same kind.
+// In a cyclic schema, the same pair can come up again while it is being compared. It is then
+// assumed to be compatible. If the comparison has descended into a property or item in between,
+// that is a valid induction over the depth of the document. Otherwise the schema contains itself
+// directly and is meaningless. In that case the assumption is made only if both nodes have the same
+// kind.
 //
-// An assumption can only turn a negative answer into a positive answer. So negative answers are
-// final, but if an assumption turns out wrong, the positive answers derived since are discarded.
+// A wrong assumption can only make a pair look compatible. So "incompatible" is final. If an
+// assumption turns out wrong, the "compatible" results derived since are discarded.
 func (c *comparer) decide(q question, level int32) bool {
 	if !c.Budget.Spend(1) {
 		return false
@@ -166,8 +168,9 @@ func (k *check) coversExactly(r, w *node) bool {
 
 func (k *check) equivalent(a, b *node) bool { return k.coversExactly(a, b) && k.coversExactly(b, a) }
 
-// require fails the check unless r accepts every document that w accepts. at is the path from the
-// nodes being checked to r and w, for messages.
+// require fails the check unless the reader schema r accepts every document that the writer schema
+// w accepts. The at argument locates r and w within the schemas that k compares. It is used only in
+// messages.
 func (k *check) require(r, w *node, at ...string) bool {
 	if k.finished() {
 		return false

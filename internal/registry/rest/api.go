@@ -47,8 +47,9 @@ type Options struct {
 	Guard        Guard  // if nil, requests are neither authenticated nor authorized
 	DefaultLevel string // the default compatibility level; BACKWARD if empty
 	Logger       *slog.Logger
-	// HasACLs is true if the broker has an authorizer. Contexts may then belong to different users,
-	// which restricts the fallback of lookups from the default context to other contexts.
+	// HasACLs is true if the broker has an authorizer. A lookup that fails in the default context
+	// normally searches the other contexts. With ACLs that search is restricted, because contexts
+	// may belong to different users.
 	HasACLs bool
 	// ClusterID, GroupID and Version are reported under /v1/metadata. GroupID defaults to
 	// "schema-registry".

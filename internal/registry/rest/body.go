@@ -22,8 +22,9 @@ const (
 	// because decoded lists use many times more memory than their JSON.
 	MaxBesidesSchemaBytes = 256 << 10
 
-	// At most maxInflated bodies that decompress to smallBodyBytes or more may be in memory at a
-	// time. Package service limits only the bytes as they arrive, before decompression.
+	// A body counts as large if it decompresses to smallBodyBytes or more. At most maxInflated
+	// large bodies may be in memory at a time. The limits of package service do not ensure that,
+	// because they count the bytes before decompression.
 	smallBodyBytes = 32 << 10
 	maxInflated    = 8
 )

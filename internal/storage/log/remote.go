@@ -34,7 +34,7 @@ type SegmentIndexes struct {
 	Offsets      []byte
 	Times        []byte
 	Transactions []byte // nil if no transaction was aborted in the segment
-	Producers    []byte // the snapshot at the end of the segment
+	Producers    []byte // the producer state snapshot at the end of the segment
 	Epochs       []byte // leader-epoch-checkpoint, from the start of the log to the end of the segment
 }
 
@@ -45,28 +45,30 @@ type SegmentCopy struct {
 	// Epochs are the leader epochs of the segment's records. The first epoch starts at Base, or at
 	// the log start offset if that is higher.
 	Epochs []logfile.EpochStart
-	// Committed lists the producers whose transactions are open at End, and are known to have
-	// committed later.
+	// Committed lists the producers with a transaction that is still open at the end of the
+	// segment, and is known to have been committed later.
 	Committed []int64
-	// LaterEpochs are the leader epochs that the log has begun at End or later, ascending.
+	// LaterEpochs are the log's leader epochs that start after this segment, in ascending order.
 	LaterEpochs []int32
 	// Records yields the Size bytes of the segment. It verifies each batch, and fails if a batch is
 	// damaged or the log is truncated. The caller must close it.
 	Records io.ReadCloser
 }
 
-// RemoteState is the state that a replica needs to continue its log after records that only the
-// remote tier has.
+// RemoteState describes the part of a log that only the remote tier has. A replica needs it to
+// start its local log where that part ends.
 type RemoteState struct {
 	Start     int64                // the log start
 	End       int64                // the offset after the last remote record, where the local records begin
 	Epochs    []logfile.EpochStart // Epochs are the leader epochs of the records below End.
 	Producers []byte               // the producer snapshot at End
-	// The producers whose transactions are open at End, and are known to have been committed later.
+	// Committed lists the producers with a transaction that is still open at the offset End, and is
+	// known to have been committed later.
 	Committed []int64
 
-	// LacksBelow is the offset after the replica's last local record that the remote tier lacks, or
-	// 0 if the tier has all of them. Dropping the local records below it may lose data.
+	// LacksBelow is 0 if the remote tier has all of the replica's local records. Otherwise it is
+	// the offset after the last record that the tier lacks, and dropping the local records below it
+	// may lose data.
 	LacksBelow int64
 }
 
@@ -85,15 +87,22 @@ type TierWait struct {
 // Resumption describes how a leader continues after its log has been compared with the remote tier.
 // The zero value leaves the log unchanged.
 type Resumption struct {
-	After    *RemoteState // After, unless nil, replaces the content of the log.
-	KeepFrom int64        // the replaced records from this offset on are set aside
+	// After is set if the log must drop its content, and continue after the remote records.
+	After *RemoteState
+	// KeepFrom applies if After is set. The log's old records from this offset on are set aside
+	// instead of deleted.
+	KeepFrom int64
 
 	// The transactions that began below this offset have ended, even if the log lacks their
 	// markers.
 	DecidedBelow int64
-	Committed    []int64 // Committed lists the producers known to have committed below DecidedBelow.
+	// Committed lists the producers whose transactions began below DecidedBelow, and are known to
+	// have been committed.
+	Committed []int64
 
-	Uncompared bool // Uncompared is true if the leader has stopped waiting for the remote tier.
+	// Uncompared is true if the leader has given up waiting, and continues without comparing its
+	// log with the remote tier.
+	Uncompared bool
 }
 
 // RemoteRead asks for records below the local start of a log.
@@ -102,7 +111,7 @@ type RemoteRead struct {
 	Limit      int64 // Limit is the exclusive upper bound of the returned offsets.
 	MaxBytes   int
 	AtLeastOne bool // a first batch larger than MaxBytes is returned whole
-	Committed  bool // the aborted transactions are wanted too
+	Committed  bool // read_committed: also return the aborted transactions
 }
 
 // RemoteRecords is the answer to a RemoteRead.

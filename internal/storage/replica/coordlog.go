@@ -7,15 +7,18 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// leadership is a sequence of leader epochs between which this replica had no other role. It
-// consists of one epoch, unless Options.SpansEpochs allows more.
+// leadership is a period in which this replica was the leader without interruption. It consists of
+// one leader epoch, unless Options.SpansEpochs allows more.
 //
-// A coordinator may keep its state for a whole leadership, because a replay of the log would give
-// the same state. Only a follower truncates its log or appends records of another broker, and this
-// replica was never a follower in between. This holds even if the replica missed an epoch in which
-// another broker led. The records of that broker are not in this log, and this log is now
-// authoritative: either nothing was committed meanwhile, because this replica stayed in the ISR
-// without fetching, or the election was unclean. In both cases the other broker truncates its log.
+// A coordinator may keep its state for the whole period, because a replay of the log would give the
+// same state. Only a follower truncates its log or appends records of another broker, and this
+// replica was never a follower in between.
+//
+// This holds even if another broker led for an epoch that this replica never heard of. That
+// broker's records are not in this log, and it will truncate them. There are two cases:
+//
+//   - This replica stayed in the ISR without fetching, so none of those records was committed.
+//   - This replica won an unclean election, so its log is authoritative.
 type leadership struct {
 	newest atomic.Pointer[leader]
 }
@@ -38,9 +41,10 @@ func (p *Partition) CoordinatorLog() CoordinatorLog {
 	return CoordinatorLog{p: p, leadership: ld.leadership, firstEpoch: ld.epoch}
 }
 
-// append appends with the same ISR requirement as acks=all. The coordinator passes the epoch in
-// which it got the log, and append substitutes the newest epoch of the same leadership. After
-// ErrStorage the coordinator must give up the batch, and load the log again.
+// append appends with the same ISR requirement as acks=all. The coordinator passes the leader epoch
+// in which it got the log. If the epoch has risen since while this broker stayed the leader, append
+// uses the newest epoch instead. After ErrStorage the coordinator must give up the batch, and load
+// the log again.
 func (c CoordinatorLog) append(leaderEpoch int32, a appendArgs) (lastOffset int64, err error) {
 	if err := c.p.checkDisk(); err != nil {
 		return 0, err
@@ -61,8 +65,9 @@ func (c CoordinatorLog) Append(leaderEpoch int32, batch []byte) (lastOffset int6
 	return c.AppendGuarded(leaderEpoch, batch, producer.Unverified)
 }
 
-// AppendGuarded is like Append, but checks transactional batches against the guard from
-// [Manager.Verify]. producer.Unverified skips the check.
+// AppendGuarded is like Append, but checks that transactional batches belong to a transaction that
+// was verified with its coordinator. The guard argument is the proof, from [Manager.Verify].
+// producer.Unverified skips the check.
 func (c CoordinatorLog) AppendGuarded(leaderEpoch int32, batch []byte, guard producer.Guard) (lastOffset int64, err error) {
 	return c.append(leaderEpoch, appendArgs{records: batch, origin: log.Coordinator, guard: guard})
 }
@@ -72,9 +77,9 @@ func (c CoordinatorLog) AppendMarker(leaderEpoch int32, m log.Marker) (lastOffse
 	return c.append(leaderEpoch, appendArgs{marker: &m})
 }
 
-// Committed returns the high watermark. After the end of the leadership it returns its last value:
-// another leader may have truncated and extended the log, so the current high watermark says
-// nothing about earlier appends.
+// Committed returns the high watermark. Once this broker has stopped leading, it returns the last
+// value from its time as leader. The log may have been truncated and extended since, so the current
+// high watermark says nothing about earlier appends.
 func (c CoordinatorLog) Committed() int64 {
 	if c.leadership == nil {
 		return 0

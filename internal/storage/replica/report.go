@@ -24,7 +24,7 @@ import (
 type reports struct {
 	mu   sync.Mutex
 	logs map[*Partition]logreport.Log
-	// unsent contains the keys of logs whose reports the controller has not acknowledged.
+	// unsent contains the replicas whose reports the controller has not acknowledged.
 	unsent map[*Partition]struct{}
 	// nextProducerID is the value to which the controller must raise its next producer id, or 0 if
 	// nothing needs to be sent.
@@ -45,7 +45,8 @@ const (
 	maxReports = 10000
 )
 
-// set stores the report of a replica. It returns true if nothing was waiting to be sent before.
+// set stores the state of a replica's log, to be reported to the controller. It returns true if
+// nothing was waiting to be sent before.
 func (r *reports) set(p *Partition, l logreport.Log) (first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -191,7 +192,8 @@ func (m *Manager) AwaitKnown(ctx context.Context, seenNextProducerID int64) erro
 	}
 }
 
-// Known is like AwaitKnown, but returns a channel that receives the result.
+// Known is the non-blocking form of [Manager.AwaitKnown], which waits until the controller knows
+// the state of this broker's logs. The channel receives the result.
 func (m *Manager) Known(seenNextProducerID int64) <-chan error {
 	result := make(chan error, 1)
 	if m.o.ReportLogs == nil {

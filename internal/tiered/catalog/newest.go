@@ -1,8 +1,8 @@
 package catalog
 
-// LastDeleted returns the leader epoch and the end offset of the newest record in any fully
-// uploaded segment that has since been deleted, even if an unclean election had discarded that
-// record. It returns -1 and 0 if no such segment was deleted.
+// LastDeleted looks at the segments that were fully uploaded and later deleted. It returns the
+// leader epoch and the end offset of their newest record, even if an unclean election had discarded
+// that record. It returns -1 and 0 if there is no such segment.
 func (v View) LastDeleted() (epoch int32, end int64) {
 	if len(v.deletedEnds) == 0 {
 		return -1, 0

@@ -10,12 +10,13 @@ import (
 	"gregor/internal/tiered"
 )
 
-// trimTopic is the topic name in trim records. The colon makes it invalid for a real topic.
+// trimTopic is the dummy topic name in the records that announce a trim of __remote_log_metadata.
+// No real topic can have this name, because it contains a colon.
 const trimTopic = "gregor:trimmed"
 
-// EncodeTrim encodes a record which announces that the catalog records below an offset are
-// obsolete. Readers use it to distinguish a trimmed topic from a topic that has lost records. The
-// record has no effect on segments. p must come from [TokenPartition].
+// EncodeTrim encodes a record which announces that the records of __remote_log_metadata below an
+// offset are obsolete. It lets readers tell deliberate trimming from lost records. The record has
+// no effect on segments. p must come from [TokenPartition].
 func EncodeTrim(p tiered.Partition, below int64, broker int32, eventMs int64) ([]byte, error) {
 	p.Topic = trimTopic
 	var id metadata.UUID
@@ -35,22 +36,26 @@ func (r Record) TrimmedBelow() int64 {
 // Needs computes how far one partition of __remote_log_metadata can be trimmed. The zero value is
 // ready for use.
 //
-// A reader that starts at [Needs.First] arrives at the same segments in the same states: the
-// records of a segment depend only on each other, all records of existing segments are kept, and
-// updates of segments whose addition was trimmed are ignored. The reader also learns how far each
-// log was deleted. It misses only deletions in earlier epochs and deleted topics without segments,
-// and both omissions can only make it delete less.
+// A reader that starts at [Needs.First] finds the same segments, in the same states, as a reader of
+// the whole partition. The reasons are:
 //
-// The last deletions of a log without segments can be appended again, so an idle topic does not
-// block trimming. The records of an existing segment must not be repeated: a repetition that
-// arrived after the segment's deletion would revive the segment, and Apache Kafka chooses among
-// overlapping segments by record order.
+//   - The records about a segment depend only on each other.
+//   - All records about existing segments are kept.
+//   - An update of a segment is ignored if the record that added the segment was trimmed.
+//
+// The reader also learns up to which offset each log was deleted. It misses only deletions in
+// earlier leader epochs, and deleted topics without segments. At worst it therefore deletes less.
+//
+// An idle topic whose remote segments are all deleted does not block trimming, because the records
+// of its last deletions can be appended again. That is not allowed for an existing segment. A
+// repeated record that arrived after the segment's deletion would revive the segment. Also, Apache
+// Kafka chooses among overlapping segments by record order.
 type Needs struct {
 	state      State
 	partitions map[tiered.Partition]*partitionNeeds
 }
 
-// partitionNeeds tracks the catalog offsets of the records that must be kept for one tiered
+// partitionNeeds tracks which records of __remote_log_metadata must be kept for one tiered
 // partition.
 type partitionNeeds struct {
 	added           map[metadata.UUID]int64 // offset of the AddSegment record of each existing segment
@@ -65,7 +70,8 @@ type deletedSegment struct {
 	added int64
 }
 
-// never marks a catalog offset as absent. It is the largest offset, so min ignores it.
+// never stands for "no such record" in an offset of __remote_log_metadata. It is the largest
+// offset, so min ignores it.
 const never = math.MaxInt64
 
 func (n *Needs) of(p tiered.Partition) *partitionNeeds {
@@ -89,8 +95,9 @@ func (n *Needs) Apply(offset int64, r Record) {
 	case r.Kind == AddSegment && !existed && !isIgnored:
 		p.added[s.ID] = offset
 	case r.Kind == AddSegment && existed && before.State == tiered.DeleteStarted:
-		// This late duplicate is ignored only because of the segment's earlier records. If those
-		// records were trimmed, the duplicate would revive the segment.
+		// This is a duplicate AddSegment for a segment that is being deleted. Readers ignore it
+		// only because they have seen the segment's earlier records. Keep those, or the duplicate
+		// would revive the segment.
 		p.barrier = min(p.barrier, p.added[s.ID])
 	case isIgnored || r.Kind == AddSegment:
 	case r.Kind == DeletePartition && r.Deletion == DeletionFinished:
@@ -104,8 +111,8 @@ func (n *Needs) Apply(offset int64, r Record) {
 	}
 }
 
-// isReplaced reports whether other finished segments contain all records of s, which must be in the
-// state.
+// isReplaced reports whether other fully uploaded segments contain all records of s. The segment s
+// must be in n.state.
 func (n *Needs) isReplaced(s tiered.Segment) bool {
 	e := entryOf(s, s.Partition)
 	return n.state.partitions[s.Partition.Unnamed()].isReplaced(&e)
@@ -132,8 +139,9 @@ func (p *partitionNeeds) noteDeletion(s deletedSegment) {
 	}
 }
 
-// First returns the offset of the first batch that must be kept, or math.MaxInt64. Before trimming
-// up to this offset or a lower batch, the caller must append the records from [Needs.Repeats].
+// First returns the offset of the first batch of __remote_log_metadata that must be kept, or
+// math.MaxInt64 if none is needed. The caller may trim up to this batch or an earlier one, but must
+// first append the records that [Needs.Repeats] returns.
 func (n *Needs) First() int64 {
 	first := int64(never)
 	for _, p := range n.partitions {
@@ -149,10 +157,13 @@ func (n *Needs) First() int64 {
 	return first
 }
 
-// Repeats returns the records that must be appended before the topic is trimmed below an offset.
-// For each log without segments, they add and delete its last deleted segments again, which
-// preserves how far the log was deleted. The records of one log must be appended in one batch, so
-// that no reader sees these segments as existing.
+// Repeats returns the records that must be appended before __remote_log_metadata is trimmed up to
+// the given offset.
+//
+// If all remote segments of a partition are deleted, only the records about those segments show how
+// far the deletion went. To preserve that, the returned records add the last deleted segments
+// again, and delete them again. The records of one partition must be appended in one batch, so that
+// no reader sees these segments as existing.
 func (n *Needs) Repeats(below int64) map[tiered.Partition][]Record {
 	repeats := map[tiered.Partition][]Record{}
 	for id, p := range n.partitions {

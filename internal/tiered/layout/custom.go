@@ -14,8 +14,8 @@ type CustomField int
 // These are the custom metadata fields that Aiven's plugin defines.
 const (
 	RemoteSize   CustomField = iota // total size of the segment's three objects
-	ObjectPrefix                    // the prefix of the keys
-	ObjectKey                       // the keys without prefix and suffix
+	ObjectPrefix                    // the prefix of the object keys
+	ObjectKey                       // the object keys without prefix and suffix
 )
 
 // ParseCustomField parses a field name as it appears in the settings of Aiven's plugin.

@@ -48,9 +48,9 @@ func (b *Bucket) Upload(ctx context.Context, s tiered.Segment, c *log.SegmentCop
 	if err := b.store.Put(ctx, keys.Indexes, bytes.NewReader(indexes), int64(len(indexes))); err != nil {
 		return nil, err
 	}
-	// The manifest must be stored last. A restore has no catalog, and treats every segment with all
-	// three objects as finished. If the manifest came earlier, records that failed a check during
-	// the upload could be restored.
+	// The manifest must be stored last. A restore works without __remote_log_metadata, and treats a
+	// segment as complete if its records, indexes and manifest all exist. If the manifest came
+	// earlier, records that failed a check during the upload could be restored.
 	if err := b.store.Put(ctx, keys.Manifest, bytes.NewReader(manifest), int64(len(manifest))); err != nil {
 		return nil, err
 	}
@@ -162,8 +162,8 @@ func (e *chunkEncoder) encodeNext() error {
 	return nil
 }
 
-// joinIndexes returns the object with the indexes and the trailer, and notes in the manifest where
-// each index is.
+// joinIndexes concatenates a segment's indexes, followed by gregor's checksums, into one object for
+// the remote store. It records the position of each index in the manifest.
 func joinIndexes(m *Manifest, s *sealer, c *log.SegmentCopy, blocks []uint32) ([]byte, error) {
 	t := trailer{facts: factsChecksum(m), blocks: blocks, committed: c.Committed[:min(len(c.Committed), maxCommitted)]}
 	t.laterEpochs = c.LaterEpochs[:min(len(c.LaterEpochs), maxLaterEpochs)]

@@ -44,8 +44,9 @@ func CheckHeader(s tiered.Segment, header record.Batch, next int64) error {
 	if base < next || base > s.Last || header.LastOffsetDelta() < 0 || header.LastOffset() > s.Last {
 		return fmt.Errorf("it has the offsets %d to %d, where only %d to %d are possible", base, header.LastOffset(), next, s.Last)
 	}
-	// Two cases are exempt: s.Epochs does not cover offsets below the log start at the time of the
-	// upload, and batches converted from an old format have no epoch.
+	// The batch's leader epoch must match s.Epochs, with two exceptions. s.Epochs does not cover
+	// offsets that were below the log start when the segment was uploaded. And batches converted
+	// from an old format have no epoch.
 	epoch := header.LeaderEpoch()
 	expected := epoch
 	for _, e := range s.Epochs {
@@ -105,8 +106,8 @@ func checkIndexes(s tiered.Segment, indexes log.SegmentIndexes) error {
 	return errors.Join(offsetsErr, timesErr, abortedErr, epochsErr, producersErr)
 }
 
-// checkBatches verifies each batch of a segment that has no trailer. It streams the batches instead
-// of holding them in memory.
+// checkBatches verifies each batch of a segment that was uploaded without gregor's own checksums.
+// It streams the batches instead of holding them in memory.
 func (o *Opened) checkBatches(s tiered.Segment, source io.Reader) error {
 	header := make(record.Batch, record.HeaderSize)
 	buffer := make([]byte, 32<<10)

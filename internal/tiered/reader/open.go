@@ -20,7 +20,8 @@ const (
 	// recordBytesPerIndexByte estimates the size of a segment's indexes. By default they grow by 20
 	// bytes per 4096 bytes of records.
 	recordBytesPerIndexByte = 200
-	// indexLimitFactor is how far the segments that are in use may exceed the limit of their cache.
+	// indexLimitFactor lets the cache of open segments grow to this multiple of its size limit
+	// while its segments are in use.
 	indexLimitFactor = 3
 )
 
@@ -35,13 +36,15 @@ func (r *Reader) startNeededOpen(j *job, now time.Time) bool {
 	return r.startOpen(j, now, activePeriod)
 }
 
-// startOpen starts opening a segment, and reports whether there was enough memory. It evicts only
-// segments that have been unused for at least idle.
+// startOpen starts opening a remote segment, and reports whether there was enough memory. The idle
+// argument is how long a cached segment must have been unused before it may be evicted.
 func (r *Reader) startOpen(j *job, now time.Time, idle time.Duration) bool {
 	s := j.segment
-	// The cache may stay full of active segments for a long time, so a waiting read may exceed the
-	// limit by indexLimitFactor. Two exemptions below prevent deadlocks: queued entries do not
-	// count, and the limit does not apply if the read of another cached segment waits for this job.
+	// The cache may stay full of segments in use for a long time. So if a read is waiting, the
+	// limit is multiplied by indexLimitFactor. Two exemptions below prevent deadlocks:
+	//
+	//   - Segments that are still queued for opening do not count.
+	//   - The limit does not apply if the read of another cached segment waits for this job.
 	limit := r.segments.limit
 	if idle == 0 {
 		limit *= indexLimitFactor
@@ -114,7 +117,7 @@ func (r *Reader) loadContents(ctx context.Context, s tiered.Segment, wanted []la
 		return nil, err
 	}
 	// Corruption in the other indexes is detected when batches are read. Corruption in the
-	// transaction index would silently expose aborted records, so confirm that index.
+	// transaction index would silently expose aborted records, so verify that index now.
 	if len(indexes.Transactions) > 0 {
 		if err := r.confirm(ctx, s, opened, indexes, layout.Transactions); err != nil {
 			return nil, err
@@ -153,8 +156,9 @@ func (r *Reader) confirm(ctx context.Context, s tiered.Segment, opened *layout.O
 	return nil
 }
 
-// contentsOf returns the contents of a segment if it is open. Otherwise it returns the result of
-// needOpen, to which it passes keep. The caller holds mu.
+// contentsOf returns the contents of a remote segment if it is open. Otherwise it asks for the
+// segment to be opened, and returns a Pending to wait for. If the keep argument is not nil, that
+// other segment stays cached until then. The caller holds mu.
 func (r *Reader) contentsOf(described tiered.Segment, keep *segment, now time.Time) (*contents, log.Pending, error) {
 	s := r.segments.get(described, now)
 	if s.contents != nil {

@@ -12,14 +12,16 @@ import (
 	"gregor/internal/metadata"
 )
 
-// goal is a planner goal, which may cover only part of the work that a decision calls for.
+// goal is what the automatic balancer asks the reassignment planner to achieve. It may cover only
+// part of what the balancer has decided to do.
 type goal struct {
 	plan.Goal
 	left error // left explains why part of the work is omitted, or is nil.
 }
 
-// prepare returns the planner goal for a decision. If the decision is to move replicas to new
-// brokers, prepare also sets balance.auto.state=filling on those brokers.
+// prepare translates a decision of the automatic balancer into a goal for the reassignment planner.
+// If the decision is to move replicas to new brokers, prepare also sets balance.auto.state=filling
+// on those brokers.
 func (w *worker) prepare(d policy.Decision) (goal, error) {
 	var image *metadata.Image
 	w.withPolicy(func(_ *policy.Policy, current *metadata.Image) { image = current })
@@ -66,9 +68,10 @@ func replacing(image *metadata.Image, dead int32) (goal, error) {
 	return g, nil
 }
 
-// topicsThatStayWritable returns the topics that still accept acks=all while they move. It omits
-// topics with fewer replicas than min.insync.replicas. A leader caps that setting at the number of
-// replicas, so adding a replica that is not yet in sync would raise the cap and block writes.
+// topicsThatStayWritable returns the topics that still accept acks=all during a reassignment. It
+// omits topics with fewer replicas than min.insync.replicas. Those are writable only because a
+// leader caps that setting at the number of replicas. A new replica would raise the cap before it
+// is in sync, and so block writes.
 func topicsThatStayWritable(image *metadata.Image, defaultMinISR int) (names []string) {
 	for topic := range image.Topics() {
 		minISR, err := strconv.Atoi(image.Config(metadata.TopicConfig, topic.Name)["min.insync.replicas"])
@@ -83,8 +86,8 @@ func topicsThatStayWritable(image *metadata.Image, defaultMinISR int) (names []s
 	return names
 }
 
-// checkNothingMoves returns an objection if any replica is being moved. It queries the brokers,
-// because the metadata does not show moves between the disks of one broker.
+// checkNothingMoves returns an error if any replica is being moved. It queries the brokers, because
+// the metadata does not show moves between the disks of one broker.
 func (w *worker) checkNothingMoves() error {
 	moves, err := run.Running(w.ctx, w.client)
 	if err == nil && len(moves) > 0 {
@@ -93,10 +96,10 @@ func (w *worker) checkNothingMoves() error {
 	return err
 }
 
-// replaceableTopics returns the topics whose replicas on a dead broker can all be copied to other
-// brokers. left explains the first topic for which that is impossible. Such topics are excluded
-// because the planner would refuse the whole plan, leaving every other topic short of a replica
-// too.
+// replaceableTopics returns the topics whose replicas on a dead broker can all be recreated on
+// other brokers. If that is impossible for some topics, it omits them, and the error gives the
+// reason for the first one. Including such a topic would make the planner refuse the whole plan, so
+// that no topic would be repaired.
 func replaceableTopics(image *metadata.Image, dead int32) (movable []string, left error) {
 	running := 0
 	for b := range image.Brokers() {

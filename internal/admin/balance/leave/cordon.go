@@ -109,16 +109,16 @@ func (s settings) cordoning(dirs []string) (changes []request.ConfigEdit) {
 		return nil
 	}
 	if onlyOurs && slices.Equal(s.inLogDirs(next), s.logDirs()) {
-		// Use "*", the only value that ForgetCordon can delete through another broker after this
-		// broker has stopped. onlyOurs ensures that no cordon of the operator would be deleted with
-		// it.
+		// All directories are cordoned now, so write "*" instead of a list. Once this broker has
+		// stopped, other brokers allow only that value to be deleted (see ForgetCordon). Deleting
+		// it undoes nothing of the operator's, because a decommission has set all these cordons.
 		return append(changes, setCordon(allDirs))
 	}
 	return append(changes, s.cordonOf(next))
 }
 
-// uncordoning returns the config edits that uncordon dirs and delete the settings that attribute
-// their cordon to a decommission. It returns nil if there is nothing to change.
+// uncordoning returns the config edits that uncordon dirs, or nil if there is nothing to change.
+// The edits also delete the settings that record that a decommission cordoned these directories.
 func (s settings) uncordoning(dirs []string) (changes []request.ConfigEdit) {
 	for _, dir := range dirs {
 		if s.isMarked(dir) {
@@ -132,16 +132,16 @@ func (s settings) uncordoning(dirs []string) (changes []request.ConfigEdit) {
 	return append(changes, s.cordonOf(next))
 }
 
-// forgetting returns the config edits that remove all traces of the cordon of a directory that is
-// no longer in log.dirs. It returns nil if there are none.
+// forgetting returns the config edits for a directory that was removed from log.dirs. They delete
+// whatever is left of its cordon. The result is nil if nothing is left.
 func (s settings) forgetting(dir string) []request.ConfigEdit {
 	entries := entriesFor(s.cordoned(), dir)
 	if len(entries) == 0 {
 		return s.uncordoning([]string{dir})
 	}
-	// Delete the setting that attributes the cordon to a decommission, even if that setting is not
-	// visible. Apache Kafka hides it while the invalid cordon keeps the dynamic settings from being
-	// applied.
+	// Also delete the setting which records that a decommission set the cordon, even if the broker
+	// does not list it. While cordoned.log.dirs names an unknown directory, Apache Kafka does not
+	// apply the dynamic settings, and hides this one.
 	unmark := request.DeleteConfig(markOf(entries[0]))
 	return []request.ConfigEdit{unmark, s.cordonOf(s.cordoned())}
 }
@@ -200,15 +200,16 @@ func CanCordon(features map[string]int16) bool {
 }
 
 // Cordon keeps new replicas away from a running broker. The requestor must be connected to that
-// broker. Unlike Execute, Cordon sets only cordoned.log.dirs, so a later ForgetCordon leaves no
-// setting behind.
+// broker. Cordon sets only cordoned.log.dirs. Unlike a decommission (Execute), it adds no settings
+// that record who set the cordon, so a later ForgetCordon leaves nothing behind.
 func Cordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
 	return alter(ctx, broker, id, []request.ConfigEdit{setCordon(allDirs)})
 }
 
-// ForgetCordon deletes the cordon of a stopped broker, so that a later broker with the same id is
-// not cordoned. A controller always accepts the request. A gregor broker accepts it only if Execute
-// set the whole cordon, and then also deletes the settings in which Execute recorded that.
+// ForgetCordon deletes cordoned.log.dirs of a stopped broker, so that a later broker with the same
+// id is not cordoned. A controller always accepts the request. A gregor broker accepts it only if
+// all the directories were cordoned by a decommission (Execute). It then also deletes the settings
+// that record this fact.
 func ForgetCordon(ctx context.Context, to kmsg.Requestor, id int32) error {
 	return alter(ctx, to, id, []request.ConfigEdit{request.DeleteConfig(config.CordonKey)})
 }

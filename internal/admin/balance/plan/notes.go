@@ -19,8 +19,8 @@ func (m *model) notes(after []Load) []string {
 		notes = append(notes, m.noteOnLeaderless())
 	}
 	if m.isCutShort {
-		// Omit the other explanations, because the work limit alone may have caused the remaining
-		// imbalance.
+		// The planner stopped at its work limit. That alone may explain the remaining imbalance, so
+		// omit the other explanations.
 		notes = append(notes, "The cluster is too large and too uneven to plan everything at once. Balance it again after these moves.")
 	} else if m.goal.Even {
 		notes = append(notes, m.notesOnRacks()...)
@@ -37,8 +37,9 @@ func (m *model) hasDemands() bool {
 	return m.goal.ReplicationFactor > 0 || len(m.goal.Empty) > 0 || len(m.goal.EmptyDirs) > 0
 }
 
-// noteOnPartitions returns a note about the partitions, in the goal's topics, for which holds
-// returns true. sentence is the format string. It returns "" if no partition matches.
+// noteOnPartitions returns a note for the user that lists the partitions that match a predicate, or
+// "" if none does. It considers only the topics that are being balanced. The sentence argument is
+// the format string.
 func (m *model) noteOnPartitions(sentence string, holds func(p int32) bool) string {
 	n := 0
 	var first int32
@@ -59,8 +60,8 @@ func (m *model) noteOnPartitions(sentence string, holds func(p int32) bool) stri
 	return fmt.Sprintf(sentence, fmt.Sprintf("%d partitions, such as %s", n, m.nameOf(first)))
 }
 
-// noteOnBrokers returns a note about the brokers for which holds returns true. sentence is the
-// format string. It returns "" if no broker matches.
+// noteOnBrokers returns a note for the user that lists the brokers that match a predicate, or "" if
+// none does. The sentence argument is the format string.
 func (m *model) noteOnBrokers(sentence string, holds func(b *broker) bool) string {
 	var ids []int32
 	for _, b := range m.brokers {

@@ -9,17 +9,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// facts is the result of one poll of the partitions and brokers involved in some moves.
+// facts is what one poll of the cluster has found out about the partitions that are being
+// reassigned, and about their brokers.
 type facts struct {
 	up            map[int32]bool
 	reassignments map[ident.TopicPartition]reassignment // reassignments covers the whole cluster.
 	partitions    map[ident.TopicPartition]partitionState
 	disks         map[int32]*disks // disks covers the brokers that responded.
-	// settings is set only in polls that may start moves or elect leaders.
+	// settings compares the retention settings of the brokers. It is set only in polls that may
+	// start moves or elect leaders.
 	settings *comparison
-	// current is set if partitions is known to be at least as recent as reassignments.
-	// Reassignments come from the controller, but partitions come from a broker, which may lag
-	// behind.
+	// current is set if the field partitions is known to be at least as recent as the field
+	// reassignments. The latter comes from the controller, but the former comes from a broker,
+	// which may lag behind.
 	current bool
 }
 

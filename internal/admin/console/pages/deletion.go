@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// deletion is a planned deletion of records. In each partition it removes the records from the
-// offset in starts up to, but not including, the offset in places.
+// deletion is a planned deletion of records. In each partition p, it removes the offsets from
+// starts[p] up to, but not including, places[p].
 type deletion struct {
 	partitions           []*cluster.Partition
 	starts, places, ends cluster.Offsets

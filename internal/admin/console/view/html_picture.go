@@ -50,7 +50,8 @@ func (b Box) node() g.Node {
 		class += " down"
 	}
 	var wires strings.Builder
-	// Sort for stable output, because a live section is resent whenever its HTML changes.
+	// Sort for stable output. A section that updates itself is sent to the browser again whenever
+	// its HTML changes.
 	for _, broker := range slices.Sorted(maps.Keys(b.Wires)) {
 		fmt.Fprintf(&wires, "%d:%t ", broker, b.Wires[broker])
 	}

@@ -105,8 +105,8 @@ func (e *Observer) nextTarget() (target, bool) {
 	to := list[e.route.next%len(list)]
 	e.route.next++
 	if to.addr == e.route.slow && len(list) > 1 {
-		// Skip the slow controller. Each attempt would cost a timeout, while another controller may
-		// already lead.
+		// Skip the controller that recently timed out. Each attempt would cost another timeout,
+		// while a different controller may already lead.
 		to = list[e.route.next%len(list)]
 		e.route.next++
 	}

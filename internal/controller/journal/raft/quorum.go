@@ -144,8 +144,8 @@ func (e *Engine) observerShare() int {
 }
 
 // oneBatch is the fetch size with which an observer requests a single batch to compare with its own
-// log. ReadLog serves such a request even before the newest snapshot, as long as a segment still
-// contains the batch.
+// log. ReadLog returns that batch as long as a segment contains it, even if the newest snapshot
+// already covers its offset.
 const oneBatch = 1
 
 // ReadSnapshot implements journal.Quorum.

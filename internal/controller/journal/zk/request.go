@@ -8,8 +8,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// requestZnode is a znode below /admin or /config/changes, as the leader has read it. Its author
-// may write another request into the same znode at any time.
+// requestZnode is an admin request that a tool has written below /admin or /config/changes, as the
+// active controller has read it. The tool may write another request into the same znode at any
+// time.
 type requestZnode struct {
 	under   *fence
 	path    string
@@ -32,8 +33,8 @@ func pathsOf(requests []requestZnode) (paths []string) {
 	return paths
 }
 
-// readRequest is like session.find, but returns a znode without data and zxid if the controller may
-// not read it.
+// readRequest reads the znode of an admin request. If the ACL does not let the controller read it,
+// the result has no data and no zxid.
 func (m *Mirror) readRequest(f *fence, p string) (znode, error) {
 	n, err := f.s.find(m.ctx, p)
 	if errors.Is(err, gozk.ErrNoAuth) {
@@ -42,7 +43,8 @@ func (m *Mirror) readRequest(f *fence, p string) (znode, error) {
 	return n, err
 }
 
-// readRequests reads the requests at paths, in the given order. It skips missing znodes.
+// readRequests reads the admin requests in the znodes at paths, in the given order. It skips
+// missing znodes.
 func (m *Mirror) readRequests(f *fence, paths []string) (requests []requestZnode, err error) {
 	found := make([]znode, len(paths))
 	err = parallel(len(paths), window, func(i int) (err error) {
@@ -60,12 +62,12 @@ func (m *Mirror) readRequests(f *fence, paths []string) (requests []requestZnode
 	return requests, nil
 }
 
-// changeRequest applies the operations from change to the znode of r, unless the request has been
-// deleted or replaced since it was read.
+// changeRequest modifies the znode of the admin request r, with the operations that the change
+// function returns. It does nothing if the request has been deleted or replaced since it was read.
 //
-// A multi can only check the version, which starts at 0 for each new znode. So the zxid is compared
-// before each attempt. That leaves one round trip in which a znode that is deleted and created
-// again is mistaken for the original.
+// A ZooKeeper multi can check only a znode's version, which restarts at 0 if the znode is
+// recreated. So each attempt first reads the znode and compares its zxid. A znode that is recreated
+// between this read and the multi is still mistaken for the original.
 func (m *Mirror) changeRequest(r requestZnode, change func(s *session, version int32) ops) error {
 	f := r.under
 	err := f.s.retry(m.ctx, func() error {
@@ -96,8 +98,9 @@ func (m *Mirror) deleteRequest(r requestZnode) error {
 	return m.changeRequest(r, func(s *session, version int32) ops { return ops{s.delete(r.path, version)} })
 }
 
-// rewriteRequest replaces the data of a request. If the controller may not read or write the znode,
-// it deletes the znode and creates it again, which needs only permissions on the parent.
+// rewriteRequest replaces the data in the znode of an admin request. If the controller may not read
+// or write the znode, it deletes the znode and creates it again, which needs only permissions on
+// the parent.
 func (m *Mirror) rewriteRequest(r requestZnode, data []byte) error {
 	if r.isReadable() {
 		if err := m.setRequest(r, data); !errors.Is(err, gozk.ErrNoAuth) {
@@ -107,8 +110,9 @@ func (m *Mirror) rewriteRequest(r requestZnode, data []byte) error {
 	return m.changeRequest(r, func(s *session, version int32) ops { return ops{s.delete(r.path, version), s.create(r.path, data, 0)} })
 }
 
-// emptyRequest marks an executed request as finished, by overwriting its znode with the no-op data
-// in the parameter empty. If the ACL forbids that write, the request is deleted at once.
+// emptyRequest marks an admin request in ZooKeeper as finished. It overwrites the znode with the
+// second argument, which must encode a request that asks for nothing. If the ACL forbids that
+// write, the znode is deleted at once.
 func (m *Mirror) emptyRequest(r requestZnode, empty string) error {
 	err := m.setRequest(r, []byte(empty))
 	if errors.Is(err, gozk.ErrNoAuth) {

@@ -56,8 +56,8 @@ func (t *Tool) Entities(ctx context.Context, parent string) (names []string, err
 	return names, err
 }
 
-// Config returns the settings of an entity such as users/ann. After ErrDistrusted, the caller can
-// still read other entities.
+// Config returns the settings of an entity such as users/ann. It returns ErrDistrusted if the znode
+// may contain stale or unauthorized values. The caller can then still read other entities.
 func (t *Tool) Config(ctx context.Context, entity string) (values map[string]string, err error) {
 	err = t.c.inSession(ctx, func(s *session) error {
 		p := configsPath + "/" + entity
@@ -70,8 +70,9 @@ func (t *Tool) Config(ctx context.Context, entity string) (values map[string]str
 	return values, err
 }
 
-// findDistrusted returns p or its closest ancestor that is marked as distrusted, or "" if there is
-// none.
+// findDistrusted returns the znode p or its closest ancestor that is marked as distrusted, or "" if
+// there is none. A znode gets that mark if its ACL has locked the brokers out, so that its data may
+// be stale or forged.
 func (s *session) findDistrusted(ctx context.Context, p string) (string, error) {
 	distrusted, err := s.readDistrusted(ctx)
 	if errors.Is(err, gozk.ErrNoAuth) { // an operator may have given this tool access to configsPath alone
@@ -103,9 +104,9 @@ func (s *session) readConfig(ctx context.Context, p string) (znode, map[string]s
 // CreatesOpenZnodes reports whether everybody can read what AlterConfig writes.
 func (t *Tool) CreatesOpenZnodes() bool { return t.c.currentOwners() == nil }
 
-// AlterConfig sets and deletes settings of an entity. check sees all its settings before and after
-// the change, and may refuse it. If a controller of gregor runs, AlterConfig waits until it has
-// applied the change.
+// AlterConfig sets and deletes settings of an entity, such as a user or a broker. The check
+// function receives all of the entity's settings before and after the change, and may refuse it. If
+// a gregor controller is running, AlterConfig waits until it has applied the change.
 func (t *Tool) AlterConfig(
 	ctx context.Context, entity string, set map[string]string, remove []string, check func(before, after map[string]string) error,
 ) error {
@@ -133,8 +134,8 @@ func (t *Tool) AlterConfig(
 	return nil
 }
 
-// SetScramCredential is like AlterConfig, but sets one credential, and does not wait for a
-// controller.
+// SetScramCredential stores one SCRAM credential of a user in ZooKeeper. Unlike AlterConfig, it
+// does not wait until a controller has applied the change.
 func (t *Tool) SetScramCredential(ctx context.Context, r *metadata.UserScramCredentialRecord) error {
 	change := configChange{
 		Version: changeVersion,
@@ -150,8 +151,9 @@ func (t *Tool) SetScramCredential(ctx context.Context, r *metadata.UserScramCred
 // changeVersion is the format version of Kafka 3.9's znodes below /config/changes.
 const changeVersion = 2
 
-// ownConfigs protects /config again if it was replaced or opened. Otherwise the controller would
-// drop the tool's next change. It returns the result of keepConfigsClosed.
+// ownConfigs restores the restrictive ACLs of /config if somebody has replaced the znode or opened
+// it to everybody. Otherwise the controller would drop the tool's next change. It returns the zxid
+// at which the ACLs were last restored, or 0.
 func (s *session) ownConfigs(ctx context.Context) (closingZxid int64, err error) {
 	_, err = s.ownRoot(ctx, configsPath)
 	if err == nil {
@@ -165,12 +167,13 @@ func (s *session) ownConfigs(ctx context.Context) (closingZxid int64, err error)
 	return closingZxid, err
 }
 
-// announce atomically writes the znode of a user or a broker, and creates the announcement of the
-// change. It returns the path of the announcement, and the result of ownConfigs.
+// announce atomically writes the config znode of a user or a broker, and creates a change
+// notification below /config/changes. It returns the path of the notification. closingZxid is the
+// zxid at which the ACLs of /config were last restored, or 0.
 func (s *session) announce(
 	ctx context.Context, change configChange, check func(before, after map[string]string) error,
 ) (announcement string, closingZxid int64, err error) {
-	// After a move to a quorum of controllers, nobody would apply the change.
+	// If the cluster has migrated from ZooKeeper to KRaft, nobody would apply the change.
 	if err := s.refuseMoved(ctx); err != nil {
 		return "", 0, err
 	}
@@ -198,8 +201,8 @@ func (s *session) announceOnce(
 	if distrusted == "" {
 		entityOp, err = s.prepareEntity(ctx, change, check)
 	} else {
-		// Do not write secrets to a znode that has had a wrong ACL. The change notification alone
-		// contains the whole change.
+		// Do not write secrets to a znode that has had a wrong ACL. The write can be skipped,
+		// because the notification below /config/changes contains the whole change.
 		entityOp = s.check(markerPath(distrusted), anyVersion)
 		err = checkWithoutZnode(change, check)
 	}
@@ -258,8 +261,8 @@ func checkWithoutZnode(change configChange, check func(before, after map[string]
 	return check(before, after)
 }
 
-// awaitApplied waits until the controller has deleted an announcement, which confirms the change.
-// It returns early if no gregor controller is running.
+// awaitApplied waits until the controller confirms a config change, by deleting its notification
+// znode below /config/changes. It returns early if no gregor controller is running.
 func (s *session) awaitApplied(ctx context.Context, announcement string) error {
 	if head, err := s.exists(ctx, headPath); err != nil || head == nil {
 		return err

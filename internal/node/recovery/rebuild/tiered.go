@@ -15,8 +15,9 @@ const (
 	copyDisabledKey    = "remote.log.copy.disable"
 )
 
-// keepRemoteParts adjusts topics whose logs have had tiered storage although their recovered
-// settings do not enable it, so that the outdated settings do not delete remote records.
+// keepRemoteParts protects remote records from outdated topic settings. It looks for topics whose
+// logs have had tiered storage, but whose recovered settings do not enable it. It changes their
+// settings so that the brokers do not delete the remote records.
 func (b *builder) keepRemoteParts() {
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		t := b.topics[name]
@@ -36,11 +37,12 @@ func (b *builder) keepRemoteParts() {
 	}
 }
 
-// isTieredUnknown reports whether a log has had tiered storage, and the chosen metadata may be too
-// old to know that.
+// isTieredUnknown reports whether a log has had tiered storage, while the metadata from which the
+// recovery starts may be too old to show that.
 func (b *builder) isTieredUnknown(l located) bool {
-	// Apache Kafka does not mark tiered logs. The only sign is a leader epoch that begins below the
-	// first segment, although a crash can cause that in any log.
+	// Apache Kafka does not record in a log's directory that the log is tiered. The only sign is a
+	// leader epoch that starts before the first local segment. That is no proof, because a crash
+	// can leave any log in this state.
 	ofKafka := l.dir.Seen.IsZero() && l.StartsEarlier && b.topics[ident.RemoteLogTopic] != nil
 	isKnown := b.base.TopicByID(l.TopicID) != nil && b.Chosen.relationTo(l.dir) == confirmed
 	return (l.Tiered || ofKafka) && !isKnown

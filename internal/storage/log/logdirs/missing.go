@@ -16,7 +16,8 @@ import (
 // missing log keeps its checkpoint entries. So every later start also knows that it is missing, and
 // the log regains its start offset if the operator puts it back.
 
-// missingIdentity takes the place of a missing log's file identity in .gregor_run.
+// missingIdentity is written to .gregor_run for a log that has disappeared. For other logs, that
+// file stores a file identity, from which the next start can tell whether they were replaced.
 const missingIdentity = "missing"
 
 // Missing reports whether a partition's log had records and has disappeared, although this node did
@@ -33,13 +34,15 @@ func (d *Dirs) Missing(name ident.TopicPartition, topicID [16]byte) bool {
 	return err != nil || !found || s.End < max(m.offsets[logfile.RecoveryPointCheckpoint], m.offsets[logfile.HighWatermarkCheckpoint])
 }
 
-// findMissing detects logs that were removed or replaced while the broker was down. The argument
-// here is the set of partitions with a current or future log in dir. places counts the logs of each
-// partition in all directories.
+// findMissing detects logs that were removed or replaced while the broker was down. Its last two
+// arguments are:
+//
+//   - here: the partitions that have a current or future log in dir
+//   - places: the number of logs of each partition in all directories
 func (d *Dirs) findMissing(dir *logDir, c checkpoints, here map[ident.TopicPartition]bool, places map[ident.TopicPartition]int) {
-	// listed holds the logs that should exist, and is true for those that may have had records. A
-	// log's directory is durable before a checkpoint shows records in it (see syncNewNames), so a
-	// power failure cannot make a log look missing.
+	// The keys of listed are the logs that should exist. The value is true if the log may have had
+	// records. A power failure cannot make such a log look missing, because its directory is synced
+	// before any checkpoint shows records in it (see syncNewNames).
 	listed := map[ident.TopicPartition]bool{}
 	for _, kind := range [...]logfile.CheckpointKind{logfile.RecoveryPointCheckpoint, logfile.HighWatermarkCheckpoint} {
 		for key, offset := range c[kind] {
@@ -99,10 +102,10 @@ func (d *Dirs) forgetMissing(key ident.TopicPartition) error {
 	return nil
 }
 
-// PrepareReplacing removes the checkpoint entries of all missing logs among names, with one write
-// per directory. It is an optimization: otherwise replacing each log would rewrite the checkpoints.
-// The logs remain Missing until they are created or removed. None of them may be created during the
-// call.
+// PrepareReplacing speeds up replacing many logs that have disappeared from disk. It removes their
+// checkpoint entries with one write per directory, instead of one per log. Partitions whose log is
+// not missing are ignored. The logs remain Missing until they are created or removed. None of them
+// may be created during the call.
 func (d *Dirs) PrepareReplacing(names ...ident.TopicPartition) {
 	byDir := map[*logDir]map[ident.TopicPartition]brokenLog{}
 	d.mu.Lock()
@@ -129,8 +132,12 @@ func (d *Dirs) PrepareReplacing(names ...ident.TopicPartition) {
 	}
 }
 
-// NotOpen lists the partitions that have no open log here, but files or entries in the checkpoints:
-// logs that are broken, missing, or in several directories, and future logs without a log.
+// NotOpen lists the partitions that have files or checkpoint entries on this node, but no open log.
+// That is the case if:
+//
+//   - the log is broken or missing,
+//   - it exists in several directories, or
+//   - only a future log exists.
 func (d *Dirs) NotOpen() []ident.TopicPartition {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -187,10 +194,14 @@ func (d *Dirs) ForgetMissingDir() {
 	}
 }
 
-// findMissingDir makes DirMayBeMissing true if dir is new, if it contains logfile.DirMissingFile,
-// or if the caller knows that a directory is gone. It creates that file without a sync. This is
-// safe for a new directory, which keeps looking new until its first checkpoint, and that checkpoint
-// syncs the directory.
+// findMissingDir records that a whole log directory may have been lost (see DirMayBeMissing) if:
+//
+//   - dir is new,
+//   - dir contains the marker file logfile.DirMissingFile, or
+//   - the caller knows that a directory is gone.
+//
+// It creates the marker file without a sync. That is safe for a new directory: it keeps looking new
+// until its first checkpoint, and that checkpoint syncs the directory.
 func (d *Dirs) findMissingDir(dir *logDir, known bool) error {
 	path := filepath.Join(dir.path, logfile.DirMissingFile)
 	if dir.isNew {

@@ -87,7 +87,7 @@ func parseMetaProperties(path string, b []byte) (MetaProperties, error) {
 // nodeIDKey is the key of the node id in each version of meta.properties.
 var nodeIDKey = [2]string{"broker.id", "node.id"}
 
-// Encode returns the content of the file, with now in its header comment.
+// Encode returns the content of the file. The given time appears in its header comment.
 func (m MetaProperties) Encode(now time.Time) []byte {
 	b := fmt.Appendf(nil, "#\n#%s\n", now.UTC().Format("Mon Jan 02 15:04:05 MST 2006"))
 	b = fmt.Appendf(b, "cluster.id=%s\n", m.ClusterID)

@@ -23,7 +23,7 @@ func (e *Entry) Read() (record.Batch, error) {
 }
 
 // readEntries reads the batches of consecutive entries from disk, with one read for each segment.
-// It needs no cached bytes, because an entry is written before it is added to the table.
+// They are always there, because a batch is written before its entry is added in memory.
 func readEntries(entries []Entry) ([]byte, error) {
 	var batches []byte
 	for len(entries) > 0 {
@@ -74,9 +74,10 @@ func (e *Entry) Decode(stored record.Batch) (b journal.Batch, err error) {
 	return b, nil
 }
 
-// Fetch answers a replica's fetch at the position from. It returns the batches that end at or
-// before upTo, limited to maxBytes except for the first batch. If the replica needs a snapshot or
-// has a diverging log, the result reports that instead. s is the leader's current status.
+// Fetch answers a replica's fetch request. It returns batches, beginning at the replica's position
+// (the from argument) and ending at or before upTo. Only the first batch may exceed maxBytes. If
+// the replica needs a snapshot or has a diverging log, the result reports that instead. s is the
+// leader's current status.
 func (l *Log) Fetch(s journal.Status, from journal.FetchPosition, upTo int64, maxBytes int) (journal.LogRead, error) {
 	r := journal.LogRead{HighWatermark: s.Committed, StartOffset: s.StartOffset}
 	l.mu.RLock()

@@ -17,8 +17,8 @@ import (
 )
 
 // Open opens the log in dir, or creates an empty log. It removes temporary files and torn writes
-// that a crash has left, and builds the table from the batches after the newest snapshot. base is
-// the voter set that applies until the log contains a voter set.
+// that a crash has left, and indexes the batches after the newest snapshot in memory. base is the
+// voter set that applies until the log contains one.
 func Open(fsys vfs.FS, dir string, segmentBytes int64, base VoterSet, logger *slog.Logger) (*Log, error) {
 	if err := fsys.MkdirAll(dir); err != nil {
 		return nil, err
@@ -104,8 +104,9 @@ func (l *Log) openSegments(bases []int64, logger *slog.Logger) error {
 		}
 		l.segments = append(l.segments, seg)
 		if end, err = l.scan(seg, i == len(bases)-1, logger); errors.Is(err, errOtherHistory) {
-			// Usually a crash has interrupted Replace, and the segments are obsolete. But files
-			// from different backups look the same, so keep a copy before deleting the segments.
+			// The segments conflict with the snapshot. Usually the node crashed while it replaced
+			// its log with the leader's snapshot, and the segments are obsolete. But a mix of files
+			// from different backups looks the same, so keep a copy before deleting them.
 			name, copyErr := CopyAside(l.fs, l.dir)
 			if copyErr != nil {
 				return fmt.Errorf(
