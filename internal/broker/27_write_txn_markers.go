@@ -142,9 +142,9 @@ func (w *writeMarkersState) writeToGroups(
 		done(nil, err)
 		return
 	}
-	// Report the current log end to the transaction coordinator as the marker's position. It lies
-	// after all offset commits of the transaction: a producer that keeps its epoch ends a
-	// transaction only after its TxnOffsetCommit was answered.
+	// Report the current log end to the transaction coordinator as the marker's position. All
+	// offset commits of the transaction lie before that position. The reason is that a producer
+	// that keeps its epoch waits for its TxnOffsetCommit responses before it ends a transaction.
 	txn.ReportPosition(m, answer, txn.NewPosition(part.TopicID(), answer.Partition, end.LeaderEpoch, end.Offset))
 	w.b.groups.EndTransaction(answer.Partition, coordinator.Marker{
 		ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed,

@@ -60,10 +60,12 @@ func repeatsProvider(static map[string]string, name, text string) bool {
 	return ok && trim(have) == trim(text)
 }
 
-// resolve replaces the references in dynamic settings. It returns the settings that have a value,
-// and the state of each reference. A setting that cannot be resolved keeps its value from before,
-// because a secret's file may be missing for a moment. If there is no earlier value, the setting is
-// omitted, and [Values.Blocked] blocks the listeners that depend on it.
+// resolve replaces the ${...} references in dynamic settings. It returns the settings that have a
+// value, and the state of each reference.
+//
+// A setting that cannot be resolved keeps its previous value, because a secret's file may be
+// missing for a moment. Without a previous value the setting is omitted, and the listeners that
+// depend on it refuse connections (see [Values.Blocked]).
 func (r *resolver) resolve(props map[string]string, before references) (map[string]string, references) {
 	values, found := make(map[string]string, len(props)), references{}
 	for _, name := range sortedKeys(props) {
@@ -118,7 +120,7 @@ type Unresolved struct {
 	Source Source
 	// Cause may be logged, but must not be sent to clients, because it reveals which files exist.
 	Cause error
-	// InForce is set if the setting keeps an earlier value.
+	// InForce is set if the reference was resolved earlier, and the setting keeps that value.
 	InForce bool
 }
 

@@ -71,8 +71,8 @@ func (c Cleanup) Settings() map[string]string {
 
 func (c Cleanup) text(name string) string { return trim(c.texts[slices.Index(cleanupKeys[:], name)]) }
 
-// value returns the parsed value of a setting. It returns nil if the text is invalid, or is a
-// ${...} reference that only the broker can resolve.
+// value returns the parsed value of a setting. It returns nil if the text is invalid. It also
+// returns nil for a ${...} reference, which only the broker can resolve.
 func (c Cleanup) value(name string) any {
 	text := c.text(name)
 	value, err := Lookup(ScopeTopic, name).parseType(text)
@@ -82,8 +82,8 @@ func (c Cleanup) value(name string) any {
 	return value
 }
 
-// hasPolicy reports whether cleanup.policy includes policy. It returns inDoubt if the setting
-// cannot be parsed.
+// hasPolicy reports whether cleanup.policy includes policy. If the setting cannot be parsed, it
+// returns the inDoubt argument.
 func (c Cleanup) hasPolicy(policy string, inDoubt bool) bool {
 	policies, isKnown := c.value("cleanup.policy").([]string)
 	if !isKnown {
@@ -109,12 +109,12 @@ func (r *Removal) String() string {
 	return fmt.Sprintf("%s=%s instead of %s", r.Key, r.After, r.Before)
 }
 
-// RemovesSooner checks whether changing a topic's Cleanup from before to after can remove records
-// earlier. It returns the first setting that does so, or nil. A changed value that cannot be parsed
-// is assumed to do so.
+// RemovesSooner compares a topic's old and new cleanup settings. It returns the first change that
+// can remove records earlier, or nil. A changed value that cannot be parsed counts as such a
+// change.
 //
-// A lower limit counts only if the policy that applies it is on. Lowering the limit first and
-// turning the policy on later does not evade the check, because turning a policy on counts too.
+// A lower limit counts only if cleanup.policy uses it: retention.ms, for example, needs "delete".
+// This leaves no loophole, because adding that policy later counts as well.
 func RemovesSooner(before, after Cleanup) *Removal {
 	for _, name := range cleanupKeys {
 		if changeRemovesSooner(name, before, after) {

@@ -54,8 +54,9 @@ func (c *Controller) handleQuorumRequest(ctx context.Context, req kmsg.Request, 
 	return true
 }
 
-// isStandby reports whether the node id is another voter that has fetched recently. A controller's
-// registration cannot show that, because it stays after the controller has stopped.
+// isStandby reports whether the given node is another voter that has recently fetched the metadata
+// log. A controller's registration does not prove that it is running, because the registration
+// stays after it has stopped.
 func (c *Controller) isStandby(id int32) bool {
 	q, ok := c.o.Journal.(journal.Quorum)
 	sinceMs := c.clock.Now().WallMs - c.o.Config.Load().Int64("broker.session.timeout.ms")

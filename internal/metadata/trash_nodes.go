@@ -75,10 +75,12 @@ func (i *Image) Keepers(p *Partition) []int32 {
 	return keepers
 }
 
-// Each node updates the trash itself when a registration changes, because the controller that wrote
-// the registration may not support the trash.
+// When a node registers or unregisters, the metadata of the deleted topics in the trash may have to
+// change too. Each node derives that change itself, because the active controller may run a release
+// without the trash.
 
-// markUnregistered sets Departure.Unregistered for a broker's replicas in the trash.
+// markUnregistered records whether a broker is unregistered, for each of its replicas of a deleted
+// topic in the trash.
 func (d *Delta) markUnregistered(broker int32, unregistered bool) {
 	for _, t := range slices.Collect(d.next.Trash()) {
 		for index, p := range t.Partitions {
@@ -91,10 +93,10 @@ func (d *Delta) markUnregistered(broker int32, unregistered bool) {
 	}
 }
 
-// noteOlderNode is called when a node starts to serve. A node that does not support the trash
-// completes transactions without storing their results for deleted partitions. So for such a node,
-// noteOlderNode marks the stored results as incomplete (EndsLost) in all partitions that have had
-// no leader since their deletion.
+// noteOlderNode handles the start of a node whose release does not support the trash. When a
+// transaction ends while one of its topics is in the trash, the outcome must be stored for that
+// topic. Such a node does not do that. So the stored outcomes are marked as incomplete (EndsLost),
+// in every partition that has had no leader since its deletion.
 func (d *Delta) noteOlderNode(features map[string]VersionRange) {
 	if HasTrash(features) {
 		return

@@ -25,8 +25,8 @@ var (
 	dirLostInFormat1 = UUID{15: 1}
 )
 
-// lastLevelOfFormat1 is the highest metadata.version at which a cluster can still contain older
-// gregor nodes that use dirLostInFormat1.
+// lastLevelOfFormat1 is the highest metadata.version that old gregor releases (format version 1)
+// can run with. These releases use a different directory id for a lost replica: dirLostInFormat1.
 const lastLevelOfFormat1 = 30
 
 // IsLostDir reports whether a directory id marks a replica as lost. Such a replica must not lead or

@@ -158,9 +158,9 @@ func (n *Node) standBy(ctx context.Context, o standby.Options) (*standby.Standby
 	return standby.Wait(ctx, o)
 }
 
-// start starts the parts of the node. Join and AwaitMetadata are the two steps in which
-// [membership.Decide] may make the node wait or refuse to start. Only the audit log is written
-// before Join.
+// start starts the parts of the node. Two steps, Join and AwaitMetadata, check whether it is safe
+// to continue (see [membership.Decide]). Either may wait, or refuse the start. Before Join, the
+// node writes nothing but the audit log.
 func (n *Node) start(ctx context.Context) error {
 	// Open the audit log before any listener accepts a login. If ZooKeeper has yet to generate the
 	// node id, no listener serves until then, and the second call below opens the log.
@@ -188,8 +188,9 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.audit.Open(n.NodeID()); err != nil {
 		return err
 	}
-	// Open the metadata log only under the lock, so that two processes never write it, and before
-	// the wait for metadata, because the election of a leader may need this node's vote.
+	// Open the metadata log after locking the directories, so that two processes never write it.
+	// Open it before waiting for metadata, because the election of a leader may need this node's
+	// vote.
 	if err := n.plane.Open(ctx); err != nil {
 		return err
 	}
@@ -227,10 +228,11 @@ func (n *Node) startBroker(ctx context.Context) error {
 	if err := n.checkTiering(); err != nil {
 		return err
 	}
-	// Opening the logs removes the clean shutdown markers, from which AwaitMetadata detects a
-	// directory that was restored from a backup. So openLogs must follow AwaitMetadata. It must
-	// precede the registration, which tells the controller whether the logs survived the last stop
-	// intact.
+	// The logs must be opened at exactly this point:
+	//   - After AwaitMetadata, which uses the clean shutdown markers to detect a directory that was
+	//     restored from a backup. Opening the logs removes these markers.
+	//   - Before the registration, which tells the controller whether the logs survived the last
+	//     stop intact.
 	if err := n.openLogs(n.member.Plan()); err != nil {
 		return err
 	}
@@ -252,10 +254,10 @@ func (n *Node) startBroker(ctx context.Context) error {
 	if err := n.plane.AdmitBroker(ctx); err != nil {
 		return err
 	}
-	// Register and catch up before the replicas see any metadata, as in Kafka. After a kill, the
-	// metadata may still name this broker as leader. The broker would begin those leaderships only
-	// to step down at once. An image that contains the new registration also contains all changes
-	// that were committed before it, including any longer retention.
+	// Register, and wait until the metadata contains the registration, before the replicas see any
+	// metadata. Kafka does the same. After a kill, older metadata may still name this broker as
+	// leader, so it would begin to lead only to step down at once. Older metadata may also lack a
+	// change that has extended a retention.
 	if err := n.broker.registration.Register(ctx); err != nil {
 		return err
 	}

@@ -122,7 +122,7 @@ func (l *Log) MayDeny(source logging.Source, class, text string) (times int, ok 
 	return l.denials.Allow(source, class, text)
 }
 
-// Denial records a denial that MayDeny has allowed.
+// Denial records a denied request. The caller must first check the rate limit with MayDeny.
 func (l *Log) Denial(e Event) {
 	e.Type, e.Result = Denial, Denied
 	l.add(entry{&e, account{refusals, sourceOf(&e)}, e.clip()})

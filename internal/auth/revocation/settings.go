@@ -81,8 +81,8 @@ type responderPolicy struct {
 	skew     time.Duration
 	timeouts timeouts
 
-	// subject, or else issuer and serial, identify a trust store certificate that may sign any OCSP
-	// response.
+	// These fields identify a certificate in the trust store that may sign any OCSP response:
+	// either by its subject, or by its issuer and serial number.
 	subject, issuer string
 	serial          *big.Int
 }
@@ -128,11 +128,11 @@ func readPolicy(lookup func(key string) (string, bool)) (*policy, error) {
 	return p, r.err
 }
 
-// addJavaSources enables the revocation sources that Java's properties configure.
+// addJavaSources enables the CRL and OCSP checks that Java's properties configure.
 //
-// Java checks only if checkRevocation=true. An operator who configures a source without that
-// property wants revoked certificates refused, but has never tested whether every peer can be
-// checked. So in that case the source is used with soft failure.
+// Java ignores these properties unless checkRevocation=true. An operator who has omitted that still
+// wants revoked certificates refused, but has never tested whether every peer can be checked. So in
+// that case the checks run, but a peer is accepted if its status cannot be determined.
 func (r *reader) addJavaSources(p *policy) {
 	if !r.boolean(javaCheckKey, true) {
 		return

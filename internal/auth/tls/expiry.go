@@ -90,8 +90,9 @@ type expiries struct {
 type trustedAuthority struct {
 	cert      *x509.Certificate
 	outlasted bool // another certificate in the trust store expires later
-	// chosen is set if the CA is monitored even before it is seen in a chain. That is the case if
-	// the trust store is in use, and has at most maxChosenAuthorities certificates.
+	// chosen is set if this CA's expiry is monitored even before any peer has presented a
+	// certificate from it. That applies to all CAs of a trust store that is in use and small (at
+	// most maxChosenAuthorities certificates).
 	chosen bool
 	needed atomic.Bool
 }

@@ -203,9 +203,10 @@ func (s *Server) Reload() {
 	}
 	old := s.current.Swap(read)
 	read.warnings.log(s.log, old.warnings)
-	// If new store files would keep this node from connecting to nodes with the old files, only log
-	// a warning. There is no request to refuse, and a restart would load the files anyway. Changed
-	// settings have already passed Check.
+	// The key store or trust store files have changed on disk. This node may now be unable to
+	// connect to nodes that still have the old files. Only warn about that: there is no request to
+	// refuse, and a restart would load the new files anyway. A change of the settings needs no
+	// warning, because Check has already validated it.
 	if onlyFiles := read.values == old.values; onlyFiles && s.betweenNodes {
 		if err := checkWithOld(old, read); err != nil {
 			s.log.Warn("the changed TLS stores are in force, but new connections between nodes fail until all nodes have them",

@@ -21,9 +21,10 @@ func Code(s string) int32 {
 	return h
 }
 
-// Sort puts items into the iteration order of a Java HashMap of default capacity into which they
-// were inserted in their current order. Unlike Java, Sort does not reorder a bucket of more than
-// eight keys; in practice only deliberate collisions produce such a bucket.
+// Sort orders items as a Java HashMap would iterate over them. It assumes a map of default
+// capacity, into which the items were inserted in their current order. Unlike Java, Sort does not
+// reorder a bucket of more than eight keys; in practice only deliberate collisions produce such a
+// bucket.
 func Sort[T any](items []T, name func(T) string) {
 	size := uint32(16)
 	for uint32(len(items)) > size/4*3 {

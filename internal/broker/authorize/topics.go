@@ -60,9 +60,10 @@ func listOffsetsOf(req *kmsg.ListOffsetsRequest, may func(string) bool) func(kms
 }
 
 // resolve looks up a topic id if byID is set, and stores the topic's name in *name. For an unknown
-// id it stores "" and returns false, and the rule leaves the topic to the handler, which answers
-// UNKNOWN_TOPIC_ID. The handler may see newer metadata, so it must accept the id only if the topic
-// has the stored name, which is the name that was authorized.
+// id it stores "" and returns false. The request's handler then answers UNKNOWN_TOPIC_ID.
+//
+// Only the stored name is authorized. The handler may see newer metadata, so it must check that the
+// id still belongs to that name.
 func (c *Caller) resolve(byID bool, name *string, id [16]byte) bool {
 	*name = c.Node.TopicName(byID, *name, id)
 	return !byID || *name != ""

@@ -29,7 +29,9 @@ type lease struct {
 
 // await blocks until it is the given broker's turn to write, or until ctx ends.
 func (t *turns) await(ctx context.Context, broker int32) error {
-	t.end(t.of(broker)) // if the broker still holds a turn, the response that granted it was lost
+	// A broker that asks while it still holds a turn has never received the response that granted
+	// it. End that turn first.
+	t.end(t.of(broker))
 	if err := t.taken.Lock(ctx); err != nil {
 		return err
 	}

@@ -322,8 +322,8 @@ func (c *configsClient) checkQuotas(ctx context.Context, entities []configEntity
 	return nil
 }
 
-// unsupported replaces err with a clearer message if the broker is too old for the feature named by
-// what.
+// unsupported replaces err with a clearer message if the broker is too old for a feature. The
+// second argument names that feature.
 func unsupported(err error, what string) error {
 	if tool.TooOld(err) {
 		return fmt.Errorf("this broker does not support %s", what)

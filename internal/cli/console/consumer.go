@@ -127,8 +127,8 @@ func (c *consoleConsumer) consume(ctx context.Context, out *bufio.Writer) error 
 	}
 }
 
-// waitUntil runs a blocking client call, which must end by the time idle. It aborts the client if
-// the call ignores that deadline.
+// waitUntil runs a blocking client call, with the idle argument as its deadline. It aborts the
+// client if the call ignores that deadline.
 func (c *consoleConsumer) waitUntil(ctx context.Context, idle time.Time, call func(context.Context)) {
 	ctx, cancel := context.WithDeadline(ctx, idle)
 	defer cancel()

@@ -193,8 +193,9 @@ func (b *bitnami) conflict(key, winner, loser string) error {
 	return nil
 }
 
-// require sets a security property that variable requests, and reports a conflict if the property
-// has another value. In Bitnami's image the variable would override KAFKA_CFG_*.
+// require sets a security property on behalf of the named environment variable. It reports a
+// conflict if the property already has another value. In Bitnami's image, the variable would
+// override KAFKA_CFG_* instead.
 func (b *bitnami) require(key, value, variable string) error {
 	if other, ok := b.Properties[key]; ok && !strings.EqualFold(strings.TrimSpace(other), value) {
 		return b.conflict(key, cmp.Or(b.variables[key], "server.properties"), variable)

@@ -27,7 +27,8 @@ const (
 	move       action = "move"       // this tool moves the partitions of a broker away
 	stop       action = "leave"      // the user stops a replaced broker
 	unregister action = "unregister" // this tool unregisters a replaced broker
-	change     action = "switch"     // the user starts the other program on a node
+	// In a change step, the user switches a node between Apache Kafka and gregor.
+	change action = "switch"
 )
 
 // step is one step of a migration.

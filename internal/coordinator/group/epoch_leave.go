@@ -27,8 +27,8 @@ func (m *Machine) setDeadline(g *epochGroup, mb *epochMember, reason string) {
 	m.timers.schedule(&mb.deadline, m.now+int64(mb.rebalanceTimeoutMs), func() { m.timeOut(g, mb, &mb.deadline, reason) })
 }
 
-// heldGraceMs is how much a member's timeout is extended each time it expires while the member's
-// heartbeat waits for a regular expression to be resolved.
+// heldGraceMs is the extra time that a member gets if it times out while the coordinator is
+// delaying its heartbeat to resolve a regular expression. The member may get it repeatedly.
 const heldGraceMs = 1000
 
 // timeOut removes a member whose timer has fired. If the coordinator itself is holding a heartbeat

@@ -10,7 +10,8 @@ import (
 // the producer's records until a coordinator has answered with a Ruling.
 type Doubt struct {
 	Producer Producer
-	// Partition has the topic name under which the records were written.
+	// Partition names the partition as it was called when the records were written. The topic may
+	// have been renamed since.
 	Partition ident.TopicPartition
 	// Renamed is set if the topic now has another name, so that the coordinator's markers cannot
 	// reach it.
@@ -65,8 +66,8 @@ func (m *Machine) rule(to coordinator.Token, e *askRulings) {
 			m.fence(t)
 		}
 	}
-	// A leader's marker cannot be undone. So the reply waits until the aborts above, and all state
-	// that the rulings rest on, are committed.
+	// The partition leader will write markers based on this reply, and cannot undo them. So the
+	// reply waits until the coordinator's state, including the aborts above, is committed.
 	m.out.Reply(to, rulings)
 }
 
@@ -88,8 +89,9 @@ func (m *Machine) ownersOf(doubts []Doubt) map[int64]*transaction {
 	return owners
 }
 
-// ruleOn decides what a partition leader must do with the open transaction d, which t's producer
-// has written. mayBeSame reports whether d may be the producer's current transaction.
+// ruleOn decides what a partition leader must do with d, a transaction that is still open in its
+// log and may have missed its marker. t is the coordinator's state for the same producer. mayBeSame
+// is true if d may be that producer's current transaction.
 func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 	if t.producerID != d.Producer.ID {
 		if t.state == CompleteCommit && exhausted(d.Producer.Epoch) {
@@ -105,7 +107,8 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 	case t.history.committed.contains(d.Producer.Epoch), isNextEpoch && t.commitsAsV2(d.Partition):
 		return RuledCommit, false
 	case isSameEpoch && !d.MayBeSkipped && t.history.hasOnlyCommitsAfter(d.First):
-		// The history omits aborts that fenced the producer or skipped this log.
+		// t.history omits two kinds of aborts: those that fenced the producer, and those that sent
+		// no marker to this partition. The first two conditions of this case rule them out.
 		return RuledCommitV1, false
 	case t.state == PrepareAbort && t.contains(d.Partition) && !d.MayBeSkipped && (isSameEpoch || isNextEpoch):
 		return RuledAborting, true
@@ -120,9 +123,11 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 }
 
 // commitsAsV2 reports whether the last transaction was committed with transaction version 2. It
-// does not use t.history, which the records of older coordinators lack. With transaction.version=0,
-// records also lack the client's version. In that case commitsAsV2 assumes version 2 if t.stints is
-// empty, because only version 1 transactions fill that field.
+// cannot use t.history, because older coordinators do not store that.
+//
+// With transaction.version=0, the stored state also lacks the client's version, which must then be
+// inferred. Only version 1 transactions fill t.stints, so an empty field is taken to mean version
+// 2.
 func (t *transaction) commitsAsV2(p ident.TopicPartition) bool {
 	if t.version >= epochBump {
 		return t.state == PrepareCommit || t.state == CompleteCommit
@@ -130,14 +135,14 @@ func (t *transaction) commitsAsV2(p ident.TopicPartition) bool {
 	return t.state == PrepareCommit && t.contains(p) && !t.hasStints()
 }
 
-// ruleOnV1 is like ruleOn, but for a producer with transaction version 1, whose transactions share
-// an epoch.
+// ruleOnV1 is like ruleOn, but for transaction version 1. There, a producer's transactions share an
+// epoch, so the epoch does not show which of them wrote the open records.
 //
-// It tells the transactions apart by their Stint, a period in which the partition was continuously
-// in the metadata. A marker is skipped only while the partition is missing from the metadata, so
-// any later transaction added the partition in a later stint. If the current transaction added the
-// partition in the stint in which the records of d were written, these records therefore belong to
-// it, unless their marker was written and then lost.
+// A coordinator skips a marker only while the partition is missing from the metadata. So ruleOnV1
+// compares two events: the write of the open records, and the current transaction adding the
+// partition. If the partition was in the metadata all the time in between (see Stint), no marker
+// was skipped. The records then belong to the current transaction, unless their marker was written
+// and then lost.
 func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 	added, found := t.stintOf(d.Partition)
 	isSameTopic := added.Topic == d.First.Topic
@@ -150,7 +155,9 @@ func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 	case !found: // the coordinator's own log may have lost the record that added the partition
 		return RuledAbort, true
 	case d.MayBeSkipped && !isSameTopic && added != Stint{}:
-		// A transaction can write to both a topic and its recreated successor.
+		// The current transaction has added another topic of the same name. The open records may
+		// still belong to it, because the topic may have been deleted and re-created during the
+		// transaction.
 		return RuledAbort, true
 	case t.state == Ongoing:
 		return RuledRunning, true

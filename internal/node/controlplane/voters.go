@@ -21,10 +21,11 @@ const (
 
 type voterState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 
-// silentVoter returns an error if the quorum cannot rely on the vote of some controller. That is
-// the case if the local controller does not vote, or if the active controller does not see a voter
-// caught up after this call began. Earlier observations prove nothing, because a voter can stop and
-// lose its disk within a second.
+// silentVoter returns an error if some controller may be unable to vote. It checks two things:
+//   - If this node is a controller, it must be a voter.
+//   - The active controller must see each voter caught up at some time after this call began.
+//
+// Earlier observations prove nothing, because a voter can stop and lose its disk within a second.
 func (q *quorum) silentVoter() error {
 	if q.o.Live.Load().Roles().Controller && !q.journal.Status().Votes {
 		return errors.New(

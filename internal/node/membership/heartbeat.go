@@ -20,8 +20,8 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 	}
 	wantFence := !shutdown && (g.whyFence() != nil || g.disksNeedFence() != nil)
 	if wantFence {
-		// Limit the lifetime of a request to be fenced, so that it cannot take effect after the
-		// broker has recovered.
+		// This heartbeat asks the controller to fence the broker. Give it a short timeout, so that
+		// it cannot take effect after the broker has recovered.
 		short, cancel := context.WithTimeout(ctx, g.live.Load().Millis("broker.heartbeat.interval.ms"))
 		defer cancel()
 		ctx = short

@@ -32,7 +32,8 @@ func (m *Member) JoinZooKeeper(ctx context.Context, o zk.Options) (*zk.Client, e
 	if err != nil {
 		return zoo, fmt.Errorf("cannot get the cluster id from ZooKeeper: %w", err)
 	}
-	// Decide again, because another broker may have created the cluster first, with a different id.
+	// Check again whether this node may start. Another broker may have created the cluster first,
+	// with a different id.
 	if err := o.Check(zk.Cluster{ID: found, HasLog: true}); err != nil {
 		return zoo, err
 	}

@@ -87,9 +87,10 @@ func awaitedVoters(move zk.Move) []int32 {
 	case 2*len(notReturned(quorum)) < len(quorum):
 		return nil
 	case len(move.Quorum) == 0:
-		// No collected log has changed since it was copied from ZooKeeper. Only a voter that
-		// received such a copy (move.Seeded) can be the first leader. So if the logs of all these
-		// voters are unchanged, the quorum never had a leader, and no majority is needed.
+		// All metadata logs collected so far are unchanged copies of the metadata in ZooKeeper, so
+		// the quorum may never have had a leader. Its first leader must be one of the voters that
+		// received such a copy (move.Seeded). So wait only for those: if their logs are unchanged
+		// too, no majority is needed.
 		return notReturned(move.Seeded)
 	}
 	return notReturned(quorum)
@@ -105,8 +106,9 @@ func quorumOf(move zk.Move) []int32 {
 	return voters(first).ids()
 }
 
-// checkCanEnd refuses a rollback that could never collect the logs of a majority of the voters, or
-// that would end with older metadata than a node of this machine has seen.
+// checkCanEnd refuses a rollback to ZooKeeper in two cases:
+//   - It could never collect the metadata logs of a majority of the voters.
+//   - A node on this machine has seen newer metadata than the rollback would keep.
 func (s *survey) checkCanEnd(move zk.Move, newest *rebuild.Copy) error {
 	quorum := quorumOf(move)
 	noBrokers := slices.DeleteFunc(slices.Clone(quorum), func(id int32) bool { return newest.Image.Broker(id) != nil })

@@ -50,7 +50,9 @@ type field struct {
 	isChecked bool // true if the field is not null, and the topic validates it
 	hasPrefix bool
 	prefixErr error
-	inHeader  bool              // true if the current header is this field's schema header
+	// inHeader is true while the record header being read is the one that names the schema of this
+	// key or value.
+	inHeader  bool
 	header    *subjects.Version // the version that the last schema header identifies
 	headerErr error
 }
@@ -125,11 +127,13 @@ func (c *batchCheck) whyRefused(side int) string {
 	return ""
 }
 
-// isBare reports whether the data has no schema prefix, although its first bytes look like one.
+// isBare handles a key or value whose schema is named in a record header, but whose first bytes
+// look like a prefix with an invalid schema id. It reports whether these bytes are really just
+// data.
 //
-// Older consumers ignore the schema header, so a valid header must not excuse an invalid prefix.
-// JSON and Protobuf data never begins with the magic bytes 0 or 1. Avro data often does, for
-// example with a null, so it is accepted if the header's schema can decode all of it.
+// A real but invalid prefix must be refused, because older consumers ignore the header. JSON and
+// Protobuf data never begins with the prefix's magic byte, 0 or 1. Avro data often does, for
+// example with a null. So it is accepted if the header's schema can decode all of it.
 func (c *batchCheck) isBare(s *side) bool {
 	if s.header == nil || s.header.Type != schema.Avro {
 		return false

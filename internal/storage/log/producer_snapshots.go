@@ -24,8 +24,9 @@ func (l *Log) takeSnapshot(offset int64) error {
 	if n := len(l.snapshots); n > 0 && l.snapshots[n-1] >= offset || offset <= l.start.Load() && n == 0 && l.producers.Len() == 0 {
 		return nil
 	}
-	// While fsyncs are deferred, LateSync.Begin has already made the records durable, so the
-	// snapshot can get its final name at once. If a crash tears the file, its checksum shows that.
+	// When many logs share one sync of the disk, LateSync.Begin has already made their records
+	// durable. The snapshot then needs no temporary name. If a crash tears the file, its checksum
+	// shows that.
 	final := logio.SyncsLater(l.fs)
 	path := logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix)
 	if !final {
@@ -42,9 +43,9 @@ func (l *Log) takeSnapshot(offset int64) error {
 	return nil
 }
 
-// takeSnapshotAgain is like takeSnapshot, but keeps an existing file that has the same content.
-// Recovery uses it because that file proves that the records below offset were synced; see
-// lostBefore.
+// takeSnapshotAgain writes a producer snapshot during recovery, unless an identical file exists.
+// The existing file is worth keeping: it proves that the records below offset were synced (see
+// lostBefore).
 func (l *Log) takeSnapshotAgain(offset int64) error {
 	old, err := logio.ReadFile(l.fs, logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix))
 	if err == nil && bytes.Equal(old, logfile.EncodeSnapshot(l.producers.Snapshot())) {
@@ -117,13 +118,13 @@ func (l *Log) mayBePlaceholder(offset int64) bool {
 	return len(entries) == 0
 }
 
-// mayHideTransactions reports whether the snapshot at offset must be skipped because it may be a
-// placeholder. A recovery that started from a placeholder would not know the transactions that
-// later markers abort, and would rewrite the indexes without them.
+// mayHideTransactions reports whether recovery must skip the producer snapshot at offset. Apache
+// Kafka sometimes writes an empty snapshot although transactions are open. A recovery from such a
+// snapshot would omit these transactions from the indexes of aborted transactions.
 //
 // A log without producers has empty snapshots too, and should not have to read its older segments.
-// So the result is true only if there is a sign of transactions, either already known or in the
-// batches after offset, which the caller is about to read anyway.
+// So the result is true only if the log is known to have transactions, or has a transactional batch
+// after offset. The caller is about to read those batches anyway.
 func (l *Log) mayHideTransactions(offset int64) bool {
 	list := *l.segments.Load()
 	i := floor(list, offset)

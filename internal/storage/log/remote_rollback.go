@@ -8,16 +8,17 @@ import (
 
 // An operator may start a release without tiered storage by mistake. Such a release raises the log
 // start offset to the first local segment, its own or its leader's, and writes that offset to
-// Kafka's checkpoint files. The records below it still exist in the remote tier, so the remote note
-// overrules these files.
+// Kafka's checkpoint files. The records below it still exist in the remote store. So the log
+// prefers the start offset that it saved in a file of its own (logfile.RemoteNote).
 //
-// Apache Kafka leaves the same files after it has really deleted all remote records. But its clean
-// stop also removes the lock file, which sets Options.Foreign and tells the cases apart. If Kafka
-// has crashed, the start offset comes out too low, and the catalog of remote segments corrects it;
-// see remote_doubt.go.
+// If Apache Kafka has really deleted all remote records, the checkpoint files look the same, but
+// are right. That case is recognized by the missing lock file, which Kafka removes at a clean stop
+// (Options.Foreign). If Kafka has crashed instead, the start offset comes out too low, until the
+// catalog of remote segments corrects it; see remote_doubt.go.
 
 // mayHaveRunWithoutTiering reports whether a release without tiered storage may have raised the log
-// start offset since the note was written. base is the base offset of the first segment.
+// start offset since the file gregor-remote-part was written. The note argument is that file's
+// content, and base is the base offset of the first segment.
 func (l *Log) mayHaveRunWithoutTiering(note logfile.RemoteNote, base int64) bool {
 	epochs := l.epochs.entries()
 	if !note.Confirmed || note.Base > base || len(epochs) == 0 {
@@ -26,17 +27,20 @@ func (l *Log) mayHaveRunWithoutTiering(note logfile.RemoteNote, base int64) bool
 	if epochs[0].Start < base || epochs[0].Start <= note.Start {
 		return false
 	}
-	return !l.o.Foreign || l.fs.BootID() == "" // Without boot ids, Foreign is always true, and proves nothing.
+	// Foreign means that the directory shows no sign of use by gregor. On a system without boot
+	// ids it is always true, and proves nothing.
+	return !l.o.Foreign || l.fs.BootID() == ""
 }
 
-// undoRaisedStart restores, from the note, the log start offset and the leader epochs that a
-// release without tiered storage has dropped.
+// undoRaisedStart restores the log start offset and the leader epochs that a release without tiered
+// storage has dropped. The note argument has the values that were saved while the log was still
+// tiered.
 func (l *Log) undoRaisedStart(note logfile.RemoteNote, base int64) {
 	epochs := l.epochs.entries()
 	l.start.Store(note.Start)
 	l.epochs.publish(joinEpochs(before(note.Epochs, epochs[0].Start), epochs))
-	// The note may lack recent epochs, and a missing epoch would hide a follower's divergence. So
-	// recover must rebuild the local epochs from the records.
+	// The file gregor-remote-part may lack recent leader epochs, and a missing epoch would hide
+	// that a follower has diverged. So recovery must rebuild the local epochs from the records.
 	l.remote.epochsIncomplete = epochs[0].Start > base
 }
 

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// lockRetry is how often Swap tries to take the lock, and lockTimeout for how long.
+	// Swap tries to take the lock every lockRetry, and gives up after lockTimeout.
 	lockRetry   = 5 * time.Millisecond
 	lockTimeout = 30 * time.Second
 	// createTries limits the attempts to create a file whose empty parent directory is being
@@ -72,10 +72,12 @@ func (d *directory) prepareRoot() error {
 	return nil
 }
 
-// write stores a file under another name, and renames it when it is complete and on disk.
+// write stores a file under a temporary name, and renames it when it is complete and on disk.
 //
-// It does not use vfs.AtomicFile, whose Commit returns ErrNotExist in two cases that differ here:
-// the upload was aborted before the rename, or the stored object was deleted with its directory.
+// It does not use vfs.AtomicFile, whose Commit returns the same ErrNotExist in two cases that must
+// be told apart:
+//   - The upload was aborted before the rename.
+//   - The object was stored, and then deleted together with its directory.
 func (d *directory) write(ctx context.Context, path string, content io.Reader) error {
 	upload := path + uploadInfix + rand.Text()[:16]
 	file, err := d.create(upload)

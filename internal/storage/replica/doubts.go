@@ -47,19 +47,22 @@ type Doubt struct {
 // transaction has missed a marker; see Doubt.
 var errInDoubt = errors.Join(ErrNotVerified, kerr.ConcurrentTransactions)
 
-// Settle ends the doubt, so that the producer can write again. Call it when the transaction is
-// known to be still running, or has received its marker.
+// Settle lets the producer write again, after the leader has blocked it because a transaction
+// marker might be missing. Call it when the transaction is known to be still running, or has
+// received its marker.
 func (d *Doubt) Settle() { d.settled.Store(true) }
 
-// AllowCommit makes the leader accept a commit marker for the producer. New records of the producer
-// are still refused, so the first marker to arrive ends only the transaction in doubt.
+// AllowCommit makes the leader accept a commit marker for the producer. The producer's new records
+// are still refused. So the marker can commit only the old transaction, whose own marker may have
+// been lost.
 func (d *Doubt) AllowCommit() { d.mayCommit.Store(true) }
 
 // Age returns how long this leader has been waiting to learn the outcome of the transaction.
 func (d *Doubt) Age() time.Duration { return d.Partition.manager.now().Sub(d.raised) }
 
-// Review settles the doubt if the transaction has received a marker. It reports whether the doubt
-// is still unsettled and its leader still leads. It also returns false if the disk hangs.
+// Review checks whether the transaction has received a marker meanwhile, and if so lets the
+// producer write again. It returns true if the outcome is still unknown, and this broker still
+// leads the partition. It returns false if the disk hangs.
 func (d *Doubt) Review() (isOpen bool) {
 	open, err := OnDisk(d.Partition, func() ([]producer.State, error) {
 		return d.leader.log.Load().OpenTransactionsBelow(d.Producer.CurrentTxnStartOffset + 1), nil
@@ -93,9 +96,9 @@ func (d *Doubt) isOver() bool {
 	return d.settled.Load() || d.leader.resigned
 }
 
-// CheckMarker refuses a commit marker while the producer has a transaction in doubt, if the marker
-// may belong to a later transaction. Such a marker would also commit the old records, which may
-// have been aborted.
+// CheckMarker refuses a commit marker that could commit the wrong records. If the log has missed
+// the marker of an aborted transaction, that transaction still looks open. The commit marker of the
+// producer's next transaction would then commit the aborted records too.
 func (p *Partition) CheckMarker(m log.Marker) error {
 	ld, err := p.leaderIn(NoEpoch)
 	if err != nil {

@@ -8,13 +8,15 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// The controller removes a dead follower from the ISR without knowing whether the leader is still
-// alive, and records that as a metadata.Departure. If the leader is dead too, the follower has all
-// committed records, and may lead when it returns. The controller can rely on this because a leader
-// commits nothing new until every departure is marked as Behind. To get the marks, the leader
-// proposes its unchanged ISR.
+// When a follower dies, the controller removes it from the ISR, and records that as a
+// metadata.Departure. The leader may have died at the same time. In that case the follower still
+// has all committed records, and may lead when it returns.
 //
-// Each proposal also carries an upper bound of the committed offsets, from which the controller
+// So a leader that is alive must tell the controller before it commits anything without that
+// follower. It sends AlterPartition with its unchanged ISR, and waits until the controller has
+// marked the follower as Behind.
+//
+// Each such request also carries an upper bound of the committed offsets. From that, the controller
 // learns which records a replica had when it left.
 
 // departures tracks what a leader still has to report to the controller about the replicas that
@@ -23,22 +25,23 @@ type departures struct {
 	// recorded lists the replicas that have left the ISR, as recorded in the metadata.
 	recorded []metadata.Departure
 
-	// unmarked is set if the controller has not yet marked one of these replicas as Behind, that
-	// is, as possibly lacking committed records.
+	// unmarked is set if a replica has left the ISR, but the controller has not yet recorded that
+	// it may lack committed records (Departure.Behind).
 	unmarked bool
-	// lacksEnd is set if the controller does not know yet up to which offset one of these replicas
-	// had the committed records.
+	// lacksEnd is set if a replica has left the ISR, and the controller does not know yet up to
+	// which offset that replica has the committed records.
 	lacksEnd bool
-	// answered is set if the controller has accepted that the leader commits again, but has written
-	// no metadata record, because it does not track the replicas that left the ISR.
+	// answered is set if the leader has announced that it will commit without the replicas that
+	// left the ISR, and the controller has agreed without writing a metadata record. Such a
+	// controller does not track these replicas.
 	answered bool
-	// askAt is the earliest time for the next proposal of an unchanged ISR.
+	// askAt is the earliest time for the next AlterPartition request that leaves the ISR unchanged.
 	askAt time.Time
 }
 
-// unrecordedPause is the interval at which a leader repeats its AlterPartition request if the
-// controller does not record which replicas have left the ISR (metadata.Departure). The next active
-// controller may record that.
+// unrecordedPause is the pause between two AlterPartition requests to a controller that does not
+// track which replicas have left the ISR. The leader keeps repeating the request, because a
+// controller that does track them may take over.
 const unrecordedPause = 2 * time.Second
 
 func departuresOf(mp *metadata.Partition) departures {
@@ -54,12 +57,13 @@ func departuresOf(mp *metadata.Partition) departures {
 // assumes that a replica which has left the ISR has all committed records.
 func (ds *departures) holdCommits() bool { return ds.unmarked && !ds.answered }
 
-// inheritedEnd returns the offset up to which a leader whose ISR is below min.insync.replicas may
-// commit records of earlier epochs, or -1 if some follower has not fetched yet. ld.mu is held.
+// inheritedEnd returns how far the high watermark may advance although the ISR is smaller than
+// min.insync.replicas. This exception covers only records of earlier leader epochs. The result is
+// -1 if some follower has not fetched yet. ld.mu is held.
 //
-// After a crash the stored high watermark may be too low. Records above it are neither tiered nor
-// deleted, so without this exception a follower with a full disk would never get the space to catch
-// up.
+// The exception is needed because the stored high watermark may be too low after a crash. Records
+// above it are neither tiered nor deleted, so a follower with a full disk would never get the space
+// to catch up.
 func (ld *leader) inheritedEnd() int64 {
 	end := ld.start
 	// Every replica must have the records, not only the ISR, because any replica may be elected.
@@ -69,11 +73,12 @@ func (ld *leader) inheritedEnd() int64 {
 	if end <= ld.log.Load().HighWatermark() {
 		return end
 	}
-	// The controller records an end offset for each replica that leaves the ISR, and elections
-	// assume that no commit beyond it has relied on that replica. So each recorded end offset
-	// limits the new high watermark. An end offset that is not recorded yet will not be below
-	// ld.start. A replica that is marked as Behind is a limit only if it is needed to reach
-	// min.insync.replicas.
+	// The controller records an end offset for each replica that leaves the ISR. Elections assume
+	// that the replica has not helped to commit any record beyond that offset. So the high
+	// watermark must not pass these offsets, with two exceptions:
+	//   - An offset that is not recorded yet can be ignored, because it will be at least ld.start.
+	//   - A replica that is known to lack committed records (Behind) matters only if it is needed
+	//     to reach min.insync.replicas.
 	var behind []int64
 	for _, d := range ld.departures.recorded {
 		switch {
@@ -91,10 +96,10 @@ func (ld *leader) inheritedEnd() int64 {
 	return end
 }
 
-// endInLog returns the offset up to which the departed replica's records match this log. The
-// departure's end offset may lie in the uncommitted tail of a former leader, where this log has
-// records of later epochs. endInLog avoids Log.EndOffsetForEpoch, which may read the disk, because
-// ld.mu is held.
+// endInLog returns the offset up to which a replica that has left the ISR has the same records as
+// this log. That may be below the end offset in d: the replica may have uncommitted records of a
+// former leader, which this log has replaced. endInLog does not call Log.EndOffsetForEpoch, because
+// that could read the disk while ld.mu is held.
 func (ld *leader) endInLog(d metadata.Departure) int64 {
 	last := d.LastEpoch
 	if last < 0 {
@@ -115,24 +120,27 @@ func (ld *leader) owesProgress() bool {
 	return ld.recovering || ld.departures.lacksEnd || ld.departures.unmarked && len(ld.isr) >= ld.minISR()
 }
 
-// reportProgress proposes the unchanged ISR, if the controller needs a progress report and no other
-// proposal is outstanding. ld.mu is held.
+// reportProgress sends AlterPartition with the unchanged ISR, if the controller needs an update
+// from this leader (see owesProgress). It does nothing while another such request is outstanding.
+// ld.mu is held.
 func (ld *leader) reportProgress(now time.Time, todo *effects) {
 	if ld.owesProgress() && ld.proposed == nil && !now.Before(ld.departures.askAt) {
 		todo.proposal = ld.propose(ld.isr, false)
 	}
 }
 
-// progress returns the upper bound of the committed offsets that is sent with a proposal. The high
-// watermark of a new leader may be too low, but everything that earlier leaders have committed is
-// below the start of its epoch. ld.mu is held.
+// progress returns an upper bound of the committed offsets, which the leader sends with
+// AlterPartition. The high watermark alone is not enough, because a new leader's may be too low. So
+// the bound is at least the start of this leader's epoch: earlier leaders have committed nothing
+// beyond it. ld.mu is held.
 func (ld *leader) progress(isr []int32) logreport.Progress {
 	end := max(ld.log.Load().HighWatermark(), ld.start)
 	return logreport.Progress{EndOffset: end, LastEpoch: ld.log.Load().EpochForOffset(end - 1), Commits: len(isr) >= ld.minISR()}
 }
 
-// progressAccepted updates ld.departures after the controller has accepted a proposal. It must run
-// before the new ISR is stored. ld.mu is held.
+// progressAccepted is called when the controller has accepted an AlterPartition request. It updates
+// what the leader still has to report about replicas that have left the ISR. It must run before the
+// new ISR is stored. ld.mu is held.
 func (ld *leader) progressAccepted(pr *proposal, partitionEpoch int32, now time.Time) {
 	ds := &ld.departures
 	// If this proposal removes a replica, the next metadata update sets lacksEnd again.

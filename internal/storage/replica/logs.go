@@ -102,8 +102,9 @@ func (m *Manager) logForEmptyReplica(p *Partition, mp *metadata.Partition, empty
 			"%w: it has failed, and the replica may be in it; repair the disk, or take it out of log.dirs, and restart the broker",
 			log.ErrDirOffline)
 	}
-	// Check for a known loss before restoring a stray log. The stray log may be much older than the
-	// lost log, and must not pass for a complete replica.
+	// Check whether this replica is known to have lost its log, before a stray log of the partition
+	// is put back into use. The stray log may be much older than the lost log, and must not pass
+	// for a complete replica.
 	lost := m.isLost(p, mp, empty) || empty == nil && metadata.IsLostDir(mp.Dir(m.o.NodeID)) && m.mayBeLost(p, mp)
 	if lost {
 		if err := m.replaceLost(p, mp); err != nil {
@@ -164,22 +165,22 @@ func (m *Manager) deleteRemoved(removed []*step, fromSnapshot bool) {
 		} else {
 			offline = append(offline, s.p.name())
 		}
-		// End the role before touching the files. remove waits for running appends, and later
-		// appends are refused.
+		// Stop leading or following before touching the files. m.remove waits for running appends,
+		// and later appends are refused.
 		m.remove(s.p)
 	}
-	// The absence of a partition from a snapshot does not prove a deletion: the metadata may have
-	// been restored, or rebuilt from an older copy. So the logs are kept as stray logs, as at
-	// startup, unless the deletion is recorded.
+	// A metadata snapshot may lack a partition that was never deleted, for example if the metadata
+	// was restored from an older backup. So unless the metadata records the deletion, keep the logs
+	// as stray logs, as at startup.
 	if fromSnapshot {
 		m.markAsStray(namesOf(removed))
 		return
 	}
 	err := m.o.Dirs.Delete(m.setLastCopiesAside(online)...)
-	// The files of an offline replica have not been examined. They may belong to an earlier topic
-	// of the same name that is in the trash, or contain records that an election or the object
-	// store has lost. So they become stray logs, and the review of stray logs decides whether to
-	// delete them.
+	// The files of an offline replica have not been examined, so deleting them is unsafe. They may
+	// belong to an earlier topic of the same name that is in the trash. They may also be the last
+	// copy of records that were lost in an election or from the object store. Keep them as stray
+	// logs, and let the periodic cleanup decide.
 	if len(offline) > 0 {
 		err = errors.Join(err, m.o.Dirs.Abandon(offline...))
 		m.reviewSetAside()
@@ -189,8 +190,8 @@ func (m *Manager) deleteRemoved(removed []*step, fromSnapshot bool) {
 	}
 }
 
-// markStrays marks logs as stray that the metadata does not place here. Their files are kept,
-// because they contain records.
+// markStrays finds the logs whose partitions the metadata does not assign to this broker, and marks
+// them as stray. Their files are kept, because they contain records.
 func (m *Manager) markStrays(image *metadata.Image) {
 	names := m.o.Dirs.NotOpen()
 	for l := range m.o.Dirs.All() {

@@ -67,7 +67,8 @@ func (q *quota) rate(now time.Time) float64 {
 // exceeded reports whether the rate is above the limit.
 func (q *quota) exceeded(now time.Time) bool { return q.set && q.rate(now) > q.limit }
 
-// wait returns how long to send nothing until the rate is at the limit again, at most the window.
+// wait returns how long the caller must pause for the rate to drop to the limit. The result is at
+// most the length of the window.
 func (q *quota) wait(now time.Time) time.Duration {
 	if !q.exceeded(now) {
 		return 0

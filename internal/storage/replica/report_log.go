@@ -8,9 +8,9 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// noteForReport queues a report of the replica's log for the controller, if one is needed. It must
-// be called after the role change. If the partition has no leader, all appends have then ended, and
-// the log cannot change in this leader epoch.
+// noteForReport queues a report of where the replica's log ends, if the controller needs it, for
+// example to elect a leader. Call it after the replica has taken its new role. If the partition has
+// no leader, all appends have ended by then, so the report stays true for this leader epoch.
 func (m *Manager) noteForReport(p *Partition, mp *metadata.Partition) {
 	if m.o.ReportLogs == nil {
 		return
@@ -18,8 +18,9 @@ func (m *Manager) noteForReport(p *Partition, mp *metadata.Partition) {
 	l := p.log.Load()
 	if mp.IsComingBack() {
 		m.trash.listTransactions(l, mp)
-		// Force a new report. The metadata change may have decided a transaction that the election
-		// waits for, and a report makes the controller check again.
+		// The partition is being restored from the trash, and its leader election may be waiting
+		// for the outcome of a transaction. This metadata change may contain that outcome. So
+		// report the log again, which makes the controller retry the election.
 		m.reports.forget(p)
 	}
 	needed := mp.Leader == metadata.NoLeader && (l == nil || mp.IsComingBack() || !m.leadsWhenUnfenced(mp))
@@ -32,9 +33,10 @@ func (m *Manager) noteForReport(p *Partition, mp *metadata.Partition) {
 	}
 }
 
-// leadsWhenUnfenced reports whether the controller will elect this replica without a report,
-// because it is the partition's only replica and the metadata lists it as complete or as the last
-// leader. A single-broker cluster therefore sends no reports when it starts or stops.
+// leadsWhenUnfenced reports whether the controller will elect this replica without being told where
+// its log ends. That requires that it is the partition's only replica, and that the metadata lists
+// it as having all committed records or as the last leader. So a single-broker cluster need not
+// report its logs when it starts or stops.
 func (m *Manager) leadsWhenUnfenced(mp *metadata.Partition) bool {
 	self := m.broker(m.o.NodeID)
 	inactive := self != nil && (self.Fenced || self.ShuttingDown)
@@ -72,7 +74,8 @@ func (p *Partition) report(l *log.Log, leaderEpoch int32) logreport.Log {
 	return r
 }
 
-// latestEpochs returns the latest leader epochs that have records below end, the newest first.
+// latestEpochs returns the latest leader epochs that have records below the given offset, newest
+// first.
 func latestEpochs(l *log.Log, end int64) [logreport.MaxEpochs]logreport.EpochStart {
 	latest := logreport.NoEpochs()
 	count := 0
@@ -93,9 +96,9 @@ func latestEpochs(l *log.Log, end int64) [logreport.MaxEpochs]logreport.EpochSta
 // the id space that way.
 const maxProducerIDGap = 1 << 36
 
-// unknownProducerIDs returns the successor of the highest producer id that is in use but not
-// allocated in the metadata, or 0 if there is no such id. If that id were allocated again, the new
-// producer's records would be dropped as duplicates.
+// unknownProducerIDs looks for producer ids that are in use, although the metadata does not show
+// them as allocated. It returns the highest such id plus one, or 0 if there is none. If such an id
+// were allocated again, the new producer's records would be dropped as duplicates.
 func (m *Manager) unknownProducerIDs(seenNext int64) int64 {
 	image := m.current.Load()
 	if image == nil {

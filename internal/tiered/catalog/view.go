@@ -22,8 +22,8 @@ type View struct {
 	deleted     bool
 }
 
-// epochEnd records how far the finished segments of one leader epoch were deleted. end is the
-// offset after the highest deleted record.
+// epochEnd records the offset up to which the uploaded records of one leader epoch were deleted
+// from the remote store. The end field is the offset after the highest deleted record.
 type epochEnd struct {
 	epoch int32
 	end   int64
@@ -113,9 +113,10 @@ func (v View) reaching(offset int64, visit func(*entry) bool) {
 	v.root.walk(endsBefore, func(e *entry) bool { return e.last < offset || visit(e) })
 }
 
-// Find returns a finished segment that contains the lineage's record at offset. The segment's
-// records belong to the lineage only below [Lineage.ValidEnd]. If several segments qualify, Find
-// prefers the highest ValidEnd, and then the lowest last offset.
+// Find returns a fully uploaded segment that contains the record at offset, with the leader epoch
+// that l has there. After an unclean election, the rest of the segment may diverge from l, at
+// [Lineage.ValidEnd]. If several segments qualify, Find prefers the one that matches l the
+// furthest, and then the one that ends first.
 func (v View) Find(l Lineage, offset int64) (tiered.Segment, bool) {
 	var best *entry
 	bestEnd := offset
@@ -139,22 +140,25 @@ func (v View) Find(l Lineage, offset int64) (tiered.Segment, bool) {
 	return best.segment(v.partition), true
 }
 
-// FindInEpoch is like Find, but needs only the leader epoch of the offset instead of a lineage. If
-// several segments qualify, it returns the segment that ends first, because the later records may
-// belong to another history.
+// FindInEpoch returns a fully uploaded segment that contains the record with the given offset and
+// leader epoch. If several segments qualify, it returns the one that ends first, because later
+// records may have diverged from the log in an unclean election.
 func (v View) FindInEpoch(offset int64, epoch int32) (tiered.Segment, bool) {
 	return v.Find(Lineage{Epochs: []logfile.EpochStart{{Epoch: epoch, Start: offset}}, Start: offset, End: offset + 1}, offset)
 }
 
-// From yields the finished segments that have a record of the lineage at or above offset. They may
-// overlap and leave gaps, and each belongs to the lineage only below [Lineage.ValidEnd].
+// From yields the fully uploaded segments that have a record at or above offset whose leader epoch
+// matches l. They may overlap and leave gaps. The end of a segment may diverge from l; see
+// [Lineage.ValidEnd].
 func (v View) From(l Lineage, offset int64) iter.Seq[tiered.Segment] {
 	return v.Skim(l, offset, nil)
 }
 
-// CopiedEnd returns the end of the gapless range, starting at from, that finished segments of the
-// lineage cover. lastEpoch is the leader epoch of the range's last record. If offset from is not
-// copied, the results are from and -1. Runs of adjacent segments are skipped in few steps.
+// CopiedEnd returns the first offset, at or after the from argument, that no fully uploaded segment
+// contains. Only records whose leader epochs match l count. lastEpoch is the leader epoch of the
+// record before that offset, or -1 if the result equals the from argument.
+//
+// CopiedEnd skips over adjacent segments without visiting each one.
 func (v View) CopiedEnd(l Lineage, from int64) (end int64, lastEpoch int32) {
 	end = from
 	for s := range v.Skim(l, from, func(tiered.Segment) bool { return true }) {
@@ -169,9 +173,10 @@ func (v View) CopiedEnd(l Lineage, from int64) (end int64, lastEpoch int32) {
 	return end, l.EpochAt(end - 1)
 }
 
-// DeletedEnd returns the offset after the highest record of the lineage whose finished segment was
-// deleted or is being deleted, or 0. A gap below this offset is intentional. Records below it may
-// still exist, in other segments or locally.
+// DeletedEnd returns the offset after the highest record that was deliberately deleted from the
+// remote store, or 0. Deletions in progress count too, but only for records whose leader epochs
+// match l. So a gap below this offset is intentional. Records below it may still exist, in other
+// segments or locally.
 func (v View) DeletedEnd(l Lineage) int64 {
 	var highest int64
 	for _, deleted := range v.deletedEnds {
@@ -186,10 +191,12 @@ func (v View) DeletedEnd(l Lineage) int64 {
 	return highest
 }
 
-// precedesEpochs reports whether the deleted records lie between the log start and the first leader
-// epoch of the lineage. Apache Kafka can leave such a log after a crash, because it truncates the
-// epochs immediately but saves the log start up to a minute later. A log that has lost its epochs
-// looks the same, so the result is false if a finished segment still ends within the deleted range.
+// precedesEpochs reports whether the deleted records lie after the log start offset, but before the
+// log's first known leader epoch. Apache Kafka can leave such a log after a crash: it drops the
+// epochs of deleted records at once, but saves the new log start up to a minute later.
+//
+// A log that has merely lost its epochs looks the same. To rule that out, the result is false if a
+// fully uploaded segment still ends within the deleted range.
 func (v View) precedesEpochs(deleted epochEnd, l Lineage) bool {
 	if len(l.Epochs) == 0 || deleted.epoch > l.Epochs[0].Epoch || deleted.end > l.Epochs[0].Start || deleted.end <= l.Start {
 		return false

@@ -18,10 +18,11 @@ import (
 // need.
 const KeptForGeneration = "a restore of an earlier generation of the backup may need it"
 
-// keepForGenerations keeps complete orphaned segments from being deleted if a restore to an earlier
-// time could use them, and the cluster has no other copy of their records. Only segments below the
-// lowest log start in the backups are ruled out. The saved log ends rule out nothing, because such
-// a restore continues past them.
+// keepForGenerations protects the orphaned segments that a restore from an earlier backup may need.
+// An orphan is kept if it has all its objects, and no other segment has its records.
+//
+// An orphan is not needed if it lies below the log start offset in every backup. The log end
+// offsets in the backups set no such limit, because a restore continues past them.
 func (c *Check) keepForGenerations(ctx context.Context) error {
 	var due []*Orphan
 	for i := range c.Orphans {

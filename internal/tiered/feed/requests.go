@@ -46,8 +46,8 @@ func (l leadership) from(offset int64) kmsg.FetchRequestTopicPartition {
 	return request.FetchFrom(l.partition, l.epoch, offset, fetchPartitionBytes)
 }
 
-// fetch reads committed records, and waits up to wait for new records. The results are in the order
-// of wanted.
+// fetch reads committed records. The wait argument limits how long it waits for new records. The
+// results are in the same order as the requested partitions.
 func fetch(ctx context.Context, to kmsg.Requestor, id metadata.UUID, wanted []kmsg.FetchRequestTopicPartition,
 	wait time.Duration,
 ) []request.Fetched {

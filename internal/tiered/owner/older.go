@@ -16,27 +16,35 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// Older releases write no token and do not answer applicants. Operators often test an upgrade on a
-// clone, so the clone of such a cluster must be detected from the objects that the original does
+// Operators often test an upgrade on a clone of their cluster. That clone must not write to the
+// original's remote store. If the original runs an older release, the store's ownership object does
+// not show that it is still running. So this file looks for the objects that the original does
 // write: segments and backups.
 
 const (
-	// listedSegments is the largest number of segments for which a whole partition is listed.
+	// listedSegments limits the cost of finding a partition's newest segment in the store. If the
+	// partition has more segments than this, only the keys for the next expected offset are listed.
 	listedSegments = 1000
-	// longestBackupWait limits the wait for the next backup of an older release.
+	// longestBackupWait limits how long to watch the store for a new backup, which would show that
+	// a cluster with an older release still runs.
 	longestBackupWait = 2 * time.Minute
-	// fencingTime is how long a clone's metadata still shows the original's brokers as running,
-	// with the default session timeout.
+	// fencingTime is how long a controller takes to fence a silent broker, with the default session
+	// timeout. For that long, a cluster started from copied directories still shows the original's
+	// brokers as running.
 	fencingTime = 10 * time.Second
 )
 
-// olderWatch collects the signs that an older release is using the store. It is reset when the
-// claim's version changes.
+// olderWatch collects the signs that an older release is using the store. It is reset whenever the
+// store's ownership object changes.
 type olderWatch struct {
-	version  string
-	wasUsed  bool  // an older release may have used the store since the last new token
-	compared bool  // the store was found to have no newer segments than the catalog
-	behind   error // cached ErrBehind, which lasts until a tool replaces the claim
+	version string
+	// wasUsed is set if an older release may have written to the store since the ownership token
+	// was last replaced.
+	wasUsed  bool
+	compared bool // the store was found to have no newer segments than the catalog
+	// behind caches ErrBehind if the store has segments that this cluster does not know. The error
+	// lasts until a tool rewrites the store's ownership object.
+	behind error
 
 	backups map[int32]time.Time // modification time of each broker's backup at the last listing
 	changes map[int32]int       // by broker, the backup writes that did not come from this cluster
@@ -50,8 +58,9 @@ func (e *Evidence) watchOf(version string) *olderWatch {
 	return &e.older
 }
 
-// compareOnce calls CheckNewestSegments, and caches a definite result for the given version of the
-// claim.
+// compareOnce returns ErrBehind if the store has newer segments than this cluster knows of. Unless
+// the check itself fails, its result is cached for the given version of the store's ownership
+// object.
 func (e *Evidence) compareOnce(ctx context.Context, version string) error {
 	w := e.watchOf(version)
 	if w.compared || w.behind != nil {
@@ -101,8 +110,8 @@ func (e *Evidence) checkOlderRelease(ctx context.Context, claim Claim, failedRea
 	return e.checkAgeOfFiles(ctx, last.Modified)
 }
 
-// mayHaveUsedStore reports whether an older release may have written to the store without replacing
-// the token, as happens after a downgrade.
+// mayHaveUsedStore reports whether an older release may have written to the store, as happens after
+// a downgrade. Such a release does not update the token in the store's ownership object.
 func (e *Evidence) mayHaveUsedStore(ctx context.Context, claim Claim, lastBackup objstore.Object) (bool, error) {
 	if claim.Token.IsZero() || e.hasRolledBackWriter(claim) {
 		return true, nil
@@ -117,8 +126,9 @@ func (e *Evidence) hasRolledBackWriter(claim Claim) bool {
 	return slices.ContainsFunc(claim.writers, func(w Process) bool { return e.runsOlderRelease(w.Broker) })
 }
 
-// runsOlderRelease reports whether broker is another running broker of this cluster with an older
-// release. Such a broker writes backups without being listed as a writer.
+// runsOlderRelease reports whether the given id belongs to another running broker of this cluster
+// that has an older release. Such a broker writes backups to the store, although the store's
+// ownership object does not list it.
 func (e *Evidence) runsOlderRelease(broker int32) bool {
 	b := e.Image().Broker(broker)
 	return broker != e.Self.Broker && b != nil && !b.Fenced && !b.HonoursProtection()
@@ -128,7 +138,8 @@ func (e *Evidence) runsOlderRelease(broker int32) bool {
 // backup. It lists the backups of all brokers, because some brokers of the original cluster may be
 // down.
 func (e *Evidence) watchBackups(ctx context.Context, w *olderWatch, cluster Cluster) (last objstore.Object, err error) {
-	began := cmp.Or(w.silence.lastRead, time.Now()) // includes the read of the claim, which may be slow
+	// Also count the time for reading the store's ownership object, which may be slow.
+	began := cmp.Or(w.silence.lastRead, time.Now())
 	prefix := cluster.Key(e.Bucket.Prefix(), "broker-")
 	backups := map[int32]time.Time{}
 	for object, err := range objstore.List(ctx, e.Bucket.Store(), prefix) {
@@ -157,16 +168,18 @@ func (e *Evidence) watchBackups(ctx context.Context, w *olderWatch, cluster Clus
 	return last, nil
 }
 
-// checkSilence returns nil once the backups have been unchanged for so long that a running original
-// cluster would have written one. Even a short store outage can make a backup fail, so each outage
-// restarts the wait.
+// checkSilence guards against this cluster being a clone of a cluster that still runs. Such an
+// original would keep writing backups to the store. checkSilence returns nil once the backups have
+// been unchanged for long enough to rule that out. Each store outage restarts the wait, because
+// even a short one can make a backup fail.
 func (e *Evidence) checkSilence(w *olderWatch, failedReadings int) error {
 	if len(w.backups) == 0 {
 		return nil
 	}
 	wait := e.BackupInterval*3/2 + time.Second
 	for _, broker := range slices.Sorted(maps.Keys(w.backups)) {
-		// Tolerate one change, which may be the delayed last write of a stopped broker.
+		// A backup that was rewritten only once does not prove that its broker is running. It may
+		// be the delayed last write of a broker that has stopped.
 		if w.changes[broker] > 1 {
 			return fmt.Errorf("%w: a broker with the id %d that does not run in this cluster keeps writing its backup in %s; "+
 				"if it has stopped for good, restart this one", ErrBehind, broker, e.Bucket.Store())
@@ -191,9 +204,10 @@ func modified(ctx context.Context, store objstore.Store, key string) (time.Time,
 	return object.Modified, nil
 }
 
-// CheckNewestSegments returns ErrBehind if the store contains a segment that follows the last
-// segment in a view. It samples the most recently copied partitions. current must return a view
-// that includes all records committed before its call.
+// CheckNewestSegments returns ErrBehind if the store has a newer segment than this cluster knows
+// of. Each view lists the known segments of one partition. Only the partitions with the most recent
+// uploads are checked. The current callback must return an up-to-date view, with all records that
+// were committed before its call.
 func CheckNewestSegments(ctx context.Context, bucket *layout.Bucket, views []catalog.View,
 	current func(context.Context, tiered.Partition) (catalog.View, error),
 ) error {

@@ -6,8 +6,8 @@ import (
 	"gregor/internal/base/health"
 )
 
-// refusal pairs a reason for not owning the prefix with its health problem. The zero value means no
-// refusal.
+// refusal is a reason why this cluster does not own its prefix in the remote store, with the health
+// problem to report for it. The zero value means no refusal.
 type refusal struct {
 	cause   error
 	problem health.Kind
@@ -36,15 +36,15 @@ func refusalOf(err error) refusal {
 
 func isForeign(err error) bool { return refusalOf(err) != refusal{} }
 
-// IsRefusal reports whether an error of Allow means that the cluster is not the owner, rather than
-// that the store has failed.
+// IsRefusal reports whether an error of Allow means that this cluster does not own its prefix in
+// the remote store. It returns false if the store has merely failed.
 func IsRefusal(err error) bool {
 	return isForeign(err) || errors.Is(err, ErrNotYet) || errors.Is(err, ErrClusterUnknown)
 }
 
-// report updates the health board and the log with the result of Allow. It ignores store failures,
-// which reveal nothing about ownership. Each new cause is logged, because the remedy depends on the
-// cause.
+// report shows in the node's health and in the log whether this cluster owns its prefix in the
+// remote store. err is the result of Allow. Store failures are ignored, because they reveal nothing
+// about ownership. Each new reason for a refusal is logged, because each has its own remedy.
 func (g *Guard) report(err error) {
 	if err != nil && !isForeign(err) {
 		return

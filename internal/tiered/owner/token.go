@@ -23,19 +23,23 @@ type Tokens interface {
 	Changes() int64
 }
 
-// draft is a token that is in the catalog, but possibly not yet in the claim. Retries reuse it, so
-// that a store that rejects writes does not make the catalog grow. A draft is valid for only one
-// version of the claim, so every new token in the claim was created after the previous version was
-// written.
+// draft is a new ownership token that is committed to __remote_log_metadata, but may not be in the
+// store's ownership object yet. If writing that object fails, the retry reuses the token, so that
+// the topic does not grow with each attempt. The draft is discarded when the object changes,
+// because a token must be newer than the version that it replaces.
 type draft struct {
 	token   catalog.Token
 	version string
-	changes int64 // value of Tokens.Changes before the token was created
+	// changes is the counter of segment changes (Tokens.Changes) just before the token was created.
+	changes int64
 }
 
-// withNewToken returns the claim with a new token, and with all applicants answered. The token is
-// committed to the catalog before the caller writes the claim. In the opposite order, a crash would
-// leave the cluster without its own token, like a clone.
+// withNewToken returns the next version of the store's ownership object. That version has a new
+// token, and answers all processes that have asked for write access.
+//
+// The token is committed to __remote_log_metadata before the caller writes the object. In the
+// opposite order, a crash could leave the object with a token that this cluster lacks. The cluster
+// would then be mistaken for a clone.
 func (g *Guard) withNewToken(ctx context.Context, d *draft, claim Claim) (Claim, error) {
 	if d.token.IsZero() || d.version != claim.Version || !g.catalogHas(ctx, d.token) {
 		changes := g.Tokens.Changes()
@@ -50,7 +54,8 @@ func (g *Guard) withNewToken(ctx context.Context, d *draft, claim Claim) (Claim,
 	return claim.answered(g.Registered), nil
 }
 
-// catalogHas reports whether a broker that starts now would find a token in the catalog.
+// catalogHas reports whether __remote_log_metadata still contains the ownership token, so that a
+// broker that starts now would find it.
 func (g *Guard) catalogHas(ctx context.Context, token catalog.Token) bool {
 	ctx, cancel := context.WithTimeout(ctx, DefaultLease)
 	defer cancel()
@@ -58,21 +63,25 @@ func (g *Guard) catalogHas(ctx context.Context, token catalog.Token) bool {
 	return has && err == nil
 }
 
-// moveTokens replaces the claim's token while this process is a writer. It does so in three cases:
-//   - An applicant was rejected. The new token keeps that clone from taking over at the next
-//     restart of this cluster.
-//   - The segments have changed. A clone that lacks these changes must not take over.
-//   - The catalog has lost the token. A running writer cannot be a clone, so it may repair the
-//     claim.
+// moveTokens keeps replacing the token in the store's ownership object, while this process may
+// write to the store. The token names a record in __remote_log_metadata. A clone of this cluster
+// lacks newer records, so a new token keeps it from taking over the store. The token is replaced in
+// three cases:
+//   - A clone has asked for write access, and was rejected. It could otherwise take over when this
+//     cluster restarts.
+//   - The remote segments have changed. A clone that lacks these changes must not take over.
+//   - The token's record is lost. A process with write access is no clone, so it may repair that.
 //
-// An idle cluster keeps its token. Another goroutine answers applicants, so an unresponsive catalog
-// does not cost the ownership.
+// An idle cluster keeps its token. Another goroutine answers requests for write access, so this
+// cluster stays the owner even if this loop hangs.
 func (g *Guard) moveTokens(ctx context.Context) {
 	ticker := time.NewTicker(max(g.Lease, shortestPause))
 	defer ticker.Stop()
 	var d draft
 	var seen catalog.Token
-	var covered int64 // number of catalog changes that precede the current token
+	// covered is the value of Tokens.Changes when the current token was created. A higher value
+	// means that the segments have changed since.
+	var covered int64
 	wanted := false
 	for {
 		select {
@@ -89,8 +98,8 @@ func (g *Guard) moveTokens(ctx context.Context) {
 		if claim.Token == d.token {
 			covered = max(covered, d.changes) // our write succeeded, even if its response was lost
 		} else if claim.Token != seen && !seen.IsZero() {
-			// Another broker wrote this token, and is responsible for the catalog changes until
-			// now.
+			// Another broker has just replaced the ownership token. Leave the segment changes so
+			// far to that broker: only later changes make this one write a new token.
 			covered = g.Tokens.Changes()
 		}
 		seen = claim.Token
@@ -105,8 +114,9 @@ func (g *Guard) moveTokens(ctx context.Context) {
 	}
 }
 
-// move reads the claim, applies change, and writes the result with a new token. It does nothing if
-// this process is no longer a writer, or if change returns false.
+// move reads the store's ownership object, passes it to the change callback, and writes the result
+// with a new token. It does nothing if this process has lost its write access, or if the callback
+// returns false.
 func (g *Guard) move(ctx context.Context, d *draft, change func(Claim) (Claim, bool)) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -125,10 +135,12 @@ func (g *Guard) move(ctx context.Context, d *draft, change func(Claim) (Claim, b
 	return write(ctx, g.Store, g.Prefix, claim)
 }
 
-// Leave marks this process as stopped in the claim, so that the restarted broker can write without
-// waiting for this process to time out. It also replaces the ownership token, so that an earlier
-// clone of the cluster cannot do the same. Call Leave after Run has returned and after the last
-// call of Allow. If Leave fails, the restarted broker merely has to wait.
+// Leave records in the store's ownership object that this process has stopped. After a restart, the
+// broker can then write without waiting for this process to time out. Leave also replaces the
+// ownership token, so that an earlier clone of the cluster cannot take over instead.
+//
+// Call Leave after Run has returned and after the last call of Allow. If Leave fails, the restarted
+// broker merely has to wait.
 func (g *Guard) Leave() {
 	if last := g.last.Load(); last == nil || last.err != nil {
 		return

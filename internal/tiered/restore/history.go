@@ -63,9 +63,9 @@ func (h *history) find(offset int64) (index int, found bool) {
 	return slices.BinarySearchFunc(h.records, offset, func(r record.Record, offset int64) int { return cmp.Compare(r.Offset, offset) })
 }
 
-// from yields one record for every offset from first on, and fills the gaps left by compaction with
-// NOOP records. Each record must keep its offset, because a record written by Redpanda is valid
-// only at the offset stored in its key.
+// from yields one record for every offset, starting at the given one. It fills the gaps left by
+// compaction with NOOP records. Each record must keep its offset, because a record written by
+// Redpanda is valid only at the offset stored in its key.
 func (h *history) from(first int64) iter.Seq[record.Record] {
 	return func(yield func(record.Record) bool) {
 		next, _ := h.find(first)
@@ -90,10 +90,13 @@ func (h *history) countFrom(offset int64) int {
 	return len(h.records) - next
 }
 
-// isRestoreOf reports whether h was restored from origin. That restore may be unfinished, or h may
-// have been extended and compacted since. Within the common offsets, every record of h must be in
-// origin, and every value in origin must be in h or be superseded by a later record with the same
-// key. In doubt the result is false.
+// isRestoreOf reports whether the records in h were restored from origin. The two need not be
+// equal: the restore may be unfinished, or h may have grown and been compacted since. For the
+// offsets that both cover, two conditions must hold:
+//   - Every record of h is in origin.
+//   - Every value in origin is in h, unless h has a later record with the same key.
+//
+// In doubt the result is false.
 func (h *history) isRestoreOf(origin *history) bool {
 	lastOffsets := map[string]int64{}
 	for _, r := range h.records {
@@ -128,10 +131,13 @@ type schemasSource struct {
 	isLater bool // saved after Options.At; may add schemas, but must not delete any
 }
 
-// chooseSource selects the copy of the schemas to restore. sources is ordered from old to new, and
-// begins with the first needed copy. A later copy is chosen only if it extends the earlier copy. So
-// neither an unfinished restore nor a cluster that started again from id 1 can hide the schemas of
-// the restored records.
+// chooseSource selects which backup of the schemas topic to restore. The backups come from
+// successive clusters, oldest first. The first belongs to the oldest cluster from which a topic is
+// restored.
+//
+// A later backup is chosen only if it continues the earlier one. Otherwise it could lack schemas
+// that the restored records use: its cluster may have been restored only partly, or may have
+// started again from schema id 1.
 func chooseSource(sources []schemasSource) (schemasSource, error) {
 	chosen := sources[0]
 	for _, later := range sources[1:] {

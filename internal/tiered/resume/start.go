@@ -26,9 +26,9 @@ func (a *attempt) keepStart() error {
 	return a.Replica.SettleStart(a.Log, a.local.Start, a.local.Start, nil)
 }
 
-// lowerStart extends a log backward over the remote segments that lead up to its start. It keeps a
-// start that lies inside the first remote segment: such a start was probably raised on purpose, and
-// the earlier segments were deleted.
+// lowerStart lowers the log start offset, so that the log includes the remote segments directly
+// before it. If the start lies inside the first remote segment, it stays unchanged: it was probably
+// raised on purpose, and the earlier segments were deleted.
 func (a *attempt) lowerStart(ctx context.Context, view catalog.View) error {
 	segments := finished(view)
 	before, found := segmentBefore(segments, a.local)
@@ -58,9 +58,11 @@ func (a *attempt) lowerStart(ctx context.Context, view catalog.View) error {
 	return err
 }
 
-// raiseStart accepts the higher log start from Kafka's checkpoint files, which the log had
-// distrusted. It does so only if the catalog records a deletion, and neither the catalog nor the
-// store has a segment below that start. So it never causes a remote record to be deleted.
+// raiseStart handles a log that has ignored a higher log start offset in Kafka's checkpoint files,
+// because that offset might be wrong. It accepts the offset under two conditions, which ensure that
+// no remote record is deleted as a result:
+//   - The catalog of remote segments records a deletion.
+//   - Neither the catalog nor the store has a segment below the offset.
 func (a *attempt) raiseStart(ctx context.Context, view catalog.View) error {
 	start := a.Log.OverruledStart()
 	hasSegments := slices.ContainsFunc(finished(view), func(s tiered.Segment) bool { return s.First < start })

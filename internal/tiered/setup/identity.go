@@ -27,20 +27,23 @@ type Identity struct {
 	// are unknown.
 	Keys map[string]string `json:"keys"`
 
-	// The remaining fields are copied from [owner.Observation], and are omitted from a broker's
-	// registration. Two brokers with the same Witness use the same store, even if they reach it at
-	// different addresses.
+	// The remaining fields describe what the broker last read in the store's ownership object (see
+	// [owner.Observation]). They are omitted from the broker's registration.
+	//
+	// Witness is the incarnation id of a running broker that this object lists. Two brokers that
+	// find the same id use the same store, even if they reach it at different addresses.
 	Witness   string `json:"witness,omitempty"`
 	ClaimedMs int64  `json:"claimedMs,omitempty"`
 	MissedMs  int64  `json:"missedMs,omitempty"`
 }
 
-// claimingMs is how long a new claim may take to appear in the store after its timestamp.
+// claimingMs is the longest expected delay between the timestamp in a new ownership object and that
+// object's appearance in the store.
 const claimingMs = 10_000
 
-// Lacks explains why a broker with this store cannot serve the segments of a broker with the other
-// store. The result completes the phrase "the broker has", as in "no store
-// (remote.log.storage.url)". It is empty if the stores are compatible.
+// Lacks compares the remote stores of two brokers, id and other. It explains why the first broker
+// cannot serve segments that the second has uploaded, or returns "" if it can. The result completes
+// the phrase "the broker has", as in "no store (remote.log.storage.url)".
 func (id *Identity) Lacks(other *Identity) string {
 	switch {
 	case other == nil:

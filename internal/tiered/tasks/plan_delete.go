@@ -13,9 +13,9 @@ const deletionBatch = 300
 // deletionPlan contains the deletions that a leader must perform, and the problems found during
 // planning.
 type deletionPlan struct {
-	// start is the required log start. The segments below it are deleted by a later plan, after the
-	// log has adopted this start. So a consumer is never directed to a segment that this leader has
-	// deleted.
+	// start is the offset to which the log start must be raised. The segments below it are deleted
+	// only by a later plan, after the log start has moved. So a consumer is never directed to a
+	// segment that this leader has deleted.
 	start    int64
 	segments []tiered.Segment // the next batch of segments to delete
 	due      amount           // total of all segments to delete, including later batches
@@ -50,9 +50,9 @@ func planDeletion(f facts) deletionPlan {
 	if !f.role.Leads || f.mode == keeping {
 		return nothing
 	}
-	// A segment with a later epoch proves that another broker has been the leader since. Delete
-	// nothing: that leader's segments would appear to belong to another lineage, or to lie below
-	// this log's start.
+	// A remote segment with a later leader epoch proves that another broker has become the leader.
+	// Delete nothing. That leader's segments would look obsolete here, because their epochs do not
+	// match this log, or because they lie below its start.
 	if highest := f.view.HighestEpoch(); highest > f.role.Epoch {
 		nothing.laterEpoch = highest
 		return nothing
@@ -97,8 +97,8 @@ type piece struct {
 	segment tiered.Segment
 }
 
-// bytesBelow estimates the size of the records of a piece below an offset. It is exact for a whole
-// segment.
+// bytesBelow estimates how many bytes of p's records lie below offset. The result is exact if these
+// records make up a whole segment.
 func (p piece) bytesBelow(offset int64) int64 {
 	records := max(min(p.end, offset)-p.first, 0)
 	all := p.segment.Last - p.segment.First + 1
@@ -108,9 +108,9 @@ func (p piece) bytesBelow(offset int64) int64 {
 	return int64(float64(p.segment.Size) * float64(records) / float64(all))
 }
 
-// pieces yields the copied part of a log, from the log start to the first gap. Overlaps count once,
-// so that a leader change does not inflate the log's size. Below the offset mergeBelow, one piece
-// may summarize many segments.
+// pieces yields the offset ranges of a log's remote segments, from the log start to the first gap.
+// Segments may overlap after a leader change, but the ranges do not, so no record counts twice
+// towards the log's size. Below the offset mergeBelow, one range may cover many segments.
 func pieces(f facts, mergeBelow int64) iter.Seq[piece] {
 	return func(yield func(piece) bool) {
 		end := f.lineage.Start
@@ -152,9 +152,10 @@ func totalBytes(f facts) int64 {
 	return total
 }
 
-// startAfterRetention returns the log start that retention.ms and retention.bytes require. It never
-// passes a gap, because the missing segments may be recovered. Records that are not yet copied also
-// expire. Otherwise retention could not free the disk during a store outage.
+// startAfterRetention returns the log start offset that retention.ms and retention.bytes require.
+// The start never moves past missing segments, because they may still be recovered. Records expire
+// even if they are not uploaded yet, so that retention can free the disk during an outage of the
+// remote store.
 func startAfterRetention(f facts, totalBytes int64) int64 {
 	start := f.lineage.Start
 	if !f.config.CleanupDelete {
@@ -184,12 +185,13 @@ func isExpired(f facts, s tiered.Segment) bool {
 	return f.config.CleanupDelete && retentionMs >= 0 && s.MaxTimestamp < f.nowMs-retentionMs
 }
 
-// startAfterDeletions recovers the log start of an earlier leader. That leader may have raised its
-// start and deleted segments without this replica learning the new start before its election.
+// startAfterDeletions returns the log start offset that an earlier leader's deletions imply. That
+// leader may have raised its log start and deleted remote segments, and this replica may have been
+// elected before it learned of that.
 //
-// Kafka uses the first remote segment as the start, so an incomplete catalog silently truncates the
-// log. This function skips only offsets that no longer exist anywhere, and whose deletion the
-// catalog records.
+// The start moves only past offsets that no longer exist anywhere, and whose deletion is recorded
+// in the catalog of remote segments. Kafka simply starts at the first remote segment, which
+// silently truncates the log if the catalog is incomplete.
 func startAfterDeletions(f facts) int64 {
 	start := f.lineage.Start
 	gap := firstGap(f, start)
@@ -199,8 +201,9 @@ func startAfterDeletions(f facts) int64 {
 	return max(start, min(gap.end, f.view.DeletedEnd(f.lineage)))
 }
 
-// firstGap returns the first range at or above from that is neither local nor in a finished segment
-// of the lineage.
+// firstGap returns the first range of missing records, starting at the given offset. A record is
+// missing if it is neither in the local log nor in a fully uploaded segment with matching leader
+// epochs.
 func firstGap(f facts, from int64) offsets {
 	if from >= f.localStart {
 		return offsets{}
@@ -219,7 +222,9 @@ func firstGap(f facts, from int64) offsets {
 // start.
 func (p *deletionPlan) chooseSegments(f facts) {
 	start := f.lineage.Start
-	coveredEnd := int64(-1) // cached end of the finished segments around the last unfinished copy
+	// coveredEnd caches the last result of CopiedEnd: the offset up to which fully uploaded
+	// segments follow each other without a gap.
+	coveredEnd := int64(-1)
 	for s := range f.view.OutsideRuns(f.lineage) {
 		switch {
 		case isNotice(s):
@@ -229,9 +234,9 @@ func (p *deletionPlan) chooseSegments(f facts) {
 		case s.State == tiered.DeleteStarted || s.Last < start:
 			p.delete(s)
 		case s.State == tiered.CopyStarted:
-			// The upload may still be running, or its CopyFinished record may be in flight. A
-			// follower could then delete its local segment because of this copy. So delete the copy
-			// only if finished segments contain all its records.
+			// This upload looks unfinished, but it may still complete. A follower could then rely
+			// on it, and delete its local segment. So delete this remote segment only if other,
+			// fully uploaded segments contain all its records.
 			from := max(s.First, start)
 			if from > coveredEnd {
 				coveredEnd, _ = f.view.CopiedEnd(f.lineage, from)
@@ -253,13 +258,14 @@ func hasRecordsOfLog(f facts, s tiered.Segment) bool {
 	return f.lineage.ValidEnd(s) > max(s.First, f.lineage.Start)
 }
 
-// isLeftBehind reports whether a segment of another lineage can be deleted because all its epochs
-// precede the log's first epoch.
+// isLeftBehind reports whether a remote segment whose leader epochs do not match the log can be
+// deleted. Three conditions must hold:
+//   - All epochs of the segment precede the log's first epoch.
+//   - The log lacks earlier epochs because its start offset was raised.
+//   - The log's high watermark is past the end of the segment.
 //
-// Kafka applies only that rule. But the rule also matches on an empty replica after an unclean
-// election, and on a replica that has lost its epochs, where the store holds the only copy of the
-// records. So two more conditions apply: the log must have dropped its earlier epochs because its
-// start was raised, and it must have committed its own records at the segment's offsets.
+// Kafka checks only the first. But that also holds on an empty replica after an unclean election,
+// and on a replica that has lost its epochs. There the segment is the only copy of its records.
 func isLeftBehind(f facts, s tiered.Segment) bool {
 	l := f.lineage
 	if len(l.Epochs) == 0 || l.Start == 0 || l.Epochs[0].Start > l.Start {

@@ -19,9 +19,9 @@ type findings struct {
 	foreign    finding
 }
 
-// survey compares a replica with the catalog, updates the log's copied offset, and queues any due
-// work. It sends no requests, so offsets and metrics stay current while the store or the catalog
-// hangs.
+// survey compares a replica's log with the catalog of remote segments. It tells the log up to which
+// offset it is uploaded, and queues any work that is due. It sends no requests, so offsets and
+// metrics stay current while the store or the catalog hangs.
 func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err error) {
 	p := t.partition(id)
 	if p == nil {
@@ -40,9 +40,9 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 	}
 	copied := f.localStart
 	if viewErr != nil || f.mode == switchedOff {
-		// Reset the log's copied offset, which may no longer be valid. The catalog may be reloading
-		// after it lost records, or the remote segments are being deleted because tiering is
-		// disabled.
+		// Make the log forget up to which offset it is uploaded, because that may no longer be
+		// true. The catalog may be reloading after it lost records. Or tiering is disabled, and the
+		// remote segments are being deleted.
 		l.SetCopied(-1, -1)
 	} else {
 		copied = copiedEnd(f)
@@ -55,8 +55,8 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 		}
 	}
 	if copied == f.highWatermark && copied > f.localStart {
-		// The copied offset is capped at the high watermark, but later records may be uploaded
-		// already. Compute it again when the last stable offset passes it.
+		// The value of copied never exceeds the high watermark, although the remote store may
+		// already have later records. So compute it again when the last stable offset passes it.
 		p.awaited.Store(copied + 1)
 	}
 	if !f.role.Leads {
@@ -69,14 +69,16 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 	return false, t.surveyCopies(p, l, f, copied)
 }
 
-// setCopied sets the offset below which a log is copied. The offset decreases if remote segments
-// were deleted.
+// setCopied tells the log up to which offset its records are in the remote store. The offset
+// decreases if remote segments were deleted.
 func setCopied(l *log.Log, f facts, end int64) {
 	if l.Copied() != end {
 		l.SetCopied(end, f.lineage.EpochAt(end-1))
 	}
 	if l.Copied() > end {
-		l.SetCopied(-1, -1) // the log rejected the epoch, and must not keep the higher offset
+		// The log has ignored the call above, because the epoch did not match. Its uploaded offset
+		// is still too high, so reset it.
+		l.SetCopied(-1, -1)
 	}
 }
 
@@ -91,7 +93,8 @@ func (t *Tasks) surveyCopies(p *partition, l *log.Log, f facts, copied int64) er
 	if next.End > f.stable {
 		p.awaited.CompareAndSwap(0, next.End)
 	}
-	// rolling during a backlog would only create small segments
+	// Roll the active segment only if no other segment waits for its upload. Rolling during a
+	// backlog would only create small segments.
 	if err == nil && f.mode == copying && lag.segments == 0 {
 		err = l.RollIfOld()
 	}
@@ -113,8 +116,8 @@ func (t *Tasks) surveyCopies(p *partition, l *log.Log, f facts, copied int64) er
 	return err
 }
 
-// nextSegment returns the first sealed segment that is not copied, and whether it must be copied
-// now. The segment is zero if there is none, or if the topic copies nothing.
+// nextSegment returns the first sealed segment that is not uploaded yet, and whether its upload is
+// due. The segment is zero if there is none, or if uploads are off for the topic.
 func nextSegment(l *log.Log, f facts, copied int64) (next log.SealedSegment, due bool, err error) {
 	if f.mode != copying {
 		return log.SealedSegment{}, false, nil

@@ -92,8 +92,9 @@ func (w *SnapshotWriter) writeChecksum() error {
 	return err
 }
 
-// Finish writes the end marker and the digest, unless d is nil, and publishes the snapshot durably.
-// last is the newest transaction whose effects the nodes may include.
+// Finish completes the snapshot, syncs it, and gives it its final name. It includes the digest d
+// unless that is nil. The last argument is the zxid of the newest transaction whose effects the
+// snapshot may contain.
 func (w *SnapshotWriter) Finish(last int64, d *Digest) error {
 	defer w.Abort()
 	if _, err := w.Write(proto.AppendString(nil, "/")); err != nil {
@@ -121,10 +122,10 @@ func (w *SnapshotWriter) Finish(last int64, d *Digest) error {
 			return err
 		}
 	}
-	// The log must be durable up to last before the snapshot gets its name. The snapshot may
-	// contain only a part of a transaction, such as one node of a multi, and relies on the replay
-	// to complete it. If a crash lost that transaction from the log, the partial effect would stay
-	// in the tree, and the zxid would be assigned again.
+	// Sync the transaction log up to the given zxid before the snapshot gets its final name. The
+	// snapshot may contain only a part of a transaction, such as one node of a multi, and relies on
+	// the replay to complete it. If a crash lost that transaction from the log, the partial effect
+	// would stay in the tree, and the zxid would be assigned again.
 	return w.file.CommitAfter(func() error { return w.wait(last) })
 }
 

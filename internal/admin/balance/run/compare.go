@@ -121,7 +121,8 @@ func (c *comparison) harm(topic string, from int32, targets ...int32) string {
 	return ""
 }
 
-// objection is like harm, but also objects if the settings of any of the brokers are unknown.
+// objection returns a reason not to move topic to the target brokers, or "". Either the move would
+// change how its records are retained, or the settings of one of the brokers are unknown.
 func (c *comparison) objection(topic string, from int32, targets ...int32) string {
 	if len(targets) == 0 {
 		return ""

@@ -46,8 +46,8 @@ type MessageResponse struct {
 	Version   int16
 	ErrorCode int16
 	Text      string // Text describes the error, for the sender's log.
-	// VotersOffset is the offset of the receiver's voter set if that set is committed and excludes
-	// the request's sender. Otherwise it is -1.
+	// VotersOffset tells the request's sender that it is not a voter. It is the log offset of the
+	// receiver's committed voter set, if the sender is missing from that set. Otherwise it is -1.
 	VotersOffset int64
 }
 
@@ -71,9 +71,11 @@ func (r *MessageResponse) RequestKind() kmsg.Request  { return &MessageRequest{V
 
 var errMessage = errors.New("not a Raft message request of this version")
 
-// AppendTo appends the encoded request to b. A string has an INT16 length prefix. The messages have
-// an INT32 count, and an INT32 length prefix each. Two INT64 values for each element of Offsets
-// follow, and finally the reports.
+// AppendTo appends the encoded request to b, in this order:
+//   - the ids and the sender's address, where each string has an INT16 length prefix
+//   - the INT32 number of messages, and each message with an INT32 length prefix
+//   - End and Commit of each element of Offsets, as INT64
+//   - the Report of each element of Offsets, if all elements have one
 func (r *MessageRequest) AppendTo(b []byte) []byte {
 	b = appendText(b, r.ClusterID)
 	b = binary.BigEndian.AppendUint32(b, uint32(r.From))

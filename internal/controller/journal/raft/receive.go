@@ -94,9 +94,9 @@ func (e *Engine) checkRequest(r *MessageRequest) error {
 	votes := e.shared.voters.Find(r.To) != nil || e.shared.voters.MayStillVote(r.To, e.shared.status.Committed)
 	e.shared.mu.Unlock()
 	if !votes && r.ToDirectory == (journal.DirectoryID{}) {
-		// The sender knows this node id only from its configuration, and the local log does not
-		// list this node as a voter. So the sender is addressing an earlier voter whose disk is
-		// gone.
+		// The request names no directory id, so the sender knows this node id only from its
+		// configuration. But the local log does not list this node as a voter. So the request is
+		// meant for an earlier voter with the same node id, whose disk is gone.
 		return fmt.Errorf("%w: the log of node %d does not say that it votes, and node %d does not know it by its directory id",
 			kerr.InconsistentVoterSet, r.To, r.From)
 	}
@@ -239,8 +239,9 @@ func (e *eventLoop) handle(m *pb.Message) error {
 	switch m.GetType() {
 	case pb.MsgHeartbeat:
 		if m.GetTerm() >= now.GetTerm() && m.GetCommit() > e.log.LastIndex() {
-			// A heartbeat's commit index never exceeds what this node has acknowledged, so this
-			// node has lost entries. The Raft library would panic.
+			// The leader's heartbeat commits entries that this node does not have. A heartbeat
+			// commits only what its receiver has acknowledged, so this node must have lost them.
+			// The Raft library would panic on this message.
 			return e.joinAgain(m)
 		}
 	case pb.MsgAppResp:

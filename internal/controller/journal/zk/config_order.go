@@ -11,13 +11,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// In Apache Kafka, a client's request to change a user or a broker writes the same znode as
-// kafka-configs --zookeeper, so the later change wins. To get the same result, such a request first
-// waits briefly for pending announcements about the same user or broker. It then goes ahead, and
-// records that it is newer (see overtaking).
+// The settings of a user or a broker can be changed by a client's request, or by kafka-configs
+// --zookeeper. In Apache Kafka both write the same znode, so the later change wins. To get the same
+// result, a request first waits briefly until the tool's pending changes to the same user or broker
+// are applied. If they are still pending, the request goes ahead, and records in ZooKeeper that it
+// is newer (see overtaking).
 //
-// The request must not wait longer. The controller answers each broker in order, so heartbeats
-// would queue behind it. And a locked znode must never keep an operator from deleting a credential.
+// The wait must be short, for two reasons. The controller answers each broker in order, so
+// heartbeats would queue behind the request. And an unreadable znode must never keep an operator
+// from deleting a credential.
 
 // ClientRequest is a request on its way to the controller. None of its functions may block.
 type ClientRequest struct {
@@ -39,8 +41,9 @@ const (
 	// manyAnnouncements limits how many pending change notifications are read to check a client
 	// request for conflicts. With more notifications, a conflict is assumed.
 	manyAnnouncements = 64
-	// readingWait limits the time for reading znodes in beginOvertaking, if the requests change
-	// more than fewEntities users and brokers.
+	// readingWait limits how long a batch of client requests may spend reading znodes before it
+	// goes to the controller. It applies only if the batch changes more than fewEntities users and
+	// brokers.
 	readingWait = 2 * time.Second
 	fewEntities = 20
 )
@@ -86,9 +89,9 @@ func (l *requestQueue) takeAll() []ClientRequest {
 	return requests
 }
 
-// serveQueue handles queued requests until none is left. Each round takes all requests, and limits
-// the time for reading znodes. Otherwise a request could stay queued after its client has given up,
-// and then undo a later change by a tool.
+// serveQueue handles queued requests until none is left. No request may stay queued for long: after
+// its client has given up, it could undo a later change by a tool. So each iteration takes all
+// queued requests, and limits the time for reading znodes.
 func (m *Mirror) serveQueue() {
 	for requests := m.queue.takeAll(); len(requests) > 0; requests = m.queue.takeAll() {
 		err := m.serveRequests(requests)
@@ -106,8 +109,9 @@ func (m *Mirror) serveQueue() {
 	}
 }
 
-// refuseAllButFew returns the first requests that together change at most fewEntities users and
-// brokers, and refuses the other requests.
+// refuseAllButFew limits a batch of requests, so that it changes at most fewEntities users and
+// brokers in total. It returns the requests that fit, and answers the others with
+// REQUEST_TIMED_OUT.
 func refuseAllButFew(requests []ClientRequest) (kept []ClientRequest) {
 	room := fewEntities
 	for _, r := range requests {
@@ -177,10 +181,10 @@ func (m *Mirror) findAnnounced(f *fence, entities subtrees) (announced subtrees,
 	return announced, true
 }
 
-// overtake passes requests to the controller although announcements for the same users or brokers
-// may be pending, and records in ZooKeeper that the requests are newer. The responses are sent only
-// after that record is written. So if this node fails in between, no client has been promised a
-// change that an announcement could undo.
+// overtake passes client requests to the controller, although kafka-configs --zookeeper may have
+// pending changes for the same users or brokers. It records in ZooKeeper that the requests are
+// newer, so that the pending changes will not undo them. It responds only after that write, so an
+// acknowledged change is safe even if this node fails.
 func (m *Mirror) overtake(f *fence, requests []ClientRequest, announced subtrees) error {
 	m.ordering.Lock()
 	defer m.ordering.Unlock()

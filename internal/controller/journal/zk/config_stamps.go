@@ -9,8 +9,9 @@ import (
 	"strconv"
 )
 
-// overtakenPath is the parent of the stamps. A stamp is a znode that stores the zxid at which a
-// client changed a setting while earlier announcements were still pending.
+// overtakenPath is the parent of the znodes that this file calls stamps. A stamp stores the zxid at
+// which a client request changed a setting. It keeps an older, still pending change by
+// kafka-configs --zookeeper from overwriting that setting.
 const overtakenPath = ownPath + "/overtaken"
 
 // stampPath returns the path of the znode that records when a client last changed one setting of a
@@ -30,8 +31,8 @@ func (f *fence) writeStamps(ctx context.Context, changed entityKeys, zxid int64)
 	return f.putAll(ctx, overtakenPath, stamps, strconv.AppendInt(nil, zxid, 10))
 }
 
-// stampAnnouncement marks the whole change notification at p as superseded. With the key
-// wholeAnnouncement, readStamp then returns the zxid at which the mark was written.
+// stampAnnouncement records in ZooKeeper that the change notification at path p is superseded for
+// all its settings. To get the zxid of this write, call readStamp with the key wholeAnnouncement.
 func (f *fence) stampAnnouncement(ctx context.Context, p string) error {
 	return f.writeStamps(ctx, entityKeys{p: {wholeAnnouncement}}, math.MaxInt64)
 }
@@ -48,8 +49,9 @@ func (m *Mirror) withoutOvertaken(s *session, change configChange, zxid int64) (
 	return change.without(overtaken), err
 }
 
-// splitByStamps splits keys into the settings that a client request is recorded to have changed
-// after zxid, and all other settings.
+// splitByStamps splits the setting names in keys into two lists. The first has the settings that a
+// client request has changed after zxid, according to the znodes below overtakenPath. The second
+// has all others.
 func (s *session) splitByStamps(ctx context.Context, entity string, keys []string, zxid int64) (newer, others []string, err error) {
 	stamps := make([]int64, len(keys))
 	err = parallel(len(keys), window, func(i int) (err error) {
@@ -66,8 +68,9 @@ func (s *session) splitByStamps(ctx context.Context, entity string, keys []strin
 	return newer, others, err
 }
 
-// readStamp returns the zxid at which a client last changed a setting ahead of pending
-// announcements, or 0.
+// readStamp returns the zxid at which a client request last changed a setting, or 0 if none is
+// recorded. It is recorded only if older changes by kafka-configs --zookeeper may still have been
+// waiting to be applied.
 func (s *session) readStamp(ctx context.Context, entity, key string) (int64, error) {
 	n, err := s.find(ctx, stampPath(entity, key))
 	if err != nil || n.stat == nil {

@@ -82,8 +82,10 @@ func (w *mirrorWrite) changeConfigs(old, image *metadata.Image, configs map[meta
 	return w.follow(found, want)
 }
 
-// findDamage reports whether all znodes below /config must be compared with the metadata, because a
-// distrusted znode awaits correction, or because somebody has deleted usersPath.
+// findDamage reports whether all znodes below /config must be compared with the metadata. That is
+// necessary in two cases:
+//   - The ACL of a znode has excluded the brokers for a while, so its data may be wrong.
+//   - Somebody has deleted the znode at usersPath.
 func (m *Mirror) findDamage(f *fence) (bool, error) {
 	distrusted, err := f.s.readDistrusted(m.ctx)
 	if err != nil {
@@ -156,8 +158,8 @@ func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 	return w.trustAgain(distrusted)
 }
 
-// follow creates, updates and deletes znodes, so that ZooKeeper changes from the state in the map
-// old to the state in the map now. Both maps contain the data by path.
+// follow creates, updates and deletes znodes to get from one state to another. Both arguments map
+// paths to data: the first is what ZooKeeper has, and the second is what it should have.
 func (w *mirrorWrite) follow(old, now map[string][]byte) error {
 	for _, p := range slices.Sorted(maps.Keys(now)) { // parents first
 		was, there := old[p]
@@ -179,8 +181,8 @@ func (w *mirrorWrite) follow(old, now map[string][]byte) error {
 			}
 		}
 	}
-	// Send the remaining baseline updates. They belong to users and brokers whose own znodes needed
-	// no write.
+	// Each user and broker has a second znode, its baseline, which is used to tell which settings a
+	// tool has changed. Write the baselines that remain because the main znode needed no write.
 	for _, baseline := range w.baselines {
 		if err := w.add(baseline); err != nil {
 			return err

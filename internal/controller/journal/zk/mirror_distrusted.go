@@ -6,9 +6,10 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// reclaimDistrusted prepares the znodes whose ACLs once excluded the brokers for the comparison
-// with the metadata. If the cluster uses ACLs, it resets their ACLs, and skips the znodes where
-// that fails. Otherwise their ACLs stay, because a reset would open the znodes to everybody.
+// reclaimDistrusted handles the znodes whose ACLs have excluded the brokers for a while. It runs
+// before their data is compared with the metadata. If the cluster uses ACLs, it resets their ACLs,
+// and skips the znodes where that fails. In a cluster without ACLs it leaves them unchanged,
+// because a reset would open the znodes to everybody.
 func (w *mirrorWrite) reclaimDistrusted(distrusted subtrees) error {
 	if len(distrusted) == 0 {
 		return nil
@@ -54,9 +55,10 @@ func (w *mirrorWrite) resetACLs(p string, owners []gozk.ACL) error {
 	return w.yieldIfSlow()
 }
 
-// distrustAfterCorrection is the minimum time for which a znode stays distrusted after its
-// correction. Apache Kafka's kafka-configs may have read planted values just before the correction,
-// and may still write them back.
+// distrustAfterCorrection applies to a znode whose ACL had excluded the brokers, and whose data has
+// just been rewritten from the metadata. The znode is not trusted for at least this long. Apache
+// Kafka's kafka-configs may have read forged values just before the rewrite, and may still write
+// them back.
 const distrustAfterCorrection = 3 * time.Second
 
 // correction records when the mirror first restored the data of a znode whose ACL had excluded the
@@ -66,9 +68,12 @@ type correction struct {
 	at            time.Time
 }
 
-// trustAgain deletes the markers of the distrusted znodes that were corrected at least
-// distrustAfterCorrection ago. Until then, noticeDamage keeps requesting comparisons. trustAgain
-// first flushes all pending writes, because only their results show which znodes are still locked.
+// trustAgain ends the special treatment of znodes whose ACLs once excluded the brokers. Each such
+// znode has a marker znode, and is repeatedly compared with the metadata while the marker exists.
+// trustAgain deletes the marker if the data was corrected at least distrustAfterCorrection ago.
+//
+// It first flushes all pending writes, because only their results show which znodes still exclude
+// the brokers.
 func (w *mirrorWrite) trustAgain(distrusted subtrees) error {
 	if err := w.flush(); err != nil {
 		return err

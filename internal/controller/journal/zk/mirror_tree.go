@@ -24,8 +24,8 @@ func newCopiedTree(name string) copiedTree {
 	return copiedTree{copying: mirrorTask{name: name}, leftOut: subtrees{}, completing: mirrorTask{name: "some of " + name}}
 }
 
-// copyTree updates a tree of znodes to image. write receives the image that the tree reflected
-// before, or nil if that is unknown.
+// copyTree updates a tree of znodes so that it matches image. The write callback receives the image
+// that the znodes matched before, or nil if that is unknown.
 func (m *Mirror) copyTree(t *copiedTree, root ownedRoot, image *metadata.Image, write func(w *mirrorWrite, old *metadata.Image) error) {
 	w := m.newWrite(m.under, root)
 	// Share the set, so that the unwritable znodes found in this attempt are remembered even if the

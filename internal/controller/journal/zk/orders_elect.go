@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// electOrders elects the preferred leaders of the partitions in electPath.
+// electOrders executes the requests for a preferred leader election that tools write to the znode
+// at electPath.
 type electOrders struct {
 	*orders
 	done int64 // the zxid of the last executed request

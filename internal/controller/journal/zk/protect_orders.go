@@ -11,8 +11,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// markOrdersOpen records in protectingPath that /admin was found open. It replaces that znode in
-// one multi, so that the znode exists even after a crash.
+// markOrdersOpen records that everybody could write below /admin. It does so by deleting and
+// re-creating the znode at protectingPath. Both steps are in one multi, so a crash cannot leave
+// that znode missing.
 func (c *aclChange) markOrdersOpen(st protection) error {
 	if !st.ordersOpen {
 		return nil
@@ -51,15 +52,17 @@ func (c *aclChange) closeOrders(st protection) (err error) {
 	}
 	data := strings.Join(slices.Insert(left, 0, ordersRemoved), "\n")
 	if len(data) > maxZnodeBytes {
-		// The list does not fit into a znode. No request is executed until the list is shorter.
+		// The list of untrusted requests that could not be deleted does not fit into a znode. No
+		// request below /admin is executed until that list is shorter.
 		return nil
 	}
 	return c.s.multi(c.ctx, ops{c.s.set(protectingPath, []byte(data), anyVersion)})
 }
 
-// resumeClosing finishes an incomplete closeOrders, on behalf of a broker or a tool that does not
-// protect the cluster itself. It leaves /admin alone if an operator has opened it after a complete
-// closeOrders. It returns the state that it found at the start.
+// resumeClosing finishes an interrupted attempt to restrict the ACL of /admin (see closeOrders). It
+// is for brokers and tools that would not begin such an attempt themselves. If an operator has
+// relaxed the ACL after a completed attempt, it stays relaxed. The result is the state of the
+// protection before the call.
 func (c *aclChange) resumeClosing() (protection, error) {
 	st, err := c.s.readProtection(c.ctx)
 	if err != nil {
@@ -91,7 +94,8 @@ func (c *aclChange) closeParentsOfOrders() ([]string, error) {
 	if err := c.s.ensure(c.ctx, deleteTopicsPath, nil); err != nil {
 		return nil, err
 	}
-	// A broker that does not know the new owners yet may have created the znode after the walk.
+	// Set the ACL of this znode again. Another broker may have created it with the old ACL after
+	// the walk above.
 	if _, err := c.change(deleteTopicsPath); err != nil {
 		return nil, err
 	}

@@ -25,10 +25,12 @@ func (e *Engine) write(f *fence) error {
 	h.Last += int64((len(data) + maxZnodeBytes - 1) / maxZnodeBytes)
 	h.EndOffset = group[len(group)-1].batch.LastOffset + 1
 	// A batch may be larger than a ZooKeeper request, but must be committed atomically. So all
-	// chunks except the last are written first, in any order. Readers never look beyond head.Last,
-	// and do not see them. If this leader dies here, its successor deletes them in
-	// sweepUncommitted. Each chunk is fenced, so a delayed chunk cannot appear after that sweep and
-	// take the place of the successor's data.
+	// chunks except the last are written first, in any order. Readers do not see them yet, because
+	// they never look beyond head.Last.
+	//
+	// If this leader dies here, its successor deletes the chunks in sweepUncommitted. Each write
+	// succeeds only while this node leads, so a delayed chunk cannot take the place of the
+	// successor's data.
 	if err := parallel(int(h.Last-first), window, func(i int) error {
 		return e.writePart(f, first+int64(i), data[i*maxZnodeBytes:(i+1)*maxZnodeBytes])
 	}); err != nil {
@@ -74,7 +76,8 @@ func (e *Engine) nextGroup(f *fence) (group []proposal, data []byte) {
 	return group, data
 }
 
-// writePart creates a znode of the log to which the head does not refer yet.
+// writePart creates a znode with one chunk of a large batch. Readers ignore the chunk until the
+// head znode, which marks the end of the log, has moved past it.
 func (e *Engine) writePart(f *fence, entry int64, data []byte) error {
 	err := f.write(e.ctx, f.s.create(entryPath(entry), data, 0))
 	if errors.Is(err, gozk.ErrNodeExists) {
@@ -107,10 +110,12 @@ func (e *Engine) moveHead(f *fence, h head, o ops) (version int32, err error) {
 	if err == nil || !unknown || !answered(err) {
 		return version, lostIfRefused(err)
 	}
-	// A retry was refused after an attempt with an unknown result, so it may have collided with
-	// that attempt. The head contains this process's id and epoch, so no other writer can produce
-	// the same bytes. If the head differs, the write may still have been committed before an
-	// election. This node then reads its batches from the log, like any follower.
+	// An earlier attempt got no response, and the retry was refused. The earlier attempt may have
+	// succeeded, so read the head znode to find out. It contains the writer's id and epoch, so
+	// equal bytes prove that this process wrote it.
+	//
+	// If the bytes differ, the write may still have succeeded just before another node was elected.
+	// This node then reads its batches from the log, like any follower.
 	n, getErr := f.s.get(e.ctx, headPath)
 	if getErr != nil {
 		return 0, e.explain(headPath, getErr)

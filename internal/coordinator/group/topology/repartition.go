@@ -28,7 +28,9 @@ func (p *planner) sizeRepartitions() error {
 		}
 	}
 	n := len(p.subs)
-	var visits []int // numbers of the pending visits, ascending
+	// visits lists the pending steps in ascending order. Step v examines subtopology v%n in pass
+	// v/n.
+	var visits []int
 	hasVisit := make([]bool, n)
 	for i := range p.subs {
 		if p.widestKnownInput(&p.subs[i]) > 0 {

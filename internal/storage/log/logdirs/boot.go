@@ -16,12 +16,13 @@ import (
 // have torn the last write. If a start is killed before it finishes, the old id remains, and the
 // next start repeats the whole recovery.
 
-// bootSyncFailed precedes the boot id in the lock file after a disk failure; see
+// bootSyncFailed is written before the boot id in the lock file after a disk failure. It tells the
+// next start that data in the page cache may never have reached the disk; see
 // log.Options.PagesLost.
 const bootSyncFailed = "sync-failed "
 
-// readBoot compares the boot id in the lock file with the current boot id, now. The directory must
-// be locked.
+// readBoot compares the boot id in the lock file with the now argument, which is the machine's
+// current boot id. The directory must be locked.
 func (dir *logDir) readBoot(owner vfs.Owner, now string) {
 	boot, failed := strings.CutPrefix(owner.BootID+" ", bootSyncFailed)
 	dir.pagesLost = failed
@@ -62,8 +63,9 @@ func (d *Dirs) notePagesLost(dir *logDir) {
 func (d *Dirs) syncRecoveredLogs(dir *logDir) error {
 	list := slices.DeleteFunc(d.list(dir), func(p placed) bool { return !p.l.Maintenance().Status().NeedsSync })
 	if len(list) >= manyLogs && dir.sameBoot && !dir.pagesLost {
-		// After a mere kill, SyncRecovered only syncs files and writes nothing. So the order of the
-		// syncs does not matter, and one sync of the disk can replace them.
+		// Only the process has died, and the page cache is intact. SyncRecovered then syncs files
+		// without writing to them, so the order does not matter. One sync of the whole disk can
+		// replace all these syncs.
 		dir.late.Begin()
 	}
 	threads := syncThreads
@@ -116,9 +118,10 @@ func (d *Dirs) writeBoot(dir *logDir) error {
 	return nil
 }
 
-// noteRecovered records that the log at path has been opened and synced, or has been removed. When
-// no unrecovered log remains, it writes the boot id. Otherwise the next kill would look like a
-// power failure, after which recovery truncates intact records that follow damage.
+// noteRecovered records that the log at path has been opened and synced, or has been removed. After
+// the directory's last log, it writes the machine's boot id to the lock file. Without that id, a
+// later kill of the process would look like a power failure. Recovery would then truncate a log at
+// its first damaged batch, even if intact records follow.
 func (d *Dirs) noteRecovered(dir *logDir, path string) {
 	d.mu.Lock()
 	isLast := dir.unrecovered[path] && len(dir.unrecovered) == 1

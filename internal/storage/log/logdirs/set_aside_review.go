@@ -28,13 +28,14 @@ type AsideRule struct {
 	// If the leader epoch of a stray log's last record is in [MovedFrom, MovedTo), other brokers
 	// have all of its committed records.
 	MovedFrom, MovedTo int32
-	// Copies is nil without tiered storage. With it, the other brokers rely on the object store for
-	// older records, so the remote copies must be checked before a removal.
+	// Copies verifies that uploaded segments exist in the remote store. That must precede a
+	// removal, because the other brokers have no local copy of older records. It is nil without
+	// tiered storage.
 	Copies RemoteCopies
 }
 
-// AsideRules returns the present rule for a partition. It is called on any goroutine, and must not
-// wait.
+// AsideRules returns the current rule for removing a partition's data that was moved aside instead
+// of being deleted. It may be called on any goroutine, and must not block.
 type AsideRules func(topicID [16]byte, partition int32) AsideRule
 
 // asideReview is the state of the periodic cleanup of set-aside data in one log directory.
@@ -62,8 +63,9 @@ type asideRecords struct {
 	copiesSeen atomic.Bool
 }
 
-// ReviewSetAside starts removing the set-aside data that the rules allow to be removed, now and at
-// each retention check. It does not block.
+// ReviewSetAside starts a cleanup of the log data that was moved aside instead of being deleted.
+// The rules decide which data may be removed. The cleanup runs in the background, now and at each
+// retention check.
 func (d *Dirs) ReviewSetAside(rules AsideRules) {
 	for _, dir := range d.dirs {
 		dir.aside.rules.Store(&rules)
@@ -219,13 +221,13 @@ func (d *Dirs) ageOfFile(path string) (newestMs int64, err error) {
 	return newestMs, err
 }
 
-// The other replicas of a tiered partition store only its recent records. A log that is no longer
-// needed may contain older records whose remote copies have been lost. So the log is set aside, and
-// is removed only after the copies have been found in the object store. This state survives a
-// restart.
+// Before a broker deletes a tiered log that it no longer needs, it checks that the uploaded
+// segments still exist in the remote store. The other replicas have only the recent records, so
+// this log could be the last copy of older ones. Until the check has passed, the log is only moved
+// aside, and it stays there across restarts.
 
 // ReasonAwaitsCopies is a reason for [Dirs.SetAside]. A log with this reason is removed as soon as
-// its remote copies have been checked.
+// its uploaded segments have been found in the remote store.
 const ReasonAwaitsCopies = "the replica was moved away or copied again, and the remote store has not shown all copies of its records"
 
 // RemoteCopies checks segments in the object store. Implementations must be comparable with ==.
@@ -235,16 +237,17 @@ type RemoteCopies interface {
 	CheckCopies(ctx context.Context, topicID [16]byte, partition int32, from, end int64) error
 }
 
-// awaitedCopies is a set-aside directory that can be removed once its remote copies have been
-// checked.
+// awaitedCopies is a partition directory that was moved aside instead of being deleted. It can be
+// removed once its uploaded segments have been found in the remote store.
 type awaitedCopies struct {
 	ident.TopicIDPartition
 	store RemoteCopies
 	known *asideRecords
 }
 
-// checkCopies checks the remote copies on a separate goroutine, so that a hanging object store
-// delays no other removal. The next review retries failed checks.
+// checkCopies verifies that the remote store has the uploaded segments of the listed directories.
+// It uses a separate goroutine, so that a hanging store delays no other removal. The next cleanup
+// pass retries failed checks.
 func (d *Dirs) checkCopies(dir *logDir, list []awaitedCopies) {
 	if len(list) == 0 || dir.aside.checking.Swap(true) {
 		return

@@ -64,8 +64,9 @@ func (s *store) swap(ctx context.Context, key string, content []byte, version st
 			s.conditions.Store(conditionsMissing)
 			return s.confirmLater(ctx, key, content)
 		case version == "" && answerOf(err).Code == "AccessDenied":
-			// Some servers answer AccessDenied for any missing object. The server did reject the
-			// probe instead of ignoring its condition, so use a conditional write.
+			// Some servers answer AccessDenied for any missing object. So this server has rejected
+			// the test write with the impossible condition, which shows that it does not ignore
+			// conditions.
 			return s.swapAtomically(ctx, key, content, version)
 		case !isUnsupported(answerOf(err)):
 			return err

@@ -10,8 +10,9 @@ import (
 // the calls, and responses come in that order. Each done is called exactly once, on any goroutine,
 // with an error when the connection is broken; it must return soon.
 type Conn interface {
-	// SendFetch sends a Fetch. The records of the response are valid until release, which the
-	// receiver of done calls once; release is nil with an error.
+	// SendFetch sends a Fetch, and passes the result to done. After a success, the caller must call
+	// release exactly once, and must not use the records afterwards. After an error, release is
+	// nil.
 	SendFetch(req *kmsg.FetchRequest, done func(resp *kmsg.FetchResponse, release func(), err error))
 	// Send sends any other request.
 	Send(req kmsg.Request, done func(kmsg.Response, error))
@@ -27,8 +28,8 @@ type peerConn struct{ *peer.Conn }
 
 func (c peerConn) SendFetch(req *kmsg.FetchRequest, done func(*kmsg.FetchResponse, func(), error)) {
 	if wait := IdleWait(req); wait > 0 && c.RenewsWithin(wait) {
-		// The connection must soon reauthenticate. The login would wait behind an extended poll,
-		// and the next fetch would wait behind the login.
+		// The connection must soon reauthenticate, so do not let the leader hold this fetch for
+		// longer than usual. The login would have to wait for it, and would delay the next fetch.
 		SetIdleWait(req, 0)
 	}
 	c.Conn.SendFetch(req, func(f *peer.Fetched, err error) {
