@@ -1,18 +1,20 @@
 package controller
 
-// maxPostponeMs is how long a request for an unclean election waits for the log reports of running
-// brokers. The reports take one round trip after the partition has lost its leader, and up to a
-// second after a failover of the controller.
+// maxPostponeMs is how long a request for an unclean election waits for the running brokers to
+// report the state of their replicas. That takes one round trip after the partition has lost its
+// leader, and up to a second after a failover of the controller.
 const maxPostponeMs = 3000
 
-// postponed is a request that waits until brokers have reported their logs.
+// postponed is a request for an unclean election that waits until the brokers have told the
+// controller how complete their replicas are.
 type postponed struct {
 	event
 	untilMs int64
 }
 
-// decideRequest passes a request to the machine, and postpones it if the machine is waiting for log
-// reports. untilMs is the deadline of that wait, or 0 for a new request.
+// decideRequest passes a request to the state machine. It postpones the request if the brokers must
+// first report the state of their replicas. untilMs is the deadline of that wait, or 0 for a new
+// request.
 func (c *Controller) decideRequest(e event, untilMs int64) {
 	env := c.env()
 	env.hosts = e.hosts
@@ -28,8 +30,8 @@ func (c *Controller) decideRequest(e event, untilMs int64) {
 	c.decide(e, d)
 }
 
-// retryPostponed passes the postponed requests to the machine again, or refuses them if this node
-// is no longer active.
+// retryPostponed retries the requests that were waiting for brokers to report the state of their
+// logs. It refuses them if this node is no longer the active controller.
 func (c *Controller) retryPostponed() {
 	all := c.postponed
 	c.postponed = nil

@@ -46,8 +46,9 @@ type publication struct {
 	added chan error
 }
 
-// publicationWaiter waits until the publishers have received an offset. The goroutine that removes
-// the waiter from the list runs its callback, so the callback runs once.
+// publicationWaiter is a callback that waits until the publishers have received the metadata up to
+// an offset. Only the goroutine that removes the waiter from the list runs the callback, so it runs
+// once.
 type publicationWaiter struct {
 	offset int64
 	limit  *time.Timer

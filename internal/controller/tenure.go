@@ -7,13 +7,13 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// A journal may let this node lead twice in one epoch, for example before and after a change of the
-// voters, and may drop uncommitted batches in between. The event loop learns of this late, so the
-// old machine could still append records that build on the dropped batches. The journal would
-// accept them, because the epoch is the same.
+// This node may lead the metadata log twice in one epoch, for example before and after a change of
+// the voters. Uncommitted batches may be dropped in between. The event loop learns of this late, so
+// the state machine of the first leadership could still append records that depend on the dropped
+// batches. The log would accept them, because the epoch is the same.
 //
-// To prevent that, each leadership gets a number. Follow invalidates the number before it returns,
-// and every append checks it under the same lock.
+// To prevent that, each leadership gets a number. Follow, which is called when a leadership ends,
+// invalidates the number before it returns. Every append checks the number under the same lock.
 
 // tenure is one uninterrupted leadership of this node: the time from the journal's call of Lead to
 // its next call of Follow.
@@ -24,8 +24,8 @@ type tenure struct {
 	nextOffset int64
 }
 
-// tenures counts the leaderships of this node, so that only the machine of the current leadership
-// can append.
+// tenures numbers the periods in which this node leads the metadata log, so that a state machine
+// left over from an earlier period cannot append.
 type tenures struct {
 	// mu is held during an append, which never blocks. It is locked before the journal's locks.
 	mu    sync.Mutex

@@ -85,8 +85,8 @@ func (n *Node) alterPartition(ctx context.Context, req *kmsg.AlterPartitionReque
 	forward.Send(ctx, n.plane.Forwarder(), req, done)
 }
 
-// reportLogs sends the active controller the state of this broker's logs, for partitions that have
-// no leader.
+// reportLogs tells the active controller the state of this broker's replicas of leaderless
+// partitions.
 func (n *Node) reportLogs(ctx context.Context, req *logreport.Request, done func(*logreport.Response, error)) {
 	forward.Send(ctx, n.plane.Forwarder(), req, done)
 }

@@ -28,7 +28,8 @@ type identity struct {
 	name      types.PrincipalName
 	realm     string
 
-	keytabRead func(error) // see Acceptor.OnKeytab; may be nil
+	// keytabRead receives the result of each keytab read during a login. It may be nil.
+	keytabRead func(error)
 }
 
 func readIdentity(s Settings, modules []sasl.LoginModule) (id identity, err error) {

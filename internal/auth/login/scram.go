@@ -41,9 +41,10 @@ func newNodeUser(mechanism string, c sasl.Credentials) *nodeUser {
 	})}
 }
 
-// noUsers is the template for the fake credentials (decoys) of unknown users while no real user
-// exists. Its salt and iterations resemble the output of Kafka's tools. Clients never see this
-// random salt, so the decoys that are derived from it need no other secret.
+// noUsers stands in for a real user's credential while no user exists. Unknown users get fake
+// credentials that are modelled on it, so its salt and iterations resemble the output of Kafka's
+// tools. Clients never see this random salt, so it is the only secret that the fake credentials
+// need.
 var noUsers = metadata.UserScramCredentialRecord{Salt: []byte(strings.ToLower(rand.Text())), Iterations: sasl.MinIterations}
 
 // find implements [sasl.ScramLookup]. The fake credential for an unknown user is derived from the

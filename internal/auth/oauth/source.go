@@ -24,7 +24,9 @@ type Source struct {
 	// Extensions are the SASL extensions that the client sends with the token.
 	Extensions map[string]string
 
-	id     string // identifies the token's origin and credentials, for Keep
+	// id identifies the token's origin and credentials. Keep compares it to recognize an unchanged
+	// source.
+	id     string
 	inFile bool
 	fetch  func(ctx context.Context) (string, error)
 	window float64       // fraction of a token's lifetime after which it is refreshed

@@ -131,10 +131,12 @@ func (r *responders) request(ctx context.Context, q *question, address string, b
 	return a, a.checkReplaces(before, time.Now().Add(r.skew))
 }
 
-// checkReplaces returns an error if this OCSP response must not replace before, the cached
-// response. An attacker on the network can replay old responses, so only a newer response can lift
-// a revocation. If the cached response is dated after the time latest, it comes from a wrong clock,
-// and its date does not block other responses.
+// checkReplaces returns an error if this OCSP response must not replace the cached response (the
+// before argument). An attacker on the network can replay old responses, so only a newer response
+// can lift a revocation.
+//
+// The latest argument is the latest plausible date. A cached response with a later date comes from
+// a wrong clock, so a replacement need not be newer.
 func (a *answer) checkReplaces(before *answer, latest time.Time) error {
 	wasRevoked := before.status == ocsp.Revoked
 	switch {

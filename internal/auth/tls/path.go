@@ -200,9 +200,9 @@ func verifyStandIns(chain []*x509.Certificate, usage x509.ExtKeyUsage, now time.
 		c := &copies[i]
 		c.PublicKeyAlgorithm, c.PublicKey = x509.Ed25519, key.Public()
 		c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature = x509.PureEd25519, nil, signature
-		// With a shared key, Verify could link any two certificates whose names match. Replace the
-		// names by positions in the chain, so that the given chain is the only one that Verify can
-		// build.
+		// All the copied certificates have the same key, so Verify could link any two whose names
+		// match. Replace the names by positions in the chain, so that the given chain is the only
+		// one that Verify can build.
 		c.RawSubject, c.RawIssuer = []byte{byte(i)}, []byte{byte(i + 1)}
 		c.UnhandledCriticalExtensions = uncheckedExtensions(original, i == 0)
 		// validate has already accepted the trust anchor as a signer, so make its copy a valid CA.

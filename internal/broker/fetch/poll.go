@@ -67,7 +67,8 @@ func (c *Call) wait(timeout time.Duration, minBytes int64, pending []log.Pending
 func (p *poll) connectionClosed() {
 	p.end(closed)
 	c := p.call
-	if c.follower != nil && c.session != nil { // the follower creates a new session on its next connection
+	// Drop a follower's fetch session, because it creates a new one on its next connection.
+	if c.follower != nil && c.session != nil {
 		c.service.sessions.drop(c.session.id)
 	}
 }
@@ -93,8 +94,9 @@ func (p *poll) end(why endReason) {
 	p.mu.Lock()
 	if p.ending == notEnded {
 		p.ending = why
-		// end and start each set their own field and read the other's under p.mu. Only the later of
-		// the two sees both fields set, so resume is called exactly once.
+		// This method races with poll.start, which sets p.timer and reads p.ending under the same
+		// lock. Only the one that runs second sees both fields set, so resume is called exactly
+		// once.
 		goOn = p.timer != nil
 	}
 	p.mu.Unlock()

@@ -37,7 +37,8 @@ func (c *Cluster) AddNode(a clusterdir.Addition, data string) (n *clusterdir.Nod
 	c.Names = append(c.Names, c.sharedNames()...)
 	for _, other := range c.Nodes {
 		if !isRemote(other) {
-			// Correct the paths in memory only. Otherwise a broker added to a copied cluster would
+			// The cluster's directory may have been copied, and its properties may still contain
+			// the original's paths. Correct them, in memory only, so that the new broker does not
 			// store its data next to the original's data.
 			c.Relocate(other)
 		}

@@ -51,10 +51,12 @@ func hasFiles(dir string) bool {
 	return len(entries) > 0
 }
 
-// prepareStore creates the tiered store if --tiered is set. If the data was copied or renamed
-// without its store, prepareStore copies the old store. It does so even without --tiered, because
-// this start overwrites the broker's record of the former path. The old store is neither used nor
-// moved, because other copies of the data may need it.
+// prepareStore creates the directory that serves as the remote store, if --tiered is set.
+//
+// The user may have copied or renamed the data directory, but not the store next to it.
+// prepareStore then copies the old store to the new place. It does so even without --tiered,
+// because after this start the broker no longer knows the former path. The old store is neither
+// used nor moved, because other copies of the data may need it.
 func (s *start) prepareStore() error {
 	if err := s.checkLeftover(); err != nil {
 		return err

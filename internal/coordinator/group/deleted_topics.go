@@ -10,17 +10,18 @@ import (
 )
 
 // The offsets of a deleted topic must be deleted, because a later topic with the same name is a
-// different topic. With many groups the cleanup takes several decisions, and the name may be reused
-// meanwhile. So the machine remembers the log position at which it learned of the deletion. Offsets
-// up to that position belong to the old topic: they are hidden from clients, and get a tombstone.
-// Later offsets stay.
+// different topic. With many groups the cleanup takes several steps, and the name may be reused
+// meanwhile. So the coordinator remembers how far its log had advanced when it learned of the
+// deletion. Offsets that were committed up to that point belong to the old topic: they are hidden
+// from clients, and get a tombstone. Later offsets stay.
 //
-// The cleanup misses an offset if the shard was loading, lost its leadership halfway, or received
-// the commit after the deletion. isOutdated recognizes such an offset by its topic id.
+// The cleanup misses an offset if the coordinator was loading, lost its leadership halfway, or
+// received the commit after the deletion. isOutdated recognizes such an offset by its topic id.
 
 // topicDeletion describes a deleted topic whose offsets are still being deleted.
 type topicDeletion struct {
-	position int64         // the machine's position when it learned of the deletion
+	// position is how far the coordinator's log had advanced when it learned of the deletion.
+	position int64
 	trashed  metadata.UUID // the topic's id if it can be restored from the trash, and otherwise zero
 }
 
@@ -29,7 +30,9 @@ func (m *Machine) topicsDeleted(topics []string, trashed map[string]metadata.UUI
 	running := len(m.deletedTopics) > 0
 	for _, topic := range topics {
 		d, isRepeated := m.deletedTopics[topic]
-		if !isRepeated { // if a name is deleted twice, the remaining offsets belong to the first topic
+		// If the name is deleted a second time during the cleanup, keep the first topic's id,
+		// because the remaining offsets belong to that topic.
+		if !isRepeated {
 			d.trashed = trashed[topic]
 		}
 		d.position = m.position
@@ -78,8 +81,9 @@ func (m *Machine) deleteOffsetsOfDeletedTopics() {
 
 func (m *Machine) deleteOffsetOfDeletedTopic(p place) {
 	latest := m.offsets[p.group].get(p.topic, p.partition).seen(true)
-	// Keep an offset that does not belong to the deleted topic. An older offset in an open
-	// transaction needs no tombstone either, because Mark never lets it replace a newer offset.
+	// Keep the offset if it does not belong to the deleted topic. An open transaction may still
+	// hold an older offset for the deleted topic. That needs no tombstone, because committing a
+	// transaction never replaces a newer offset with an older one.
 	if latest != nil && !m.isOfDeletedTopic(p.topic, latest) {
 		return
 	}
@@ -95,7 +99,9 @@ func (m *Machine) deleteOffsetOfDeletedTopic(p place) {
 	id := m.deletedTopics[p.topic].trashed
 	if latest != nil && latest.topicID == metadata.ZeroUUID && !id.IsZero() {
 		m.copyOffset(p, *latest, parkedName(id), id)
-		m.noteMisplaced(p.group) // the topic may already be restored
+		// If the topic has already been restored from the trash, the offset must be moved back to
+		// the topic's name. Schedule a check for that.
+		m.noteMisplaced(p.group)
 	}
 	m.out.Append(offsetTombstone(p.group, p.topic, p.partition))
 }
@@ -112,11 +118,14 @@ func (m *Machine) isOfDeletedTopic(topic string, o *offset) bool {
 // earlier topic of the same name. A consumer that used the offset would skip the first records of
 // the new topic.
 //
-// Could the offset instead belong to a topic that is too new for m.cluster? Not if gregor wrote it.
-// A broker checks a commit against an image that it has fully applied. That image is older than the
-// image that moved the leadership here, and m.cluster receives each image before the replicas do.
-// The argument does not cover a log that Apache Kafka wrote, or restored metadata. So an offset
-// with an unknown topic id is only hidden, and stays until it is overwritten or expires.
+// If gregor wrote the offset, an unknown topic id means a deleted topic. It cannot mean a topic
+// that is too new for m.cluster, for these reasons:
+//   - The broker that accepted the commit checked it against metadata that it had fully applied.
+//   - That metadata is older than the change that made this broker the coordinator.
+//   - m.cluster receives each change before the replicas do, so it already has that metadata.
+//
+// This does not hold for a log that Apache Kafka wrote, or for restored metadata. So an offset with
+// an unknown topic id is only hidden, and stays until it is overwritten or expires.
 func (m *Machine) isOutdated(topic string, o *offset) bool {
 	if m.isOfDeletedTopic(topic, o) {
 		return true

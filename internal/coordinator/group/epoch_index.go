@@ -12,8 +12,8 @@ import (
 // record's size.
 type epochIndex struct {
 	static map[string]*epochMember
-	// owners maps each task to the members that hold it or are still revoking it, in any role. Keys
-	// always have the role Active.
+	// owners maps each task to the members that hold it or are still revoking it, as an active,
+	// standby or warm-up task. The role in the key is always set to Active.
 	owners map[assign.Task][]*epochMember
 	// releases rises whenever a member gives up a task, so that members that wait for tasks can
 	// detect when to try again.
@@ -32,9 +32,8 @@ type epochIndex struct {
 	// reads counts the members, resolved regular expressions and subtopologies that name each
 	// topic.
 	reads counts
-	// readsVersion rises when the reads map gains or loses a topic, and whenever a topology or
-	// share state record is applied. Caches use it to detect that they are stale; see the type
-	// inputs.
+	// readsVersion lets caches detect that they are stale. It rises when the group starts or stops
+	// reading a topic, and whenever a topology or share state record is applied.
 	readsVersion    int64
 	lastReadsChange readsChange
 
@@ -42,7 +41,8 @@ type epochIndex struct {
 	subscriptionsHash uint64
 }
 
-// readsChange lists the topics that a group gained and lost when readsVersion rose to version.
+// readsChange describes one change of the set of topics that a group reads. Its version field is
+// the group's readsVersion after the change.
 type readsChange struct {
 	version      int64
 	gained, lost []string

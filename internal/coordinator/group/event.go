@@ -22,7 +22,8 @@ type Event struct {
 	// Trashed maps the names in DeletedTopics that can be restored from the trash to their topic
 	// ids.
 	Trashed map[string]metadata.UUID
-	// Finished reports the result of Work that the machine has handed out.
+	// Finished reports the result of requests to other nodes that the state machine has asked the
+	// broker to send.
 	Finished *Work
 	// Result is the result of a background computation that Machine.startJob has started.
 	Result outcome

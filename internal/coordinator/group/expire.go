@@ -45,8 +45,8 @@ func (m *Machine) expireGroup(g *group) {
 }
 
 // retentionNowMs returns the current time for the purpose of expiring offsets. It is the wall
-// clock, capped at the time of the election plus the monotonic time since. A clock that is set
-// forward by mistake thus deletes no offsets.
+// clock, but it never advances further than the monotonic clock has since this coordinator was
+// elected. So a clock that is set forward by mistake deletes no offsets.
 func (m *Machine) retentionNowMs() int64 {
 	return min(m.wallMs, m.electedAt.WallMs+m.now+m.stalls.lostMs-m.electedAt.MonotonicMs)
 }

@@ -60,8 +60,8 @@ func (m *Machine) joinAsClassic(g *epochGroup, j *joinAttempt) {
 	m.out.Reply(j.token, r)
 }
 
-// supports reports whether one of the protocols is common to all classic members, so that the group
-// can become classic again.
+// supports reports whether all classic members support at least one and the same of the given
+// protocols. Without a common protocol, the group could not be converted back to a classic group.
 func (g *epochGroup) supports(protocols []protocol) bool {
 	return slices.ContainsFunc(protocols, func(p protocol) bool { return g.classicProtocols[p.name] >= g.classicMembers })
 }

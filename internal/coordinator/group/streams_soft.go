@@ -7,18 +7,20 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// streamsSoft is the part of groupSoft that only streams groups use.
+// streamsSoft is the state of a streams group that is kept only in memory.
 type streamsSoft struct {
 	derived derivedTopology // cache of topologyIndex and canonicalTopology
 	plan    *topology.Plan  // cache of planOf
-	planFor inputs          // the versions from which plan was computed
+	// planFor identifies the state of the group and its topics from which plan was computed.
+	planFor inputs
 
 	delayUntilMs  int64  // end of the initial rebalance delay
 	shutdownBy    string // id of the member that requested the application's shutdown
 	creationError string // why internal topics could not be created
 
 	measurement *Measurement // the last changelog sizes; read it through recentMeasurement
-	measureMs   int64        // earliest time of the next measurement
+	// measureMs is the earliest time at which to read the sizes of the changelog topics again.
+	measureMs int64
 
 	endpointsEpoch int32
 	endpoints      endpointList

@@ -7,15 +7,19 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Stint identifies a period during which a partition was continuously present in the metadata, so
-// that no coordinator skipped a marker for it. A version 1 transaction stores the stint in which it
-// added each partition (docs/decisions, number 44). The zero value means unknown.
+// Stint identifies a period during which a partition was in the metadata without interruption.
+// Coordinators skip the transaction markers of a partition that is missing from the metadata, so no
+// marker is skipped within such a period.
+//
+// Under transaction version 1, a transaction stores the current Stint of each partition that it
+// adds (docs/decisions, number 44). The zero value means unknown.
 type Stint struct {
 	Topic uint32 // a checksum of the topic's id
 	Since int32  // the leader epoch at which the period began
 }
 
-// NewStint returns the stint of a topic's partition that began in the leader epoch since.
+// NewStint returns the Stint of a partition that has been in the metadata without interruption
+// since the given leader epoch.
 func NewStint(topicID [16]byte, since int32) Stint {
 	return Stint{checksumOf(topicID), since}
 }
@@ -24,8 +28,9 @@ func unknownStint(ident.TopicPartition) Stint { return Stint{} }
 
 const stintBytes = 8
 
-// stintOf returns the Stint that was recorded when the transaction added p, or the zero Stint if
-// none was recorded. found reports whether p is in the transaction.
+// stintOf returns the topic id checksum and the leader epoch (a Stint) that were stored when the
+// transaction added partition p. They are zero if nothing was stored. The found result reports
+// whether p is in the transaction.
 func (s *stored) stintOf(p ident.TopicPartition) (stint Stint, found bool) {
 	i, found := slices.BinarySearchFunc(s.partitions, p, ident.TopicPartition.Compare)
 	if !found || !s.hasStints() {
@@ -39,8 +44,9 @@ func (s *stored) hasStints() bool {
 	return len(s.partitions) > 0 && len(s.stints) == len(s.partitions)*stintBytes
 }
 
-// stintsWith returns the new value of s.stints for the partition list all. Partitions that are
-// already in the transaction keep their Stint. For each new partition it calls present.
+// stintsWith returns the value that s.stints must have for a new, complete list of the
+// transaction's partitions. Partitions that are already in the transaction keep their Stint. The
+// callback supplies the Stint of each new partition.
 func (s *stored) stintsWith(all []ident.TopicPartition, present func(ident.TopicPartition) Stint) []byte {
 	encoded := make([]byte, len(all)*stintBytes)
 	for i, p := range all {
@@ -58,12 +64,14 @@ func (s Stint) putAt(encoded []byte, i int) {
 	binary.BigEndian.PutUint32(encoded[i*stintBytes+4:], uint32(s.Since))
 }
 
-// followNewTopics updates the stored Stint of each verified partition whose topic was recreated
-// since the transaction added it, because the transaction is about to write to the new topic.
+// followNewTopics handles topics that were deleted and recreated after the transaction added their
+// partitions. Once the leader of such a partition has verified the transaction, the transaction
+// will write to the new topic. So the topic id checksum and leader epoch (the Stint) stored for
+// that partition are updated.
 //
-// The update cannot make ruleOnV1 mistake this transaction for an earlier one whose marker is
-// missing: a leader sends no verification request for a producer while its Doubt about that
-// producer is unanswered.
+// The stored values also answer a leader that asks about an earlier transaction whose marker is
+// missing (see ruleOnV1). The update cannot falsify that answer, because a leader sends no
+// verification request for a producer while such a question is open.
 func (m *Machine) followNewTopics(t *transaction, verified []ident.TopicPartition) {
 	if !t.hasStints() {
 		return

@@ -13,8 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// AwaitLeaders waits after a Restore until all partitions have a leader, except for the partitions
-// in t.Waiting. If r.AcceptLoss is set, it requests unclean elections for t.Incomplete. It returns
+// AwaitLeaders waits until the partitions of a topic that was restored from the trash have leaders.
+// It skips partitions whose complete replicas are all down (t.Waiting). If r.AcceptLoss is set, it
+// requests unclean elections for partitions without a complete replica (t.Incomplete). It returns
 // at once if the client may not describe the topic.
 func AwaitLeaders(ctx context.Context, to kmsg.Requestor, t Topic, r Request, limit time.Duration) error {
 	return request.Retry(ctx, limit, func() error {

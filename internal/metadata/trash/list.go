@@ -67,8 +67,8 @@ func Describe(image *metadata.Image, t *metadata.TrashedTopic) Topic {
 	return topic
 }
 
-// describeRestored describes a restored topic. It lists the partitions that still wait for
-// transactions in Topic.Undecided.
+// describeRestored describes a topic that was restored from the trash. The Undecided field of the
+// result lists the partitions that are still waiting to learn the outcome of open transactions.
 func describeRestored(t *metadata.Topic) Topic {
 	topic := Topic{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions), Restored: true}
 	for index, p := range t.Partitions {

@@ -30,12 +30,13 @@ func RestoreOf(t *kmsg.CreateTopicsRequestTopic) (id metadata.UUID, found bool) 
 	return id, found
 }
 
-// AcceptsLoss reports whether a restore has Request.AcceptLoss.
+// AcceptsLoss reports whether a request to restore a topic from the trash has the AcceptLoss option
+// set.
 func AcceptsLoss(t *kmsg.CreateTopicsRequestTopic) bool {
 	return tagged.Has(&t.UnknownTags, acceptLossTag)
 }
 
-// EndsWait reports whether a restore has Request.EndWait.
+// EndsWait reports whether a request to restore a topic from the trash has the EndWait option set.
 func EndsWait(t *kmsg.CreateTopicsRequestTopic) bool {
 	return tagged.Has(&t.UnknownTags, endWaitTag) && AcceptsLoss(t)
 }

@@ -59,14 +59,15 @@ type Identity struct {
 	SeenEpoch       int32
 	SeenTimestampMs int64
 
-	Quorum []int32 // the voters that the node's metadata log follows
-	Leads  bool    // the node is the leader of Quorum
+	// Quorum lists the voters of the quorum whose metadata log the node replicates.
+	Quorum []int32
+	Leads  bool // the node is the leader of Quorum
 	// LostLeader is set in a request to a controller if the sender has followed a leader since it
 	// started, but has no leader now.
 	LostLeader bool
 
-	// CanTakeOver is set in a response to the active controller if the node has just read its own
-	// registration from ZooKeeper.
+	// CanTakeOver tells the active controller, in a response, that this node could succeed it. The
+	// node sets it if it has just been able to read its own registration from ZooKeeper.
 	CanTakeOver bool
 
 	// WantsProblems is set in a request to ask for Problems in the response.

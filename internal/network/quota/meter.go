@@ -23,7 +23,8 @@ type Meter struct {
 
 	mu    sync.Mutex
 	rates map[Client]*Rate
-	prune int // size of rates at which removeExpired next scans it
+	// prune is the number of entries in rates at which removeExpired next looks for idle clients.
+	prune int
 }
 
 // NewMeter returns a meter without quotas. maxWait caps the throttle time; 0 means no cap.
@@ -80,10 +81,11 @@ func (m *Meter) CountWithRoom(a *Account, c Client, value float64, now time.Time
 	return wait, room
 }
 
-// Ask is like Count, but is called before the client uses the amount in value. If value would
-// exceed the quota, Ask records nothing and returns false, and the client must wait and retry.
+// Ask checks a client's quota before the client uses an amount, whereas Count checks it afterwards.
+// If the amount would exceed the quota, Ask records nothing and returns false, and the client must
+// wait and retry.
 //
-// A value that is too large for a whole window could never pass. Ask grants such a value if the
+// An amount that is too large for a whole window could never pass. Ask grants such an amount if the
 // client is below its limit, and throttles the client afterwards.
 func (m *Meter) Ask(c Client, value float64, now time.Time) (wait time.Duration, ok bool) {
 	wait, _, ok = m.count(new(Account), c, value, now, true)
@@ -133,8 +135,9 @@ func (m *Meter) find(l *Limits, c Client) (limit float64, shares Client, ok bool
 	return l.find(c)
 }
 
-// rateOf returns the Rate for a key that Limits.find returned, and creates it if necessary. The
-// caller holds mu.
+// rateOf returns the measured rate of the clients that share one quota, and creates it if
+// necessary. The shares argument, a result of Limits.find, identifies these clients. The caller
+// holds mu.
 func (m *Meter) rateOf(shares Client, now time.Time) *Rate {
 	r := m.rates[shares]
 	if r == nil {

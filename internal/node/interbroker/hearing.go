@@ -54,21 +54,26 @@ func (h hearing) rulingOn(index int, d txn.Doubt, isOverdue bool) txn.Ruling {
 	case h.Rulings[index] != txn.RuledNothing:
 		return h.Rulings[index]
 	case h.anyOlder && !d.MayBeSkipped:
-		// Some coordinators run a release that does not support the inquiry, but this transaction's
-		// marker cannot have been skipped. Treat it as running, so that a restart during an upgrade
-		// does not make its producer wait for unrelated coordinators.
+		// Some coordinators run a release that cannot be asked about open transactions. But no
+		// coordinator can have skipped this transaction's marker, so assume that it is still
+		// running. Otherwise a restart during an upgrade would make its producer wait for unrelated
+		// coordinators.
 		return txn.RuledRunning
 	case !h.Complete:
 		return txn.RuledNothing
-	case d.FromTrash: // By restoring the deleted topic, the operator has accepted such aborts.
+	// The topic was deleted and then restored from the trash. By restoring it, the operator has
+	// accepted that transactions with an unknown outcome are aborted.
+	case d.FromTrash:
 		return txn.RuledAbort
-	case h.anyOlder: // Assume that the transaction belongs to a coordinator that is too old to be asked.
+	// Some coordinators run a release that does not support the inquiry. Assume that the
+	// transaction is running on one of them.
+	case h.anyOlder:
 		return txn.RuledRunning
 	case isOverdue:
 		return txn.RuledAbort
 	}
-	// Keep waiting: another run of gregor recover, with more sources, may bring the coordinator's
-	// state back.
+	// No coordinator knows the transaction, but do not abort it yet. The operator may still restore
+	// the coordinator's state by running gregor recover again with more sources.
 	return txn.RuledNothing
 }
 
@@ -81,8 +86,8 @@ func coordinatorsIn(image *metadata.Image) (shards map[int32][]int32, anyOlder b
 	}
 	shards = map[int32][]int32{}
 	for i, p := range topic.Partitions {
-		// A broker supports these inquiries if it supports the trash for deleted topics, because
-		// the same release added both.
+		// Only newer brokers can be asked about open transactions. Recognize them by their support
+		// for the trash for deleted topics, because the same release added both.
 		if b := image.Broker(p.Leader); b != nil && !metadata.HasTrash(b.Features) {
 			anyOlder = true
 		} else {

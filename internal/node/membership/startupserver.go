@@ -220,8 +220,9 @@ func (s *startupServer) answer(frame []byte, from *unauthenticatedConn) []byte {
 			r.ErrorCode = kerr.UnsupportedVersion.Code // answered in version 0 (KIP-511)
 		} else {
 			if software == "apache-kafka-java" {
-				// Close the connection. From the short list of APIs below, a node of Apache Kafka
-				// would conclude that this controller supports none of its requests.
+				// Close the connection instead of answering. The response below lists only a few
+				// APIs, so an Apache Kafka node would conclude that this controller supports none
+				// of its requests.
 				return nil
 			}
 			r.SetVersion(h.Version)

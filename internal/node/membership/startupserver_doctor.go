@@ -24,7 +24,8 @@ type diagnosis struct {
 	// mayKnow reports whether a client may learn the problems.
 	mayKnow func(principal string) bool
 	nodes   func() []health.Node
-	answer  func(from peer.Identity) peer.Identity // see Member.Answer
+	// answer returns this node's reply to a Hello request.
+	answer func(from peer.Identity) peer.Identity
 	// onlyDoctor restricts the server to gregor doctor. It is set on the broker's listeners, where
 	// other nodes would mistake a response for a running broker.
 	onlyDoctor bool
@@ -34,8 +35,9 @@ func (m *Member) diagnosis() diagnosis {
 	return diagnosis{mayKnow: m.mayKnowProblems, nodes: m.ownAndCallers, answer: m.Answer}
 }
 
-// mayKnowProblems reports whether a principal may read the problems of a starting node. The ACLs
-// are not loaded yet, so with an authorizer only super users may, whom no ACL can deny.
+// mayKnowProblems reports whether a principal may read the health problems of a starting node. The
+// ACLs are not loaded yet. So if an authorizer is configured, only super users are allowed, because
+// no ACL could deny them.
 func (m *Member) mayKnowProblems(principal string) bool {
 	v := m.o.Live.Load()
 	return !v.HasAuthorizer() || slices.Contains(v.SuperUsers(), principal)

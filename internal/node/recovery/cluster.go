@@ -63,7 +63,8 @@ func errOtherKind(d *rebuild.Directory) error {
 		d.Path)
 }
 
-// claim is the cluster id that a source records. The id is "" if the source records none.
+// claim names a source of metadata for the recovery, and the cluster id found in it. The id is ""
+// if the source has none.
 type claim struct{ source, clusterID string }
 
 func agree(claims []claim) (string, error) {

@@ -46,8 +46,9 @@ func (q *question) String() string {
 	return fmt.Sprintf("node %d at %s", q.id, q.addr)
 }
 
-// checkPeers refuses the recovery if a running controller has a metadata log, or a running broker
-// has seen newer metadata than best.
+// checkPeers refuses the recovery in two cases:
+//   - A running controller has a metadata log.
+//   - A running broker has seen newer metadata than the best copy that the recovery has found.
 //
 // Such a controller may be the leader, have a longer log than the sources, or be elected when other
 // voters return. The recovery would then lose committed changes, or create a second leader. None of
@@ -94,9 +95,9 @@ func (r *recovery) checkPeers(ctx context.Context, controllers []*question, best
 	return nil
 }
 
-// checkBrokers refuses a recovery of ZooKeeper while a broker of the cluster runs without being
-// registered there. Either that broker uses another ZooKeeper or path, which has the real metadata,
-// or it still serves clients according to the lost metadata.
+// checkBrokers refuses to rebuild the metadata in ZooKeeper while a broker of the cluster is
+// running but not registered there. That broker may use another ZooKeeper or path, which has the
+// real metadata. Or it may still be serving clients according to the lost metadata.
 func (r *recovery) checkBrokers(ctx context.Context, best *metadata.Image) error {
 	set, err := r.listeners()
 	if err != nil {

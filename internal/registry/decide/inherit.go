@@ -39,9 +39,9 @@ func (d Decider) complete(r Registration, number int32) (s subjects.Schema, err 
 	return s, err
 }
 
-// inherit copies the metadata and rules that s lacks from latest, which may be nil. It then merges
-// in the config: s takes precedence over the config's defaults, and the config's overrides take
-// precedence over s.
+// inherit fills in the metadata and rules of the schema s. If s lacks them, they are copied from
+// the subject's latest version, which may be nil. The config is then merged in: s takes precedence
+// over the config's defaults, and the config's overrides take precedence over s.
 func inherit(s subjects.Schema, latest *subjects.Version, c subjects.Config) subjects.Schema {
 	if latest != nil {
 		s.Metadata = cmp.Or(s.Metadata, latest.Metadata)

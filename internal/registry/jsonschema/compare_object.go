@@ -50,8 +50,8 @@ func (k *check) required(r, w *objectRules) {
 	}
 }
 
-// writtenProperty checks a property that the writer lists against all of the reader's schemas that
-// apply to the property's name.
+// writtenProperty checks a property that the writer's schema declares. It compares that property
+// with each of the reader's subschemas that apply to its name.
 func (k *check) writtenProperty(name string, written *node, r, w *objectRules) {
 	matched := k.patternsFor(name, r)
 	if property := r.properties.byName[name]; property != nil {
@@ -83,8 +83,8 @@ func (k *check) removedProperty(name string, r, w *node) {
 	}
 }
 
-// addedProperty checks a property that only the reader lists against what the writer allows under
-// its name.
+// addedProperty checks a property that only the reader's schema declares. It compares the property
+// with the values that the writer's schema allows under that name.
 func (k *check) addedProperty(name string, property *node, r, w *objectRules) {
 	var written *node
 	if matched := k.patternsFor(name, w); len(matched) > 0 {
@@ -106,7 +106,8 @@ func (k *check) addedProperty(name string, property *node, r, w *objectRules) {
 	case property.kind == kindAnything || k.policy == lenient:
 	case !r.required.has(name):
 		k.refuse("OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", at("properties", name), open, k.Writer)
-	// check.required has already refused added required properties without a default.
+	// The new property is required. If it has no default, the method check.required has already
+	// reported it.
 	case property.hasDefault:
 		k.refuse("REQUIRED_PROPERTY_WITH_DEFAULT_ADDED_TO_OPEN_CONTENT_MODEL", at("properties", name), open, k.Writer)
 	}

@@ -9,8 +9,8 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// Extra parsing costs, in the unit of schema.Meter (parts). They are added to the base cost of one
-// part for each JSON value and each node.
+// A schema.Meter measures the size of a parsed schema in units called parts. Each JSON value and
+// each node costs one part. These constants define additional costs.
 const (
 	partsPerTable         = 2
 	canonicalBytesPerPart = 16
@@ -51,8 +51,8 @@ func compile(tree *jsontree.Value, source schema.Source) (*node, error) {
 	if err := c.meter.Err(); err != nil {
 		return nil, err
 	}
-	// A stored schema is accepted even if it exceeds the budget. Only its remaining patterns and
-	// URIs become unusable.
+	// A schema that is already registered is accepted even if it exceeds the work budget. The
+	// patterns and URIs that were not parsed by then are unusable.
 	if c.budget.Err() != nil && !c.stored {
 		return nil, fmt.Errorf("%w: its patterns and addresses cost too much to read; use fewer or shorter ones", schema.ErrTooLarge)
 	}
@@ -182,9 +182,9 @@ func (k keywords) enumeration(of kind, values ...*jsontree.Value) *node {
 	n := k.newNode(of)
 	k.meter.Add(partsPerTable)
 	for _, value := range values {
-		// Charge for the canonical text. A $ref can point into a constant and turn each nesting
-		// level into a schema, and each such schema would store its own copy of everything below
-		// it.
+		// Count the canonical text against the schema's size limit, because it can be much larger
+		// than the input. A $ref can point into a constant, and so turn each of its nesting levels
+		// into a schema. Each of these schemas stores its own copy of everything below it.
 		text := canonical(value)
 		k.meter.Add(len(text) / canonicalBytesPerPart)
 		n.values.add(text, value)

@@ -148,8 +148,8 @@ func (w *descriptorWriter) field(f *field) value {
 	return d
 }
 
-// typeName returns the fully qualified name of a type. Confluent's JavaScript client resolves
-// relative names only in fields, and only within the same file.
+// typeName returns the fully qualified name of a type. Relative names are avoided, because
+// Confluent's JavaScript client resolves them only in fields, and only within the same file.
 func (w *descriptorWriter) typeName(t *typeName) value {
 	if t.file != nil && t.file.isBuiltin {
 		w.usedBuiltin = append(w.usedBuiltin, t.file.path)

@@ -9,24 +9,26 @@ import (
 
 // verifiedRanges records which bytes of a segment are known to be intact. Batches that this process
 // has written or recovered are trusted. All other batches are verified before their first read, so
-// that a flipped bit is never served. A reader near the end of the log only has to compare its
-// position with the field from.
+// that a flipped bit is never served. The trusted tail of the file is stored as a single position,
+// so the check is cheap for a reader near the end of the log.
 type verifiedRanges struct {
 	from atomic.Int64 // bytes at and after this position are trusted
 	// transactional is true once a transactional batch has been written to the segment, or found in
 	// it.
 	transactional atomic.Bool
-	// spans lists the verified ranges below from, sorted and merged. segment.mu guards it.
+	// spans lists the verified byte ranges before the position in the from field, sorted and
+	// merged. segment.mu guards it.
 	spans   []span
 	damaged []*Damage // damaged ranges, ascending; guarded by the segment's mu
 	holes   bool      // the indexes were built without the damaged batches; guarded by the segment's mu
 
-	// published is a copy of damaged that can be read without segment.mu, which may be held during
-	// disk I/O.
+	// published is a copy of the damaged field for readers that must not wait for segment.mu. That
+	// lock may be held during disk I/O.
 	published atomic.Pointer[[]*Damage]
 }
 
-// publish copies damaged to published. It must follow each change of damaged. segment.mu is held.
+// publish makes the list of damaged ranges visible to readers that take no lock. Call it after each
+// change of t.damaged. segment.mu is held.
 func (t *verifiedRanges) publish() {
 	if len(t.damaged) == 0 {
 		t.published.Store(nil)
@@ -38,8 +40,9 @@ func (t *verifiedRanges) publish() {
 // span is the byte range [from, to) of a segment file.
 type span struct{ from, to int64 }
 
-// trustedTo returns the end of the trusted bytes that begin at position from. It returns from if
-// that byte is not trusted, and MaxInt64 if the rest of the segment is trusted.
+// trustedTo returns how far the segment is known to be intact, starting at the given file position.
+// It returns that same position if the byte there is unverified, and MaxInt64 if the rest of the
+// segment is intact.
 func (s *segment) trustedTo(from int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -94,8 +97,8 @@ func (s *segment) forgetChecked() {
 	s.trust.from.Store(s.size.Load())
 }
 
-// cut shortens the ranges after the segment was truncated at position. offset is the new log end
-// offset. segment.mu is held.
+// cut forgets the verified and the damaged byte ranges beyond position, after the segment file was
+// truncated there. The offset argument is the new log end offset. segment.mu is held.
 func (t *verifiedRanges) cut(position, offset int64) {
 	t.from.Store(min(t.from.Load(), position))
 	t.damaged = slices.DeleteFunc(t.damaged, func(d *Damage) bool { return d.Position >= position })
@@ -113,9 +116,9 @@ func (t *verifiedRanges) cut(position, offset int64) {
 	}
 }
 
-// window returns the byte range [lo, hi) without known damage that contains offset, and the first
-// offset of that range. If offset itself is damaged, it returns that damage as bad. segment.mu is
-// held.
+// window finds the undamaged part of the segment file around an offset. It returns that part's byte
+// range [lo, hi) and its first offset. If the offset itself lies in known damage, the last result
+// describes the damage. segment.mu is held.
 func (t *verifiedRanges) window(base, offset, size int64) (lo, hi, first int64, bad *Damage) {
 	first = base
 	for _, d := range t.damaged {

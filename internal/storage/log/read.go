@@ -91,8 +91,9 @@ func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool
 // maxReadAgain limits how often a read starts again because it found new damage or wrong indexes.
 const maxReadAgain = 100
 
-// checkUsable is like usable, but takes mu. After errGone, a nil result means that only the list of
-// segments has changed, and that the caller can retry.
+// checkUsable takes mu, and returns an error if the log can no longer be used. A read calls it when
+// its segment has disappeared (errGone). If the log is still usable, only the list of segments has
+// changed, and the read can be retried.
 func (l *Log) checkUsable() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -120,7 +121,8 @@ func (l *Log) readSegments(list []*segment, offset, limit int64, maxBytes int, a
 	return Slice{}, nil
 }
 
-// readSegment reads from one segment. below is true if the whole segment lies below limit.
+// readSegment reads from one segment. The below argument is true if all offsets of the segment are
+// less than limit.
 func (l *Log) readSegment(s *segment, offset, limit int64, below bool, maxBytes int, atLeastOne bool) (Slice, error) {
 	seen := l.revision()
 	s.mu.Lock()
@@ -130,8 +132,8 @@ func (l *Log) readSegment(s *segment, offset, limit int64, below bool, maxBytes 
 		s.mu.Unlock()
 		return Slice{}, err
 	}
-	// An append updates the size before the end offset. So records below the size may lie above the
-	// limit, even if the limit is the log's end.
+	// An append updates the segment's size before it updates the log end offset. So these bytes may
+	// include records beyond limit, even if limit is the log end offset.
 	size := s.size.Load()
 	lo, hi, first := int64(0), size, s.base
 	if len(s.trust.damaged) > 0 {
@@ -270,8 +272,8 @@ func (r *rangeSearch) bound(position int64) int64 {
 	return r.limit
 }
 
-// end extends the byte range [start, end) by as many batches as maxBytes and limit allow, and
-// returns its new end.
+// end returns the file position at which a read should stop. It extends the given byte range by
+// whole batches, as long as the range fits into r.maxBytes and its offsets stay below r.limit.
 func (r *rangeSearch) end(start, end int64) (int64, error) {
 	stop := min(start+r.maxBytes, r.size)
 	if stop == r.size && r.below {
@@ -320,8 +322,10 @@ func (r *rangeSearch) header(pos int64) (record.Batch, int64, error) {
 }
 
 const (
-	readAheadBytes   = 128 << 10 // Linux's default read-ahead window
-	maxApproachBytes = 8 << 20   // readAheadTo does not read ahead across a longer jump, which is rare.
+	readAheadBytes = 128 << 10 // Linux's default read-ahead window
+	// maxApproachBytes is the longest jump within a file for which readAheadTo reads the skipped
+	// part. Longer jumps are rare.
+	maxApproachBytes = 8 << 20
 )
 
 // readAheadTo keeps the file's access pattern sequential when the search jumps ahead to pos. In an

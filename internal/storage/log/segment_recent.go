@@ -53,8 +53,8 @@ func (r *recent) at(offset, limit int64) (place, bool) {
 	return place{}, false
 }
 
-// before returns the last batch that ends at or before the position stop, and lies below the
-// relative offset limit.
+// before returns the last batch that is within two bounds. The batch must not extend beyond the
+// file position in stop, and its relative offsets must be less than limit.
 func (r *recent) before(stop, limit int64) (place, bool) {
 	if r == nil {
 		return place{}, false
@@ -67,7 +67,7 @@ func (r *recent) before(stop, limit int64) (place, bool) {
 	return place{}, false
 }
 
-// positionOf returns where the batches below a relative offset end.
+// positionOf returns the file position just after the last batch that precedes a relative offset.
 func (r *recent) positionOf(offset int64) (int64, bool) {
 	if p, ok := r.before(math.MaxInt64, offset); ok {
 		return p.end(), true

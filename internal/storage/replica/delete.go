@@ -7,10 +7,10 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// DeleteRecords raises the log start offset to before, or to the high watermark if before is -1. It
-// calls done once with the low watermark, which is the lowest log start of the live replicas. The
-// call comes when the low watermark has reached before, or with context.DeadlineExceeded after the
-// timeout.
+// DeleteRecords raises the log start offset to the given offset, or to the high watermark if that
+// is -1. It calls the callback once with the low watermark, which is the lowest log start of the
+// live replicas. The call comes when the low watermark has reached the offset, or with
+// context.DeadlineExceeded after the timeout.
 func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func(lowWatermark int64, err error)) {
 	ld, err := p.leaderIn(NoEpoch)
 	if err == nil {

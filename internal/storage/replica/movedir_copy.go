@@ -20,7 +20,9 @@ func alignFuture(l, f *log.Log) error {
 		to := min(f.EndOffset(), l.EndOffset())
 		if last := f.LatestEpoch(); last >= 0 {
 			switch epoch, end := l.EndOffsetForEpoch(last); {
-			case last > l.LatestEpoch(): // The copy's last epoch was truncated from l, and l has no newer epoch.
+			// The future log ends in an epoch that has been truncated from the current log l, and l
+			// has no newer epoch.
+			case last > l.LatestEpoch():
 				if _, below := f.EndOffsetForEpoch(l.LatestEpoch()); below >= 0 {
 					to = min(to, below)
 				} else {
@@ -82,9 +84,9 @@ func copyOnce(l, f *log.Log) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	// Compare the logs again between the read and the append. A follower may have truncated l and
-	// fetched other records since the last comparison. The batches would then be appended behind
-	// stale records in the copy, and no later comparison would notice, because each comparison
+	// Compare the logs again between the read and the append. If this replica is a follower, it may
+	// have truncated l and fetched other records since the last comparison. The new batches would
+	// then follow stale records in the future log. No later comparison would notice, because each
 	// checks only the last epoch.
 	if err := alignFuture(l, f); err != nil || f.EndOffset() != from {
 		return 0, err

@@ -147,8 +147,8 @@ func (p *Partition) LeaderEnd() (OffsetInfo, error) {
 	return OffsetInfo{Offset: ld.log.Load().EndOffset(), Timestamp: -1, LeaderEpoch: ld.epoch}, nil
 }
 
-// CleanSince returns the leader epoch since which all elections are known to be clean; 0 for a
-// replica that was removed.
+// CleanSince returns the leader epoch since which the partition is known to have had no unclean
+// election. It returns 0 if this replica was removed.
 func (p *Partition) CleanSince() int32 {
 	if mp := p.manager.metadataOf(p); mp != nil {
 		return mp.CleanSince()

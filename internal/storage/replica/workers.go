@@ -76,8 +76,10 @@ func (r *round) add(lane laneKey, do func(), names ...ident.TopicPartition) {
 }
 
 // run starts the jobs in r, waits for them, and reports whether all have ended. A timeout of 0
-// means no limit. With a timeout, run does not wait for a disk that hangs or still has jobs that
-// timed out earlier, so a slow disk delays only one call.
+// means no limit.
+//
+// If a timeout is set, run does not wait at all for a disk that hangs, or that is still busy with
+// jobs that timed out earlier. So a slow disk delays only one call.
 func (w *workers) run(r *round, timeout time.Duration) (ended bool) {
 	if w.manager.o.Inline || len(r.jobs) == 0 {
 		for _, j := range r.jobs {
@@ -211,8 +213,10 @@ func (w *workers) next(l *lane) *job {
 	return j
 }
 
-// finish releases the jobs that waited for j. It reports whether j was the last unfinished job in
-// j.round, and whether it was the last job that run waits for.
+// finish marks j as finished, and lets the jobs that waited for it start. Its results describe the
+// batch of jobs that j belongs to:
+//   - last is true if all jobs of the batch have now finished.
+//   - lastAwaited is true if j was the last job that workers.run was still waiting for.
 func (w *workers) finish(j *job) (last, lastAwaited bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -255,8 +259,9 @@ func (w *workers) awaitedDir(name ident.TopicPartition) metadata.UUID {
 func (m *Manager) lockReplica(p *Partition) (unlock func()) {
 	turn := make(chan struct{})
 	j := &job{names: []ident.TopicPartition{logdirs.Folded(p.name())}, lane: laneKey{dir: p.dir()}, do: func() { close(turn) }}
-	// Wait for a running Publish, so that the jobs for the current image are queued first, and so
-	// that the first Publish has found all lost logs.
+	// If Publish is applying a metadata change, wait for it, so that its jobs are queued ahead of
+	// this one. At startup this also lets the first Publish find out which replicas have lost their
+	// logs.
 	m.publishing.Lock()
 	m.workers.mu.Lock()
 	m.workers.queue(j)

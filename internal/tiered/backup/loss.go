@@ -49,9 +49,9 @@ func (l *Loss) HasRecordsOf(topic ID) bool {
 	return l.Unknown || slices.ContainsFunc(l.Logs, func(lost LostLog) bool { return lost.Topic == topic })
 }
 
-// Disowns reports whether a segment was copied before the loss, in a leader epoch that the cluster
-// has reused since. Epochs repeat if the metadata is restored from an older copy. Only the time of
-// the upload then distinguishes the two histories.
+// Disowns reports whether a remote segment belongs to the lost data, even if its leader epoch fits
+// the current log. Leader epochs are reused after the metadata was restored from an older copy. For
+// a reused epoch, only the upload time shows whether the segment dates from before the loss.
 func (l *Loss) Disowns(s tiered.Segment) bool {
 	return s.EventMs < l.Started.UnixMilli() && slices.ContainsFunc(l.Logs, func(lost LostLog) bool {
 		isSame := lost.Topic == ID(s.Partition.TopicID) && lost.Partition == s.Partition.Index
@@ -59,17 +59,20 @@ func (l *Loss) Disowns(s tiered.Segment) bool {
 	})
 }
 
-// position records that the leader of leaderEpoch had committed all offsets below end.
+// position is how far a partition's log was committed, according to a backup. The leader of
+// leaderEpoch had committed all offsets below the end field.
 type position struct {
 	end         int64
 	leaderEpoch int32
 	at          time.Time
 }
 
-// isLost reports whether the current leader's lineage lacks records that were committed at a saved
-// position. That is the case if the log is shorter, or has rewritten those offsets in a later
-// epoch. DeleteRecords and retention cause neither condition, and compaction can only make the
-// epoch of an offset appear lower.
+// isLost reports whether the current leader's log lacks records that were committed when a backup
+// was taken. The has argument describes that log.
+//
+// Records are lost if the log now ends before saved.end, or if a leader of a later epoch has
+// rewritten those offsets. Normal cleanup is not mistaken for a loss: DeleteRecords and retention
+// cause neither condition, and compaction can only make the epoch of an offset appear lower.
 func (l *Loss) isLost(saved position, leaderEpoch int32, has catalog.Lineage) bool {
 	if saved.leaderEpoch > leaderEpoch && saved.at.After(l.Started) {
 		return false // this broker does not know yet that it no longer leads
@@ -77,9 +80,9 @@ func (l *Loss) isLost(saved position, leaderEpoch int32, has catalog.Lineage) bo
 	return has.End < saved.end || has.EpochAt(saved.end-1) > saved.leaderEpoch
 }
 
-// include raises l.Before to savedAt, the time at which a piece of the lost data was last backed
-// up. Lost data with an earlier time was still in the backup at savedAt, so the latest time covers
-// all of it.
+// include updates l.Before, the time of the last backup that has all the lost data. savedAt is when
+// one piece of that data was last saved. The latest such time is kept, because pieces that were
+// saved earlier were still in the backup then.
 func (l *Loss) include(savedAt time.Time) {
 	if savedAt.After(l.Before) {
 		l.Before = savedAt.Truncate(time.Millisecond)
@@ -117,8 +120,8 @@ func (l *Loss) addLogs(saved map[ident.TopicIDPartition]Log, observed *Observati
 func (l *Loss) addOffsets(saved map[int32]Shard, led []Shard) {
 	for _, now := range led {
 		old := saved[now.Partition]
-		// Older releases do not save End, but a partition that stores committed offsets has at
-		// least one record.
+		// Backups by older releases lack the End field. Assume at least 1, because a partition that
+		// stores committed offsets has at least one record.
 		if !l.isLost(position{max(old.End, 1), old.LeaderEpoch, old.At}, now.LeaderEpoch, now.Lineage) {
 			continue
 		}
@@ -131,9 +134,9 @@ func (l *Loss) addOffsets(saved map[int32]Shard, led []Shard) {
 	}
 }
 
-// changedTopics returns the topic of each committed offset in old that is missing or different in
-// now. A higher offset also counts as lost, because a consumer that found no offset may have jumped
-// to the log end.
+// changedTopics compares the committed offsets in a backup with the current ones. It returns the
+// topic of each offset that is now missing or different. Even a higher offset counts as a loss,
+// because a consumer that found no offset may have jumped to the log end.
 func changedTopics(old, now Shard) (topics []ID) {
 	type commit struct {
 		group  string
@@ -156,8 +159,8 @@ func changedTopics(old, now Shard) (topics []ID) {
 	return topics
 }
 
-// addSchemas records whether the schemas topic has lost records. An empty topic does not count,
-// because it never replaces the saved copy.
+// addSchemas records whether the schemas topic has lost records. An empty topic is not reported as
+// a loss, because it never overwrites the schemas in the backup.
 func (l *Loss) addSchemas(files []*File, now *Observation) {
 	leader := lastSchemasLeader(files, now.LedSchemas.Topic)
 	if leader == nil || now.LedSchemas.End == 0 {
@@ -170,17 +173,20 @@ func (l *Loss) addSchemas(files []*File, now *Observation) {
 	}
 }
 
-// rebuildJump is the increase of the metadata offset that indicates rebuilt metadata. gregor
-// recover adds more than this, and a running cluster adds far less between two backups.
+// rebuildJump is a threshold: if the metadata offset has grown by this much since the last backup,
+// the metadata was rebuilt. gregor recover raises the offset by more than this, and a running
+// cluster by far less.
 const rebuildJump = 100_000_000
 
 func (s *Observation) isRebuiltSince(old *File) bool {
 	return s.MetadataOffset-old.MetadataOffset > rebuildJump
 }
 
-// addSettings records whether settings were lost. Changed settings count only if the metadata was
-// rebuilt or restored from an older copy. A broker catches up with the metadata at its start, so a
-// lower metadata offset than in a file from before that start cannot be mere lag.
+// addSettings records whether topic or group settings were lost since the backup old was written. A
+// changed setting counts as lost only if the metadata was rebuilt, or restored from an older copy.
+//
+// A restore shows as a metadata offset that is lower than in a backup from before this broker
+// started. Lag cannot explain that, because a broker catches up with the metadata when it starts.
 func (l *Loss) addSettings(old *File, now *Observation) {
 	isPutBack := now.MetadataOffset < old.MetadataOffset && old.At.Before(l.Started)
 	if !isPutBack && !now.isRebuiltSince(old) {

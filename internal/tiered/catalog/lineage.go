@@ -38,8 +38,9 @@ func (l Lineage) EpochAt(offset int64) int32 {
 // is false for a segment that ends below Start. The segment's state is ignored.
 func (l Lineage) Has(s tiered.Segment) bool { return l.ValidEnd(s) > s.Last }
 
-// ValidEnd returns the offset after the last record of a segment that belongs to the lineage. It
-// returns s.First if no record at or above Start does. The segment's state is ignored.
+// ValidEnd returns the offset up to which (exclusive) a remote segment has the same records as the
+// log that l describes. It returns s.First if they share no record at or above l.Start. The
+// segment's state is ignored.
 func (l Lineage) ValidEnd(s tiered.Segment) int64 { return l.validEnd(s.First, s.Last, s.Epochs) }
 
 func (l Lineage) validEndOf(e *entry) int64 {
@@ -60,9 +61,10 @@ func (l Lineage) validEnd(first, last int64, epochs []logfile.EpochStart) int64 
 		ours, ourEnd := epochAt(l.Epochs, offset)
 		theirs, theirEnd := epochAt(epochs, offset)
 		offset = min(ourEnd, theirEnd, limit)
-		// A mismatch does not end the search. On a replica that has fetched a compacted log, an
-		// epoch appears to begin at its first surviving record. A match at a later offset still
-		// proves that the histories are the same.
+		// Continue even if the epochs differ at this offset, because compaction can cause that: on
+		// a replica that fetched a compacted log, an epoch seems to begin only at its first
+		// surviving record. Equal epochs at a later offset still prove that the histories are the
+		// same.
 		if ours == theirs {
 			valid = offset
 		}

@@ -83,16 +83,20 @@ type Feed struct {
 	saveDue      chan struct{}
 	problems     health.Board
 	stopWatching func()
-	tokenHome    atomic.Int32 // partition that receives the next token, modulo the partition count
+	// tokenHome selects the partition of __remote_log_metadata to which the next catalog.Token is
+	// written. It is taken modulo the partition count, and advances when a write fails.
+	tokenHome atomic.Int32
 
 	// mu guards the fields below and the shards. No other lock is acquired while it is held.
-	mu       sync.Mutex
-	topicID  metadata.UUID
-	shards   []*shard      // nil while the topic does not exist
-	progress chan struct{} // closed and replaced when the shards have changed
-	unsaved  int           // records that were read since the last snapshot
-	read     int64         // records that were read since New
-	changes  int64         // records since New that changed the catalog
+	mu      sync.Mutex
+	topicID metadata.UUID
+	shards  []*shard // nil while the topic does not exist
+	// progress wakes waiting goroutines. It is closed and replaced whenever the state in shards
+	// changes.
+	progress chan struct{}
+	unsaved  int   // records that were read since the last snapshot
+	read     int64 // records that were read since New
+	changes  int64 // records since New that changed the catalog
 }
 
 // New returns a Feed. In the background, the feed creates __remote_log_metadata if necessary, and
@@ -205,7 +209,7 @@ func (f *Feed) topic() *metadata.Topic {
 	return topic
 }
 
-// Loaded waits until View works for all partitions.
+// Loaded waits until this broker has caught up with all partitions of __remote_log_metadata.
 func (f *Feed) Loaded(ctx context.Context) error {
 	ctx, cancel := f.untilClosed(ctx)
 	defer cancel()
@@ -223,7 +227,8 @@ func (f *Feed) allLoaded() bool {
 	return len(f.shards) > 0
 }
 
-// Sync waits until the view of p reflects all records that were committed before the call.
+// Sync waits until View(p) reflects all records that were committed to __remote_log_metadata before
+// the call.
 func (f *Feed) Sync(ctx context.Context, p tiered.Partition) error {
 	ctx, cancel := f.withTimeout(ctx)
 	defer cancel()
@@ -283,7 +288,7 @@ func (f *Feed) update(change func()) {
 	f.progress = make(chan struct{})
 }
 
-// await waits until done, which is called with mu held, returns true.
+// await waits until the done function returns true. It calls that function with mu held.
 func (f *Feed) await(ctx context.Context, done func() bool) error {
 	for {
 		f.mu.Lock()

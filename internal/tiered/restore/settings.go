@@ -58,8 +58,9 @@ func (r *restorer) planContinuation(plan *Plan, t *Topic, id metadata.UUID) {
 	}
 }
 
-// fitStarts adds the log starts to t.restore, and returns how many did not fit into the setting.
-// Partitions with segments come first, because their start hides deleted records.
+// fitStarts adds the partitions' log start offsets to t.restore, which becomes a topic setting of
+// limited size. It returns how many did not fit. Partitions with remote segments come first,
+// because without their start offset, deleted records would reappear.
 func (t *Topic) fitStarts() (lacking int) {
 	room := startsBytes
 	hidingFirst := slices.Clone(t.Partitions)
@@ -148,8 +149,9 @@ func ownSettings(t *Topic, saved *backup.Saved) map[string]string {
 	return settings
 }
 
-// checkBegun checks the retention of a topic that an earlier run has created. Such a topic keeps
-// its settings, except for Options.Settings.
+// checkBegun checks whether retention would delete records of a topic that an earlier attempt of
+// the restore has created. It uses the topic's current retention, unless Options.Settings overrides
+// it.
 func (r *restorer) checkBegun(ctx context.Context, plan *Plan, t *Topic) error {
 	retention, isSet := r.Settings[retentionKey]
 	if !isSet {

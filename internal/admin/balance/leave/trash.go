@@ -76,8 +76,9 @@ func (t timing) checkTrash(ctx context.Context, client run.Client, nodes []int32
 	})
 }
 
-// checkTrashAt is like CheckTrash, but queries one broker. If dir is not nil, only the copies in
-// that directory count.
+// checkTrashAt asks one broker whether the nodes hold the last complete replica of a partition in
+// the trash, and returns an error if so. If dir is not nil, only the replicas in that log directory
+// count.
 func checkTrashAt(ctx context.Context, broker kmsg.Requestor, nodes []int32, dir *directory) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -102,9 +103,12 @@ func checkTrashAt(ctx context.Context, broker kmsg.Requestor, nodes []int32, dir
 	return checkKeepers(topics, nodes)
 }
 
-// prepareTrash adds a note if the task would remove the last copy of a deleted topic. This blocks
-// only the steps after the moves: live replicas may be at risk, and without the cordon new topics
-// could keep refilling the trash. Copies in an offline directory do not count.
+// prepareTrash adds a warning if the decommissioning would remove the last copy of a deleted topic
+// that is still in the trash. Copies in an offline directory do not count.
+//
+// The task will then stop, but only after it has cordoned the nodes and moved their replicas away.
+// The moves must not wait, because live replicas may be at risk. The cordon must not wait, because
+// new topics could keep arriving on the nodes and ending up in the trash.
 func (p *Preview) prepareTrash(ctx context.Context, client run.Client, t Task) error {
 	if t.LogDir != "" && (p.dir == nil || p.dir.offline) {
 		return nil

@@ -45,7 +45,8 @@ func (m *model) meetDemands() error {
 	return nil
 }
 
-// mustChange reports whether the goal demands a change of a partition of a selected topic.
+// mustChange reports whether the goal requires p to change. It assumes that the goal applies to
+// p's topic.
 func (m *model) mustChange(p *Partition) bool {
 	if m.goal.ReplicationFactor > 0 && m.goal.ReplicationFactor != len(p.Replicas) {
 		return true
@@ -220,8 +221,8 @@ func (m *model) regainRacks(p int32, targets *ranking) {
 			if replica.tie != untied || !m.isBadlySpread(r) {
 				continue
 			}
-			// Unassign the replica temporarily, because any goal permits placing an unassigned
-			// replica.
+			// Take the replica off its disk while searching for a better place. The goal may forbid
+			// moving a replica, but it always allows placing a replica that has no disk.
 			from := m.diskOf(r)
 			crowding := float64(m.othersInRack(r, from.broker.rack))
 			m.shift(r, nil)
@@ -250,8 +251,10 @@ func (m *model) bestPlace(r int32, targets *ranking, demanded bool) choice {
 	return choice{}
 }
 
-// bestPlaceWith returns the best move of replica r that changes its partition's number of same-rack
-// replica pairs by exactly rackChange. It compares only the first few suitable brokers in targets.
+// bestPlaceWith returns the best move of replica r among the moves with a given effect on the rack
+// spread. The spread is measured by counting the pairs of the partition's replicas that share a
+// rack. A move must change that count by exactly rackChange. Only the first few suitable brokers in
+// targets are compared.
 func (m *model) bestPlaceWith(rackChange int, r int32, targets *ranking, demanded bool) choice {
 	var best choice
 	compared := 0

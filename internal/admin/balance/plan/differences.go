@@ -12,17 +12,19 @@ import (
 // settings would retain its records differently. Several topics may share one Differences. A nil
 // value means that all moves are safe.
 //
-// Brokers that are down belong to no group. They receive no replicas, and their settings need not
-// be preserved: on their return they delete the records that the leader has deleted. So a dead
-// broker never blocks its own replacement.
+// Brokers that are down are not compared. They receive no replicas, and their settings need not be
+// preserved: on their return they delete the records that the leader has deleted. So a dead broker
+// never blocks its own replacement.
 type Differences struct {
 	Group map[int32]int // Group maps each broker id to a group of brokers with equal settings.
-	Harms [][]*Harm     // Harms[source][target] is indexed by group, and is nil for a safe move.
+	// Harms[source][target] is the setting that makes a move between two groups of brokers unsafe,
+	// or nil if the move is safe. The indexes are the values in Group.
+	Harms [][]*Harm
 }
 
 // Harm describes a setting that makes a broker an unsafe target for a topic's replicas.
 type Harm struct {
-	// Has names the target's setting, as in "log.retention.hours=1 instead of
+	// Has describes the setting of the destination broker, as in "log.retention.hours=1 instead of
 	// log.retention.hours=168".
 	Has    string
 	Remedy string // Remedy is a sentence that tells the operator what to change.
@@ -51,14 +53,15 @@ func (m *model) differencesOf(p int32) *Differences {
 	return m.topics[m.partitions[p].topic].differences
 }
 
-// harmOn compares the retention settings of b with those of the brokers that hold partition p. If a
-// setting makes a move from one of these brokers to b unsafe, such as a shorter retention, harmOn
-// returns the setting and that broker's id.
+// harmOn checks whether a replica of partition p on broker b could lose records. It compares the
+// retention settings of b with those of the brokers that hold p now. If b is less safe than one of
+// them, it returns the setting and that broker's id.
 //
-// A single replica with such a setting can lose records: it may become leader after any failure,
-// and the followers then delete the records that it has deleted. The exception is a partition that
-// must replace a failed replica. Its new replica need not match the followers that stay, because
-// matching the leader loses no record.
+// One replica with a shorter retention is enough to lose records. It may become leader after any
+// failure, and the followers then delete the records that it has deleted.
+//
+// The rule is relaxed when a failed replica must be replaced. Then b is not compared with the
+// followers that stay, because no record is lost if b matches the leader.
 func (m *model) harmOn(p int32, b *broker) (harm *Harm, from int32) {
 	d := m.differencesOf(p)
 	if d == nil {
@@ -84,8 +87,11 @@ func (m *model) referenceReplicas(p int32) []Replica {
 	})
 }
 
-// isRepair reports whether a partition has a leader and must replace an offline replica, and the
-// goal only empties brokers or directories.
+// isRepair reports whether partition p is moved only to replace a failed replica. All of these must
+// hold:
+//   - The goal does nothing but empty brokers or directories.
+//   - One of the replicas to be moved away is offline.
+//   - The partition has a leader.
 func (m *model) isRepair(p int32) bool {
 	if m.goal.Even || m.goal.Relieve || len(m.goal.Fill) > 0 || m.goal.ReplicationFactor != 0 || m.given(p).Leader == Unknown {
 		return false
@@ -93,9 +99,9 @@ func (m *model) isRepair(p int32) bool {
 	return slices.ContainsFunc(m.given(p).Replicas, func(r Replica) bool { return m.givenDisk(r).offline && m.givenDisk(r).leaving })
 }
 
-// isBarred reports whether the settings of b rule out a replica of p on b. An existing replica may
-// stay, unless the replication factor is being lowered: then it must not displace a replica with
-// safer settings.
+// isBarred reports whether the settings of broker b, such as a shorter retention, rule out a
+// replica of p on b. A replica that is already there may normally stay. But if the replication
+// factor is being lowered, it must not be kept in preference to a replica with safer settings.
 func (m *model) isBarred(p int32, b *broker) bool {
 	harm, _ := m.harmOn(p, b)
 	return harm != nil && (m.partitions[p].factor < m.partitions[p].slots || indexOfBroker(m.given(p).Replicas, b.id) < 0)
@@ -108,10 +114,12 @@ func (m *model) leadsWorse(p int32, b *broker) bool {
 	return d != nil && d.Between(m.given(p).Leader, b.id) != nil
 }
 
-// isUnsafeFirst reports whether putting b first in the replica list could elect a leader with worse
-// retention settings. If b is out of sync, the other replicas matter too: when a move removes the
-// leader, the controller elects the first in-sync replica. Call isUnsafeFirst only after
-// restoreOrder.
+// isUnsafeFirst reports whether making b the preferred leader of p could give p a leader with less
+// safe settings, such as a shorter retention.
+//
+// That leader need not be b. When a move removes the current leader, the controller elects the
+// first in-sync replica. So if b is out of sync, the other replicas are checked too. Call
+// isUnsafeFirst only after restoreOrder.
 func (m *model) isUnsafeFirst(p int32, b *broker) bool {
 	if m.differencesOf(p) == nil {
 		return false
@@ -120,8 +128,8 @@ func (m *model) isUnsafeFirst(p int32, b *broker) bool {
 	return m.leadsWorse(p, b) || m.isOutOfSync(p, b) && m.hasOtherBrokers(p) && slices.ContainsFunc(m.replicasOf(p), isWorse)
 }
 
-// refuseBarred returns a refusal if any of the given brokers could take a replica of p, were it not
-// for its settings.
+// refuseBarred returns a *Refusal if one of the brokers is ruled out for a replica of p only
+// because of its settings, such as a shorter retention.
 func (m *model) refuseBarred(p int32, brokers ...*broker) error {
 	for _, b := range brokers {
 		if b == nil || !b.open || m.hasReplica(p, b) || !m.isBarred(p, b) {
@@ -135,8 +143,9 @@ func (m *model) refuseBarred(p int32, brokers ...*broker) error {
 	return nil
 }
 
-// withhold reverts the planned moves of a partition, freezes the partition, and records the first
-// refusal for Plan.Withheld.
+// withhold takes a partition out of the plan, because broker settings make its move unsafe. It
+// reverts the partition's planned moves, and allows no further ones. The reason for the first such
+// partition is reported in Plan.Withheld.
 func (m *model) withhold(p int32, refusal *Refusal) {
 	for i, replica := range m.replicasOf(p) {
 		r := m.partitions[p].first + int32(i)
@@ -150,8 +159,8 @@ func (m *model) withhold(p int32, refusal *Refusal) {
 	}
 }
 
-// holding lists the topics that share a Differences value and have replicas in the same group of
-// brokers.
+// holding lists topics for which the same moves are unsafe. They share a Differences value, and
+// have replicas on brokers with equal settings.
 type holding struct {
 	differences *Differences
 	broker      int32 // broker is any member of the group.

@@ -37,8 +37,9 @@ func (m *model) isExcluded(p int32, b *broker) bool {
 	return m.wasDroppedOutOfSync(p, b) || m.isBarred(p, b)
 }
 
-// wasDroppedOutOfSync reports whether the replication factor of p is being lowered, and b had an
-// out-of-sync replica. That replica must not be restored in place of an in-sync replica.
+// wasDroppedOutOfSync reports whether the replication factor of p is being lowered, and broker b
+// had an out-of-sync replica of p. The plan must not move a replica back to b, because that would
+// keep the out-of-sync replica and drop an in-sync one.
 func (m *model) wasDroppedOutOfSync(p int32, b *broker) bool {
 	return m.partitions[p].factor < m.partitions[p].slots && m.isOutOfSync(p, b)
 }
@@ -77,11 +78,12 @@ func (m *model) mayGoToDisk(r int32, to *disk, demanded bool) bool {
 	return to.fileSystem.hasRoom(m.partitions[p].bytes, from, demanded)
 }
 
-// mayCopy reports whether the goal allows a copy that takes a replica to a disk.
+// mayCopy reports whether the goal justifies copying the data of replica r to the given disk.
 func (m *model) mayCopy(r int32, to *disk) bool {
 	from := m.diskOf(r)
 	if m.isCopy(r) {
-		// This only redirects an existing copy. A copy to a broker in Goal.Fill must still go to
+		// The plan already moves this replica, so another destination costs no extra copying. But
+		// if the replica was going to a broker that the user asked to fill, it must still go to
 		// such a broker.
 		return m.receives(to.broker) || !from.broker.fill
 	}
@@ -97,14 +99,15 @@ func (m *model) mayLeave(r int32, to *disk) bool {
 	return !m.diskOf(r).cordoned || m.rackChange(r, to.broker) < 0
 }
 
-// receives reports whether the goal allows copies to a broker for the sake of evenness.
+// receives reports whether replicas may be moved to b only to even out the load.
 func (m *model) receives(b *broker) bool { return m.goal.Even || b.fill }
 
 // canCopyWithin returns false if b holds the partition in an offline or unknown directory, and so
 // cannot copy it to another of its directories.
 func (m *model) canCopyWithin(p int32, b *broker) bool {
 	if len(b.disks) <= 2 {
-		return true // b has at most one directory, plus the placeholder disk.
+		// b has at most one log directory. The other entry of b.disks is a placeholder.
+		return true
 	}
 	for _, r := range m.given(p).Replicas {
 		if r.Broker == b.id {
@@ -195,8 +198,8 @@ func (m *model) addDiskChange(s *score, p int32, d, other *disk, sign float64) {
 // maxSteps is the maximum number of steps that effectOf evaluates together.
 const maxSteps = 3
 
-// effectOf returns how some steps of different partitions would change the score, or false if they
-// are not allowed.
+// effectOf returns how the given replica moves together would change the score, or false if they
+// are not allowed. Each move must be for a different partition.
 func (m *model) effectOf(steps ...step) (score, bool) {
 	var from [maxSteps]*disk
 	for i, s := range steps {
@@ -231,9 +234,9 @@ func (m *model) effectOf(steps ...step) (score, bool) {
 	return change, allowed
 }
 
-// wouldOverfill reports whether the steps give a broker in Goal.Fill more than its share of
-// replicas. Without this check such a broker, being the only permitted target, would absorb the
-// surplus of all other brokers.
+// wouldOverfill reports whether the moves give more than a fair share of replicas to a broker that
+// the user asked to fill (Goal.Fill). Such a broker may be the only permitted target, so without
+// this check it would absorb the surplus of all other brokers.
 func (m *model) wouldOverfill(steps []step) bool {
 	if m.goal.Even {
 		return false

@@ -15,8 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// retryTimeout is how long a survey or a claim is retried. It is long enough for a dead broker to
-// be fenced, or for a controller failover.
+// retryTimeout limits the retries of steps such as reading the cluster's state, or acquiring the
+// exclusive right to move replicas. It is long enough for a dead broker to be fenced, or for a
+// controller failover.
 const retryTimeout = 30 * time.Second
 
 const minISRSetting = "min.insync.replicas"

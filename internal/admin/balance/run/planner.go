@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// maxEvenPlans limits the plans of a run that aim at an even cluster. A constantly changing
+	// maxEvenPlans limits how many times a run plans to even out the load. A constantly changing
 	// cluster is never quite even.
 	maxEvenPlans = 5
 	// maxPlans limits the total number of plans in a run.
@@ -22,16 +22,21 @@ const (
 // planner chooses the goal of each successive plan of a run, and keeps the history for that choice.
 // It sends no requests.
 type planner struct {
-	goal     plan.Goal
-	cluster  *plan.Cluster // cluster is the input of the last plan.
-	plans    int           // plans counts the plans that had new moves.
-	notes    []string      // notes comes from the last plan for the whole goal.
-	withheld string        // withheld comes from the same plan as notes.
+	goal    plan.Goal
+	cluster *plan.Cluster // cluster is the input of the last plan.
+	plans   int           // plans counts the plans that had new moves.
+	// notes are the messages for the user from the last plan that covered the whole goal.
+	notes []string
+	// withheld explains which broker settings prevent a part of the goal. It comes from the same
+	// plan as notes.
+	withheld string
 
-	moved  map[ident.TopicPartition][]int32 // moved holds the assignments made by this run.
-	pinned map[ident.TopicPartition]bool    // pinned holds partitions that others reassigned.
-	failed map[string]failure               // failed is indexed by move.key.
-	// abandoned maps each move that could neither complete nor be cancelled to the reason.
+	moved map[ident.TopicPartition][]int32 // moved holds the assignments made by this run.
+	// pinned holds the partitions that another tool or user has reassigned during this run.
+	pinned map[ident.TopicPartition]bool
+	failed map[string]failure // failed is indexed by move.key.
+	// abandoned contains the partitions whose moves could neither complete nor be cancelled. The
+	// values are the reasons.
 	abandoned map[ident.TopicPartition]string
 	// disturbed is set if a move of the last plan was not executed, so that the whole goal must be
 	// planned again.
@@ -66,9 +71,10 @@ func (p *planner) fail(m *move, since time.Time, reason string) {
 	p.failed[m.key()] = failure{since, reason}
 }
 
-// plan makes the next plan. If the last plan was executed and nothing else changed, only the
-// mandatory part of the goal is planned. Otherwise changing partition sizes would make the run copy
-// more than it announced.
+// plan makes the next plan of a rebalancing. If the last plan was executed and nothing else has
+// changed, it plans only mandatory moves, such as emptying a broker. It does not even out the load
+// again, because partition sizes change all the time, and the rebalancing would copy more data than
+// it announced.
 func (p *planner) plan(c *plan.Cluster) (*plan.Plan, error) {
 	goal := p.goal
 	whole := true

@@ -43,10 +43,12 @@ func entriesOf(moves []*move, topic, list string) []string {
 	return entries
 }
 
-// chooseEntries decides which throttle entries a move owns: the entries that it needs, except those
-// that another tool has added. marked contains our moves whose entries may still be in the lists.
-// The leader list covers old and new replicas, because any of them may become leader during the
-// move.
+// chooseEntries decides which PARTITION:BROKER entries this move must add to the topic's
+// throttled-replicas lists, and remove afterwards. It leaves out entries that another tool has
+// added. The marked argument lists gregor's own moves, whose entries may still be in the lists.
+//
+// The list for leaders gets the old and the new replicas, because any of them may become leader
+// during the move.
 func (m *move) chooseEntries(lists settings, marked []*move) {
 	if len(m.adding()) == 0 {
 		return
@@ -75,9 +77,9 @@ func addEntries(moves []*move, topics map[string]settings) request.ConfigEdits {
 	return edits
 }
 
-// removeEntries returns the edits that remove the entries of ended moves from the
-// throttled-replicas lists. topics must reflect the run's last edit. A list that would become empty
-// is deleted instead.
+// removeEntries returns the config edits that remove the entries of finished moves from the
+// throttled-replicas lists. A list that would become empty is deleted instead. The topics argument
+// holds the topics' settings, which must already show the last edit that this run has made.
 func removeEntries(
 	ended, running []*move, topics map[string]settings, reassignments map[ident.TopicPartition]reassignment,
 ) request.ConfigEdits {
@@ -92,8 +94,9 @@ func removeEntries(
 			_, isSet := lists[list]
 			switch {
 			case isSet && len(present) == 0 && len(obsolete) > 0 && len(needed) == 0:
-				// An earlier subtraction left the list empty, because it arrived late or was based
-				// on stale metadata.
+				// The throttled-replicas setting exists but is empty, so delete it. An earlier
+				// SUBTRACT edit can leave it empty if that edit arrived late or was based on stale
+				// metadata.
 				edits[topic] = append(edits[topic], request.DeleteConfig(list))
 			case len(rest) == len(present):
 			case len(rest) == 0:
@@ -108,10 +111,13 @@ func removeEntries(
 	return edits
 }
 
-// sharedEntries returns, by list, the entries that must be kept because another tool has replaced
-// one of our moves with its own throttled reassignment. That tool removes the entries later. A
-// reassignment counts as throttled if one of its new replicas has a follower entry, and the
-// partition's entries differ from ours.
+// sharedEntries returns the entries that must stay in each throttled-replicas list although our
+// move has ended. That happens if another tool has replaced the move with its own throttled
+// reassignment. That tool removes the entries later.
+//
+// A reassignment counts as throttled if both of these hold:
+//   - One of its new replicas is in the list of throttled followers.
+//   - The partition's entries in that list differ from those that we added.
 func sharedEntries(ended []*move, topic string, lists settings, reassignments map[ident.TopicPartition]reassignment) map[string][]string {
 	var theirs []*move
 	present := properties.List(lists[followerList])
@@ -164,7 +170,8 @@ type rateChange struct {
 	newMarks []request.ConfigEdit
 	rates    []request.ConfigEdit
 	oldMarks []request.ConfigEdit
-	// lower is the operator's own rate if it is below the run's throttle, and otherwise noRate.
+	// lower is the rate that the operator has configured, if that rate is stricter than the
+	// throttle that this rebalancing asks for. Otherwise it is noRate.
 	lower int64
 }
 
@@ -177,12 +184,13 @@ func (k rateKind) in(values settings) int64 {
 	return rate
 }
 
-// operatorsRate returns the dynamic rate that a broker, or allBrokers, would have if no run had
-// changed it.
+// operatorsRate returns the dynamic throttle rate that a broker, or the whole cluster, would have
+// if gregor's rebalancing had never changed it.
 //
-// The present value counts as ours only if a mark records exactly this value. Otherwise the
-// operator has since changed or deleted the rate, and that choice wins. So an operator's rate is
-// never raised, and a deleted rate is never restored.
+// The marked argument lists the rates that gregor has set, each with its previous value. The
+// current rate counts as gregor's only if it matches one of them exactly. Otherwise the operator
+// has since changed or deleted the rate, and that choice wins. So an operator's rate is never
+// raised, and a deleted rate is never restored.
 func operatorsRate(broker int32, kind rateKind, present int64, marked []rateMark) int64 {
 	for _, r := range slices.Backward(marked) {
 		if r.broker == broker && r.kind == kind && r.set == present {
@@ -192,9 +200,10 @@ func operatorsRate(broker int32, kind rateKind, present int64, marked []rateMark
 	return present
 }
 
-// changeRate returns the edits that cap one rate of a broker, or of allBrokers, at limit. If limit
-// is noRate, the edits restore the operator's rate. inherits is true if the broker applies the
-// cluster-wide rate when it has none of its own.
+// changeRate returns the config edits that cap one replication throttle rate at limit. The edits
+// apply to one broker, or to the cluster-wide default if broker is allBrokers. If limit is noRate,
+// they restore the rate that the operator had configured. The inherits argument is true if the
+// broker falls back to the cluster-wide rate when it has none of its own.
 func changeRate(broker int32, kind rateKind, found layers, marked []rateMark, limit int64, inherits bool) rateChange {
 	present := kind.in(found.own)
 	operators := operatorsRate(broker, kind, present, marked)

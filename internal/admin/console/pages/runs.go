@@ -14,9 +14,9 @@ import (
 
 const cancelAction = "cancel-run"
 
-// showRun adds the status of the background run and all running moves. It reports whether the page
-// should also show a plan, which is too expensive for live updates. command names the equivalent
-// command-line tool.
+// showRun adds the status of the console's background rebalancing, and all running reassignments,
+// to a page. It reports whether the page should also show a plan; computing one is too expensive
+// for a live update. The command argument names the equivalent command-line tool.
 func showRun(ctx context.Context, r *Request, page *view.Page, command string) (plans bool, err error) {
 	err = r.mayPlan(command) // Listing the running moves also reads all log sizes.
 	if err != nil {
@@ -102,8 +102,9 @@ func runningRow(m run.Move) view.Row {
 	}
 }
 
-// startRun runs a job in the background as the requesting user. It checks permissions first, so
-// that a denial is audited with this request, and does not overwrite the status of the last run.
+// startRun runs a job in the background as the requesting user. It checks permissions before it
+// starts the job. That way a denial is audited as part of this request, and the status of the
+// previous run is preserved.
 func startRun(ctx context.Context, r *Request, job background.Job, p *plan.Plan, options run.Options,
 	execute func(context.Context, run.Client, run.Options) ([]string, error),
 ) error {

@@ -9,14 +9,16 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// guard keeps a voter from following a leader of another history; see metalog.BatchID. It filters
-// the messages for the Raft library, which would follow any leader.
+// guard keeps a voter from following a leader whose metadata log lacks or contradicts committed
+// batches, for example after a restore from a backup. It filters the messages for the Raft library,
+// which would follow any leader. Batches are compared by their metalog.BatchID.
 //
 // If a leader's message contradicts the local log, the guard refuses the leader and drops all its
 // messages of that epoch. The voter then does not change its log, acknowledge entries, or report
-// that leader to the handler. To Raft this looks like a broken link, which is always safe. If only
-// the leader has the wrong history, it loses its majority and the other voters elect a new leader.
-// If this voter is in the minority, its pre-votes fail without disturbing the majority.
+// that leader to the handler. To Raft this looks like a broken link, which is always safe.
+//
+// If only the leader has the wrong log, it loses its majority and the other voters elect a new
+// leader. If this voter is in the minority, its pre-votes fail without disturbing the majority.
 type guard struct {
 	// seen is the newest batch of metadata records that is known to be committed. The local log may
 	// lack this batch while the voter catches up after a data loss.
@@ -24,21 +26,23 @@ type guard struct {
 	// committed is the offset before which the log was known to be committed at startup. Raft
 	// itself restarts with the commit index of the snapshot.
 	committed int64
-	// uncertain is the log's end offset at startup if the node had no record of how much was
-	// committed, and 0 otherwise. A backup copy of the log is made before a leader replaces records
-	// below this offset.
+	// uncertain is the offset below which records may be committed without this node knowing it. If
+	// the node started with no record of how much was committed, it is the log's end offset at that
+	// time; otherwise it is 0. The log is backed up before a leader replaces records below this
+	// offset.
 	uncertain int64
 	aside     asideCopier
 	ticks     int // ticks counts the ticks since the engine started.
 
-	leader          followedLeader
-	handlerLeader   int32 // handlerLeader is the leader last passed to Handler.Follow.
-	leaderCommitted int64 // leaderCommitted is the value of Status.LeaderCommitted.
+	leader        followedLeader
+	handlerLeader int32 // handlerLeader is the leader last passed to Handler.Follow.
+	// leaderCommitted is the highest high watermark that a valid leader has reported, or -1.
+	leaderCommitted int64
 	refused         map[int32]*refusedLeader
 	reports         map[int32]voterReport
 
-	// allHeardTicks counts the ticks during which this node had heard from every voter; see
-	// heedsWitnesses.
+	// allHeardTicks counts the ticks during which this node had heard from every voter.
+	// heedsWitnesses uses it to decide when to stop its extra check of election candidates.
 	allHeardTicks int
 
 	// outsiderTerm suppresses repeated warnings about the leader of a separate quorum. It is that
@@ -99,9 +103,10 @@ func (e *eventLoop) openGuard() error {
 		seen: seen, committed: l.ProvenEnd(seen), handlerLeader: -1, leaderCommitted: -1,
 		refused: map[int32]*refusedLeader{}, reports: map[int32]voterReport{},
 	}
-	// Seen is stored in the background, so after gregor recover it may still name a batch of the
-	// replaced log. Ignore such a mark; otherwise voters with different logs before the recovery
-	// would refuse each other.
+	// The variable seen identifies the newest batch that this node is known to have applied. It is
+	// saved in the background, so after gregor recover has replaced the log, it may still name a
+	// batch of the old log. Ignore it in that case. Otherwise voters whose logs differed before the
+	// recovery would reject each other.
 	if seen.Offset < l.Snapshot().End && int64(l.Snapshot().Epoch)-int64(seen.Epoch) >= metalog.RecoveryEpochGap {
 		e.guard.seen = journal.Mark{}
 	}
@@ -128,10 +133,10 @@ func (e *eventLoop) requiredEnd() int64 {
 // reportedEnd returns the highest committed end offset that another voter has reported. It returns
 // 0 once deferTicks have passed since startup, or once this node has had a leader.
 //
-// If no voter forgets anything, a candidate with a shorter log cannot win. But this voter may have
-// been restored from a backup, and its vote could then elect such a candidate. So it gives the
-// voter with the records time to win. The time is limited, because a single voter with a wrong log
-// must not block elections forever.
+// Raft normally keeps a candidate whose log ends before that offset from winning. But this voter
+// may have been restored from a backup, and its vote could then elect such a candidate. So it
+// withholds that vote for a while, to let the voter that has the records win. The time is limited,
+// because a single voter with a wrong log must not block elections forever.
 func (e *eventLoop) reportedEnd() (end int64) {
 	if e.guard.ticks >= deferTicks || e.guard.leaderCommitted >= 0 {
 		return 0
@@ -150,14 +155,14 @@ func (e *eventLoop) contradicts(b metalog.BatchID) bool {
 	return e.log.Contradicts(b, e.committedEnd()) || !e.guard.seen.IsZero() && metalog.IDOfMark(e.guard.seen).Excludes(b)
 }
 
-// senderContradicts reports whether the batch that another voter reports as committed in r
-// conflicts with the batches that this node knows.
+// senderContradicts reports whether another voter's log conflicts with the batches that this node
+// knows. It checks the committed batch that the voter has named in r.
 func (e *eventLoop) senderContradicts(r *Report) bool {
 	return r != nil && !r.Committed.IsZero() && e.contradicts(metalog.IDOfMark(r.Committed))
 }
 
-// admits reports whether a message may be passed to Raft. The parameter at contains the log offsets
-// for the message's indexes, with -1 for an unknown offset.
+// admits reports whether a message may be passed to Raft. The Offsets argument translates the
+// message's Raft indexes to log offsets, with -1 for an unknown offset.
 func (e *eventLoop) admits(m *pb.Message, at Offsets) (bool, error) {
 	if e.isOutsider(m) {
 		return false, nil
@@ -169,8 +174,8 @@ func (e *eventLoop) admits(m *pb.Message, at Offsets) (bool, error) {
 	case pb.MsgVote, pb.MsgPreVote:
 		return e.admitsCandidate(m, at)
 	case pb.MsgPreVoteResp:
-		// Dropping granted pre-votes keeps this node from becoming a candidate while its own log
-		// may lack committed batches.
+		// While this node's log may lack committed batches, it must not become a candidate. So drop
+		// the responses that grant it a pre-vote.
 		return m.GetReject() || e.asking() || !e.awaitsLog() && e.witnessesAllow(e.log.LastEpoch(), e.log.EndOffset()), nil
 	case pb.MsgTimeoutNow:
 		return !e.isRefused(m) && !e.awaitsLog(), nil
@@ -178,10 +183,12 @@ func (e *eventLoop) admits(m *pb.Message, at Offsets) (bool, error) {
 	return true, nil
 }
 
-// isOutsider reports whether a message comes from a separate quorum and must be dropped. A sender
-// outside the voter set may normally have been added by a change that this node lacks. That is
-// impossible if this node leads as the only voter, or if the sender's epoch predates a recovery of
-// this log.
+// isOutsider reports whether a message comes from a separate quorum and must be dropped.
+//
+// A sender that is not a known voter is normally accepted, because this node may not yet have the
+// record that added the sender. That explanation is impossible in two cases:
+//   - This node is the leader and the only voter.
+//   - The sender's epoch dates from before gregor recover rebuilt this log.
 //
 // Raft would answer such a message with its own epoch. The other quorum would then elect a leader
 // in the next epoch, and the two sides would depose each other forever.
@@ -211,7 +218,8 @@ func (e *eventLoop) isOutsider(m *pb.Message) bool {
 	return true
 }
 
-// isRefused reports whether a message comes from a refused leader.
+// isRefused reports whether a message comes from a leader that this voter ignores, because the
+// leader's log lacks or contradicts committed batches.
 func (e *eventLoop) isRefused(m *pb.Message) bool {
 	r := e.guard.refused[nodeID(m.GetFrom())]
 	if r == nil || r.term != m.GetTerm() {
@@ -229,17 +237,20 @@ func (e *eventLoop) admitsLeader(m *pb.Message, at Offsets) (bool, error) {
 		return false, nil
 	}
 	if m.GetTerm() < e.node.BasicStatus().GetTerm() {
-		// A deposed leader may legitimately lack committed batches. Raft only replies with the
-		// current epoch.
+		// The sender is a deposed leader, which may legitimately lack committed batches. Its
+		// message is harmless, because Raft only replies with the current epoch.
 		return true, nil
 	}
-	// Raft elects only leaders that have every committed batch, and the library relies on that: it
-	// overwrites any entry above its commit index, which after a restart is only the snapshot's
-	// index. It also takes equal terms at one position as proof of equal logs. A leader elected by
-	// restored or reformatted voters breaks both assumptions, and could erase the last copy of
-	// committed records or append to a log that differs from its own. So compare every batch that
-	// the message mentions before Raft sees it: the committed batches in the report, the batch
-	// before the entries, and each entry.
+	// The Raft library assumes two things:
+	//   - A leader has every committed batch. So the library lets it overwrite any entry above the
+	//     commit index, which after a restart is only the snapshot's index.
+	//   - Logs with the same term at one position are equal up to there.
+	//
+	// A leader elected by restored or reformatted voters breaks both assumptions. It could erase
+	// the last copy of committed records, or append to a log that differs from its own.
+	//
+	// So before Raft sees the message, check every batch that it mentions: the batches that the
+	// sender reports as committed, the batch before the entries, and each entry.
 	if r := at.Report; r != nil && !r.Lacks.IsZero() && r.Lacks == e.guard.seen {
 		return false, e.refuse(m, lacksMark(r.Lacks))
 	}
@@ -250,9 +261,9 @@ func (e *eventLoop) admitsLeader(m *pb.Message, at Offsets) (bool, error) {
 	if e.contradicts(last) {
 		return false, e.refuse(m, differsAt(last))
 	}
-	// Determine whether the sender's log is consistent with the local log. For a batch up to
-	// requiredEnd, it is enough that no conflict was found. A later batch must be in the local log
-	// with the same end offset and epoch.
+	// Decide whether the sender's log matches the local log up to the batch that the message refers
+	// to. If that batch lies in the range known to be committed, it is enough that the checks above
+	// found no conflict. A later batch must be in the local log with the same end offset and epoch.
 	_, matches := e.matching(last.End, last.Epoch)
 	matches = matches || last.End <= e.requiredEnd()
 	replaced := int64(-1)
@@ -364,7 +375,8 @@ func (e *eventLoop) visibleLeader() int32 {
 	return -1
 }
 
-// leaderCommitted updates and returns the value for Status.LeaderCommitted.
+// leaderCommitted updates and returns the highest high watermark that a valid leader has reported.
+// A value counts only once the leader has committed a batch of its own epoch.
 func (e *eventLoop) leaderCommitted() int64 {
 	end, ownEpoch := e.log.OffsetAfter(e.applied), false
 	l := e.guard.leader
@@ -380,9 +392,9 @@ func (e *eventLoop) leaderCommitted() int64 {
 	return e.guard.leaderCommitted
 }
 
-// publishLeader updates the handler and the status after a message has shown that the leader's log
-// is valid, or has raised its high watermark. The method step cannot do this alone, because such a
-// message does not always produce a Raft Ready.
+// publishLeader passes the current leader to the handler, and updates the status. It is called when
+// a message has shown that the leader's log is valid, or has raised the leader's high watermark.
+// Such a message does not always produce a Raft Ready, which would trigger the usual update.
 func (e *eventLoop) publishLeader() {
 	if !e.isLeader && e.visibleLeader() != e.guard.handlerLeader {
 		e.revokeLead()
@@ -396,10 +408,11 @@ func (e *eventLoop) publishLeader() {
 func (e *eventLoop) admitsCandidate(m *pb.Message, at Offsets) (bool, error) {
 	epoch := int32(m.GetLogTerm())
 	behind := epoch < e.log.LastEpoch() || epoch == e.log.LastEpoch() && at.End >= 0 && at.End < e.log.EndOffset()
-	// Raft compares the candidate's log only with the local log, which suffices as long as this
-	// voter has kept everything that it acknowledged. mayVoteFor adds the evidence from outside the
-	// log. That check is unnecessary if the candidate is behind, because Raft rejects it, and if
-	// this voter is joining, because mayHandle drops the request.
+	// Raft compares the candidate's log only with the local log. That is not enough if this voter
+	// has lost records that it acknowledged. So mayVoteFor also uses what is known about committed
+	// batches from other sources. Two cases need no such check:
+	//   - The candidate's log is behind the local log, so Raft rejects the request.
+	//   - This voter is still joining the quorum, so mayHandle drops the request.
 	if behind || e.join != nil || e.mayVoteFor(m, at) {
 		return true, nil
 	}
@@ -439,7 +452,8 @@ func (e *eventLoop) admitsSnapshot(c metalog.Checkpoint) bool {
 	return true
 }
 
-// setAside makes sure that a copy of the current log exists, and reports whether it succeeded.
+// setAside makes sure that a backup copy of the current metadata log exists, and reports whether it
+// succeeded.
 func (e *eventLoop) setAside(why string) bool {
 	if !e.guard.aside.ensure(&e.o, e.log, why) {
 		return false

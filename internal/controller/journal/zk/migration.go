@@ -71,8 +71,9 @@ func (m *Migration) State(ctx context.Context) (st MigrationState, err error) {
 	err = m.c.inSession(ctx, func(s *session) (err error) {
 		st = MigrationState{Phase: PhaseNone, s: s}
 		var id znode
-		// Read the epoch before /controller. A multi that checks the epoch then deletes only the
-		// /controller that was read here.
+		// Read /controller_epoch before /controller. If a controller is elected in between, the
+		// epoch read here is stale. A ZooKeeper transaction that checks this epoch therefore never
+		// deletes a newer /controller than the one read here.
 		into := []*znode{&st.own, &st.epoch, &st.controller, &id}
 		for i, p := range []string{ownPath, controllerEpochPath, controllerPath, clusterIDPath} {
 			if *into[i], err = s.find(ctx, p); err != nil {
@@ -109,8 +110,9 @@ func (st MigrationState) controllerEpoch() (int32, error) {
 // znodes.
 const maxConflicts = 20
 
-// change repeatedly reads the state and sends the operations that plan returns for it, until plan
-// returns none. Each attempt starts from a fresh state, so a lost response does no harm.
+// change brings ZooKeeper to a desired state. It reads the migration's state, asks the plan
+// callback for operations, and sends them. It repeats this until the callback returns no
+// operations. Each attempt starts from a fresh state, so a lost response does no harm.
 func (m *Migration) change(ctx context.Context, plan func(MigrationState) (ops, error)) (st MigrationState, err error) {
 	for range maxConflicts {
 		if st, err = m.State(ctx); err != nil {
@@ -121,16 +123,16 @@ func (m *Migration) change(ctx context.Context, plan func(MigrationState) (ops, 
 			return st, err
 		}
 		if _, err = st.s.try(ctx, o); err == nil {
-			// The next iteration checks the result. This error is returned only if there is no next
-			// iteration.
+			// The write has succeeded, and the next iteration reads the state to verify it. Set the
+			// error to return in case this was the last attempt.
 			err = ErrOvertaken
 		}
 	}
 	return st, fmt.Errorf("cannot change the znodes below %s: %w", m.c.path("/"), err)
 }
 
-// Begin brings the migration to PhaseWaiting. It also ends a freeze: Apache Kafka elects a
-// controller, and its brokers can start again.
+// Begin brings the migration to PhaseWaiting. If Freeze has fenced Apache Kafka's controller, Begin
+// undoes that: Apache Kafka elects a controller, and its brokers can start again.
 func (m *Migration) Begin(ctx context.Context) error {
 	_, err := m.change(ctx, func(st MigrationState) (ops, error) {
 		s := st.s
@@ -174,7 +176,8 @@ func (m *Migration) Freeze(ctx context.Context) (MigrationState, error) {
 	})
 }
 
-// Thaw undoes the call of Freeze that returned frozen, unless the phase has changed since. It
+// Thaw undoes a call of Freeze, so that Apache Kafka can elect a controller again. The frozen
+// argument is the result of that call. Thaw changes nothing if the phase has changed since. It
 // returns the resulting state.
 func (m *Migration) Thaw(ctx context.Context, frozen MigrationState) (MigrationState, error) {
 	return m.change(ctx, func(st MigrationState) (ops, error) {

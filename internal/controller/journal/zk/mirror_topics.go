@@ -143,8 +143,8 @@ func (w *mirrorWrite) deleteTopic(name string, partitions int) error {
 func (w *mirrorWrite) reconcileTopics(image *metadata.Image) error {
 	for _, p := range kafkaPaths {
 		if isRoot(path.Dir(p)) {
-			// Children of /admin and /config are created only after ownRoot has verified their
-			// parent.
+			// Skip the children of /admin and /config. They are created later, once ownRoot has
+			// checked that nobody has replaced their parent znode.
 			continue
 		}
 		if err := w.s.ensure(w.ctx, p, nil); err != nil {

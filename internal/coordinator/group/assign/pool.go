@@ -80,7 +80,8 @@ func isOnePool(pools []*pool, members []Member) bool {
 // subtopologies, so that a task can index a slice.
 type numbering struct {
 	sizes Sizes
-	first map[string]int // the number of each set's partition 0
+	// first maps each topic or subtopology to the number that its partition 0 gets.
+	first map[string]int
 	count int
 }
 

@@ -136,9 +136,9 @@ func (s *sticky) keepActive() {
 	}
 }
 
-// warmUp reverts the moves whose destination has not caught up, and gives the destination a warm-up
-// task instead. If Warmups does not allow all of these, running warm-ups take precedence over new
-// warm-ups.
+// warmUp postpones the move of each task whose destination thread has not caught up with the task's
+// state. That thread gets a warm-up task instead. If this would exceed the limit on warm-up tasks,
+// those already running take precedence over new ones.
 func (s *sticky) warmUp() {
 	type move struct {
 		task     *stickyTask
@@ -167,9 +167,10 @@ func (s *sticky) warmUp() {
 	}
 }
 
-// waitsAt reports whether t must wait for a warm-up before it moves to the destination thread. If
-// so, from is the thread that runs t meanwhile: the previous active thread or, if that thread has
-// left, a thread with a better copy of the state than the destination has.
+// waitsAt reports whether task t cannot move to its destination thread yet, because that thread
+// must first warm up its state. If so, it also returns the thread that runs t meanwhile. This is
+// the previous active thread or, if that has left, a thread whose state is more up to date than the
+// destination's.
 func (s *sticky) waitsAt(t *stickyTask, to int) (from int, mustWait bool) {
 	if !t.stateful || len(t.before) == 0 {
 		return 0, false
@@ -222,9 +223,10 @@ func (s *sticky) addStandbys() {
 	}
 }
 
-// standbyOf chooses the thread for another standby copy of t, or returns noThread. It considers the
-// threads that share the fewest tags with the task's holders. Among them it prefers a previous
-// holder that is below fairLoad, and otherwise takes the least loaded thread.
+// standbyOf chooses the thread for another standby copy of task t, or returns noThread. The
+// candidates are the threads that share the fewest rack tags with the threads that already have t.
+// It prefers a candidate that had t in the previous assignment and whose load is below fairLoad.
+// Otherwise it takes the least loaded candidate.
 func (s *sticky) standbyOf(t *stickyTask, fairLoad int) int {
 	best := s.loads.best(t.holders)
 	kept := noThread

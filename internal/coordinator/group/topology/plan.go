@@ -56,9 +56,9 @@ func (p *Plan) hasWrongSize() bool {
 type rules int8
 
 const (
-	// kafkaRules visit the subtopologies in the order of a Java HashMap of their ids. After
-	// sizeRepartitions, the actual partition count of an existing topic overrides the computed
-	// count.
+	// kafkaRules compute partition counts as Apache Kafka does. They visit the subtopologies in the
+	// order of a Java HashMap of their ids. Once the repartition topics have been sized, a topic
+	// that already exists counts with its actual number of partitions.
 	kafkaRules rules = iota
 	// earlierRules are the rules of earlier gregor releases. They visit the subtopologies in the
 	// order of the request, and ignore existing internal topics until all partition counts are

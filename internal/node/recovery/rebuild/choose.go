@@ -12,11 +12,17 @@ import (
 type relation int
 
 const (
-	unknown   relation = iota // the directory records no batch
-	confirmed                 // the copy contains the directory's batch
-	presumed                  // the copy's snapshot covers the batch's offset, and nothing contradicts it
-	behind                    // the copy ends before the directory's batch
-	forked                    // the copy has diverged from the log that the directory has seen
+	// The log directory does not record which metadata batch its node applied last.
+	unknown relation = iota
+	// This copy of the metadata log contains the batch that the node applied last.
+	confirmed
+	// The batch that the node applied last is older than the end of this copy's snapshot. It cannot
+	// be compared, but nothing contradicts it.
+	presumed
+	// This copy of the metadata log ends before the batch that the node applied last.
+	behind
+	// This copy of the metadata log has diverged from the log that the node applied.
+	forked
 )
 
 func (c *Copy) relationTo(d *Directory) relation {
@@ -31,8 +37,9 @@ func (c *Copy) relationTo(d *Directory) relation {
 	case c.has(seen):
 		return confirmed
 	case image.Offset() < seen.Offset:
-		// A prefix of the same log cannot have a later epoch or timestamp than the directory's
-		// batch.
+		// This copy of the metadata log ends before the last batch that the directory's node
+		// applied. If the copy is merely behind, it cannot have a later epoch or timestamp than
+		// that batch.
 		if image.Epoch() > seen.Epoch || c.LastData().TimestampMs > seen.TimestampMs {
 			return forked
 		}
@@ -43,8 +50,8 @@ func (c *Copy) relationTo(d *Directory) relation {
 	return presumed
 }
 
-// Covers reports whether the copy contains all metadata that the directories are known to have
-// seen.
+// Covers reports whether this copy of the metadata log contains every batch that the nodes which
+// own dirs are known to have applied.
 func (c *Copy) Covers(dirs []*Directory) bool {
 	return !slices.ContainsFunc(dirs, func(d *Directory) bool {
 		r := c.relationTo(d)
@@ -52,19 +59,21 @@ func (c *Copy) Covers(dirs []*Directory) bool {
 	})
 }
 
-// isConfirmedByAll reports whether, for every directory with partitions, the copy contains the last
-// metadata batch that the directory's node is known to have applied.
+// isConfirmedByAll reports whether all log directories with partitions agree with this copy of the
+// metadata log. A directory agrees if the copy contains the last batch that the directory's node is
+// known to have applied.
 func (c *Copy) isConfirmedByAll(e Evidence) bool {
 	return !slices.ContainsFunc(e.Directories, func(d *Directory) bool { return len(d.Replicas) > 0 && c.relationTo(d) != confirmed })
 }
 
-// has reports whether the copy's log contains the batch m.
+// has reports whether this copy of the metadata log contains the batch m.
 func (c *Copy) has(m journal.Mark) bool {
 	i, found := slices.BinarySearchFunc(c.Marks, m.Offset, func(m journal.Mark, offset int64) int { return cmp.Compare(m.Offset, offset) })
 	return found && c.Marks[i].Epoch == m.Epoch && (c.Marks[i].TimestampMs == m.TimestampMs || c.Marks[i].TimestampMs == 0)
 }
 
-// LastData returns the last batch with metadata records in the copy's log; zero if it has none.
+// LastData identifies the last batch that contains metadata records in this copy of the metadata
+// log. It returns the zero Mark if there is no such batch.
 func (c *Copy) LastData() journal.Mark {
 	for _, m := range slices.Backward(c.Marks) {
 		if m.TimestampMs != 0 {
@@ -84,18 +93,17 @@ func (c *Copy) includes(other *Copy) bool {
 	return i >= 0 && c.Marks[i] == last
 }
 
-// rank returns the non-empty copies, the best first.
+// rank returns the non-empty copies of the metadata log, the best first.
 //
 // The highest offset does not make the best copy. A controller that was restored from a backup, or
 // formatted again, appends records of its own, and may soon be ahead of the real log. But no broker
-// acts on these records. So rank prefers, in this order:
-//
-//  1. a copy that is not a mere prefix of another copy
-//  2. fewer brokers that have seen a different history
-//  3. fewer brokers that have seen later metadata
-//  4. fewer topics in the directories that the copy does not know
-//  5. a copy that is not a blank fork (see isBlankFork)
-//  6. the higher epoch and offset, as in Raft
+// acts on these records. So rank prefers a copy by these criteria, in order:
+//   - It is not a mere prefix of another copy.
+//   - Fewer brokers have seen a different history.
+//   - Fewer brokers have seen later metadata.
+//   - The log directories contain fewer topics that it does not know.
+//   - It does not look like the work of reformatted voters (see isBlankFork).
+//   - It has the higher epoch and offset, as in Raft.
 func rank(e Evidence) []*Copy {
 	type key struct{ continued, forked, behind, unknownTopics, blank int }
 	keys := map[*Copy]key{}
@@ -126,15 +134,16 @@ func rank(e Evidence) []*Copy {
 	return copies
 }
 
-// isBlankFork reports whether a copy of the metadata has no trace of any topic, and has diverged
-// from the log that some node has seen. Reformatted voters write such a copy. If no directory has a
-// partition, this is the only way to recognize it.
+// isBlankFork reports whether a copy of the metadata log looks as if reformatted voters had written
+// it. Such a copy has no trace of any topic, and differs from the log that some node has seen. If
+// no log directory has a partition, this is the only way to recognize it.
 func (c *Copy) isBlankFork(e Evidence) bool {
 	isBlank := c.Image.NumTopics() == 0 && len(c.Deleted) == 0 && sizeOf(c.Image.Trash()) == 0
 	return isBlank && slices.ContainsFunc(e.Directories, func(d *Directory) bool { return c.relationTo(d) == forked })
 }
 
-// brokersWith counts the nodes that have partitions, and a directory whose relation to c is r.
+// brokersWith counts the brokers for which the metadata copy c has the relation r, such as behind
+// or forked, to one of their log directories. Brokers without partitions do not count.
 func brokersWith(e Evidence, c *Copy, r relation) int {
 	nodes := map[int32]bool{}
 	for _, d := range e.Directories {

@@ -31,7 +31,8 @@ type OpenOptions struct {
 	// DirectoryIDs maps paths to the ids with which unformatted directories are formatted. An
 	// unformatted directory that is not listed gets a random id.
 	DirectoryIDs map[string][16]byte
-	// Unclean makes PreviousBrokerEpoch and IntactSince return -1, regardless of the files.
+	// Unclean declares that the logs may have lost records, even if the files show a clean
+	// shutdown. PreviousBrokerEpoch and IntactSince then return -1.
 	Unclean bool
 	// DirMissing is true if a log directory of an earlier run is gone. It implies Unclean. See
 	// Dirs.DirMayBeMissing.
@@ -143,8 +144,9 @@ func (d *Dirs) prepareDirs(o OpenOptions) error {
 func (d *Dirs) prepareDir(dir *logDir, o OpenOptions) error {
 	d.dropBallast(dir)
 	dir.lastRun = dir.lastRunFile.resume(d.fs, dir.path)
-	// These conditions mean that records may have been lost. Record that in the old .gregor_run
-	// first: if this process is killed during startup, the next process may no longer see them.
+	// In these cases records may have been lost. Write that to the previous process's .gregor_run
+	// file before changing anything else. If this process is killed during startup, the next one
+	// may have no other way to find out.
 	if o.Unclean || o.DirMissing || !dir.sameBoot || dir.pagesLost {
 		dir.lastRunFile.setSince(-1)
 	}
@@ -173,9 +175,9 @@ func (d *Dirs) prepareDir(dir *logDir, o OpenOptions) error {
 	if err := d.takeSegmentLists(dir); err != nil || !dir.clean {
 		return err
 	}
-	// The marker must be durably gone before any log changes. If it survived a later crash, the
-	// next start would skip recovery, treat unflushed records as durable, and report a clean stop
-	// to the controller.
+	// The clean-shutdown file must be durably removed before any log changes. If it survived a
+	// later crash, the next start would skip recovery, treat unflushed records as durable, and
+	// report a clean stop to the controller.
 	return logfile.RemoveCleanShutdown(d.fs, dir.path)
 }
 

@@ -59,10 +59,11 @@ func NewLateSync(fsys vfs.FS, dir string) (vfs.FS, *LateSync) {
 	return l, l
 }
 
-// Begin syncs the disk, and then starts deferring fsyncs, unless the disk has had an error or does
-// not report errors reliably. The initial sync makes all records durable, which a log requires
-// before it gives a producer snapshot its final name. So nobody may append from Begin until End. l
-// may be nil.
+// Begin syncs the disk, and then starts deferring fsyncs. It defers nothing if the disk has had an
+// error or does not report errors reliably. l may be nil.
+//
+// Nobody may append to a log between Begin and End. Records must be durable before their producer
+// snapshot gets its final name, and during that time only the initial sync ensures this.
 func (l *LateSync) Begin() {
 	if l != nil && l.syncDisk() == nil {
 		l.late.Store(l.disk.Reliable())

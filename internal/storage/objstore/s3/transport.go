@@ -102,8 +102,8 @@ func (w *stallWatch) RoundTrip(request *http.Request) (*http.Response, error) {
 		cancel(nil)
 		return nil, err
 	}
-	// One byte counts as progress, except in downloads, because S3 sends single spaces while it
-	// completes a multipart upload.
+	// A single byte counts as progress, because S3 sends single spaces while it completes a
+	// multipart upload. Only downloads must deliver more.
 	body := &receivedBody{body: response.Body, ctx: ctx, cancel: cancel, timer: sent.timer, timeout: w.timeout, minBytes: 1}
 	if request.Method == http.MethodGet {
 		body.minBytes = minDownloadBytes
@@ -134,7 +134,8 @@ type receivedBody struct {
 	timeout  time.Duration
 	minBytes int
 
-	// waited and bytes measure the reads since the last time that minBytes had arrived.
+	// waited is the time spent in Read, and bytes is the amount received. Both restart from zero
+	// whenever bytes reaches minBytes.
 	waited time.Duration
 	bytes  int
 }

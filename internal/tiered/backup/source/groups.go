@@ -67,8 +67,8 @@ func (b Broker) shards(ctx context.Context, image *metadata.Image, topics map[st
 		sortGroups(shards[i].Groups)
 	}
 	// Deleting a topic also deletes its committed offsets. If that happened during the reads above,
-	// the new file would list the topic without its offsets. Return no shards instead, so that the
-	// offsets of the previous file are kept.
+	// the new backup would list the topic without its offsets. Return an error instead, so that the
+	// offsets of the previous backup are kept.
 	after := b.GroupsImage()
 	for name, id := range topics {
 		if after.TopicByID(metadata.UUID(id)) == nil {

@@ -76,8 +76,8 @@ func (z ClientZnodes) remove(s clientSetting) {
 	}
 }
 
-// data returns, by path, the data of the existing znodes that store the given settings, and of
-// their parents.
+// data returns the contents of the znodes that store the given settings, and of their parents. The
+// map is keyed by path, and omits znodes that do not exist.
 func (z ClientZnodes) data(settings []clientSetting) map[string][]byte {
 	all := map[string][]byte{}
 	for _, s := range settings {
@@ -100,7 +100,8 @@ func (z ClientZnodes) DataOf(p string) (data []byte, exists bool) {
 	return ConfigJSON(n.values), true
 }
 
-// znodes returns the path of a setting, and its parents below ClientParents.
+// znodes returns the path of the znode that stores a setting, followed by its ancestors. It stops
+// before the fixed znodes in ClientParents.
 func (s clientSetting) znodes() (paths []string) {
 	for p := s.path; !slices.Contains(ClientParents, p); p = p[:strings.LastIndexByte(p, '/')] {
 		paths = append(paths, p)
