@@ -39,8 +39,9 @@ func (b *Broker) produce(_ context.Context, r *server.Request) {
 	p.resp.Topics = slices.Grow(p.resp.Topics[:0], len(p.Topics))[:len(p.Topics)]
 	p.postponing = r.MayPostpone() && p.TransactionID == nil
 	if !p.postponing {
-		// This request writes its batches directly, so the postponed batches of earlier requests
-		// must be written first. Otherwise the records of a producer would be reordered.
+		// Earlier requests on this connection may have batches that are still queued for writing.
+		// This request bypasses that queue, so write them first. Otherwise a producer's records
+		// would be reordered.
 		r.Conn.RunPostponed()
 	}
 	inTransaction := p.mayUseTransaction()
@@ -66,9 +67,11 @@ func (b *Broker) produce(_ context.Context, r *server.Request) {
 	p.partitionWritten()
 }
 
-// partitionWritten is called after the append of each postponed or transactional batch, and once at
-// the end of the handler. If partitions still wait for their commit, the last call releases the
-// request's memory and starts the timeout.
+// partitionWritten counts down the appends that the request still has to make. It is called after
+// each postponed or transactional append, and once at the end of the handler.
+//
+// After the last append, the request may still have to wait for commits. In that case
+// partitionWritten releases the request's memory and starts its timeout.
 func (p *produceState) partitionWritten() {
 	if p.unwritten.Add(-1) > 0 {
 		return
@@ -97,10 +100,10 @@ type commitWait struct {
 func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition) {
 	*out = failedPartition(in.Partition, 0)
 	part, batch, err := p.check(t, in)
-	// Authorize again, by the topic name of the replica that was found. The first check, mayWrite,
-	// lets an unknown topic id pass, and the replica manager learns the id of a new topic before
-	// the broker's metadata image does. Without this check, any client could write to the topic in
-	// between.
+	// Authorize again, now that the topic's name is known. The first check lets a topic id pass if
+	// the broker's metadata does not have it. But a new topic's replica exists slightly before that
+	// metadata shows the topic. Without this second check, any client could write to the topic in
+	// that interval.
 	if err == nil && !p.mayWriteNamed(part.Topic()) {
 		out.ErrorCode = kerr.TopicAuthorizationFailed.Code
 		return
@@ -114,8 +117,8 @@ func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReque
 	w := producedBatch{p, part, batch, t, in, out, refusal}
 	switch {
 	case err != nil:
-		// Write the postponed batches of earlier requests first, because sequenceGaps must see a
-		// producer's results in order.
+		// Write the queued batches of earlier requests before recording this failure. The tracking
+		// of gaps in a producer's sequence numbers needs the results in request order.
 		p.request.Conn.RunPostponed()
 		p.fail(t, in, out, err)
 	case batch.IsTransactional() && batch.HasProducerID():

@@ -47,7 +47,8 @@ func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, nam
 		for _, t := range resp.(*kmsg.CreateTopicsResponse).Topics {
 			switch t.ErrorCode {
 			case 0, kerr.TopicAlreadyExists.Code:
-				// LEADER_NOT_AVAILABLE applies until this broker has the topic's metadata.
+				// The topic exists, but this broker's metadata may not show it yet. Until it does,
+				// LEADER_NOT_AVAILABLE makes the client retry.
 				failed[t.Topic] = kerr.LeaderNotAvailable.Code
 			case kerr.RequestTimedOut.Code, kerr.NotController.Code, kerr.ThrottlingQuotaExceeded.Code:
 				// temporary errors: make the client retry

@@ -60,7 +60,9 @@ func (w *brokerWatch) noteConnection(c *server.Conn, broker int32) {
 // process's connections close before its successor can start.
 func (w *brokerWatch) hasOtherProcess(c *server.Conn, broker int32) bool {
 	if broker == w.self {
-		return true // this node's own broker registers without a connection, so c is another process
+		// The broker in this process registers without a network connection. So a registration that
+		// arrives on c comes from a second process with the same id.
+		return true
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -132,8 +134,8 @@ func (w *brokerWatch) probe(b *metadata.Broker) {
 			w.lost(b.ID, b.Epoch)
 			return
 		case neterr.IsReset(err):
-			// The host had accepted the connection, and then the listener was closed: the process
-			// is probably ending right now. That is no proof yet, but the next attempt is refused.
+			// The host accepted the connection and then reset it, so the process is probably
+			// exiting. That is no proof. Try again: if it has exited, the next attempt is refused.
 		case err != nil:
 			w.log.Info("broker unreachable: it will be fenced unless it sends a heartbeat before its session expires",
 				"broker", b.ID, "address", addr, "error", err.Error())

@@ -69,8 +69,9 @@ func (p *produceState) countProduced() (throttleMs int32) {
 	}
 	size := float64(p.request.Size())
 	if t := p.conn().postponed; t != nil {
-		// The first postponed request has recorded how many more bytes the quota allows. Requests
-		// that fit are only added up here, and postponedAppends.Run charges the sum at once.
+		// Earlier Produce requests of this connection are queued for writing. The first of them has
+		// recorded how many more bytes the quota allows. If this request fits, only add its size to
+		// a sum. That sum is charged to the quota when the queue is written.
 		if first := t.waiting[0].request; first.request.ClientID == p.request.ClientID && t.uncounted+size <= first.room {
 			t.uncounted += size
 			return 0
@@ -81,7 +82,8 @@ func (p *produceState) countProduced() (throttleMs int32) {
 	return p.count(size)
 }
 
-// count charges the bytes in t.uncounted to the quota, on behalf of the first postponed request.
+// count charges the produced bytes that are not yet counted to the client's quota. They are all
+// attributed to the first of the queued Produce requests.
 func (t *postponedAppends) count() {
 	first := t.waiting[0].request
 	if t.uncounted > 0 {

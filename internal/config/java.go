@@ -20,8 +20,9 @@ type JavaKey struct {
 	// Name is the name of the property. A final * matches all properties with that prefix that are
 	// not listed separately.
 	Name string
-	// Kind is where Java reads the property: "system", "security" or "both". For "only system" and
-	// "only security", see JavaKey.ignores.
+	// Kind says whether Java reads this as a system or a security property: "system", "security" or
+	// "both". With these values, gregor accepts it as either. With "only system" or "only
+	// security", gregor ignores a property of the other kind.
 	Kind string
 	// Subject is the set of features that the property affects. It is checked only in a process
 	// that uses one of them.
@@ -170,10 +171,11 @@ const (
 	allowedURLsKey = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
 )
 
-// ignores reports whether o must be ignored because it is a system property where Java reads only
-// the security property, or vice versa. This applies only to properties that could weaken
-// protection. All other properties are honoured in either place, because the operator evidently
-// wants the protection.
+// ignores reports whether o must be ignored because it is the wrong kind of property. For example,
+// it is given as a system property, but Java reads only the security property of that name.
+//
+// Only properties that could weaken security are ignored this way. All others are honoured as
+// either kind, because the operator evidently wants the protection.
 func (k *JavaKey) ignores(o jvm.Option) bool {
 	return k.Kind == "only security" && o.Kind == jvm.System || k.Kind == "only system" && o.Kind == jvm.Security
 }

@@ -63,7 +63,7 @@ type brokerStart struct {
 	// intact is true if the logs contain everything that the previously registered process wrote,
 	// even if it was killed.
 	intact  bool
-	reports bool // the broker sends ReportLogs
+	reports bool // the broker reports the state of its logs to the controller (ReportLogs)
 	// hasDir reports whether the broker still has a log directory. If the directory of a replica is
 	// unknown, the broker must still have all its previous directories.
 	hasDir func(metadata.UUID) bool
@@ -132,10 +132,11 @@ func (m *machine) registration(e env, from Caller, req *kmsg.BrokerRegistrationR
 }
 
 // holdsDirs reports whether the registering process has all log directories of the old
-// registration. A process locks its directories, so the old process must have ended, even if its
-// last heartbeat was recent. (Apache Kafka makes a killed broker wait until its old session
-// expires.) A copy of the directories has the same ids, so this proves nothing while the old
-// process is still connected: see Caller.IDInUse.
+// registration. A process locks its directories, so the old process must then have ended. There is
+// no need to wait for its session to expire, as Apache Kafka does.
+//
+// Copied directories have the same ids, though. So the result proves nothing while the old process
+// is still connected (see Caller.IDInUse).
 func holdsDirs(old *metadata.Broker, req *kmsg.BrokerRegistrationRequest) bool {
 	return len(old.Dirs) > 0 && len(dirsAmong(old, req.LogDirs)) == len(old.Dirs)
 }

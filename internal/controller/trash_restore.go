@@ -110,9 +110,9 @@ func (b *topicBatch) checkComeback(t *kmsg.CreateTopicsRequestTopic, old *metada
 	return nil
 }
 
-// settingsAfterTrash returns the settings of a restored topic. The old settings are validated again
-// only if the request changes some, so that no change in the cluster since the deletion can block
-// the restore.
+// settingsAfterTrash returns the settings of a topic that is restored from the trash. If the
+// request changes no setting, the old settings are not validated again. Otherwise a change to the
+// cluster since the deletion could block the restore.
 func (b *topicBatch) settingsAfterTrash(t *kmsg.CreateTopicsRequestTopic, old *metadata.TrashedTopic) (map[string]string, *apiError) {
 	settings := old.SettingsAs(t.Topic)
 	if len(t.Configs) == 0 {
@@ -155,9 +155,10 @@ func (m *machine) spareBrokers(t *metadata.TrashedTopic, settings map[string]str
 	})
 }
 
-// withRegisteredBrokers returns p with the replicas of unregistered brokers replaced by spare
-// brokers, as far as there are enough. This is needed because decommissioning a broker does not
-// move topics in the trash. turn selects the first spare broker, to spread the new replicas.
+// withRegisteredBrokers returns a version of p in which spare brokers replace the unregistered
+// ones, as long as spares are left. A topic in the trash can have replicas on unregistered brokers,
+// because decommissioning does not move them. The turn argument selects which spare is used first,
+// to spread the new replicas.
 func (m *machine) withRegisteredBrokers(p *metadata.Partition, spare []*metadata.Broker, turn int) *metadata.Partition {
 	gone := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !isUnregistered(m.hard.image, p, id) })
 	if len(gone) == 0 {
@@ -183,8 +184,9 @@ func (m *machine) withRegisteredBrokers(p *metadata.Partition, spare []*metadata
 	return &next
 }
 
-// keepRemoteName refuses a change of the topic's name in the remote tier, and copies that setting
-// to next. A tool that replaces all settings would otherwise drop it.
+// keepRemoteName protects the topic setting that holds the name under which the topic's remote
+// segments are stored. It refuses a new value. If the new settings omit it, it copies the old
+// value, because some tools replace all settings at once.
 func keepRemoteName(old, next map[string]string) *apiError {
 	was := old[metadata.RemoteNameKey]
 	if name, has := next[metadata.RemoteNameKey]; has && name != was {

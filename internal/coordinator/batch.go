@@ -6,19 +6,20 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// batch collects the records that are decided but not yet appended. It also translates the log's
-// high watermark, which is an offset, into a position as defined by [Machine].
+// batch collects the records that the state machine has produced, until they are appended to the
+// log. The machine identifies records by sequence numbers, called positions, and not by offsets. So
+// batch also translates the log's high watermark into a position.
 type batch struct {
 	builder   *record.Builder
 	size      int   // upper bound of the encoded size of pending, without the batch header
-	position  int64 // position of the last applied record
-	committed int64 // last committed position
+	position  int64 // sequence number of the last applied record
+	committed int64 // sequence number of the last committed record
 	marks     []mark
 	pending   []Record
 }
 
-// mark describes one appended batch: all records up to position are committed once the high
-// watermark reaches the offset next.
+// mark ties the end of an appended batch to a record's sequence number. Once the high watermark
+// reaches mark.next, all records up to number mark.position are committed.
 type mark struct{ next, position int64 }
 
 // recordOverhead is an upper bound of the bytes that a record needs besides its key, value and
@@ -69,8 +70,8 @@ func (b *batch) appended(next int64) {
 	b.size = 0
 }
 
-// commit handles a new high watermark. It returns the last committed position, and whether that
-// changed.
+// commit handles a new high watermark. It returns the sequence number of the last committed record,
+// and whether that number has changed.
 func (b *batch) commit(watermark int64) (position int64, moved bool) {
 	n := 0
 	for n < len(b.marks) && b.marks[n].next <= watermark {

@@ -56,8 +56,8 @@ func (s *Shard[E, R]) load() error {
 	return nil
 }
 
-// commitLoaded reports committed positions to the machine during loading, so that it can discard
-// superseded values.
+// commitLoaded tells the state machine which of the records replayed so far are committed. The
+// machine can then free the older values that those records replace.
 func (s *Shard[E, R]) commitLoaded() {
 	if position, moved := s.batch.commit(max(s.watermark.Load(), s.log.Committed())); moved {
 		s.machine.Committed(position)

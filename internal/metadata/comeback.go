@@ -17,8 +17,8 @@ type Comeback struct {
 	EarlierNames []string
 }
 
-// Names returns all names that the topic had when it was deleted, once or repeatedly. An older
-// release may have copied segments to the remote store under any of these names. c may be nil.
+// Names returns the name that the topic had at each of its deletions. An older release may have
+// uploaded segments to the remote store under any of these names. c may be nil.
 func (c *Comeback) Names() []string {
 	if c == nil {
 		return nil
@@ -45,8 +45,8 @@ type PartitionComeback struct {
 	// Pending is set until the partition gets its first leader after the deletion.
 	Pending bool
 
-	// WrittenAs is the topic name by which the coordinators of the open transactions know the
-	// partition.
+	// WrittenAs is the topic name that the coordinators use for this partition in its open
+	// transactions. A deleted topic may have been restored under a different name.
 	WrittenAs string
 	// Unlisted contains the brokers that may have all records, but have not yet reported their open
 	// transactions.
@@ -58,8 +58,8 @@ type PartitionComeback struct {
 	TxnEnds []TxnEnd
 	// EndsLost is set if a transaction may have ended without an entry in TxnEnds.
 	EndsLost bool
-	// DoubtedEpoch marks transactions that may have missed their marker even before the topic was
-	// deleted. This applies to the open transactions from lower leader epochs.
+	// DoubtedEpoch is a leader epoch. An open transaction from an earlier epoch may have missed its
+	// commit or abort marker even before the topic was deleted.
 	DoubtedEpoch int32
 	// LossAccepted is set if the operator allows the first leader after the restore to abort
 	// transactions whose result is unknown.

@@ -20,8 +20,8 @@ import (
 // storage contains the directories of a node, and their locks.
 type storage struct {
 	locked *logdirs.Locked // nil if this node is not a broker
-	// dirs is set before opened is closed. It is nil if the log directories could not be opened, or
-	// if this node is not a broker.
+	// dirs is valid once the channel storage.opened is closed. It is nil if the log directories
+	// could not be opened, or if this node is not a broker.
 	dirs *logdirs.Dirs
 	// metadata is the lock of the metadata directory. It is nil if that directory is one of the
 	// broker's log directories, or if the metadata is in ZooKeeper.

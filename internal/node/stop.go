@@ -51,9 +51,9 @@ func (n *Node) close(ctx context.Context) error {
 		return n.plane.CloseJournal()
 	}))
 	n.dynamicConfig.Close()
-	// LeaveDirs writes the final node state file. That must happen after the metadata log is
-	// closed, so that the file records the log's last batch, and before the directories are
-	// unlocked, so that it cannot overwrite the file of the next process.
+	// LeaveDirs writes gregor-node.json for the last time. The metadata log must already be closed,
+	// because the file records its last batch. The directories must still be locked, or this write
+	// could overwrite the file of the next process.
 	s.do(n.member.LeaveDirs, n.storage.setAside.close)
 	// The log directories close after all their writers, because closing them writes the markers of
 	// a clean shutdown. The next start trusts these markers, and skips the recovery.

@@ -50,8 +50,9 @@ func (t *tiering) saveSoon() {
 	}
 }
 
-// publishForBackup wakes the backup writer and the resumer if a change of topics or settings
-// concerns them.
+// publishForBackup wakes two goroutines if a change to topics or settings gives them work. One
+// writes the backup to the remote store. The other makes the logs of restored topics continue after
+// their last remote record.
 func (p *tieredParts) publishForBackup(delta *metadata.Delta, image *metadata.Image) {
 	wakeResumer := func(topic string) {
 		_, wasRestoring := delta.Base().Restoring(topic)

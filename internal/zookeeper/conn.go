@@ -70,7 +70,9 @@ type conn struct {
 	writing bool // a goroutine is writing
 	ending  bool // close the connection when out is written
 	dead    bool
-	stalled bool // post evDrained once the backlog has fallen to half of softBacklogBytes
+	// stalled is true while the event loop waits for the client to read its answers. The loop is
+	// notified when the unsent bytes have fallen to half of softBacklogBytes.
+	stalled bool
 	queued  int  // bytes in out and being written
 	done    bool // the channel flushed has been closed
 }
@@ -239,8 +241,8 @@ func (c *conn) backlog() int {
 	return c.queued
 }
 
-// stall requests an evDrained event for when the backlog has fallen to half of softBacklogBytes. It
-// returns false if the backlog is already that small or the connection is closed.
+// stall arranges for the event loop to be notified once the unsent bytes have fallen to half of
+// softBacklogBytes. It returns false if they are already that low, or if the connection is closed.
 func (c *conn) stall() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

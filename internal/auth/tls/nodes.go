@@ -51,8 +51,9 @@ func (e *cutOffError) Error() string {
 // even the old settings fail against themselves: each node may trust only the other nodes, or the
 // old certificate has expired and must be renewable.
 
-// checkAmongNew returns an error if two nodes with the next settings could not connect, although
-// two nodes with the old settings could, apart from expiry.
+// checkAmongNew returns an error if two nodes that both use the new settings could not connect to
+// each other. It accepts that failure if the old settings fail too, for a reason other than an
+// expired certificate.
 func checkAmongNew(old, next *serverConfig) error {
 	after := tryHandshake(next.client, next)
 	if after == nil {

@@ -45,9 +45,9 @@ func (c *Cache) View(image *metadata.Image, listener string, version int16) View
 	return View{image, a, topics}
 }
 
-// mostlyOutdated reports whether more than half of the cached partitions belong to topics that have
-// since changed or were deleted. Refilling the cache at that point costs less than encoding the
-// stale entries did, so the cost is amortized.
+// mostlyOutdated reports whether the cache holds more than twice as many partitions as the cluster
+// has. Most entries then belong to topics that have changed or were deleted. Clearing the cache
+// only at that point keeps the amortized cost of refilling it low.
 func (e *encodedTopics) mostlyOutdated(image *metadata.Image) bool {
 	return e.partitions.Load() > 2*int64(image.NumPartitions())
 }

@@ -82,9 +82,10 @@ func (c *Call) changedTopics(answers []wire.FetchPartition) []wire.FetchTopic {
 	return c.groupByTopic(answers, func(i int) bool {
 		p := c.parts[i].inSession
 		answer := &answers[i]
-		// Requests of a session may overlap. Omit this answer if another request has since sent a
-		// newer position, or has already given the follower these records. The receiver would take
-		// the records for those at its current position.
+		// Two requests of one fetch session may run at once. Omit this partition if the other
+		// request has changed its fetch position, or has already sent these records to the
+		// follower. The receiver would wrongly assume that the records start at its current fetch
+		// offset.
 		if c.parts[i].positions != p.positions || p.recordsSent {
 			closeRecords(answers[i : i+1])
 			return false

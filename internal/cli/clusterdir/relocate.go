@@ -32,14 +32,15 @@ const authorityFile = "ca.pem"
 // dataKeys are the settings with the directories of a node.
 var dataKeys = []string{"log.dirs", "log.dir", "metadata.log.dir"}
 
-// move records that the directory from was copied or renamed to the directory to.
+// move records the old and the new path of a directory that was copied or renamed.
 type move struct{ from, to string }
 
 // FormerDir returns the directory for which a node's file was written, or "" if the file has not
 // moved.
 func (c *Cluster) FormerDir(n *Node) string {
-	// A candidate is a path from the file that may reveal the former directory. name is the path's
-	// expected base name, and toDir leads from the path's parent to the cluster directory.
+	// A candidate is a path in the node's properties file that may show where the cluster directory
+	// used to be. It counts only if its last element equals the name field. toDir is the relative
+	// path from its parent to the cluster directory.
 	type candidate struct{ path, name, toDir string }
 	candidates := []candidate{{n.Get(KeyStoreKey), n.Name + ".pem", "."}, {n.Get(TrustStoreKey), authorityFile, "."}}
 	for _, dir := range n.Dirs() {
@@ -82,10 +83,12 @@ func (c *Cluster) Relocate(n *Node) (former string) {
 	return former
 }
 
-// movesOfData returns the path changes for a data directory that moved together with the node
-// files, as part of their common parent directory. Entries of that parent that stayed behind keep
-// their paths. It returns nil if the data did not move. A local data directory that does not exist
-// yet counts as moved if it is in a default location.
+// movesOfData checks whether a data directory has moved along with the nodes' properties files,
+// because a common parent directory was copied or renamed. If so, it returns the path replacements
+// to apply, and otherwise nil.
+//
+// Entries that stayed behind in the old parent keep their paths. A local data directory that does
+// not exist yet counts as moved if it is in a default location.
 func movesOfData(files move, data string, isLocal bool) (moves []move) {
 	whole := files
 	for !isBelow(data, whole.from) {
@@ -113,8 +116,9 @@ func movesOfData(files move, data string, isLocal bool) (moves []move) {
 	return append(moves, whole)
 }
 
-// isOfAnotherCluster reports whether the presumed new location of data belongs to another cluster.
-// That happens if the node files were moved next to the other cluster's data.
+// isOfAnotherCluster reports whether the directory to which a node's data seems to have moved
+// really belongs to another cluster. That happens if the nodes' properties files were moved next to
+// that cluster's data.
 func isOfAnotherCluster(data string, files, whole move) bool {
 	if whole == files {
 		return false
@@ -123,8 +127,9 @@ func isOfAnotherCluster(data string, files, whole move) bool {
 		return true
 	}
 	old, found := clusterID(data), clusterID(movePath(data, whole))
-	// Different cluster ids prove nothing if a new cluster was created at the old location after a
-	// rename. In that case the old location holds the foreign data.
+	// The cluster may have been renamed, and a new cluster created at its old location. The ids
+	// then differ although the moved data is ours. A different CA certificate at the old location
+	// reveals that case.
 	return old != "" && found != "" && old != found && !hasOtherAuthority(files.from, files.to)
 }
 
@@ -140,8 +145,9 @@ func clusterID(dir string) string {
 	return meta["cluster.id"]
 }
 
-// follow applies moves to all paths in the file, including paths in URLs, JAAS entries and
-// references to config providers. The first matching move wins.
+// follow updates the paths in the node's properties file after directories have moved. That
+// includes paths in URLs, JAAS entries and references to config providers. If several moves match a
+// path, the first one wins.
 func (n *Node) follow(moves ...move) {
 	var sources []string
 	for _, m := range moves {

@@ -31,7 +31,7 @@ type offsets map[string]map[int32]*slot
 
 func (o offsets) get(topic string, partition int32) *slot { return o[topic][partition] }
 
-// count returns the number of slots.
+// count returns the number of partitions that have an entry.
 func (o offsets) count() int {
 	n := 0
 	for _, partitions := range o {
@@ -73,8 +73,9 @@ type change struct {
 // transaction.
 type transaction map[place]*offset
 
-// setOffset sets the latest offset of p, or deletes it if to is nil. The change becomes visible to
-// clients when position is committed.
+// setOffset sets a group's offset for one partition. A nil offset deletes it. The position argument
+// is the sequence number of the record with this change. Clients see the change once that record is
+// committed.
 func (m *Machine) setOffset(position int64, p place, to *offset) {
 	of := m.offsets[p.group]
 	var s *slot
@@ -134,7 +135,8 @@ func (m *Machine) removeGroupOfTopic(p place) {
 	}
 }
 
-// Committed makes the offsets up to position visible to clients.
+// Committed makes consumer offsets visible to clients once their records are committed in the log.
+// The position argument is the sequence number of the last committed record.
 func (m *Machine) Committed(position int64) {
 	n := 0
 	for n < len(m.uncommitted) && m.uncommitted[n].position <= position {

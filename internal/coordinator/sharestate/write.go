@@ -19,9 +19,9 @@ func (m *Machine) batchesPerRecord(k Key) int {
 	return (m.config().MaxBatchBytes - fixedRecordBytes - len(k.Group)) / storedBatchBytes
 }
 
-// isUnread reports whether no leader has read the state since it was initialized. A write to such a
-// state must come from a leader that still uses an earlier state. The state epoch does not always
-// reveal that, because a recreated group repeats its epochs.
+// isUnread reports whether no partition leader has read this state since it was initialized. A
+// leader reads before it writes, so a write to an unread state was meant for an earlier state. The
+// state epoch does not always reveal that, because a recreated group repeats its epochs.
 func (e *entry) isUnread() bool { return e.LeaderEpoch == Unknown }
 
 // read returns a copy of the state for a reply. Later writes do not change the copy.
@@ -48,8 +48,8 @@ func (m *Machine) write(k Key, e *entry, w State, now int64, out *effects) {
 		out.Append(snapshot(k, next, e.nextSnapshotEpoch(), now))
 		return
 	}
-	// A failure may leave only the first updates. They are valid without the others, and the leader
-	// repeats the write.
+	// The update records below need not be stored atomically. If a failure leaves only the first
+	// few, the state is still valid, and the partition's leader repeats the write.
 	out.Divisible = true
 	if len(w.Batches) == 0 {
 		out.Append(update(k, next, e.snapshotEpoch))
@@ -60,14 +60,15 @@ func (m *Machine) write(k Key, e *entry, w State, now int64, out *effects) {
 }
 
 // rewrite writes the whole state of a share partition again, so that its earlier records can be
-// deleted.
+// deleted. They are deleted only after all new records are committed.
 //
-// A state that does not fit into one record is written as a snapshot of its first batches, followed
-// by updates with the rest. Apache Kafka and earlier versions of gregor read that like any snapshot
-// with updates. But a failover may lose the updates, and the partial snapshot alone would undo
-// confirmed acknowledgements. So a partial snapshot keeps the snapshot epoch, which every complete
-// snapshot raises. Apply recognizes it by that (see isPartOf), and merges it into the state instead
-// of replacing the state. The earlier records are deleted only after all new records are committed.
+// If the state does not fit into one record, its first batches go into a partial snapshot, and the
+// rest into updates. Apache Kafka and earlier versions of gregor read that like any snapshot with
+// updates.
+//
+// A failover may lose those updates. If the partial snapshot then replaced the state, confirmed
+// acknowledgements would be undone. So Apply merges a partial snapshot into the state instead. It
+// recognizes one by its unchanged snapshot epoch, which every complete snapshot raises.
 func (m *Machine) rewrite(k Key, e *entry, now int64, out *effects) {
 	perRecord := m.batchesPerRecord(k)
 	if len(e.Batches) <= perRecord {
@@ -82,7 +83,8 @@ func (m *Machine) rewrite(k Key, e *entry, now int64, out *effects) {
 	}
 }
 
-// isPartOf reports whether r is a partial snapshot of e, as written by rewrite. e may be nil.
+// isPartOf reports whether the snapshot r holds only a part of the existing state e. Such a
+// snapshot is written when the state does not fit into one record. e may be nil.
 func isPartOf(r *records.ShareSnapshot, e *entry) bool {
 	return e != nil && len(r.Batches) > 0 && r.SnapshotEpoch == e.snapshotEpoch &&
 		r.StateEpoch == e.StateEpoch && r.StartOffset == e.StartOffset

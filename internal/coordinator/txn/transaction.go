@@ -50,12 +50,14 @@ type stored struct {
 	epoch      int16
 	timeoutMs  int32
 	partitions []ident.TopicPartition // sorted
-	stints     []byte                 // one encoded Stint for each of partitions; may be empty
-	history    history
-	startMs    int64 // start of the transaction, -1 if there is none
-	updateMs   int64
-	version    int16 // transaction version of the client
-	nextEpoch  int16 // only for two-phase commit (KIP-939), which is not supported; always -1
+	// stints records, for each partition, which incarnation of it the transaction has added: a
+	// checksum of the topic id, and a leader epoch (see Stint). It may be empty.
+	stints    []byte
+	history   history
+	startMs   int64 // start of the transaction, -1 if there is none
+	updateMs  int64
+	version   int16 // transaction version of the client
+	nextEpoch int16 // only for two-phase commit (KIP-939), which is not supported; always -1
 }
 
 // exhausted reports whether no higher epoch can be given to a client. math.MaxInt16 is reserved for

@@ -42,16 +42,16 @@ func formerVotersNotAsked(s *situation) *Finding {
 		s.statusOf(s.formerVoters()))
 }
 
-// formerVoterHasOwnQuorum matches if a voter that the recovery has removed belongs to a quorum
-// without this node.
+// formerVoterHasOwnQuorum detects a split brain after gregor recover: a voter that the recovery has
+// removed is part of another quorum, without this node.
 //
-// A recovery runs on a stopped node, so it cannot detect a recovery on another stopped node. Each
-// recovery makes its node the only voter, and Raft cannot choose between the two. Both nodes answer
-// Hello before they send it, so if they can reach each other, at least one of them sees the other.
+// That happens if two stopped nodes are recovered separately. Each becomes the only voter, and Raft
+// cannot choose between them. A starting node answers Hello requests before it sends its own. So if
+// the two can reach each other, at least one of them notices.
 //
-// Voters with logs from before the recovery are harmless, because they follow the recovered log
-// when they learn of it. The exceptions are a sole voter and the leader of a quorum without this
-// node, which never follow.
+// A voter whose log predates the recovery is normally harmless, because it follows the recovered
+// log when it learns of it. But it never does so if it is the only voter, or the leader, of its own
+// quorum.
 func formerVoterHasOwnQuorum(s *situation) *Finding {
 	for _, p := range s.formerVoters() {
 		who, ok := s.heard(p.Addr)

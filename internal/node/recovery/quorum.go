@@ -104,9 +104,9 @@ func (r *recovery) configuredVoters() (voters []journal.Voter) {
 	return voters
 }
 
-// formerVoters returns the other voters of the last quorum. They come from the chosen log if it
-// names voters, and otherwise from the newest node state. Addresses in the settings take
-// precedence, because the operator can correct them.
+// formerVoters returns the other voters of the last quorum. It takes them from the metadata log
+// that the recovery has chosen. If that log lists no voters, it uses the newest gregor-node.json.
+// Addresses in the settings take precedence, because the operator can correct them.
 func (r *recovery) formerVoters(chosen *rebuild.Copy) []journal.Voter {
 	var known []journal.Voter
 	if chosen != nil && namesVoters(chosen) {
@@ -243,16 +243,18 @@ func (r *recovery) writeQuorum(dir string, rebuilt metalog.Rebuilt, isFormatted 
 	if isFormatted {
 		return nil
 	}
-	// Write meta.properties last. In the opposite order, a crash would leave a formatted directory
-	// without a log, in which the node could create an empty cluster. In this order, a crash leaves
-	// a directory without the id that its log names as the voter. So the node cannot lead, and the
-	// next recovery uses that log as a source.
+	// Write meta.properties last. If it came first, a crash could leave a formatted directory
+	// without a log, and the node could create an empty cluster there.
+	//
+	// A crash at this point is harmless. The log identifies its voter by a directory id that the
+	// directory does not have yet, so the node cannot lead. The next recovery can read that log.
 	return logfile.FormatAs(r.FS, dir, r.clusterID, r.nodeID, rebuilt.Voter.DirectoryID)
 }
 
-// leaveOtherCluster resets this node's directories that belong to another cluster, which has no
-// topics. That cluster's metadata log may still contain users and ACLs, so it is set aside, with a
-// meta.properties that keeps it from being mistaken for a log of the recovered cluster.
+// leaveOtherCluster resets those directories of this node that belong to another cluster. That
+// cluster has no topics, but its metadata log may contain users and ACLs. So the log is renamed
+// instead of deleted. It also gets its own meta.properties, so that it is not mistaken for a log of
+// the recovered cluster.
 func (r *recovery) leaveOtherCluster() error {
 	for _, d := range r.foreign {
 		if logDir := filepath.Join(d.Path, metalog.TopicDir); vfs.Exists(r.FS, logDir) {

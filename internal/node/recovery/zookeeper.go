@@ -31,7 +31,9 @@ func (r *recovery) prepareZooKeeper(ctx context.Context) error {
 	}
 	switch move := stored.Move; {
 	case move == nil:
-	case move.Returning: // Allow the recovery, because the rollback may wait for voters that are lost.
+	// The metadata is being rolled back from the controllers to ZooKeeper. Allow the recovery
+	// anyway, because that rollback may be waiting for controllers that are gone for good.
+	case move.Returning:
 		old.Damage = append(old.Damage, "the rollback from the controllers has not ended, so their last changes may be missing")
 	default:
 		return fmt.Errorf("%s: %w", where, move.Err())
@@ -156,9 +158,9 @@ func (r *recovery) writeZooKeeper(ctx context.Context, dir string, stored zk.Sto
 	return z.Replace(ctx, stored, rebuilt)
 }
 
-// saveAside stores c in dir as a set-aside metadata log that consists of one snapshot. Until the
-// log is complete it is named like a deleted partition, so that a crash leaves no partial source
-// behind.
+// saveAside saves the metadata c as a backup below dir, in the form of a metadata log with one
+// snapshot. While it is being written, the backup is named like a deleted partition. So after a
+// crash, a later recovery cannot pick up an incomplete backup.
 func (r *recovery) saveAside(dir string, c *rebuild.Copy) error {
 	aside := asidePath(dir)
 	part := strings.TrimSuffix(aside, "-stray") + "-delete"

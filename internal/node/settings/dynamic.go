@@ -23,7 +23,7 @@ type Dynamic struct {
 	live *config.Live
 	log  *slog.Logger
 
-	applied map[string]string // the result of cleanupSettings for the last valid image
+	applied map[string]string // retention and compaction settings of the last valid image
 	// cleanupStale is true while the retention and compaction settings in the metadata differ from
 	// the settings in force.
 	cleanupStale atomic.Bool
@@ -31,8 +31,8 @@ type Dynamic struct {
 
 	mu           sync.Mutex        // guards the fields below, and keeps updates in order
 	cluster, own map[string]string // the cluster-wide and per-broker settings of the last valid image
-	reported     map[string]bool   // the unresolved references that have been logged
-	retry        *time.Timer       // nil until a reference is unresolved
+	reported     map[string]bool   // unresolved config provider references, once logged
+	retry        *time.Timer       // nil until a config provider reference fails to resolve
 	closed       bool
 }
 

@@ -76,7 +76,8 @@ func (d Decider) find(subject string, s subjects.Schema, normalize bool, f subje
 		return Match{}, nil
 	}
 	if v := d.identical(subject, s, f); v != nil && !normalize {
-		// open checks the permissions on the references. It does not parse the schema.
+		// d.open is called only to check that the client may read the referenced schemas. It does
+		// not parse the schema.
 		_, err := d.open(subject, s, asImported)
 		return Match{Version: v}, err
 	}
@@ -160,12 +161,14 @@ func (d Decider) equivalent(o opened, versions iter.Seq[*subjects.Version]) (Mat
 
 func fingerprint(form string) uint32 { return max(1, crc32.ChecksumIEEE([]byte(form))) }
 
-// storedForm is like form, but takes a stored version, and caches the fingerprint of the result in
-// v. A version that cannot be parsed gets the fingerprint of the empty string.
+// storedForm returns the normalized text by which a stored version is compared with other schemas.
+// It caches a hash of that text in v.Fingerprint. If the version cannot be parsed, it caches the
+// hash of the empty string.
 func (d Decider) storedForm(v *subjects.Version) (form string, err error) {
 	o, err := d.open(v.Subject, v.Schema, asStored)
 	if err != nil {
-		// Cache no fingerprint, because a missing reference may be imported later.
+		// Do not cache this failure. The schema may refer to a missing schema that is imported
+		// later.
 		return "", err
 	}
 	o.Text, err = o.parsed.Text(false)
@@ -187,8 +190,8 @@ func (d Decider) form(o opened) (string, error) {
 	}
 	text, err := o.parsed.Formatted("comparable")
 	if err != nil && !isInterruption(err) {
-		// The schema exceeds the limits when its types are inlined, so no client can send it in
-		// that form.
+		// With its referenced types inlined, the schema exceeds the limits. No client can send that
+		// form either, so comparing the plain text is enough.
 		return o.Text, nil
 	}
 	return text, err
@@ -199,8 +202,8 @@ func sameAttachments(s subjects.Schema, v *subjects.Version) bool {
 	return s.Type == v.Type && sameReferences && reflect.DeepEqual(s.RuleSet, v.RuleSet) && sameMetadata(s.Metadata, v)
 }
 
-// sameMetadata reports whether m matches the metadata of v. Either side may lack versionProperty,
-// but if only m has the property, it must equal the number of v.
+// sameMetadata reports whether m matches the metadata of the stored version v. The property that
+// holds the version number is optional on both sides. If only m has it, it must equal v.Number.
 func sameMetadata(m *subjects.Metadata, v *subjects.Version) bool {
 	asked, isAsked := m.Property(versionProperty)
 	stored, isStored := v.Metadata.Property(versionProperty)

@@ -75,8 +75,9 @@ func (s *Store) saveIDs(state *subjects.State) {
 	sent := s.saved.Load().byContext
 	unsaved := map[string]int32{}
 	for context, id := range state.HighestIDs() {
-		// Do not save an id that only marks a skipped range. The topic may have no record of it
-		// yet, so other readers would report it as lost.
+		// The highest id may just be the end of a range that was skipped after a loss of records.
+		// Do not save such an id. The topic may have no record of it yet, so other brokers would
+		// report it as lost.
 		guid, _ := state.Retired(context, id)
 		if !guid.IsLost() && id > max(sent[context], image.SchemaID(context)) && len(unsaved) < contextsAtOnce {
 			unsaved[context] = id
@@ -103,10 +104,11 @@ func (s *Store) sendIDs(image *metadata.Image, ids map[string]int32) error {
 	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// reserveSaved keeps schema ids that are saved in the cluster metadata but missing from the log
-// from being assigned again, and reports the loss. The reader must have reached the end of the log.
-// ids must have been read before the leader was asked for that end, so that a missing id is really
-// lost and not just newer.
+// reserveSaved compares the highest schema ids saved in the cluster metadata with the log. If the
+// log lacks an id, it reports the loss, and keeps the id from being assigned again.
+//
+// The caller must first get the saved ids, then ask the leader for the log's end, and then read up
+// to that end. Only in this order is a missing id really lost, and not just too new.
 func (r *reader) reserveSaved(ids []metadata.SchemaID) {
 	// Metadata images share this slice until an id changes, so the same address means that these
 	// ids were already checked.
@@ -123,10 +125,12 @@ func (r *reader) reserveSaved(ids []metadata.SchemaID) {
 	r.state = r.machine.State()
 }
 
-// skipAfterElection reserves a range of ids after an unclean election, to cover the ids that the
-// election may have lost. It does nothing if the log has a record from after the election, because
-// the first write records the skipped range. The range grows with the leader epoch, so a second
-// loss does not lead to the same new ids as the first.
+// skipAfterElection skips a range of schema ids after an unclean election, because the lost records
+// may have used them. The range grows with the leader epoch, so that a second loss does not lead to
+// the same new ids as the first.
+//
+// The first write after the election records the range in the log. If the log already has such a
+// write, skipAfterElection does nothing.
 func (r *reader) skipAfterElection() {
 	unclean := r.leadership.uncleanEpoch
 	if unclean <= max(r.position.LastEpoch, r.skippedFor) {

@@ -21,9 +21,8 @@ import (
 )
 
 const (
-	// longestDecision limits how long a write may spend recomputing its records while it holds the
-	// turn, the leader's exclusive permission to append. After that, it releases the turn to the
-	// other writers.
+	// longestDecision limits how long a write may block all other writers while it recomputes its
+	// records. After that, it gives up its exclusive permission to append.
 	longestDecision = 250 * time.Millisecond
 	// Batches larger than compressAbove are compressed, so that they fit into a topic with Kafka's
 	// default max.message.bytes.
@@ -58,9 +57,10 @@ func (s *Store) Write(ctx context.Context, decide func(*subjects.State) (subject
 	if w.isEmpty() {
 		return w.basis.state, nil
 	}
-	// Wait until the older states that brokers have cached are expired. Otherwise the client could
-	// delete a schema here, and still find it on another broker. A new id needs no wait, because a
-	// broker reads the current state before it reports an id as missing.
+	// Brokers answer reads from a cached state. Wait until the states cached before this write have
+	// expired. Otherwise the client could delete a schema here, and still find it on another
+	// broker. A new id needs no wait, because a broker reads the current state before it reports an
+	// id as missing.
 	if !w.decision.OnlyNewID {
 		time.Sleep(lease)
 	}
@@ -105,10 +105,10 @@ func (w *write) repeat(ctx context.Context) error {
 	}
 }
 
-// attempt tries once to compute the records and append them. It calls decide before it requests the
-// turn, the leader's exclusive permission to append. So the many requests that change nothing never
-// wait for a writer, and the turn is not held while schemas are parsed and compared for the first
-// time.
+// attempt tries once to compute the records and append them. An append needs exclusive permission
+// from the leader, but attempt computes the records before it asks for that. So the many requests
+// that change nothing never wait for a writer. And other writers are not blocked while schemas are
+// parsed and compared for the first time.
 func (w *write) attempt(ctx context.Context) error {
 	if err := w.update(ctx); err != nil || w.isEmpty() {
 		return err
@@ -127,12 +127,14 @@ func (w *write) attempt(ctx context.Context) error {
 		return err
 	}
 	defer endTurn()
-	// Other brokers may have appended while this write waited for the turn, so read the log again.
+	// Other brokers may have appended while this write waited for permission to append, so read the
+	// log again.
 	if err := w.updateInTurn(ctx, endTurn); err != nil || w.isEmpty() {
 		return err
 	}
-	// The two checks for other registries must come after the last read and before the append; see
-	// checkAlone.
+	// Check that no other registry, such as Confluent's, writes to the topic. This must happen
+	// between the last read and the append. A registry that starts after the check then either
+	// reads this write, or makes it fail by appending first.
 	if err := w.s.checkAlone(ctx); err != nil {
 		return err
 	}
@@ -187,8 +189,9 @@ func (w *write) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 	if w.s.writing.Lock(ctx) != nil {
 		return nil, request.Transient(errOtherWriters)
 	}
-	// The sequencer requests below use the store's context, not ctx. If a disconnecting client
-	// canceled them, the leader could be left reserving a turn that nobody uses.
+	// The requests below ask the leader for exclusive permission to append, and give it back. They
+	// use the store's context, not ctx. Otherwise a client that disconnects would cancel them, and
+	// the leader could keep the permission reserved for a write that has ended.
 	l := w.basis.leadership
 	endTurn = sync.OnceFunc(func() {
 		if w.inTurn {
@@ -222,15 +225,17 @@ func (w *write) append(ctx context.Context) error {
 		return request.Transient(ctx.Err())
 	}
 	w.inTurn = false
-	// The leader appends the batch only if its leader epoch and its log end offset are the same as
-	// in w.basis. So the decision has seen every earlier record, and of two writes based on the
-	// same view, at most one succeeds. Safety rests on this condition alone. The turn only avoids
-	// retries, and may expire at any time.
+	// The leader appends the batch only if its leader epoch and log end offset are unchanged since
+	// this write read the log. So the write has seen every earlier record, and of two concurrent
+	// writes at most one succeeds.
+	//
+	// This condition alone makes writes safe. The exclusive permission to append, obtained earlier,
+	// only avoids retries and may expire at any time.
 	inDoubt, err := w.s.sequence(ctx, w.basis.leadership, sequencer.Append, w.basis.end, batch)
 	switch {
 	case inDoubt:
-		// The batch may have been appended, so the error must not be transient. A retry would
-		// decide again on top of its own change: deleting "latest" would delete two versions.
+		// The batch may have been appended, so return an error that is not retried. A retry could
+		// apply the change twice: deleting "latest" would delete two versions.
 		return fmt.Errorf("%w, so the change may or may not be stored: %v", registry.ErrTimeout, err)
 	case errors.Is(err, kerr.MessageTooLarge), errors.Is(err, kerr.RecordListTooLarge):
 		return fmt.Errorf("%w: %v; raise that setting of topic %s", registry.ErrRecordTooLarge, err, w.s.o.Topic)
@@ -238,8 +243,8 @@ func (w *write) append(ctx context.Context) error {
 	return err
 }
 
-// sequence sends a request to the leader's sequencer. inDoubt is true if the request may have taken
-// effect despite the error.
+// sequence sends a request to the leader of the schemas topic, which serializes the writes of all
+// brokers. inDoubt is true if the request may have taken effect despite the error.
 func (s *Store) sequence(ctx context.Context, l Leadership, step sequencer.Step, offset int64, batch []byte) (inDoubt bool, err error) {
 	head := sequencer.Head{Step: step, BrokerID: s.o.NodeID, TopicID: l.TopicID, LeaderEpoch: l.Epoch, Offset: offset}
 	resp, err := s.o.Broker(l.Leader).Sequence(ctx, &sequencer.Request{Head: head, Batch: batch})

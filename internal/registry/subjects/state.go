@@ -19,15 +19,15 @@ type State struct {
 	// retired maps each id that must not be assigned again to the guid of its last schema. The guid
 	// is zero if the id is known only from a skipped record.
 	retired table[contextID, *GUID]
-	// unrecorded contains the ids that are retired only in memory, and still need a record in the
-	// log.
+	// unrecorded contains the schema ids that must never be assigned again, but for which the log
+	// has no record that says so yet.
 	unrecorded table[contextID, bool]
-	// keys lists, for each entry, all record keys under which the log contains a value. Registries
-	// encode the same key differently. Entries that were only ever written with Confluent's
-	// encoding are omitted.
+	// keys lists, for each entry, the record keys under which the log stores it. There can be
+	// several, because different registries serialize the same key differently. An entry is omitted
+	// if it has only ever been written with Confluent's serialization.
 	keys table[entry, []string]
-	// unsettled contains the entries that must be rewritten, because records of other writers would
-	// let compaction change their value.
+	// unsettled contains the entries that must be written to the log again. Other registries have
+	// written them in such a way that compacting the log could change their value.
 	unsettled table[entry, bool]
 
 	counts Counts

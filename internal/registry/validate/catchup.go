@@ -17,8 +17,8 @@ const (
 	pauseAfterFailure = 100 * time.Millisecond
 )
 
-// rounds merges concurrent requests to catch up with the schemas topic into shared rounds. Its
-// goroutine runs only while a round is needed.
+// rounds lets concurrent requests share one catch-up with the schemas topic. Each catch-up is
+// called a round. A goroutine runs only while a catch-up is needed.
 type rounds struct {
 	catchUp func(context.Context) error
 	ctx     context.Context
@@ -41,11 +41,12 @@ func newRounds(catchUp func(context.Context) error) *rounds {
 	return &rounds{catchUp: catchUp, ctx: ctx, cancel: cancel}
 }
 
-// await waits for a catch-up with the schemas topic that starts after the call, because a running
-// catch-up may miss a schema that was just registered. If the last catch-up failed, await returns
-// that error immediately, so that it does not stall records for other topics on the producer's
-// connection. The error does not become stale, because failed catch-ups are retried until one
-// succeeds.
+// await waits until this broker has read the schemas topic to its end. A catch-up that is already
+// running does not count, because it may miss a schema that was just registered.
+//
+// If the last catch-up failed, await returns that error at once. Waiting would stall the records
+// for other topics on the producer's connection. The error stays current, because failed catch-ups
+// are retried until one succeeds.
 func (r *rounds) await(ctx context.Context) error {
 	next, err := r.join()
 	if err != nil {
@@ -96,8 +97,9 @@ func (r *rounds) run() {
 	}
 }
 
-// begin starts the next catch-up, and returns the round that its callers wait on. current is nil
-// for a retry that has no waiters. If isNeeded is false, the goroutine must exit.
+// begin starts the next catch-up with the schemas topic. It returns the object on which requests
+// wait for that catch-up, or nil for a retry that nobody waits for. If isNeeded is false, there is
+// nothing to do, and the calling goroutine must exit.
 func (r *rounds) begin() (current *round, isNeeded bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

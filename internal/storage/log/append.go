@@ -89,9 +89,10 @@ func (l *Log) appendLeader(records []byte, leaderEpoch int32, origin Origin, at 
 }
 
 // RefuseUnlessDuplicate answers a client's batch that must not be appended. It normally returns the
-// error refusal. But if the batch is a retry of a batch in the log, it returns the original
-// offsets, because the producer must not be told that a stored batch has failed. For an invalid
-// batch, it returns the validation error.
+// given error. There are two exceptions:
+//   - If the batch is a retry of one in the log, it returns the original offsets. The producer must
+//     not be told that a stored batch has failed.
+//   - If the batch is invalid, it returns the validation error.
 func (l *Log) RefuseUnlessDuplicate(batch []byte, refusal error) (AppendInfo, error) {
 	cfg := l.config.Load()
 	if _, err := l.prepare(batch, cfg, Client, l.now().UnixMilli()); err != nil {
@@ -287,9 +288,9 @@ func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t producer.Ap
 		_, err = f.WriteAt(records, position)
 	}
 	if err != nil {
-		// Part of the batches may be in the file. Readers cannot see these bytes, because the size
-		// is not published. If the truncation fails too, the next append overwrites them, and
-		// tooLong makes the next roll or Close cut off the rest.
+		// The write may have left some bytes in the file. Readers cannot see them, because the
+		// segment's size has not been updated. Try to truncate them. If that fails too, the next
+		// append overwrites them, and the next roll or Close cuts off any remainder.
 		_ = f.Truncate(position)
 		s.zeroedTo, s.tooLong = 0, true
 		f.release()
@@ -324,16 +325,18 @@ func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t producer.Ap
 	// records as soon as they are visible, and a read_committed consumer would otherwise get the
 	// records of a transaction that this append has just opened.
 	l.publishTxns()
-	// With flush.messages=1 the flush publishes the records, so that no consumer or follower sees a
-	// record that a power failure could still take from this replica.
+	// With flush.messages=1, records become visible only after the flush. That way no consumer or
+	// follower sees a record that this replica could still lose in a power failure.
 	if cfg.FlushMessages > 1 {
 		l.publishWritten()
 	}
 	return nil
 }
 
-// publishWritten makes all written records visible. If flush.messages=1 has just been turned off,
-// that includes records that were waiting for a flush, possibly in sealed segments. mu is held.
+// publishWritten makes all written records visible to readers. The caller holds mu.
+//
+// With flush.messages=1, records stay hidden until they are flushed. If that setting has just been
+// turned off, those records become visible too, even in sealed segments.
 func (l *Log) publishWritten() {
 	list := *l.segments.Load()
 	for i := len(list) - 1; i >= 0 && list[i].size.Load() < list[i].written; i-- {

@@ -29,8 +29,8 @@ type damageState struct {
 	// suspects holds the base offsets of the segments in which an earlier process found damage. It
 	// is nil once this process has verified them.
 	suspects atomic.Pointer[[]int64]
-	repairs  atomic.Int64 // repairs counts the repaired ranges.
-	rewrites atomic.Int64 // finished truncations and repairs; see damage_verify.go
+	repairs  atomic.Int64 // number of damaged parts of the log that were repaired
+	rewrites atomic.Int64 // counts the finished truncations and repairs of the log
 	written  []int64      // written is the content of the file of damaged segments. Log.mu guards it.
 }
 

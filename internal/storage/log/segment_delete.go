@@ -44,8 +44,9 @@ func (l *Log) dropOldest(list []*segment) error {
 		}
 		err := logio.RetryBriefly(func() error { return l.fs.SyncDir(l.dir) })
 		if logio.Retriable(err) {
-			// Delete the rest without syncs. They have already left the list, so if their files
-			// stayed, the next deletion would create a hole even without a power failure.
+			// The sync keeps failing, so delete the remaining segments without it. The log has
+			// already dropped them from memory. If their files stayed, deleting the segments after
+			// them would leave a gap in the log on disk.
 			return l.dropSegments(list[i+1:])
 		}
 		if err != nil {

@@ -6,7 +6,7 @@ import "slices"
 // the replicas' log start (DeleteRecords) reaches an offset.
 type ack struct {
 	id     uint64
-	offset int64 // offset is the value that completes the request.
+	offset int64 // the offset that the request waits for
 	done   func(error)
 }
 

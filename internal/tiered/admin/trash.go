@@ -13,13 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Keeps is like Has, but is also true for a topic that [Client.FindKept] has found in the trash or
-// under another name.
+// Keeps reports whether the cluster still has p, even if its topic is in the trash or has a new
+// name. These two cases are known only after a call of [Client.FindKept].
 func (c *Cluster) Keeps(p tiered.Partition) bool { return c.Has(p) || c.kept[p.TopicID] }
 
-// FindKept searches by id for the topics of partitions that the cluster lacks under their stored
-// names. Such a topic may be in the trash, or may have returned from the trash under a new name.
-// [Cluster.Keeps] reports the result.
+// FindKept takes partitions from the remote store. If the cluster has no such partition under the
+// stored topic name, FindKept looks for the topic by id. The topic may be in the trash, or may have
+// been restored under a new name. [Cluster.Keeps] reports the result.
 func (c Client) FindKept(ctx context.Context, cluster *Cluster, partitions []tiered.Partition) error {
 	cluster.kept = map[metadata.UUID]bool{}
 	unknown := map[metadata.UUID]bool{}

@@ -42,7 +42,7 @@ type cursor struct {
 	leadership
 	shard   *shard
 	phase   phase
-	end     int64 // the leader's end offset, as fetched in phase askingForEnd
+	end     int64 // the leader's end offset, from ListOffsets
 	pause   backoff.Backoff
 	retryAt time.Time
 }

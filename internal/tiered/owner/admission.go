@@ -14,51 +14,59 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// A cluster and its clone never write at the same time, for these reasons:
+// A clone is a cluster that was started from copies of another cluster's directories. The two must
+// never write to the remote store at the same time.
 //
-//   - A process writes only within one lease after reading a claim that lists the process as a
-//     writer and has no applicants.
-//   - A writer admits only processes that are registered in its own metadata, and an admitted
-//     process accepts only if its catalog contains the claim's token. So all writers belong to one
-//     cluster.
-//   - An applicant replaces the writers only after its application has gone unanswered for more
-//     than a lease. By then the leases of all writers have expired. If a writer answers at the last
-//     moment, the conditional write lets only one of the two changes succeed. mustOutwaitRival
-//     covers stores without conditional writes.
+// One object in the store, the claim, controls access. It lists the processes that may write
+// (writers) and those that ask to (applicants). It also has a token, which identifies a record in
+// the owning cluster's catalog. The rules are:
 //
-// The new writer also creates a new token, which the other cluster's catalog lacks. So that
-// cluster's former writers never apply again, even if they were only paused.
+//   - A process may write only after reading a claim that lists it as a writer and has no
+//     applicants. That permission lasts for a fixed time, the lease.
+//   - A writer admits only processes that are registered in its own metadata. An admitted process
+//     accepts only if its catalog contains the token. So all writers belong to one cluster.
+//   - An applicant replaces the writers only if they have not answered for more than a lease. By
+//     then their permissions have expired. If a writer answers at the last moment, the conditional
+//     write lets only one of the two changes succeed. On a store without conditional writes, an
+//     extra wait does that job (see mustOutwaitRival).
+//
+// An applicant that takes over also creates a new token, which the other cluster's catalog lacks.
+// So that cluster's former writers never apply again, even if they were only paused.
 
 const (
-	// changesPerDecision limits how often one call of Allow writes the claim.
+	// changesPerDecision is the maximum number of times that one call of Guard.Allow updates the
+	// remote store's ownership object.
 	changesPerDecision = 3
-	// takeoverTries is how often writeClaim attempts to store a claim with a new token.
+	// takeoverTries is the number of attempts to write the ownership object when this process takes
+	// over the remote store.
 	takeoverTries = 4
-	// harmlessRefusals is how often a new process may be refused write access to the store before
-	// that is reported. The brokers that decide may simply not have the new process in their
-	// metadata yet.
+	// harmlessRefusals is the number of times that a new process may be refused write access to the
+	// remote store before a problem is reported. Access is granted by the brokers that already have
+	// it, and their metadata may not show the new process yet.
 	harmlessRefusals = 6
 )
 
 // admission is the state of a process that is requesting write access to the store.
 type admission struct {
 	past  Past
-	owned Cluster // the cluster's identity when this process was last a writer
+	owned Cluster // the cluster's identity when this process last had write access
 
-	silence         silence
-	failedReadings  int
-	draft           draft
-	hasApplied      bool
-	applications    int
-	collisions      int // access requests that seemed to fail, if the store lacks conditional writes
+	silence        silence
+	failedReadings int
+	draft          draft
+	hasApplied     bool
+	applications   int
+	// collisions counts this process's requests for write access that conflicted with another
+	// process's write. It is used only for stores without conditional writes.
+	collisions      int
 	nextApplication time.Time
 }
 
-// decide reads the claim, and updates it until no further change is needed. It returns the last
-// claim that it read, and the time at which that read began. The error is nil only if that claim
-// allows this process to write.
+// decide determines whether this process may write to the remote store, and returns a nil error
+// only if so. It reads the store's ownership object, and updates it until no further change is
+// needed. It returns the content that it read last, and the time at which that read began.
 func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, error) {
-	var replaced string // version of the claim that the last write tried to replace
+	var replaced string // the object version that the last write tried to replace
 	var writeErr error
 	for changes := 0; ; changes++ {
 		began := time.Now()
@@ -84,7 +92,8 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 			return claim, began, err
 		}
 		if changes == changesPerDecision && claim.Version != replaced {
-			return claim, began, ErrWaiting // other starting brokers keep changing the claim
+			// Other brokers are starting, and keep rewriting the store's ownership object.
+			return claim, began, ErrWaiting
 		}
 		if changes == changesPerDecision {
 			return claim, began, fmt.Errorf("%w: %s in %s was written, but the store does not show that",
@@ -96,10 +105,12 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 	}
 }
 
-// checkAdmission verifies that this process was granted write access by its own cluster, and not by
-// a clone of the cluster. A clone made while this process was waiting also contains this process's
-// registration. But the clone created a new ownership token when it took over the store, and this
-// cluster's catalog lacks that token.
+// checkAdmission verifies that this process got its write access to the remote store from its own
+// cluster.
+//
+// A clone, started from copies of the cluster's disks, could also have granted it: the clone's
+// metadata may contain this process's registration. But a clone that takes over the store writes a
+// new token there. This cluster's catalog lacks that token, which reveals the clone.
 func (g *Guard) checkAdmission(ctx context.Context, claim Claim, cluster Cluster) error {
 	a := &g.admission
 	if !a.hasApplied || !g.mayWrite(claim, cluster) || claim.Token == a.draft.token {
@@ -112,10 +123,11 @@ func (g *Guard) checkAdmission(ctx context.Context, claim Claim, cluster Cluster
 	return err
 }
 
-// writeClaim replaces the claim old with wanted. If wanted has a new token, as in a takeover from
-// unresponsive brokers, it retries failures immediately, because the wait for these brokers would
-// otherwise start over. The write is conditional, so a retry cannot overwrite a late answer from
-// them.
+// writeClaim replaces the remote store's ownership object with the wanted content.
+//
+// A new token in that content means, for example, a takeover from brokers that do not answer. In
+// that case a failed write is retried at once, because the wait for those brokers would otherwise
+// start over. The write is conditional, so a retry cannot overwrite a late answer from them.
 func (g *Guard) writeClaim(ctx context.Context, old, wanted Claim) (err error) {
 	for range takeoverTries {
 		err = write(ctx, g.Store, g.Prefix, wanted)
@@ -126,9 +138,9 @@ func (g *Guard) writeClaim(ctx context.Context, old, wanted Claim) (err error) {
 	return err
 }
 
-// readClaim reads the claim with a short timeout, which grows if the previous read was slow. So one
-// hanging request does not keep this broker from answering other processes that request write
-// access.
+// readClaim reads the object that lists who may write to the remote store. Other processes request
+// write access through that object, so one hanging read must not keep this broker from answering
+// them. The timeout is therefore short, and grows only if the previous read was slow.
 func (g *Guard) readClaim(ctx context.Context) (Claim, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*(DefaultLease+g.lastReadTook))
 	defer cancel()
@@ -142,12 +154,13 @@ func (g *Guard) readClaim(ctx context.Context) (Claim, error) {
 	return claim, err
 }
 
-// mustOutwaitRival reports whether this process must wait one lease and read the claim again before
-// it writes.
+// mustOutwaitRival reports whether this process must wait, and then check its write access again,
+// before it writes to the remote store. The wait lasts one lease, the time for which a process
+// trusts one read of the store's ownership object.
 //
-// On a store without conditional writes, a delayed write can overwrite a claim that a rival process
-// already relies on. The rival notices within one lease. A process that was allowed to write less
-// than a lease ago need not wait, because no rival can complete its own waits in that time.
+// On a store without conditional writes, a delayed write can overwrite that object after a rival
+// process has gained access through it. The rival notices within one lease. No wait is needed if
+// this process had access less than a lease ago, because no rival can finish a takeover that fast.
 func (g *Guard) mustOutwaitRival() bool {
 	last := g.last.Load()
 	return objstore.LacksConditions(g.Store) &&
@@ -161,18 +174,21 @@ func (g *Guard) mayWrite(claim Claim, cluster Cluster) bool {
 func (g *Guard) noteWrite(old, wanted Claim, err error) {
 	a := &g.admission
 	if !errors.Is(err, objstore.ErrChanged) {
-		// Restart the timeout for the current writers to respond. They need time to see the updated
-		// claim, and if the store rejects writes, they cannot respond at all.
+		// This process takes over the store if the brokers with write access do not answer it in
+		// time. Restart that timeout. After a successful write they need time to see the change.
+		// After a failed write the store may be rejecting their answers too.
 		a.silence.restart()
 	}
 	if err == nil && slices.Contains(wanted.applicants, g.Self) {
 		a.applications++
 		a.nextApplication = time.Now().Add(backoff.Doubled(firstPause, longestPause, a.applications))
 	}
-	// Pause before requesting write access again. On a store without conditional writes, a request
-	// that was immediately answered or overwritten looks like a failed write. With immediate
-	// retries the claim would always contain a pending request, which blocks all writers. The pause
-	// is random, so that the requests do not collide again.
+	// Pause before requesting write access again. The request is a write to the store's ownership
+	// object. Without conditional writes, it looks as if it had failed when another process answers
+	// or overwrites it at once.
+	//
+	// Immediate retries would keep a request pending all the time, and no broker may write while
+	// one is pending. The pause is random, so that requests do not collide again.
 	if errors.Is(err, objstore.ErrChanged) && objstore.LacksConditions(g.Store) && slices.Contains(wanted.applicants, g.Self) {
 		a.collisions++
 		pause := backoff.Doubled(firstPause, longestPause, a.collisions)
@@ -186,8 +202,8 @@ func (g *Guard) noteWrite(old, wanted Claim, err error) {
 	}
 }
 
-// nextClaim returns the claim that this process should write next, or an error if it must not
-// change the claim.
+// nextClaim returns the new content that this process should write to the remote store's ownership
+// object. It returns an error if this process must not change that object.
 func (g *Guard) nextClaim(ctx context.Context, cluster Cluster, claim Claim) (Claim, error) {
 	a := &g.admission
 	switch {
@@ -196,9 +212,9 @@ func (g *Guard) nextClaim(ctx context.Context, cluster Cluster, claim Claim) (Cl
 	case g.mayWrite(claim, cluster):
 		return claim.answered(g.Registered), nil
 	case g.mayWrite(claim, a.owned):
-		// __remote_log_metadata was deleted and created again, as scripts that delete all topics
-		// do. This process was a writer under the old topic id, so the claim belongs to its own
-		// cluster.
+		// The cluster's identity includes the topic id of __remote_log_metadata. That topic was
+		// deleted and created again, for example by a script that deletes all topics. This process
+		// had write access under the old id, so the store still belongs to its cluster.
 		claim.Cluster = cluster
 		claim.Since = time.Now()
 		return g.withNewToken(ctx, &a.draft, claim)
@@ -213,7 +229,9 @@ func (g *Guard) nextClaim(ctx context.Context, cluster Cluster, claim Claim) (Cl
 	return wanted, err
 }
 
-// checkToken returns ErrBehind if the claim has a token that this cluster's catalog lacks.
+// checkToken detects an outdated clone of the cluster. The ownership object in the remote store
+// contains a token, which identifies a record in __remote_log_metadata. checkToken returns
+// ErrBehind if this cluster lacks that record.
 func (g *Guard) checkToken(ctx context.Context, claim Claim) error {
 	if claim.Token.IsZero() {
 		return nil
@@ -228,9 +246,9 @@ func (g *Guard) checkToken(ctx context.Context, claim Claim) error {
 	return nil
 }
 
-// join returns the claim with which this process tries to get write access. That claim either lists
-// the process as an applicant for the current writers to admit, or replaces the writers if they
-// have stopped or do not answer.
+// join returns the content that this process should write to the store's ownership object to get
+// write access. Normally it adds a request, which one of the brokers that have access must grant.
+// If those brokers have stopped or do not answer, this process replaces them instead.
 func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 	if err := g.checkToken(ctx, claim); err != nil {
 		return Claim{}, err
@@ -238,8 +256,9 @@ func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 	a := &g.admission
 	subject := claim.Version
 	if claim.HasWriters() {
-		// Time the wait from this process's request for access, and not from the claim's latest
-		// version, which other applicants may change.
+		// The wait for an answer restarts whenever subject changes. Use a constant instead of the
+		// ownership object's version, so that other processes that request access do not restart
+		// it.
 		subject = "the application"
 		if !slices.Contains(claim.applicants, g.Self) {
 			a.silence.restart()
@@ -261,11 +280,13 @@ func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 	return g.asOnlyWriter(ctx, claim)
 }
 
-// wait returns how long a new process must wait before it may take over from the writers listed in
-// the claim.
+// wait returns how long a new process must wait before it may take over the remote store from the
+// processes that had write access.
 func (c Claim) wait() time.Duration {
 	if !c.HadWriters() {
-		return c.Lease // a tool wrote the claim; the former owner's leases must expire
+		// A tool has transferred the store to this cluster. Wait until the previous owner's brokers
+		// have noticed that they lost access.
+		return c.Lease
 	}
 	if c.HasWriters() {
 		return answerTime(c.Lease)
@@ -291,16 +312,16 @@ func (g *Guard) claimFreePrefix(ctx context.Context, cluster Cluster) (Claim, er
 		}
 		wasUsed = wasUsed || hasSegments
 	}
-	// The claim may have been deleted by mistake. Wait long enough for any running writers to
-	// create it again.
+	// The store has been used, but the object that names its owner is missing. It may have been
+	// deleted by mistake. Give the owner's running brokers time to create it again.
 	if wasUsed && a.past != WasWriter && !a.silence.hasLasted("no claim", answerTime(g.Lease)) {
 		return Claim{}, ErrWaiting
 	}
 	return g.asOnlyWriter(ctx, Claim{Cluster: cluster, Since: time.Now()})
 }
 
-// asOnlyWriter returns the claim with a new token, with this process as a writer, and with all
-// former writers marked as stopped.
+// asOnlyWriter returns the content of the store's ownership object for a takeover. It gives this
+// process write access, marks all previous writers as stopped, and has a new token.
 func (g *Guard) asOnlyWriter(ctx context.Context, claim Claim) (Claim, error) {
 	claim = claim.withStopped(func(Process) bool { return true }).withWriter(g.Self)
 	claim.Lease = g.Lease

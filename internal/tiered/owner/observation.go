@@ -5,21 +5,26 @@ import (
 	"time"
 )
 
-// Observation summarizes the claim that a broker last read. It shows whether two brokers use the
-// same store, even under different addresses. All fields are zero if the store does not respond.
+// Observation summarizes what a broker last read from the object that names the remote store's
+// owner. Comparing the observations of two brokers shows whether they use the same store, even
+// under different addresses. All fields are zero if the store does not respond.
 type Observation struct {
-	// Witness is the incarnation id of the first running writer in the claim that is still
-	// registered. It is set only if this broker is a writer. A broker that restarts with a copy of
-	// the store can write to that copy only after marking the other writers as stopped. So writers
-	// with the same witness use the same store.
+	// Witness lets two brokers check that they use the same remote store: if so, they report the
+	// same value. It is set only if this broker has write access.
+	//
+	// The store's ownership object lists the broker processes that may write. Witness is the
+	// incarnation id of the first one that is running and registered. A copy of the store gives a
+	// different value, because a broker can write to the copy only after marking the other
+	// processes as stopped there.
 	Witness string
-	Since   time.Time // when the prefix was claimed
-	// Missed is about when the broker last found no claim of its cluster, or zero if it found the
-	// claim.
+	Since   time.Time // when the cluster became the owner of its prefix in the remote store
+	// Missed is set if the broker's last check found that the remote store does not name this
+	// cluster as its owner. It is the approximate time of that check.
 	Missed time.Time
 }
 
-// Observation summarizes the last read of the claim. It does no I/O.
+// Observation summarizes what this broker found when it last read the object that names the owner
+// of the remote store. It does no I/O.
 func (g *Guard) Observation() Observation {
 	last := g.last.Load()
 	if last == nil {

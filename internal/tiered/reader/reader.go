@@ -150,8 +150,8 @@ func (r *Reader) Close() {
 	}
 }
 
-// concurrency returns how many downloads may run at once. Twice as many segments may be opened,
-// since that takes two requests.
+// concurrency returns how many downloads may run at once. The limit for opening segments is twice
+// as high, because opening one takes two requests.
 func (r *Reader) concurrency() int {
 	if r.o.Threads == nil {
 		return 2 * DefaultThreads

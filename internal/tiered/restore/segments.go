@@ -13,14 +13,17 @@ import (
 type chain struct {
 	segments []tiered.Segment // sorted by offset
 	gaps     []Range          // ranges missing between the segments, sorted by offset
-	// foreign counts the stored offsets at or above the log start that belong to other lineages.
+	// foreign counts the offsets in the remote store that are not restored because their leader
+	// epochs conflict with the restored log's history. Offsets below the log start are not counted.
 	foreign      int64
-	foreignMs    int64 // latest upload time of a segment with such offsets
-	foreignEpoch int32 // highest leader epoch of a segment with such offsets
+	foreignMs    int64 // latest upload time of the segments counted in foreign
+	foreignEpoch int32 // highest leader epoch of the segments counted in foreign
 }
 
-// chainOf returns a minimal set of segments that covers the lineage, ending with last. A segment
-// may belong to the lineage only in part, and a range may have been copied more than once.
+// chainOf selects a minimal set of remote segments from which to restore a log, ending with the
+// given last segment. The lineage is the log's history of leader epochs, and only offsets that
+// match it are used. A segment may match only in part, and the same offsets may have been uploaded
+// more than once.
 func chainOf(all []tiered.Segment, last tiered.Segment, lineage catalog.Lineage) chain {
 	type usable struct {
 		tiered.Segment
@@ -68,7 +71,8 @@ func chainOf(all []tiered.Segment, last tiered.Segment, lineage catalog.Lineage)
 	return c
 }
 
-// afterLastGap splits the chain at its last gap.
+// afterLastGap splits the segments at the last gap in their offsets. It returns the segments after
+// the gap, and those before it.
 func (c chain) afterLastGap() (rest chain, before []tiered.Segment) {
 	if len(c.gaps) == 0 {
 		return c, nil

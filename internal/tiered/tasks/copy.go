@@ -18,8 +18,8 @@ import (
 
 // copier is the state that one partition keeps between its segment uploads.
 type copier struct {
-	checkedRole Role            // the role in which checkLeadership has last succeeded
-	refusal     error           // if set, nothing is copied until the role changes
+	checkedRole Role            // the leader's role at its last catch-up with the catalog
+	refusal     error           // blocks uploads until the replica's role changes
 	uploaded    *tiered.Segment // a complete upload whose CopyFinished record is not yet confirmed
 	renewal     *renewal        // nil unless segments that the store has lost are being uploaded again
 }
@@ -99,8 +99,9 @@ func (t *Tasks) checkLeadership(ctx context.Context, p *partition, role Role) er
 	p.copier.checkedRole = role
 	p.copier.refusal = nil
 	p.copier.renewal = nil
-	// A higher epoch in the store means that this broker was deposed, or that the metadata was
-	// lost. In the second case, copies would reuse the epochs and offsets of different records.
+	// The remote store may have a segment with a higher leader epoch than this broker's. Then
+	// either this broker is no longer the leader, or the cluster has lost its metadata. In the
+	// second case, new uploads would reuse epochs and offsets that belong to other records.
 	if highest := view.HighestEpoch(); highest > role.Epoch {
 		p.copier.refusal = errors.New(laterEpochText(highest, role.Epoch))
 	}
@@ -109,8 +110,8 @@ func (t *Tasks) checkLeadership(ctx context.Context, p *partition, role Role) er
 
 // copySegment adds a segment to the catalog, uploads it, and marks it as finished.
 func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f facts, next log.SealedSegment) error {
-	// upload checks ownership again. This early check avoids using the quota and adding catalog
-	// records while the store is down.
+	// Check that this broker may write to the remote store. The upload itself checks again. Failing
+	// early avoids using the quota and adding catalog records while the store is down.
 	if err := t.o.Guard.Allow(ctx); err != nil {
 		return err
 	}
@@ -136,9 +137,11 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 		return fmt.Errorf("the leader epochs of the log do not fit its segment at offset %d", s.First)
 	}
 
-	// Add the segment to the catalog before its first object exists, so that a crash leaves no
-	// untracked objects. Set newestCopy even earlier, so that a concurrent deletion step that sees
-	// the unfinished segment knows that it may still finish (see withoutRenewals).
+	// Add the segment to the catalog before uploading it, so that a crash leaves no untracked
+	// objects in the store.
+	//
+	// Before that, publish its id in newestCopy. The deletion task may see the unfinished segment
+	// in the catalog, and must know that its upload is still running.
 	p.newestCopy.Store(new(s.ID))
 	err = writeCatalog(ctx, func(ctx context.Context) error { return t.o.Catalog.Add(ctx, s) })
 	if err != nil {
@@ -173,9 +176,9 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 		return nil
 	}
 	if err != nil {
-		// The record may have been committed despite the error, and followers may then delete their
-		// local segments. So this copy must never be abandoned. The next step sends the record
-		// again.
+		// The CopyFinished record may have been committed despite the error. Followers may then
+		// delete their local segments, so the uploaded segment must be kept. Remember it, so that
+		// the record is sent again.
 		p.copier.uploaded = &s
 	}
 	return err
@@ -232,8 +235,9 @@ type uploadedRecords struct {
 	left  int64
 }
 
-// Read checks ownership again before it returns the last bytes. An upload may take much longer than
-// the ownership lease, and none of its objects becomes visible before these bytes are sent.
+// Read returns the next bytes to upload. Before the last bytes, it checks again that this broker
+// may still write to the remote store, because that permission can expire during a long upload. The
+// check is early enough: no object of the upload is visible before those bytes are sent.
 func (r *uploadedRecords) Read(p []byte) (int, error) {
 	p = p[:min(int64(len(p)), r.pace.most())]
 	n, err := r.ReadCloser.Read(p)

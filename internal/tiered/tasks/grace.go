@@ -9,24 +9,28 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// When tiering is disabled, a leader that runs Apache Kafka or an older release deletes the copies
-// of local segments without a notice (see notice.go). Its deletion record may reach the catalog
-// after tiering was enabled again, and a replica that was offline may not even know that tiering
-// was disabled. Wherever this is possible, a local segment is kept for the grace period
-// lateDeletion after it exceeds local retention. Then there are two cases:
+// This file protects local segments against a late deletion of their remote copies.
+//
+// Disabling tiering deletes the remote copies, even of segments that are still local. A leader that
+// runs Apache Kafka or an older release does not announce that deletion. Its deletion record may
+// reach the catalog after tiering was enabled again. A replica that was offline may not even know
+// that tiering was disabled.
+//
+// Wherever this can happen, a local segment is kept for a grace period (lateDeletion) after it
+// exceeds local retention. Then there are two cases:
 //   - The deletion was sent before the segment exceeded local retention. It has arrived by now, so
 //     the catalog shows it, and the local segment stays.
 //   - The deletion was sent later. Then tiering was disabled while the records were beyond local
 //     retention, so the operator has accepted their loss.
 //
-// An appended deletion can stay uncommitted indefinitely, so after the grace period the replica
-// commits another record behind it. A new process does so even if the old leader has been upgraded
-// since.
+// A deletion record that has arrived can stay uncommitted, and so invisible, indefinitely. After
+// the grace period, the replica therefore commits another record behind it. A restarted broker does
+// so even if the old leader has been upgraded since.
 //
-// If remote.log.delete.on.disable was removed again, a new process can only inspect the log.
-// Disabling tiering raises the log start to the local start before any deletion is sent. So if a
-// log has copies from before this process, but no remote-only records, tiering may have been
-// disabled moments ago.
+// The setting remote.log.delete.on.disable is the usual sign that tiering may have been disabled.
+// If it was removed again, a restarted broker can only inspect the log. Disabling tiering raises
+// the log start to the first local offset before any deletion is sent. So the sign is a log that
+// already has remote segments, but no records that are only remote.
 
 // LateDeletions describes whether a delayed deletion of a partition's remote segments may still
 // reach the catalog. Apache Kafka and older releases send such deletions unannounced when tiering
@@ -42,11 +46,12 @@ type grace struct {
 	wasOff bool       // this process has seen tiering disabled
 	// lastOld is when LateDeletions.OldReplica was last true. A deletion of remote segments that
 	// the old replica sent may still arrive after its upgrade.
-	lastOld   time.Time
-	dueEnd    int64     // the segments below this offset are in their grace period
-	since     time.Time // start of the grace period
-	began     time.Time // when this process first compared the log with the catalog
-	hadCopies bool      // the catalog had segments of the log at that first comparison
+	lastOld time.Time
+	dueEnd  int64     // the segments below this offset are in their grace period
+	since   time.Time // start of the grace period
+	began   time.Time // when this process first compared the log with the catalog
+	// hadCopies is true if the partition had remote segments when this process first checked.
+	hadCopies bool
 
 	mayBePending atomic.Bool // the catalog may have an uncommitted deletion of remote segments
 }
@@ -58,8 +63,9 @@ func (g *grace) noteOff() {
 	g.dueEnd = 0
 }
 
-// waitedEnd returns the offset below which local segments have completed their grace period, or
-// need none. dueEnd is the offset below which they exceed local retention.
+// waitedEnd returns the offset below which local segments may be deleted now. The segments below
+// dueEnd have exceeded local retention. If a delayed deletion could still remove them from the
+// remote store, they must also wait for a grace period.
 func (g *grace) waitedEnd(late LateDeletions, f facts, dueEnd int64) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -97,8 +103,9 @@ func (t *Tasks) dueEnd(p *partition, l *log.Log, f facts) int64 {
 	return p.grace.waitedEnd(late, f, l.DueEnd())
 }
 
-// commitLateDeletions waits until any pending deletion of remote segments by a leader that runs
-// Apache Kafka or an older release is committed and visible in the catalog.
+// commitLateDeletions waits until all pending deletions of remote segments are committed and
+// visible in the catalog. Such deletions can come from a leader that runs Apache Kafka or an older
+// release.
 func (t *Tasks) commitLateDeletions(ctx context.Context, p *partition) error {
 	if !p.grace.mayBePending.Swap(false) {
 		return nil

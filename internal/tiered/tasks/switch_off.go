@@ -11,8 +11,9 @@ import (
 // disabled. It first announces the deletion in the catalog (see notice.go). Later steps delete the
 // objects.
 func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
-	// One deadline covers all calls, so that a paused process cannot send the deletion records
-	// after other replicas have declared their announcement expired.
+	// The deletion is first announced in the catalog, and then recorded there. Other replicas treat
+	// the announcement as expired after a while. One deadline covers both steps, so that a paused
+	// process cannot record the deletion after that.
 	ctx, cancel := context.WithTimeout(ctx, 3*catalogTimeout)
 	defer cancel()
 	if err := t.allowDeletion(ctx, p.id); err != nil {
@@ -30,8 +31,9 @@ func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
 			marks = append(marks, s)
 		}
 	}
-	// Close the notices, which announced this deletion, last. The catalog commits records in order,
-	// so once a replica sees a closed notice, it has also seen all the announced deletions.
+	// A notice is a catalog entry that announces this deletion. Marking it as deleted tells the
+	// replicas that no more deletion records will follow. The catalog commits records in order, so
+	// the notices must come last.
 	marks = append(marks, openNotices(f.view)...)
 	marks = append(marks, notice)
 	if err := t.record(ctx, tiered.DeleteStarted, marks...); err != nil {

@@ -17,7 +17,7 @@ import (
 )
 
 // storeStates updates balance.auto.state for each broker whose stored state is stale. Failed
-// updates are retried after the next survey.
+// updates are retried after the next check of the cluster.
 func (w *worker) storeStates() {
 	var outdated []policy.Broker
 	w.withPolicy(func(p *policy.Policy, _ *metadata.Image) { outdated = p.States() })
@@ -26,8 +26,8 @@ func (w *worker) storeStates() {
 	}
 }
 
-// storeReplacements updates the setting that counts how often each broker's replicas were replaced.
-// A failed update is retried after the next survey.
+// storeReplacements updates the setting that counts how many times each broker's replicas were
+// replaced. A failed update is retried after the next check of the cluster.
 func (w *worker) storeReplacements() {
 	settings := w.settings()
 	var counts, stored map[int32]int
@@ -45,8 +45,8 @@ func (w *worker) storeReplacements() {
 	_ = w.store(run.AnyBroker, replacedKey, strings.Join(entries, ","))
 }
 
-// storedReplacements parses the replacedKey setting into counts by broker. It skips malformed
-// entries.
+// storedReplacements returns how many times each broker's replicas were replaced, according to the
+// dynamic setting that stores these counts. It skips malformed entries.
 func storedReplacements(image *metadata.Image) map[int32]int {
 	counts := map[int32]int{}
 	for entry := range strings.SplitSeq(image.Config(metadata.BrokerConfig, "")[replacedKey], ",") {

@@ -46,9 +46,9 @@ func (d *decommission) unregisterStopped(ctx context.Context, p *Preview) (done 
 	return true, nil
 }
 
-// awaitStop calls findRunning. If Task.AwaitStop is set, it repeats the call until all nodes have
-// stopped. It returns early if the nodes receive new replicas, which can happen in a cluster
-// without cordons.
+// awaitStop returns which of the nodes to decommission are still running. If Task.AwaitStop is set,
+// it polls until all have stopped. It returns early if the nodes receive new replicas, which can
+// happen if the cluster cannot cordon them.
 func (d *decommission) awaitStop(ctx context.Context) (m *members, running []int32, empty bool, err error) {
 	announced := false
 	for {
@@ -125,12 +125,12 @@ func (d *decommission) answers(ctx context.Context, id int32) bool {
 	return err == nil
 }
 
-// unregister removes a stopped node from the cluster. p is the preview made before the first
-// change.
+// unregister removes a stopped node from the cluster. p is the preview from before the decommission
+// changed anything.
 //
-// The only dynamic setting that is deleted is the decommission's cordon. The node may still be
-// alive, or be restarted, and must not come back without its key stores, logins or retention
-// settings.
+// Of the node's dynamic settings, it deletes only the one with which the decommission cordoned the
+// node. The node may still be alive, or be restarted, and then needs its key stores, logins and
+// retention settings.
 func (d *decommission) unregister(ctx context.Context, m *members, id int32, p *Preview) error {
 	to := d.client(run.AnyBroker)
 	wasBroker := slices.Contains(p.goal.Empty, id)

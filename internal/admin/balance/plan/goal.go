@@ -1,9 +1,10 @@
 package plan
 
-// Goal specifies what a plan must achieve. With any goal, no replica moves to a broker or directory
-// that is down, cordoned or short of space, and no partition ends up in fewer racks unless
-// Successors or FewerRacks allows it. Neither replicas nor leadership move to a broker with harmful
-// settings (see Differences).
+// Goal specifies what a plan must achieve. These rules apply to every goal:
+//   - No replica moves to a broker or directory that is down, cordoned or short of space.
+//   - No partition ends up in fewer racks, unless Successors or FewerRacks allows it.
+//   - No replica or leadership moves to a broker whose settings would harm the partition (see
+//     Differences).
 type Goal struct {
 	// Even balances the whole cluster. Otherwise a plan contains only the moves that the other
 	// fields require, and spreads those moves evenly.
@@ -20,9 +21,9 @@ type Goal struct {
 	// FewerRacks lets Empty and EmptyDirs leave a partition in fewer racks than before. Without it
 	// such a goal is refused.
 	FewerRacks bool
-	// Partial lets Empty and EmptyDirs skip a partition if the possible targets have harmful
-	// settings. Otherwise such a goal is refused. Partial must not be combined with
-	// ReplicationFactor.
+	// Partial applies when a broker or directory is to be emptied, but a replica could only go to
+	// brokers whose settings would harm it. If Partial is set, that replica stays where it is.
+	// Otherwise the goal is refused. Partial must not be combined with ReplicationFactor.
 	Partial bool
 	// EmptyDirs are the directories that must keep no replica. Other directories of the same broker
 	// are the first choice.

@@ -2,21 +2,23 @@ package plan
 
 import "math"
 
-// triesPerPartition is the number of variations that refine tries for each partition that the round
-// has changed.
+// triesPerPartition is the number of random variations that refine tries for each partition with a
+// newly planned move.
 const triesPerPartition = 400
 
-// maxTries returns the limit on the variations that refine tries. The limit is lower in a large
-// cluster, where each try takes longer, and gains less because the original step was already chosen
-// from many candidates.
+// maxTries returns the limit on the random variations that refine tries. The limit is lower in a
+// large cluster. Each try takes longer there. It also gains less, because the planned moves were
+// already chosen from many candidates.
 func (m *model) maxTries() int { return 150 * m.sampleSize() * m.sampleSize() }
 
-// refine is a local search that improves the replica copies planned in this round, without adding
-// any. It tries small random variations: redirecting or dropping a copy, copying another replica
-// instead, swapping the destinations of two copies, or merging two copies into one.
+// refine improves the replica moves that the current search round has planned, without adding any.
+// It is a local search that tries small random variations:
+//   - redirect or drop a move,
+//   - move another replica instead,
+//   - swap the destinations of two moves,
+//   - merge two moves into one.
 //
-// refine also keeps variations that leave the score unchanged, because they often lead to better
-// variations.
+// It also keeps variations that leave the score unchanged, because they often lead to better ones.
 func (m *model) refine() {
 	var changed []int32
 	isListed := make([]bool, len(m.partitions))
@@ -74,7 +76,8 @@ func (m *model) hasChanged(p int32) bool {
 	return false
 }
 
-// vacantHome returns one of the disks that a partition has left in this round, or nil.
+// vacantHome returns a random disk that held partition p at the start of this search round, but no
+// longer does. It returns nil if there is none.
 func (m *model) vacantHome(p int32) *disk {
 	replicas := m.replicasOf(p)
 	var vacant *disk
@@ -120,8 +123,9 @@ func (m *model) drawReplica(p int32) int32 {
 	return drawn
 }
 
-// drawStep returns a random step for a changed partition that needs no additional copy. The step
-// either returns a replica to a disk that the partition has left, or redirects an existing copy.
+// drawStep returns a random change to the planned moves of partition p that copies no additional
+// replica. It either returns a replica to a disk that the partition has left, or gives a planned
+// move another destination.
 func (m *model) drawStep(p int32) step {
 	r := m.drawReplica(p)
 	home := m.vacantHome(p)
@@ -152,8 +156,9 @@ func (m *model) takeShortcut(first step, changed []int32) int32 {
 		if !m.isCopy(r) {
 			continue
 		}
-		// Pick a size between the sizes of the two undone copies, so that the load of all three
-		// disks changes little.
+		// The moves from disk A to B and from B to C are replaced by one move from A to C. Look for
+		// a replica whose size lies between those of the two replaced moves, so that the load of
+		// all three disks changes little.
 		one := m.partitionOf(first.replica).bytes
 		wanted := one + (m.partitions[p].bytes-one)*float64(m.draw(3))/2
 		direct, found := m.closest(&first.to.bin, &m.diskOf(r).bin, wanted, 0, math.Inf(1))
@@ -165,8 +170,9 @@ func (m *model) takeShortcut(first step, changed []int32) int32 {
 	return none
 }
 
-// drawSecondStep returns a random step that compensates for first: it refills first's source disk,
-// or unloads first's target disk.
+// drawSecondStep picks a random replica move to pair with the given first move. The second move
+// either refills the disk that the first one leaves, or takes a replica off the disk that the first
+// one fills.
 func (m *model) drawSecondStep(first step, changed []int32) step {
 	left := m.diskOf(first.replica)
 	switch m.draw(5) {
@@ -204,9 +210,9 @@ func (m *model) drawMovable(d *disk) int32 {
 	return d.movable[m.draw(len(d.movable))].replica
 }
 
-// stepPreferringHome returns the step that moves r to the given disk. If r would return to a broker
-// that held the partition at the start of the round, the step uses the original disk instead, which
-// avoids a copy.
+// stepPreferringHome returns a move of replica r to the given disk. If that disk's broker held the
+// partition at the start of this search round, the move goes to the broker's original disk instead.
+// No data has to be copied then.
 func (m *model) stepPreferringHome(r int32, to *disk) step {
 	if r == none || m.replicas[r].broker == to.broker.index {
 		return step{r, to}
@@ -219,8 +225,11 @@ func (m *model) stepPreferringHome(r int32, to *disk) step {
 	return step{r, to}
 }
 
-// takeIfNoWorse applies the steps and returns true, unless they add a copy, worsen the score, or
-// copy too many bytes for their gain.
+// takeIfNoWorse applies the given replica moves to the plan, and reports whether it did. It refuses
+// them if:
+//   - more replicas would have to be copied,
+//   - the plan's score would get worse, or
+//   - they copy too many bytes for the balance that they gain.
 func (m *model) takeIfNoWorse(steps ...step) bool {
 	change, allowed := m.effectOf(steps...)
 	if !allowed || change.copies > 0 || change.compare(&score{}) > 0 {

@@ -11,8 +11,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// staleMetadataTimeout is how long a run waits for a broker's metadata to show a change, before it
-// forces the broker to catch up with marker.write.
+// staleMetadataTimeout is how long a run waits for a change to appear in a broker's metadata. After
+// that, it forces the broker to catch up by making a metadata write.
 const staleMetadataTimeout = time.Second
 
 // adopt adds the moves that other runs have recorded in the cluster to r.running. The next poll
@@ -75,9 +75,11 @@ func (r *runner) needsCurrentFacts() bool {
 	})
 }
 
-// observeRunning polls the running and awaited moves. If current is set, it reads the
-// reassignments, waits until the broker has caught up with the controller, and only then reads the
-// metadata. That costs a metadata write.
+// observeRunning polls the state of the replica moves that this run executes or waits for.
+//
+// The broker's metadata may lag behind the controller's list of reassignments. If the current
+// argument is true, observeRunning rules that out: it lists the reassignments, waits for the broker
+// to catch up, and then reads the metadata. The wait costs one metadata write.
 func (r *runner) observeRunning(ctx context.Context, current bool) (*facts, error) {
 	moves := slices.Concat(r.running, r.awaited)
 	if !current {
@@ -129,8 +131,8 @@ func (r *runner) followBrokers(f *facts, now time.Time) {
 	}
 }
 
-// settle retires the moves that have ended. It returns the partitions that are ready for a
-// preferred leader election, and an error if another user has cancelled a move.
+// settle stops tracking the replica moves that have ended. It returns the partitions that are ready
+// for a preferred leader election. It returns an error if another user has cancelled a move.
 func (r *runner) settle(f *facts, now time.Time) (elections []ident.TopicPartition, cancelled error) {
 	for _, m := range slices.Clone(r.running) {
 		result := m.outcome(f)
@@ -317,8 +319,9 @@ func (r *runner) unthrottleAgain(ctx context.Context) error {
 	return r.limiter.removeEntries(ctx, notReassigning(r.unthrottled, reassignments), nil, nil)
 }
 
-// notReassigning returns the moves whose partitions are not being reassigned. Another tool's
-// reassignment may need the same throttle entries.
+// notReassigning returns the moves whose partitions have no reassignment in progress. Only those
+// are safe to unthrottle, because another tool's reassignment may rely on the same entries in the
+// throttled-replicas lists.
 func notReassigning(moves []*move, reassignments map[ident.TopicPartition]reassignment) []*move {
 	return slices.DeleteFunc(slices.Clone(moves), func(m *move) bool {
 		_, reassigning := reassignments[m.TopicPartition]

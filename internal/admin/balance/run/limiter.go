@@ -24,8 +24,10 @@ type limiter struct {
 
 	kinds    map[rateKind]bool   // kinds is the set of throttle rates that moves have needed so far.
 	checked  map[int32]time.Time // checked is when each broker's rates were last verified.
-	inherits map[int32]bool      // inherits caches the results of followsSharedRate.
-	lower    map[int32]int64     // the operator's rates that are below the throttle
+	inherits map[int32]bool      // whether each broker applies a cluster-wide rate
+	// lower contains, by broker, the rate limits that the operator has set below this run's
+	// throttle.
+	lower map[int32]int64
 
 	entriesChecked time.Time
 	// listsUnsure is set if the broker may not yet show the last edit of a throttled-replicas list.
@@ -46,7 +48,8 @@ func newLimiter(k *marker, o Options, say func(string, ...any)) *limiter {
 	}
 }
 
-// raise sets a higher throttle with the next call of maintain.
+// raise increases the throttle rate. The brokers get the new rate at the next call of
+// limiter.maintain.
 func (l *limiter) raise(throttle int64) {
 	l.throttle = throttle
 	clear(l.checked)
@@ -149,9 +152,10 @@ func (l *limiter) setRates(ctx context.Context, broker int32, throttle int64) er
 	if broker == allBrokers {
 		return l.marker.write(ctx, edits...)
 	}
-	// Marks and per-broker rates are different resources, so they cannot change atomically. Write
-	// the new marks first and delete the old marks last. After a crash at any point, a mark then
-	// identifies the current rate as ours, and records the operator's rate to restore.
+	// For each rate that the run sets, it stores a mark: a cluster-wide setting that identifies the
+	// rate as the run's, and remembers the operator's original rate. A mark and a per-broker rate
+	// cannot be changed atomically. So write the new marks first and delete the old ones last.
+	// After a crash at any point, the current rate has its mark.
 	err = l.client.editBroker(ctx, allBrokers, all.newMarks)
 	if err != nil {
 		return err

@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// IsUnfinished reports whether the cluster contains the stored state of a live or interrupted run,
-// and so may have throttles. It returns false if that state cannot be read.
+// IsUnfinished reports whether a rebalancing run is in progress or was interrupted, according to
+// the state that runs store in the cluster. If so, its throttles may still be set. IsUnfinished
+// returns false if that state cannot be read.
 func IsUnfinished(ctx context.Context, client Client) bool {
 	found, err := client.brokerSettings(ctx, allBrokers)
 	return err == nil && !parseMarks(found.shared).isEmpty()

@@ -20,7 +20,8 @@ func (f *Form) node() g.Node {
 		)),
 		h.Button(g.If(confirms, h.Class("danger")), g.If(!confirms && !acts, h.Class("quiet")), g.Text(f.Button)),
 		g.If(f.Trial != "", h.Button(h.Class("quiet"), h.Name("action"), h.Value(f.Trial), g.Text("Only check"))),
-		// This field comes last, so that the value of the "Only check" button takes precedence.
+		// The "Only check" button also submits a value named "action". The first value wins, so
+		// this hidden field must come after the button.
 		g.If(acts, Hidden("action", f.Action).node()),
 	)
 }

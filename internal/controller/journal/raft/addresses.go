@@ -23,7 +23,7 @@ type voterAddresses struct {
 	// stored is the voter's address in the log, or in controller.quorum.voters if the log names no
 	// voters.
 	stored string
-	// announced is the return address in the voter's latest message.
+	// announced is the address that the voter gave for itself in its latest message.
 	announced string
 	// configured is the voter's address in controller.quorum.voters.
 	configured string
@@ -59,8 +59,8 @@ func (w voterAddresses) alternatives() (list []string) {
 	return list
 }
 
-// move replaces the link's addresses after a change of the voter set. It keeps the announced
-// address.
+// move replaces the known addresses of the voter after the voter set has changed. It keeps the
+// address that the voter gave in its own latest message.
 func (l *link) move(at voterAddresses) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -89,7 +89,7 @@ func (l *link) address() (addr string, ok bool) {
 	return l.at.stored, true
 }
 
-// voterConn is a connection that link.find has opened.
+// voterConn is a connection to one of the possible addresses of a voter.
 type voterConn struct {
 	*peer.Conn
 	// stored is the address that the voter set had for the voter when the connection was opened.
@@ -98,10 +98,10 @@ type voterConn struct {
 	unconfirmed bool
 }
 
-// find connects to the voter at its stored address, or else at the next alternative address. If
-// neither process confirms that it is the voter, find returns the result of dialing the stored
-// address, marked as unconfirmed. The link uses that connection so that the process's refusals are
-// logged.
+// find connects to the voter. It tries the address in the voter set, and then one alternative
+// address. If the voter confirms its identity at neither, find returns the result of the first
+// attempt, marked as unconfirmed. That connection is still used, so that the other side's refusals
+// get logged.
 func (l *link) find(ctx context.Context) (voterConn, error) {
 	e := l.s.e
 	l.mu.Lock()
@@ -142,8 +142,9 @@ func (l *link) tryAlternative(ctx context.Context) *peer.Conn {
 	if err != nil {
 		return nil
 	}
-	// Apache Kafka cannot be asked for its identity. Trusting an address that was given for this
-	// voter is safe, because Apache Kafka refuses requests addressed to another voter.
+	// An Apache Kafka controller cannot be asked which voter it is. So accept the address if the
+	// voter has announced it, or if it is configured for the voter. A wrong address is harmless,
+	// because Apache Kafka refuses requests that are meant for another voter.
 	found := addr == at.announced || addr == at.configured
 	if !conn.IsApacheController() {
 		found = l.s.e.confirmVoter(ctx, conn, at.voter)
@@ -187,9 +188,9 @@ func (e *Engine) emptyRequest(to journal.Voter) *MessageRequest {
 	return r
 }
 
-// addReturnAddress stores this node's address in r. A request has room for only one address, so it
-// uses the listener on which the receiver dials other voters. That listener is the first of the
-// receiver's own endpoints.
+// addReturnAddress writes this node's address into r, so that the receiver can connect back. This
+// node may have several listeners, but r has room for only one address. The receiver dials other
+// voters on the listener that comes first in its own endpoints, so that listener is chosen.
 func (e *Engine) addReturnAddress(r *MessageRequest, set metalog.VoterSet) {
 	listener := e.o.Listener
 	if to := set.Find(r.To); to != nil && len(to.Endpoints) > 0 {
@@ -231,8 +232,9 @@ func (e *Observer) Address(id int32) (string, bool) {
 	return stored, stored != ""
 }
 
-// forget discards a controller address that came from a fetch response, after dialing it has
-// failed. It keeps the address if the voter set has none for that controller.
+// forget is called after dialing a controller has failed. If the address came from a fetch
+// response, forget discards it, so that the address in the voter set is used. If the controller is
+// not in the voter set, the address is kept.
 func (e *Observer) forget(to target) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -16,14 +16,14 @@ type asideCopier struct {
 	left     int // left is the number of ticks until the next attempt.
 }
 
-// maxAsidePause is the longest pause, in ticks, between attempts to copy the log. The attempts back
-// off because each may fill the disk for a moment.
+// maxAsidePause is the longest pause, in ticks, between attempts to save a backup of the metadata
+// log. The attempts back off because each may fill the disk for a moment.
 const maxAsidePause = 60 * electionTicks
 
 func (a *asideCopier) tick() { a.left = max(a.left-1, 0) }
 
-// ensure copies the log unless it is empty or an up-to-date copy exists. It returns false if the
-// copy fails, or if the pause after a failure has not ended.
+// ensure makes a backup of the metadata log, unless the log is empty or a current backup exists. It
+// returns false if the backup fails, or if it is too early to retry a failed one.
 func (a *asideCopier) ensure(o *Options, l *metalog.Log, why string) bool {
 	last := l.IDAt(l.EndOffset())
 	if last.End == 0 || last == a.copied {

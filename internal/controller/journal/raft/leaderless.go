@@ -5,14 +5,14 @@ import "slices"
 // leaderless tracks how long a voter has been without a leader.
 type leaderless struct {
 	ticks int
-	// next is the earliest tick at which to warn again that too many voters cannot vote until they
-	// have caught up.
+	// next is the earliest tick for repeating the warning that too many voters are still catching
+	// up.
 	next int
 }
 
 const (
-	// noMajorityTicks is how long a voter without a leader waits before it warns that too many
-	// voters cannot vote until they have caught up.
+	// noMajorityTicks is the delay before a voter warns that no leader can be elected, because too
+	// many voters are still catching up and may not vote yet.
 	noMajorityTicks = 3 * electionTicks
 	// leaderlessTicks is how long a voter waits before it warns of a missing leader whose cause is
 	// unknown.

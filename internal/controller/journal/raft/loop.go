@@ -72,7 +72,7 @@ type eventLoop struct {
 	// messages.
 	offerTicks int
 
-	watch *stallWatch // watch is nil for a Stepped engine.
+	watch *stallWatch // nil in deterministic simulations
 	probe diskProbe
 	ended bool
 
@@ -181,7 +181,7 @@ func (e *eventLoop) drain() error {
 }
 
 // end shuts the event loop down, and reports a non-nil err to the handler. It always returns false,
-// for begin and turn to pass on.
+// which its callers return to signal that the loop has ended.
 func (e *eventLoop) end(err error) bool {
 	if err != nil {
 		e.shared.mu.Lock()
@@ -294,7 +294,8 @@ func (e *eventLoop) saveHardState(rd etcd.Ready) error {
 	}
 	e.quorum.LeaderEpoch, e.quorum.VotedID, e.quorum.LeaderID = epoch, vote, e.leader
 	if len(e.voters.Voters) == 1 {
-		// A single vote decides the election, so saveLeadership needs no second write.
+		// The only voter wins with its own vote. Record it as the leader right away, which saves a
+		// second write of quorum-state.
 		e.quorum.LeaderID = vote
 	}
 	return e.saveQuorum()
@@ -365,9 +366,9 @@ func (e *eventLoop) store(batches []record.Batch) error {
 	return nil
 }
 
-// adoptVoters passes the newest voter set in the log to Raft, and updates the links. If a
-// truncation has left the log without voters, Raft keeps its previous set, because the library
-// needs at least one voter.
+// adoptVoters passes the newest voter set in the log to Raft, and updates the connections to the
+// other voters. After a truncation the log may contain no voter set. Raft then keeps its previous
+// set, because the library needs at least one voter.
 func (e *eventLoop) adoptVoters() {
 	e.voters = e.log.Voters()
 	if len(e.voters.Voters) > 0 {
@@ -487,7 +488,7 @@ func (l raftLogger) Warningf(format string, v ...any) { l.log.Warn(fmt.Sprintf(f
 func (l raftLogger) Error(v ...any)                   { l.log.Error(fmt.Sprint(v...)) }
 func (l raftLogger) Errorf(format string, v ...any)   { l.log.Error(fmt.Sprintf(format, v...)) }
 
-// raftPanic wraps a fatal error of the Raft library, so that work can distinguish it from other
+// raftPanic wraps a fatal error of the Raft library, so that the event loop can tell it from other
 // panics.
 type raftPanic struct{ error }
 

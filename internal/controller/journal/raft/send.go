@@ -15,8 +15,8 @@ func needsSync(t pb.MessageType) bool {
 	return t == pb.MsgAppResp || t == pb.MsgVoteResp || t == pb.MsgPreVoteResp
 }
 
-// send sends a subset of messages. If promising is true, it sends the votes and acknowledgements,
-// which require a prior sync. Otherwise it sends all other messages.
+// send sends either the messages that must wait for the disk sync, or all the others. If the
+// promising argument is true, it sends the former: votes and acknowledgements.
 func (e *eventLoop) send(messages []*pb.Message, promising bool) error {
 	for _, m := range messages {
 		if needsSync(m.GetType()) != promising {
@@ -53,14 +53,14 @@ func (e *eventLoop) sendOne(m *pb.Message) error {
 		Messages: [][]byte{data}, Offsets: []Offsets{at},
 	}
 	if etcd.IsResponseMsg(m.GetType()) {
-		// Address a response to the directory that sent the request. The voter set may still list
-		// an older directory for that node id.
+		// A voter is identified by its node id and directory id. Use the directory id from the
+		// node's request, because the voter set may still list an older one.
 		e.shared.mu.Lock()
 		r.ToDirectory = e.shared.directoryIDs[r.To]
 		e.shared.mu.Unlock()
 	} else if v := cmp.Or(e.voters.Find(r.To), e.config.Find(r.To)); v != nil {
-		// The first message to a new voter is sent before the change is stored, when only e.config
-		// has the voter. The receiver would reject a message without its directory id.
+		// The receiver rejects messages that lack its directory id. A new voter gets its first
+		// message before the log lists it, so its id may be known only from e.config.
 		r.ToDirectory = v.DirectoryID
 	}
 	e.addReturnAddress(r, e.voters)

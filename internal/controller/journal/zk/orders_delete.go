@@ -14,12 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// boundPrefix starts the data of a deletion request that is bound to one specific topic.
+// boundPrefix starts the data that the controller writes into a topic deletion request.
 //
-// A znode below /admin/delete_topics contains only a topic's name. It is read again after an error
-// or an election, and by then a client may have created another topic with that name, or restored
-// the deleted topic. So the controller first writes the result of bindingOf into the znode. From
-// then on, the request can delete no other topic.
+// A znode below /admin/delete_topics gives only the topic's name. The controller reads it again
+// after an error or an election. By then a client may have created another topic with that name, or
+// restored the deleted topic. So the controller first writes the topic's identity into the znode.
+// From then on, the request can delete no other topic.
 const boundPrefix = "topic_id="
 
 // emptyDeletion is the data of a deletion request that has been executed.
@@ -39,7 +39,8 @@ func bindingOf(t *metadata.Topic) string {
 	return boundPrefix + t.ID.String()
 }
 
-// deleteOrders deletes the topics with a znode below deleteTopicsPath.
+// deleteOrders executes the topic deletions that tools request by creating a znode below
+// /admin/delete_topics.
 type deleteOrders struct{ *orders }
 
 // deletion is a request below /admin/delete_topics.
@@ -48,7 +49,9 @@ type deletion struct {
 	// id identifies the topic that currently has the requested name. It is zero if there is no such
 	// topic.
 	id metadata.UUID
-	// current is the result of bindingOf for the topic that currently has the requested name.
+	// current identifies the topic that now has the requested name, in the text form that is
+	// written to the request's znode. It contains the topic id and, for a restored topic, the time
+	// of the restore.
 	current string
 	// stuck is the error that kept the controller from writing the topic's id into the request's
 	// znode.
@@ -99,8 +102,8 @@ func (o *deleteOrders) bindAll(open []requestZnode) ([]deletion, error) {
 		return nil, err
 	}
 	deletions := make([]deletion, len(open))
-	// The mirror's image may be stale right after an election. A write without records sees the
-	// newest image.
+	// Right after an election, the cached metadata image may be stale. The callback of a metadata
+	// write always gets the newest image, so use a write that produces no records.
 	err = o.m.write(o.f, func(image *metadata.Image) []metadata.Record {
 		for i, r := range open {
 			topic := image.Topic(path.Base(r.path))

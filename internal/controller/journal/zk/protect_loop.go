@@ -20,8 +20,8 @@ const (
 	protectInterval = 30 * time.Second
 	// warnInterval is the interval at which the protector repeats the same warning.
 	warnInterval = 10 * time.Minute
-	// absentBrokerWait is how long the protection waits for a stopped broker without replicas. The
-	// wait is limited, because a decommissioned broker stays in the metadata.
+	// absentBrokerWait is how long a stopped broker without replicas may delay the restriction of
+	// the znodes' ACLs. The wait is limited, because a decommissioned broker stays in the metadata.
 	absentBrokerWait = 5 * time.Minute
 	// startWait limits how long the start of a broker waits for work in ZooKeeper that continues in
 	// the background.
@@ -37,16 +37,16 @@ type protector struct {
 
 	// brokers is the watch that fires when a broker starts or stops, or nil if no watch is set.
 	brokers <-chan gozk.Event
-	// walked identifies the leadership in which the ACLs of all znodes were last checked.
+	// walked identifies the controller term in which this node last checked the ACLs of all znodes.
 	walked *fence
-	// idle is the time since which the active controller, on another node, could have protected the
-	// znodes.
+	// idle is when this node began to wait for the active controller, on another node, to restrict
+	// the ACLs of the znodes. Only time in which that controller could have done so counts.
 	idle     time.Time
 	warning  string
 	warnedAt time.Time
 
-	// replaced identifies the leadership in which all ACLs were replaced, except for the znodes in
-	// stillLocked.
+	// replaced identifies the controller term in which this node overwrote the ACLs of all znodes.
+	// The znodes where that failed are in stillLocked.
 	replaced    *fence
 	stillLocked subtrees
 
@@ -54,9 +54,9 @@ type protector struct {
 	absentSince time.Time
 }
 
-// ProtectZnodes starts to restrict the ACLs of the existing znodes in the background, if
-// zookeeper.set.acl is true. It returns when the znodes are protected, or after startWait. The
-// broker must be registered, and the mirror must have an image.
+// ProtectZnodes starts restricting the ACLs of the existing znodes in the background, if
+// zookeeper.set.acl is true. It returns when that is done, or after a short wait. The broker must
+// be registered, and m must have received a metadata image.
 func (m *Mirror) ProtectZnodes(ctx context.Context) {
 	if !m.e.c.o.OwnZnodes {
 		return
@@ -92,8 +92,9 @@ func (p *protector) run(led <-chan struct{}) {
 		p.release()
 		var again <-chan time.Time
 		var foundOpen <-chan struct{}
-		// Ignore reports that /admin is open while its ACL cannot be restricted. Otherwise they
-		// would start a walk over all znodes every few seconds.
+		// foundOpen signals that anybody can write to /admin. Ignore the signal while attempts to
+		// restrict that ACL fail. Otherwise it would start a walk over all znodes every few
+		// seconds.
 		if done || p.ordersAreClosed(s) {
 			foundOpen = p.m.foundOpen
 		}
@@ -160,8 +161,8 @@ func (p *protector) attempt(s *session) (done bool, err error) {
 		if err := p.closeOrdersAgain(f, st); err != nil {
 			return false, err
 		}
-		// Continue with a normal check of all znodes, because more than /admin may have been
-		// opened.
+		// Go on to check the ACLs of all znodes. The operator may have removed the restrictions
+		// from other znodes besides /admin.
 		st = protection{}
 	}
 	if !st.unfinished {
@@ -170,10 +171,12 @@ func (p *protector) attempt(s *session) (done bool, err error) {
 	return p.protect(f, st)
 }
 
-// warnAboutOtherOwners warns if the ACL of a protected cluster contains identities other than this
-// broker's. The operator may intend that, or an unauthorized client may have made the cluster look
-// protected. Other certificate names are tolerated if the brokers share a SASL user, because the
-// ACL also contains the certificate of the broker that wrote it.
+// warnAboutOtherOwners warns if the ACL on the cluster's znodes grants access to identities other
+// than this broker's. The operator may intend that. But an intruder may also have set the ACL, to
+// make the cluster look protected.
+//
+// If the brokers share a SASL user, other certificate names cause no warning. The ACL then also
+// names the certificate of whichever broker wrote it.
 func (p *protector) warnAboutOtherOwners(owners, own []gozk.ACL) {
 	hasUser := slices.ContainsFunc(own, func(a gozk.ACL) bool { return a.Scheme == "sasl" })
 	others := slices.DeleteFunc(slices.Clone(owners), func(a gozk.ACL) bool {
@@ -239,8 +242,8 @@ func (p *protector) log(message, why string) {
 	p.m.log.Warn(message, "reason", why)
 }
 
-// protect protects an open cluster. In a cluster that is protected already, it repairs the open
-// znodes that older releases or operators have created.
+// protect sets restrictive ACLs on the cluster's znodes. If that was done before, it restricts the
+// world-accessible znodes that older releases or operators have created since.
 func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 	c := &aclChange{s: f.s, ctx: p.m.ctx, owners: f.s.c.currentOwners(), hasLog: true}
 	defer p.report(c)
@@ -248,8 +251,9 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 	if st.ordersOpen || !st.unfinished {
 		p.replaced = nil
 	}
-	// If this leader has already replaced all ACLs, retry only the trees where that failed.
-	// Identities that an operator has since added elsewhere stay.
+	// If this controller has already overwritten the ACLs in its current term, retry only the
+	// subtrees where that failed. That preserves any ACL entries that an operator has since added
+	// elsewhere.
 	if p.replaced == f {
 		c.replaceIn = p.stillLocked
 	}
@@ -295,15 +299,17 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 	return true, nil
 }
 
-// closeOrdersAgain protects /admin after an operator has opened it. /gregor has stayed protected,
-// so the owners of the cluster do not change.
+// closeOrdersAgain restricts the ACLs of /admin again after an operator has opened that znode to
+// everybody. The ACLs of /gregor are still restricted, so the same ZooKeeper identities keep their
+// access.
 func (p *protector) closeOrdersAgain(f *fence, st protection) error {
 	if err := f.s.readOwners(p.m.ctx); err != nil {
 		return err
 	}
 	c := &aclChange{s: f.s, ctx: p.m.ctx, owners: f.s.c.currentOwners(), hasLog: true, replace: true}
 	if c.owners == nil {
-		// zookeeper-security-migration has just opened the cluster, and deposed the controller.
+		// zookeeper-security-migration has just removed the restrictions from the znodes' ACLs, and
+		// deposed the controller.
 		return errLeadershipLost
 	}
 	defer p.report(c)
@@ -340,8 +346,8 @@ func (p *protector) report(c *aclChange) {
 			"znodes", Examples(c.Deleted))
 	}
 	if c.Changed > 0 || len(c.Deleted) > 0 {
-		// Unauthorized clients may have changed the mirrored znodes, which Apache Kafka's
-		// kafka-configs reads.
+		// While the znodes were unprotected, anybody could have changed them. Write them again from
+		// the cluster's metadata, because Apache Kafka's kafka-configs reads them.
 		p.m.rewrite()
 	}
 	if len(c.Neighbors) > 0 {

@@ -18,11 +18,14 @@ type topic struct {
 	config     map[string]string
 	logs       []located
 
-	settingsLost bool // the settings are lost, and config only disables deletion
+	// settingsLost is true if the topic's settings could not be recovered. The config field then
+	// contains only the settings that keep records from being deleted.
+	settingsLost bool
 
 	// The following fields are set only for a topic with deletion protection.
-	inherited []string          // the names of the cleanup settings that the topic inherits from the brokers
-	pins      map[string]string // the inherited values that the recovery has copied into config
+	inherited []string // the names of the cleanup settings that the topic inherits from the brokers
+	// pins contains the broker defaults that the recovery has turned into topic-level settings.
+	pins map[string]string
 }
 
 // located is a replica with its directory.
@@ -35,8 +38,8 @@ type located struct {
 // taken for a partition.
 const maxPartitions = 1_000_000
 
-// MaxMissingPartitions limits how many partitions without a log are added to fill the gaps below
-// the highest partition numbers found.
+// MaxMissingPartitions limits how many partitions a recovery adds without finding a log for them.
+// For example, if it finds partitions 0 and 3 of a topic, it must add 1 and 2.
 const MaxMissingPartitions = 100_000
 
 func topicOf(image *metadata.Image, known *metadata.Topic) *topic {
@@ -203,8 +206,10 @@ func whereAre(logs []located) string {
 		Bytes(bytes), words.Named("broker", slices.Sorted(maps.Keys(brokers))))
 }
 
-// deletedTopics returns the topics that are known to be deleted: either some copy of the metadata
-// records the deletion, or the chosen copy lacks a topic that an earlier state of it contains.
+// deletedTopics returns the topics that are known to be deleted. There are two kinds of evidence:
+//   - Any of the metadata sources that were found records the deletion.
+//   - The metadata chosen for the recovery lacks the topic, but an older state of the same metadata
+//     has it.
 func (b *builder) deletedTopics() map[metadata.UUID]bool {
 	deleted := map[metadata.UUID]bool{}
 	for _, c := range b.ranked {
@@ -220,9 +225,9 @@ func (b *builder) deletedTopics() map[metadata.UUID]bool {
 	return deleted
 }
 
-// newestID chooses among several topics with the same name, and returns the id of the topic that a
-// broker has served most recently. For a directory without node state it uses the creation time of
-// the log.
+// newestID chooses among several topics with the same name. It returns the id of the topic that a
+// broker has served most recently. That time comes from gregor-node.json. If a directory lacks that
+// file, the log's creation time is used.
 func (b *builder) newestID(name string, logs map[metadata.UUID][]located) metadata.UUID {
 	var newest metadata.UUID
 	newestMs := int64(-1 << 63)
@@ -232,8 +237,9 @@ func (b *builder) newestID(name string, logs map[metadata.UUID][]located) metada
 	inBase := newest
 	for _, id := range sortedIDs(logs) {
 		for _, l := range logs[id] {
-			// If the chosen metadata contains everything that this directory's node has seen, and
-			// has another topic of this name, then that other topic is newer than this log.
+			// The metadata that the recovery starts from may have a different topic with this name.
+			// If that metadata includes every change that this log's broker has seen, then the log
+			// belongs to an older topic.
 			isSuperseded := !inBase.IsZero() && id != inBase && (b.Chosen.relationTo(l.dir) == confirmed || l.Stray)
 			servedMs := l.CreatedMs
 			if !l.Stray && !l.dir.Seen.IsZero() {
@@ -288,16 +294,17 @@ func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 	t.partitions = make([]*metadata.Partition, count)
 }
 
-// internalPartitions estimates the original partition count of an internal topic. found is the
-// count that the directories show. The count must not change, because it determines where a group
-// or a transaction is stored.
+// internalPartitions estimates how many partitions an internal topic originally had. The count must
+// not change, because it determines where a group or a transaction is stored. The found argument is
+// the count that the log directories show.
 //
-// The setting is right unless it was changed later, or is set only on the brokers. In these cases
-// the directories show far fewer partitions, without gaps.
+// The configured count is normally right. It is wrong if it was changed after the topic was
+// created, or is set only on the brokers. The sign of that is that the directories show far fewer
+// partitions, with no gaps in their numbers.
 func internalPartitions(t InternalTopic, found int32, logs []located) int32 {
-	// near is the largest shortfall of found against the configured count that missing brokers can
-	// explain. It is unlikely that more consecutive partitions are all on brokers whose directories
-	// were not read.
+	// The disks may show fewer partitions than are configured, because the last partitions are on
+	// brokers whose directories were not read. That is plausible for up to 10 partitions, and
+	// unlikely for more.
 	const near = 10
 	present := map[int32]bool{}
 	for _, l := range logs {
@@ -319,7 +326,7 @@ func (b *builder) placeReplicas(t *topic) {
 	slices.SortStableFunc(t.logs, func(x, y located) int {
 		return cmp.Or(cmp.Compare(x.Partition, y.Partition),
 			cmp.Compare(y.LatestEpoch, x.LatestEpoch), cmp.Compare(y.EndOffset, x.EndOffset),
-			// breaks ties so that leaders are spread over the brokers
+			// Break ties differently for each partition, to spread the leaders over the brokers.
 			cmp.Compare((x.dir.NodeID+x.Partition)%7, (y.dir.NodeID+y.Partition)%7))
 	})
 	placed := map[[2]int32]bool{}
@@ -374,10 +381,10 @@ func (b *builder) place(t *topic, l located, isNew bool) {
 	t.partitions[l.Partition] = &p
 }
 
-// withoutLog creates the metadata for a partition that must exist, but was found neither in the
-// metadata nor in a directory. It assigns the partition to the brokers whose directories were not
-// read, because they may have it. If there are none, its replica is marked as lost, so that it does
-// not restart at offset 0 without the operator's consent.
+// withoutLog creates the metadata for a partition that must exist, but of which no trace was found.
+// Brokers whose directories were not read may have it, so they become its replicas. If all brokers
+// were read, the partition gets one replica that is marked as lost. That keeps it from restarting
+// at offset 0 without the operator's consent.
 func (b *builder) withoutLog(t *topic) *metadata.Partition {
 	if len(b.Unseen) > 0 {
 		return &metadata.Partition{Leader: metadata.NoLeader, Replicas: b.Unseen, Dirs: make([]metadata.UUID, len(b.Unseen))}

@@ -42,7 +42,8 @@ func differsOnlyInCase(k, other ident.TopicPartition) bool {
 	return k.Partition == other.Partition && k.Topic != other.Topic && strings.EqualFold(k.Topic, other.Topic)
 }
 
-// checkCase fails if the path of a partition leads to the directory of another topic.
+// checkCase fails if a partition's path leads to the directory of another topic. That can happen on
+// a file system that ignores case, for example with the topics "orders" and "Orders".
 func (d *Dirs) checkCase(dir *logDir, key ident.TopicPartition) error {
 	if _, err := d.fs.Stat(dir.pathOf(key)); logio.IsNotExist(err) {
 		return nil

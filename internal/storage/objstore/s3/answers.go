@@ -89,7 +89,8 @@ func checkListing(response *http.Response) error {
 	case err != nil:
 		return fmt.Errorf("the answer is not a listing: %v", err)
 	case name == "Error":
-		response.StatusCode = http.StatusInternalServerError // the server has failed after it has sent the status
+		// The server failed after it had sent a success status, and put the error in the body.
+		response.StatusCode = http.StatusInternalServerError
 	case !strings.HasPrefix(name, "List"):
 		return fmt.Errorf("the answer is not a listing, but a document %.40q; check the endpoint and any proxy", name)
 	}

@@ -54,11 +54,12 @@ func (l *Log) Compact(c Checkpoint) error {
 // Replace installs the snapshot file at path, which came from another node, and discards the whole
 // log. The caller must have synced and verified the file.
 func (l *Log) Replace(path string, c Checkpoint) error {
-	// The rename is the commit point, and is synced before any segment is deleted. A crash before
-	// it leaves the old log intact. After it, Open starts from the new snapshot, and discards old
-	// segments that end before the snapshot or conflict with it (see otherHistory). Deleting the
-	// segments first could leave a voter with neither the snapshot nor the entries that it has
-	// acknowledged.
+	// The rename is the commit point. A crash before it leaves the old log intact. After a crash
+	// that follows it, Open starts from the new snapshot, and discards the segments that end before
+	// the snapshot or conflict with it.
+	//
+	// The rename is synced before any segment is deleted. Otherwise a voter could be left with
+	// neither the snapshot nor the entries that it has acknowledged.
 	if err := l.fs.Rename(path, filepath.Join(l.dir, c.Name())); err != nil {
 		return err
 	}
