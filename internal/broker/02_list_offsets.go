@@ -91,9 +91,10 @@ func isLeaderless(p *replica.Partition) bool {
 	return leader < 0
 }
 
-// addRecoveryTags adds the tagged fields that `gregor recover` reads. A leaderless replica reports
-// which records it knows to be committed. A leader that had to wait for the remote store reports
-// the offset at which its new records begin; see [log.Continuation].
+// addRecoveryTags adds the tagged fields that `gregor recover` reads:
+//   - A replica of a leaderless partition reports which records it knows to be committed.
+//   - A leader that had to consult the remote store before accepting writes reports the offset at
+//     which its new records begin; see [log.Continuation].
 func addRecoveryTags(answer *offsetAnswer, p *replica.Partition) {
 	if l := p.Log(); l != nil && isLeaderless(p) {
 		answer.UnknownTags.Set(log.HighWatermarkTag, binary.BigEndian.AppendUint64(nil, uint64(l.HighWatermark())))
@@ -105,9 +106,9 @@ func addRecoveryTags(answer *offsetAnswer, p *replica.Partition) {
 	}
 }
 
-// listOffset looks up the offset for one partition. If the lookup needs the remote store,
-// listOffset returns a search that finds the result, and REQUEST_TIMED_OUT as the answer in case
-// the search does not finish.
+// listOffset looks up the offset for one partition. If that needs the remote store, it returns a
+// search for the caller to run. The answer is then preset to REQUEST_TIMED_OUT, which stays if the
+// search does not finish.
 func (b *Broker) listOffset(
 	req *kmsg.ListOffsetsRequest, topic string, p *kmsg.ListOffsetsRequestTopicPartition,
 ) (answer offsetAnswer, search func(context.Context) offsetAnswer) {

@@ -24,7 +24,8 @@ func (b *Broker) offsetCommit(_ context.Context, r *server.Request) {
 	req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.OffsetCommitRequestTopic) bool { return len(t.Partitions) == 0 })
 	resp.Topics = make([]kmsg.OffsetCommitResponseTopic, len(req.Topics))
 	var known []kmsg.OffsetCommitRequestTopic
-	// unanswered points to the response entries of the partitions in known, in the same order.
+	// The coordinator gets only the partitions that exist. unanswered points to their entries in
+	// the response, in the same order.
 	var unanswered []*kmsg.OffsetCommitResponseTopicPartition
 	for i := range req.Topics {
 		topic, rt := &req.Topics[i], &resp.Topics[i]
@@ -72,9 +73,9 @@ func (b *Broker) offsetCommit(_ context.Context, r *server.Request) {
 // the topic is unknown.
 func (b *Broker) groupTopic(image *metadata.Image, byID bool, name string, id [16]byte) (*metadata.Topic, *kerr.Error) {
 	if byID {
-		// The authorization rule has stored the name that it checked in the request, or "" for an
-		// unknown id. If the topic has since been created, or restored under another name, its ACLs
-		// were not checked. The client retries after UNKNOWN_TOPIC_ID.
+		// The ACL check has resolved the topic id, and stored the name in the request ("" if
+		// unknown). If the id has a different name now, the topic was created or restored since,
+		// and its ACLs were not checked. Return UNKNOWN_TOPIC_ID then, so that the client retries.
 		if t := image.TopicByID(id); t != nil && (b.authorizer == nil || t.Name == name) {
 			return t, nil
 		}

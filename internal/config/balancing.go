@@ -5,14 +5,17 @@ import (
 	"strings"
 )
 
-// ControllerBalancingKey is the cluster-wide setting through which a dedicated active controller
-// passes the balance.auto.* settings of its properties file to the broker that does the balancing.
-// Its value is a list of NAME=VALUE. If the controller stored the settings under their own names,
-// they would stay after their removal from its file, and would override the files of the brokers.
+// ControllerBalancingKey is a cluster-wide setting whose value is a list of NAME=VALUE. A dedicated
+// controller, while active, stores the balance.auto.* settings of its properties file there. The
+// broker that does the balancing reads them.
+//
+// They are not stored under their own names, because they would then override the brokers' files,
+// and would remain after their removal from the controller's file.
 const ControllerBalancingKey = "balance.auto.controller.settings"
 
-// BalancingForBrokers returns the value that ControllerBalancingKey must have while this node is
-// the active controller. An empty result means that the setting must be absent.
+// BalancingForBrokers returns the balance.auto.* settings of a dedicated controller's properties
+// file as a NAME=VALUE list. The active controller publishes this list to the brokers in
+// ControllerBalancingKey. An empty result means that this setting must be absent.
 func (v *Values) BalancingForBrokers() string {
 	if v.Roles().Broker {
 		return ""
@@ -38,8 +41,8 @@ func (v *Values) Balancing(name string) any {
 	return v.value(name, TypeBoolean, TypeInt, TypeLong)
 }
 
-// BalancingOfController returns the value that the active controller has published for a setting in
-// ControllerBalancingKey, or nil if that value is missing or invalid.
+// BalancingOfController returns the active controller's value for a balance.auto.* setting, or nil
+// if it is missing or invalid. The controller publishes these values in ControllerBalancingKey.
 func (v *Values) BalancingOfController(name string) any {
 	for _, entry := range v.List(ControllerBalancingKey) {
 		key, text, _ := strings.Cut(entry, "=")

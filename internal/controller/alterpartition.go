@@ -107,9 +107,9 @@ func (m *machine) checkISR(
 		return nil, standardError(kerr.InvalidRequest)
 	}
 	if slices.Equal(isr, p.ISR) && logreport.ProgressOf(want) != nil {
-		// The request only reports the leader's progress, and adds no replica. Skip the checks of
-		// the members, because the leader may be unable to commit records until this request
-		// succeeds.
+		// The ISR is unchanged: the leader only reports how far its log has got. Do not check
+		// whether the ISR members are eligible, because the leader may be unable to commit records
+		// until this request succeeds.
 		return isr, nil
 	}
 	for _, member := range members {

@@ -80,9 +80,12 @@ func (r *reader) checkJava(s *Secure, java map[string]string) {
 	}
 }
 
-// protections maps each security setting to its permissive value. Apache ZooKeeper silently ignores
-// such a setting if its name has the wrong case, has the prefix "zookeeper." in the file, or lacks
-// that prefix in a JVM option. This server refuses to start instead.
+// protections maps each security setting to the value that turns its protection off. Apache
+// ZooKeeper silently ignores a misspelled setting, but this server refuses to start if one of these
+// names:
+//   - has the wrong case,
+//   - has the prefix "zookeeper." in the configuration file, or
+//   - lacks that prefix in a JVM option.
 var protections = map[string]string{
 	"sessionRequireClientSASLAuth": "false", "enforce.auth.enabled": "false", "requireClientAuthScheme": "",
 	"secureClientPort": "", "ssl.clientAuth": "none", "ssl.crl": "false", "ssl.ocsp": "false", "ssl.clientHostnameVerification": "false",

@@ -85,7 +85,8 @@ func (all *findings) addFor(lines []string, severity Status, problem, advice str
 	all.addAbout(affected{lines: lines}, severity, problem, advice)
 }
 
-// addAbout is like addFor, but also records the finding's Targets.
+// addAbout adds one finding that lists the affected items, and also records them as the finding's
+// Targets.
 func (all *findings) addAbout(a affected, severity Status, problem, advice string) {
 	if len(a.lines) > 0 {
 		*all = append(*all, Finding{severity, problem, a.lines, advice, a.Targets})

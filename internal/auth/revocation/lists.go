@@ -12,17 +12,20 @@ import (
 // finding accumulates the results of the revocation sources for one certificate.
 type finding struct {
 	revoked *RevokedError
-	covered reasons  // the revocation reasons that have been ruled out
-	causes  []string // why sources could not decide
-	// coveredBefore is like covered, but comes from the cached data of sources that are now
-	// failing. It counts only after all other sources have been asked.
+	covered reasons // the revocation reasons that have been ruled out
+	// causes explains why CRLs or OCSP responders could not tell whether the certificate is
+	// revoked.
+	causes []string
+	// coveredBefore holds the revocation reasons that were ruled out using cached data from sources
+	// that are now failing. It is a fallback, used only after all other sources have been asked.
 	coveredBefore reasons
 }
 
 func (f *finding) settled() bool { return f.revoked != nil || f.covered == allReasons }
 
-// addFetched calls read, which adds a source's cached data to f. If the source's last fetch failed
-// with fetchErr, the ruled-out reasons go to coveredBefore instead of covered.
+// addFetched calls the read function, which adds the cached answer of a CRL or OCSP source to f. A
+// non-nil fetchErr means that refreshing this answer has failed. Its evidence that the certificate
+// is good is then kept only as a fallback, in f.coveredBefore.
 func (f *finding) addFetched(fetchErr error, read func()) {
 	covered := f.covered
 	read()
@@ -109,8 +112,8 @@ func (l *list) sameSeries(other *list) bool {
 		bytes.Equal(l.header.AuthorityKeyId, other.header.AuthorityKeyId)
 }
 
-// sameKind is like sameSeries, but also requires that both CRLs are full CRLs or both are delta
-// CRLs.
+// sameKind reports whether two CRLs have the same issuer, signing key and scope, and are both full
+// CRLs or both delta CRLs.
 func (l *list) sameKind(other *list) bool { return l.sameSeries(other) && l.delta == other.delta }
 
 // replaces reports whether l supersedes other and is already valid. It compares thisUpdate first,
@@ -127,8 +130,9 @@ func (l *list) replaces(other *list, now time.Time) bool {
 	return byTime > 0 || byTime == 0 && byNumber > 0
 }
 
-// rolledBack returns the CRLs in use of which only older versions were just read. The caller keeps
-// using the returned CRLs, so that an old CRL cannot undo a revocation.
+// rolledBack compares the CRLs in use with those just read, and returns the ones that would be
+// replaced by an older version. The caller keeps using them, so that an old CRL cannot undo a
+// revocation.
 func rolledBack(inUse, read []*list, now time.Time) (kept []*list) {
 	for _, old := range inUse {
 		earlier, later := false, false

@@ -94,8 +94,9 @@ func onLiveTopics(c *Caller, req *kmsg.DeleteTopicsRequest) (amend func(kmsg.Res
 		}
 		known := image.TopicByID(t.TopicID)
 		if known == nil {
-			// Without a name the ACLs cannot be checked, so the id must not pass. A controller in
-			// this process does not authorize again, and may know a topic that this image lacks.
+			// This broker does not know the topic id, so it has no name to check the ACLs against.
+			// It must not forward the id: a controller in this process may already know the topic,
+			// and would delete it without checking ACLs.
 			return deny(nil, t.TopicID, kerr.UnknownTopicID)
 		}
 		if c.May(toDelete, topics, known.Name) {

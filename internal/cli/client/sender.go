@@ -97,8 +97,8 @@ func (s *Sender) awaitTimeout() error {
 	}
 }
 
-// WatchAccess makes the Sender give up if CheckAccess fails. It is for a tool that sends without
-// waiting for its topic.
+// WatchAccess checks in the background that the client can access the cluster, and makes the Sender
+// give up if not. It is for tools that start to produce without first looking up their topic.
 func (s *Sender) WatchAccess(warnings io.Writer) {
 	go func() {
 		if err := CheckAccess(s.sending, s.client, warnings); err != nil {

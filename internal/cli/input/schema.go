@@ -26,7 +26,8 @@ func SchemaType(named, path, text string) (schema.Type, error) {
 	_ = json.Unmarshal([]byte(text), &top) // The schema's parser reports syntax errors later.
 	switch extension := strings.ToLower(filepath.Ext(path)); {
 	case top.Schema != "" && top.Type == "":
-		// A request body would be a valid JSON Schema that accepts everything.
+		// The user has probably passed the body of a REST request, {"schema": ...}. Refuse it,
+		// because it would otherwise pass as a JSON Schema that accepts everything.
 		return "", errors.New(`this looks like a request to a registry, which has the schema in its field "schema"`)
 	case extension == ".avsc", slices.Contains([]string{"record", "enum", "fixed"}, top.Type):
 		return schema.Avro, nil

@@ -92,7 +92,8 @@ func (s *shell) complete(line string, pos int, key rune) (string, int, bool) {
 	return line[:start] + common + line[pos:], start + len(common), true
 }
 
-// nodesBeside returns the paths of all znodes that have the same parent as the partial path word.
+// nodesBeside returns the paths of all znodes that have the same parent as the partly typed path in
+// the word argument.
 func (s *shell) nodesBeside(word string) (paths []string) {
 	parent := word[:strings.LastIndexByte(word, '/')]
 	on := parent

@@ -10,8 +10,8 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// deletion is the machine's reply to DeleteGroups. work deletes the state that share groups still
-// have at the share coordinators. Such a group can be deleted only after its work is done.
+// deletion is the result of DeleteGroups. A share group may still have state at the share
+// coordinators, which must be deleted before the group. The work field lists these deletions.
 type deletion struct {
 	*kmsg.DeleteGroupsResponse
 	work []Work

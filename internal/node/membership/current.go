@@ -26,8 +26,9 @@ type endQuestions struct {
 
 func (q *endQuestions) areOpen() bool { return q.asked.Load() > q.answered.Load() }
 
-// answer stores the end of the log from a heartbeat response. asked is the value of q.asked when
-// that heartbeat began.
+// answer stores the end of the metadata log that the controller has returned in a heartbeat
+// response. The asked argument is the number of callers that had asked for it when the heartbeat
+// began.
 func (q *endQuestions) answer(asked int64, end *logreport.MetadataEnd) {
 	if asked > q.answered.Load() {
 		q.end.Store(end)
@@ -48,9 +49,9 @@ func (g *Registration) AwaitCurrent(ctx context.Context) error {
 		if end == nil {
 			return g.awaitBarrier(ctx)
 		}
-		// The offset is valid only up to the epoch of the controller that reported it. A later
-		// controller may have put another record there, so ask again if the image reaches a later
-		// epoch.
+		// Wait until the metadata is applied up to the offset that the controller has reported. Ask
+		// again if the metadata reaches a later controller epoch, because the new controller may
+		// have written other records at that offset.
 		for image := g.image(); image.Epoch() <= end.Epoch; image = g.image() {
 			if image.Offset() >= end.Offset {
 				return nil

@@ -19,9 +19,9 @@ func zooKeeperHasOtherCluster(s *situation) *Finding {
 			recoverCommand).orJoinEmpty(s).as(ErrIdentity)
 }
 
-// zooKeeperHasNoCluster matches if the directories belong to a cluster, but ZooKeeper has none. The
-// broker would create an empty cluster on top of its data. Setting cluster.id permits a new cluster
-// only for directories without any data.
+// zooKeeperHasNoCluster returns a finding if the data directories belong to a cluster, but
+// ZooKeeper contains no cluster. If the broker started, it would create an empty cluster on top of
+// its data. Setting cluster.id overrides this check only if the directories have no data.
 func zooKeeperHasNoCluster(s *situation) *Finding {
 	if s.ZooKeeper == nil || s.ZooKeeper.HasLog && s.ZooKeeper.ID != "" {
 		return nil
@@ -43,12 +43,12 @@ func zooKeeperHasNoCluster(s *situation) *Finding {
 		as(ErrIdentity)
 }
 
-// olderZooKeeperDiffers matches if the metadata in ZooKeeper is stale, and its topics, settings,
-// ACLs, users or quotas may differ from the broker's copy. Continuing would silently lose these
+// olderZooKeeperDiffers returns a finding if ZooKeeper has older metadata than this broker has
+// saved, and topics, settings, ACLs, users or quotas may differ. Starting would silently lose these
 // changes, or bring back a revoked permission.
 //
-// Without such differences ZooKeeper lacks only leaders, epochs and producer ids. The replicas
-// report these to the controller, so the broker may continue.
+// Without such differences, ZooKeeper lacks only leaders, epochs and producer ids. The replicas
+// report these to the controller, so the broker may start.
 func olderZooKeeperDiffers(s *situation) *Finding {
 	if s.Settings.ZooKeeper == nil || s.whyOlder() == "" {
 		return nil
@@ -93,8 +93,8 @@ func olderZooKeeper(s *situation) *Finding {
 func missingTopic(name string) string { return "topic " + name + " is missing" }
 
 // differencesOf lists the topics, settings, ACLs, users, tokens and quotas that differ between two
-// images. It ignores topics that exist only in current: they imply no loss, and brokers that
-// started earlier may have created them.
+// images. It ignores topics that exist only in the current image. They are no sign of data loss,
+// because brokers that started earlier may have created them.
 func differencesOf(current, known *metadata.Image, nowMs int64) (differences []string) {
 	for t := range known.Topics() {
 		now := current.TopicByID(t.ID)
@@ -118,8 +118,8 @@ func differencesOf(current, known *metadata.Image, nowMs int64) (differences []s
 }
 
 // definitionsOf returns the name and the value of each configuration, ACL, user, quota and valid
-// delegation token in image. It omits the configurations of topics that are not in the image known.
-// Only the names may be shown to the operator.
+// delegation token in image. It includes a topic's configuration only if the topic exists in the
+// second image, known. Values may be secret, so only the names may be shown to the operator.
 func definitionsOf(image, known *metadata.Image, nowMs int64) map[string]string {
 	all := map[string]string{}
 	for resource, values := range image.Configs() {

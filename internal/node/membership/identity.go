@@ -33,8 +33,8 @@ const noNodeID = -1
 // defaultNodeID is used if neither the configuration nor a directory has a node id.
 const defaultNodeID = 1
 
-// Identify reads the directories, and derives the node's identity from them and the configuration.
-// It returns an error for each refusal that does not depend on other nodes. It writes nothing.
+// Identify derives the node's cluster id and node id from its directories and configuration. It
+// returns an error if these alone show that the node must not start. It writes nothing.
 func Identify(disk vfs.FS, v *config.Values) (Identity, error) {
 	settings, err := SettingsOf(v)
 	if err != nil {
@@ -54,8 +54,8 @@ func (id Identity) ApplyTo(v *config.Values) (*config.Values, error) {
 	return v.Set(set)
 }
 
-// ExplainDir adds to an error why the directory cannot be used, which process holds it if there is
-// one, and which setting to change.
+// ExplainDir adds advice to an error about an unusable directory. It names the process that holds
+// the directory, if any, and the setting to change.
 func ExplainDir(err error, setting string) error {
 	if locked, ok := errors.AsType[*vfs.LockedError](err); ok {
 		return fmt.Errorf("%w: %s is held by %s; stop it, or use another directory in %s",

@@ -10,8 +10,8 @@ import (
 	"gregor/internal/node/recovery/rebuild"
 )
 
-// Identify reads meta.properties and the node state of a directory, but not its replicas. The node
-// may be running.
+// Identify reads meta.properties and gregor-node.json in a directory, but not its replicas. The
+// node may be running.
 func Identify(fsys vfs.FS, path string) (*rebuild.Directory, error) {
 	return (&sources{fs: fsys}).identify(path)
 }

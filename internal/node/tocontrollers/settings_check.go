@@ -78,9 +78,9 @@ func dynamicSettings(image *metadata.Image, id int32) map[string]string {
 	return dynamic
 }
 
-// checkDynamicSettings returns an error if dynamic settings override the properties file for the
-// broker listener on which the new controller listener is modeled. The controller listener would
-// get the file's outdated values, which may trust more clients.
+// checkDynamicSettings guards the new controller listener, which copies a broker listener's
+// settings from the properties file. It returns an error if dynamic configs override these
+// settings. The file's values are then outdated, and may trust more clients.
 func (n *node) checkDynamicSettings(image *metadata.Image) error {
 	dynamic := dynamicSettings(image, n.id)
 	prefix, static := prefixOf(n.settings.ControllerListener().Name), n.settings.Static()
@@ -104,9 +104,9 @@ func (n *node) checkDynamicSettings(image *metadata.Image) error {
 	return nil
 }
 
-// checkLoginSections returns an error if the JAAS file gives the new controller listener other
-// users than the listener that it copies. The new listener would usually fall back to the section
-// KafkaServer, which may contain the clients' users.
+// checkLoginSections checks that the JAAS file gives the new controller listener the same users as
+// the listener that the nodes have used so far. Without a section of its own, the new listener
+// falls back to KafkaServer, which may contain the clients' users.
 func checkLoginSections(before, after *config.Values) error {
 	if !listeners.UsesSASL(before.ControllerListener()) {
 		return nil
@@ -124,9 +124,9 @@ func checkLoginSections(before, after *config.Values) error {
 	return fmt.Errorf("%s has the logins between the nodes; add a copy of that section with the name %s", where, sectionOf(after))
 }
 
-// checkOldSettings compares the node's properties files for ZooKeeper and for controllers. A
-// rollback must not drop security settings or disks that the operator has added since the move.
-// image is the node's newest metadata.
+// checkOldSettings checks that the node can roll back from controllers to ZooKeeper with its old
+// properties file. That file must not lack security settings or disks that the operator has added
+// since the migration. image is the node's newest metadata.
 func (n *node) checkOldSettings(image *metadata.Image) error {
 	edited, err := config.ReadProperties(n.newFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -154,8 +154,8 @@ func (n *node) checkOldSettings(image *metadata.Image) error {
 	return nil
 }
 
-// differences returns the settings that differ between the file for ZooKeeper and the file for
-// controllers, apart from the changes of the move itself.
+// differences compares a broker's properties before and after the migration from ZooKeeper to
+// controllers. It returns the keys that differ, except for the changes that the migration requires.
 func differences(old, edited map[string]string) (keys []string) {
 	controllers := strings.Split(strings.ToUpper(strings.ReplaceAll(edited["controller.listener.names"], " ", "")), ",")
 	all := maps.Clone(old)

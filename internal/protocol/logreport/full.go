@@ -8,16 +8,19 @@ func UsesReserve(topic string) bool {
 	return ident.IsInternal(topic) || FreesSpace(topic)
 }
 
-// FreesSpace reports whether a topic may use up all of a full disk's reserved space. This applies
-// to the topic that must be written before segments can be moved to the remote store.
+// FreesSpace reports whether writing to a topic helps to free disk space. That is true of the
+// remote log metadata topic, which must be written before segments can move to the remote store.
+// Such a topic may use all of a full disk's reserved space.
 func FreesSpace(topic string) bool {
 	return topic == ident.RemoteLogTopic
 }
 
-// NeededBesideFull returns how many other in-sync replicas a partition needs before it can do
-// without a replica on a full disk. Usually that is minISR. Internal topics need at least two until
-// the disk's reserved space is exhausted: their replica can still keep up by using that space, so
-// there is no reason to fall back to a single copy.
+// NeededBesideFull returns how many other in-sync replicas a partition must have before it can do
+// without a replica whose disk is full. Usually that is minISR.
+//
+// Internal topics may use the disk's reserved space, so their replica can still keep up. Until that
+// space is exhausted they need at least two others, so that they are not needlessly left with one
+// replica.
 func NeededBesideFull(topic string, minISR int, exhausted bool) int {
 	if UsesReserve(topic) && !exhausted {
 		return max(minISR, 2)

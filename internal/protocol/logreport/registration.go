@@ -13,17 +13,19 @@ import (
 // accepts and stores it.
 const Feature = "gregor.log.reports"
 
-// ProgressLevel is the first level of Feature at which a leader sends [Progress]. Such a leader
-// commits records without a replica only after the metadata has marked that replica as behind.
+// ProgressLevel is the first level of gregor.log.reports at which partition leaders send [Progress]
+// to the controller. Before such a leader commits records that a replica lacks, it waits until the
+// metadata marks that replica as behind.
 const ProgressLevel = 2
 
-// intactTag is the tagged field of BrokerRegistration that contains the broker epoch since which
-// the broker's logs have lost no records.
+// intactTag is the number of a tagged field in BrokerRegistration. The field contains a broker
+// epoch: the broker's logs have lost no records since that epoch.
 const intactTag = 26490
 
-// Announce adds Feature to a broker's registration. intactSince is the broker epoch since which the
-// logs have lost no records, because only the process has ended and the machine has kept running.
-// Pass -1 if that is unknown.
+// Announce adds the feature gregor.log.reports to a broker's registration.
+//
+// If only the process has restarted and not the machine, the logs have lost no records. intactSince
+// is the broker epoch since which that holds, or -1 if unknown.
 func Announce(req *kmsg.BrokerRegistrationRequest, intactSince int64) {
 	feature := kmsg.NewBrokerRegistrationRequestFeature()
 	feature.Name = Feature
@@ -34,8 +36,8 @@ func Announce(req *kmsg.BrokerRegistrationRequest, intactSince int64) {
 	}
 }
 
-// AnnounceController adds Feature to a controller's registration, to announce that it records the
-// [Progress] of leaders.
+// AnnounceController adds the feature gregor.log.reports to a controller's registration. It shows
+// that the controller stores the [Progress] reports that partition leaders send.
 func AnnounceController(req *kmsg.ControllerRegistrationRequest) {
 	req.Features = append(req.Features, kmsg.ControllerRegistrationRequestFeature{Name: Feature, MaxSupportedVersion: ProgressLevel})
 }

@@ -14,8 +14,10 @@ type zstdChoice struct {
 }
 
 const (
-	zstdFastLevel      = 1
-	zstdBatchesOfTrial = 32 // This many batches use the result of one trial.
+	zstdFastLevel = 1
+	// zstdBatchesOfTrial is the number of batches between two comparisons of the compression
+	// levels.
+	zstdBatchesOfTrial = 32
 )
 
 // compress appends src as one zstd frame, at the currently chosen level.

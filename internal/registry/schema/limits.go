@@ -10,7 +10,8 @@ const (
 	MaxImports = 1000
 	// MaxTotalBytes limits the combined length of a schema text and all its imports.
 	MaxTotalBytes = 8 << 20
-	// MaxParts limits the number of parts (see Meter) in a schema text and all its imports.
+	// MaxParts limits the number of parsed values, tokens and nodes in a schema and all its
+	// imports.
 	MaxParts = 300_000
 	// MaxDepth limits the nesting of brackets and braces in a schema text, and of values in a
 	// record.

@@ -16,8 +16,8 @@ type Decision struct {
 	// OnlyNewID is true if the records only introduce a new id, and do not affect lookups of any
 	// existing id or guid.
 	OnlyNewID bool
-	// Partial is true if these records do not complete the request. The caller must decide again
-	// after they are applied.
+	// Partial is true if the request needs more records than these. After applying them, the caller
+	// must evaluate the request again to get the rest.
 	Partial bool
 }
 
@@ -42,12 +42,12 @@ func (s *State) NewBatch() *Batch { return &Batch{state: s, released: map[contex
 // return a PartialDecision.
 func (b *Batch) Full() bool { return b.sizeBytes >= fullBatchBytes }
 
-// Decision returns the collected records. If the topic needs repairs, it returns the repair records
-// instead, as a partial decision.
+// Decision returns the collected records. If the schemas topic first needs corrective records (see
+// Repairs), it returns those instead, and marks the result as partial.
 //
-// The repairs must come first. Suppose that a record was skipped because it assigned id 7 to a
-// second schema. Soft-deleting the first schema rewrites its record after the skipped record. After
-// compaction, a new reader would see the second schema first, and resolve id 7 to it.
+// The corrections must come first. Suppose that schema A has id 7, and a later record that gives id
+// 7 to schema B was skipped as a conflict. Soft-deleting A writes A's record again, now after B's.
+// After compaction, a new reader would see B first, and resolve id 7 to B.
 func (b *Batch) Decision() Decision {
 	if len(b.records) == 0 {
 		return Decision{}
@@ -65,9 +65,11 @@ func (b *Batch) PartialDecision() Decision {
 	return d
 }
 
-// Repairs returns records that make a replay of the log yield this state, however the log is
-// compacted. It returns about one batch at most, so further repairs may remain. The records that
-// retire ids precede the tombstones, which could otherwise erase the last trace of an id.
+// Repairs returns the records to append to the schemas topic so that a replay yields this state, no
+// matter what compaction removes. It returns about one batch at most, so more may remain.
+//
+// A tombstone can erase the last trace of a schema id. So the records that mark ids as taken come
+// first.
 func (s *State) Repairs() []Record {
 	b := s.NewBatch()
 	for id := range s.unrecorded.ascend(contextID{}) {
@@ -103,9 +105,11 @@ func (s *State) valueOf(e entry) []byte {
 	return []byte(s.settings.get(e).raw)
 }
 
-// write adds a record that sets an entry, or deletes it if value is nil, with the key encoded as
-// Confluent's registry does. It also adds tombstones for other registries' encodings of the same
-// key. They must come first, because a tombstone under any of these keys deletes the entry.
+// write adds a record that sets an entry, or deletes it if value is nil. The key is encoded as in
+// Confluent's registry.
+//
+// Other registries may have written the same key with different bytes, so write adds a tombstone
+// for each such variant. These come first, because they would otherwise delete the new value.
 func (b *Batch) write(e entry, value []byte) {
 	standard := e.appendKey(nil)
 	for _, key := range b.state.keys.get(e) {
@@ -124,8 +128,8 @@ func (b *Batch) add(key, value []byte) {
 	b.sizeBytes += len(key) + len(value)
 }
 
-// Put adds or replaces a version. If the batch also removes a version with the same id, call Put
-// first, or Remove would retire the id.
+// Put adds or replaces a schema version. If the batch also removes a version with the same schema
+// id, call Put first. Otherwise Remove would mark the id as no longer in use.
 func (b *Batch) Put(v *Version) {
 	id := v.contextID()
 	if id.context != DefaultContext && b.state.own(kindContext, id.context) == nil {
@@ -145,13 +149,15 @@ func (b *Batch) Put(v *Version) {
 
 // Remove deletes a version permanently.
 func (b *Batch) Remove(v *Version) {
-	// Retire the id in the same batch as the tombstone. Otherwise compaction could erase every
-	// trace of the highest id, and a restarted broker would assign it to another schema.
+	// If no other version uses the schema id, write a record that marks the id as taken, in the
+	// same batch as the tombstone. Otherwise compaction could erase every trace of the highest id,
+	// and a restarted broker would assign it to another schema.
 	b.release(v)
 	b.write(v.entry(), nil)
 }
 
-// release notes that v is removed or replaced, and retires its id if no other version uses the id.
+// release notes that the schema version v is removed or replaced. If no other version uses its
+// schema id, it adds a record that keeps the id from being assigned again.
 func (b *Batch) release(v *Version) {
 	id := v.contextID()
 	b.released[id]++
@@ -173,9 +179,9 @@ func (b *Batch) retire(id contextID, guid GUID) {
 	b.write(entry{kind: kindDeleteSubject, scope: subject}, EncodeJSON(deleteSubjectValue{subject, new(int32(1)), retired}))
 }
 
-// SoftDeleteSubject marks all versions of a subject as deleted. Its record also covers the versions
-// that are already deleted, because it replaces the previous DELETE_SUBJECT record during
-// compaction.
+// SoftDeleteSubject marks all versions of a subject as deleted. The DELETE_SUBJECT record also
+// covers versions that were deleted before, because compaction keeps only the subject's last such
+// record.
 func (b *Batch) SoftDeleteSubject(subject string) {
 	highest := b.state.Highest(subject, All)
 	key := entry{kind: kindDeleteSubject, scope: subject}.appendKey(nil)

@@ -62,8 +62,8 @@ func (r *flushRound) sync(l *Log) (saved bool, err error) {
 		return false, err
 	}
 	l.flush.awaitRemoval()
-	// Snapshots get their final names only after the records are synced, because recovery treats a
-	// snapshot as proof that no record below it was lost; see lostBefore.
+	// Rename the producer snapshots to their final names only after the records are synced.
+	// Recovery takes a snapshot as proof that no record below its offset was lost.
 	if err := l.keepSnapshots(r.snapshots); err != nil {
 		return false, err
 	}
@@ -85,10 +85,12 @@ func (r *flushRound) sync(l *Log) (saved bool, err error) {
 func (r *flushRound) publish(l *Log, saved bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	// The sync ran without mu, so check that the plan still holds. After a truncation, the offsets
-	// below r.next may belong to new records that were never synced. After a roll, r.next may be
-	// the base offset of the new segment. Recovery would then skip the previous segment, whose
-	// indexes this round did not sync because it was still active.
+	// The files were synced without holding mu. Flush again if one of these happened meanwhile:
+	//   - A truncation. The offsets below r.next may now belong to new records that were never
+	//     synced.
+	//   - A roll. The new recovery point r.next may be the base of the new segment, so recovery
+	//     would skip the previous segment. But that segment was still active, so its indexes were
+	//     not synced.
 	if r.truncations != l.truncations || r.whole && r.list[len(r.list)-1] != l.active() {
 		return errFlushAgain
 	}
@@ -110,8 +112,8 @@ func (r *flushRound) publish(l *Log, saved bool) error {
 		l.end.Store(r.next)
 	}
 	l.flush.synced.Store(max(r.next, l.flush.synced.Load()))
-	// Recovery does not read the epochs of segments below the recovery point, so the point may
-	// advance only if the epochs are in their file.
+	// Advance the recovery point only if leader-epoch-checkpoint was saved. Recovery does not
+	// rebuild the leader epochs of segments below that point.
 	if saved {
 		l.flush.point.Store(max(r.next, l.flush.point.Load()))
 	}
@@ -121,9 +123,9 @@ func (r *flushRound) publish(l *Log, saved bool) error {
 	return nil
 }
 
-// A log with tiny segments can roll faster than one goroutine can sync the files. So a flush of at
-// least backlogSegments files runs backlogSyncs syncs concurrently, which takes a disk little
-// longer than one.
+// A log with tiny segments can roll faster than one goroutine can sync the files. So a flush of
+// many files (backlogSegments) syncs several at a time (backlogSyncs). Concurrent syncs take little
+// longer than a single one.
 const (
 	backlogSegments = 100
 	backlogSyncs    = 32
@@ -141,8 +143,8 @@ func syncEach[T any](files []T, sync func(T) error) (err error) {
 	}
 	errs := make([]error, len(files))
 	logio.Parallel(len(files), backlogSyncs, func(i int) { errs[i] = sync(files[i]) })
-	// A temporary error must not hide a failed fsync: the flush would be repeated, and the system
-	// reports lost pages only once.
+	// Prefer a failed fsync over a temporary error. After a temporary error the flush is retried,
+	// and the retry would seem to succeed, because the kernel reports a failed write only once.
 	for _, next := range errs {
 		if next != nil && (err == nil || logio.Retriable(err)) {
 			err = next

@@ -50,8 +50,9 @@ type Options struct {
 	// point. Pages that the kernel has already dropped are handled as after a power failure.
 	PagesLost bool
 
-	// Tiered is true if the broker has tiered storage. The log may then start below its first
-	// segment even without a logfile.RemoteNote, a file that Apache Kafka does not write.
+	// Tiered is true if the broker has tiered storage. The log start offset may then lie below the
+	// first local segment. This holds even without the file gregor-remote-part, which logs written
+	// by Apache Kafka lack.
 	Tiered bool
 
 	ProducerExpirationMs int64 // producer.id.expiration.ms; the default is one day
@@ -101,8 +102,8 @@ type Options struct {
 
 	// AtStop lists the segments at the last clean stop, if they are known.
 	AtStop logfile.SegmentList
-	// EpochsShowStart is true if the stored leader epochs begin at the log start offset even after
-	// a crash; see recover_removed.go.
+	// EpochsShowStart is true if the first entry of the leader epoch checkpoint can be trusted to
+	// give the log start offset, even after a crash; see recover_removed.go.
 	EpochsShowStart bool
 
 	// FoundLoss, unless nil, is called when Open finds that records were lost, before it changes
@@ -110,14 +111,14 @@ type Options struct {
 	FoundLoss func()
 	// GotIdentity, unless nil, is called after AssignTopicID has written a new partition.metadata.
 	GotIdentity func()
-	// EpochsOverdue, unless nil, is called with 1 when saving the leader epochs has to be
-	// postponed, and with -1 once they are saved.
+	// EpochsOverdue lets the owner count the logs whose leader epochs could not be saved yet. It is
+	// called with 1 when saving is postponed, and with -1 once it has succeeded. It may be nil.
 	EpochsOverdue func(change int)
 
 	// Watchdog monitors the log's disk. It may be nil.
 	Watchdog *vfs.Watchdog
-	// NoteID is called for a log that was never flushed. The log calls sync before its first
-	// append, to make its topic id durable. NoteID may be nil.
+	// NoteID records the topic id of a log that was never flushed. It returns a function that makes
+	// the id durable, which the log calls before its first append. NoteID may be nil.
 	NoteID func(topicID [16]byte) (sync func() error)
 
 	// InTurn runs read-heavy work in the background, one function at a time per disk. If it is nil,
@@ -128,7 +129,7 @@ type Options struct {
 	Files *OpenFiles
 	// AnyFlushMs, unless nil, is set to true when the log gets a flush.ms setting.
 	AnyFlushMs *atomic.Bool
-	// Repaired, unless nil, is incremented for each repaired range.
+	// Repaired, unless nil, is incremented each time a corrupt part of a segment is repaired.
 	Repaired *atomic.Int64
 }
 

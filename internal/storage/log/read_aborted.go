@@ -13,10 +13,12 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// abortedForRead returns the aborted transactions for a read of [from, to) within one segment. If a
-// transaction index is unverified, it scans for the markers instead, and waits for the verification
-// only if they are far away. It returns an *undecidedError if damage hides the outcome of a
-// transaction.
+// abortedForRead returns the aborted transactions for a read of [from, to) within one segment.
+//
+// A transaction index must be verified before it is used. To avoid that wait, abortedForRead scans
+// the log for the commit and abort markers instead. It waits only if the markers are too far away.
+//
+// It returns an *undecidedError if corruption hides the outcome of a transaction.
 func (l *Log) abortedForRead(list []*segment, from, to int64) ([]logfile.AbortedTxn, error) {
 	transactional := list[max(floor(list, from), 0)].trust.transactional.Load()
 	var unverified *segment
@@ -34,8 +36,9 @@ func (l *Log) abortedForRead(list []*segment, from, to int64) ([]logfile.Aborted
 		if !errors.Is(err, ErrDamaged) {
 			return txns, err
 		}
-		// Damage prevented the verification, but it may lie outside the batches that this read
-		// needs. Scan again without a limit.
+		// The transaction index could not be verified, because a segment is corrupt. The corruption
+		// may lie outside the batches that this read needs, so scan for the markers again without a
+		// byte limit.
 		search = markerSearch{from: from, to: to, maxBytesBeyond: math.MaxInt64}
 		err = search.run(l, list)
 	}
@@ -46,9 +49,9 @@ func (l *Log) abortedForRead(list []*segment, from, to int64) ([]logfile.Aborted
 	return search.aborted, err
 }
 
-// undecidedError means that the outcome of transactions is known only below the offset from. The
-// marker of a later transaction may be in the damaged range, and there is no verified index to
-// consult.
+// undecidedError means that corruption hides whether some transactions were committed or aborted.
+// Their markers may be in the corrupt bytes, and there is no verified transaction index. Outcomes
+// are known only below the offset in the from field.
 type undecidedError struct {
 	damage *Damage
 	from   int64
@@ -65,7 +68,8 @@ func (l *Log) abortedIn(list []*segment, from, to int64, transactional bool) ([]
 	return l.indexedAborts(list, from, to, transactional, func(i int) error { return l.verifyTxns(context.Background(), list, i) })
 }
 
-// indexedAborts is like abortedIn, but calls verify for each segment whose index is unverified.
+// indexedAborts reads the aborted transactions that overlap [from, to) from the transaction
+// indexes. It calls the verify function for each segment whose index has not been verified yet.
 func (l *Log) indexedAborts(list []*segment, from, to int64, transactional bool, verify func(i int) error) ([]logfile.AbortedTxn, error) {
 	var txns []logfile.AbortedTxn
 	for i := l.nextWithMarkers(list, max(floor(list, from), 0), to); i < len(list); i = l.nextWithMarkers(list, i+1, to) {
@@ -84,13 +88,14 @@ func (l *Log) indexedAborts(list []*segment, from, to int64, transactional bool,
 	return txns, nil
 }
 
-// nextWithMarkers returns the index of the first segment, from list[i] on, that may contain the
-// marker of a transaction that began below offset. It returns len(list) if there is none.
+// nextWithMarkers skips segments in the search for commit and abort markers. Only transactions that
+// began below the given offset matter. It returns the index of the first segment from list[i] on
+// that may contain such a marker, or len(list).
 //
-// The producer snapshot at a segment's base lists the open transactions, and has a checksum. Past
-// offset, the set of open transactions that began below offset can only shrink. So if two snapshots
-// have the same set, the segments between them contain no relevant marker. Segments are skipped
-// only on this proof, so a lost snapshot costs time, but never hides a marker.
+// Each segment's producer snapshot lists the transactions that are open at its start, and has a
+// checksum. If two snapshots past the offset list the same relevant transactions, none ended in
+// between, so those segments are skipped. Nothing is skipped without this proof. A lost snapshot
+// therefore costs time, but never hides a marker.
 func (l *Log) nextWithMarkers(list []*segment, i int, offset int64) int {
 	if i == len(list) || list[i].base < offset {
 		return i
@@ -116,12 +121,14 @@ func (l *Log) nextWithMarkers(list []*segment, i int, offset int64) int {
 
 // openTxns caches the open transactions in the producer snapshot at a segment's base offset.
 type openTxns struct {
-	known        bool    // known is false if the snapshot is missing, damaged, or may be a placeholder.
+	// known is false if the producer snapshot is missing or corrupt, or may be one of the empty
+	// snapshots that Apache Kafka writes in place of missing ones.
+	known        bool
 	firstOffsets []int64 // firstOffsets holds the transactions' first offsets in ascending order.
 }
 
-// openAtBase returns the first offsets of the transactions that began below an offset, and are open
-// where a segment begins.
+// openAtBase returns the first offsets of the transactions that are open at the start of segment s.
+// It includes only offsets that are less than the below argument.
 func (l *Log) openAtBase(s *segment, below int64) (firstOffsets []int64, known bool) {
 	open := s.openTxns.Load()
 	if open == nil {
@@ -142,8 +149,9 @@ func (l *Log) openAtBase(s *segment, below int64) (firstOffsets []int64, known b
 	return open.firstOffsets[:n], open.known
 }
 
-// maxMarkerSearchBytes is how far a markerSearch reads beyond its range before the index is
-// verified instead.
+// maxMarkerSearchBytes limits how far past the fetched records the log is scanned for their commit
+// and abort markers. If the markers are further away, the transaction index is verified and used
+// instead.
 const maxMarkerSearchBytes = 12 << 20
 
 var (
@@ -160,11 +168,12 @@ type markerSearch struct {
 	producers      producer.Table
 	aborted        []logfile.AbortedTxn
 	bytes          int64 // bytes counts all scanned bytes.
-	bytesBeyond    int64 // bytesBeyond counts the scanned bytes after the range.
+	// bytesBeyond counts the bytes scanned past the offset range [from, to).
+	bytesBeyond int64
 }
 
-// run scans until every transaction in the range has ended. It returns errMarkersFar after
-// maxBytesBeyond bytes past the range.
+// run scans the log until it has seen the end of every transaction in the offset range [from, to).
+// It gives up with errMarkersFar after reading maxBytesBeyond bytes past that range.
 func (m *markerSearch) run(l *Log, list []*segment) error {
 	m.producers.Reset()
 	for _, s := range list[max(floor(list, m.from), 0):] {
@@ -195,8 +204,9 @@ func (m *markerSearch) endAt(d *Damage) ([]logfile.AbortedTxn, error) {
 	return m.aborted, nil
 }
 
-// advance counts the next batch. It returns errMarkersFound or errMarkersFar if the search should
-// stop before that batch.
+// advance adds the size of the next batch to the bytes scanned, and decides whether to stop before
+// that batch. It returns errMarkersFound if all transactions of the fetched records have ended, and
+// errMarkersFar if the scan has exceeded its byte limit.
 func (m *markerSearch) advance(offset, bytes int64) error {
 	m.bytes += bytes
 	if offset < m.to {

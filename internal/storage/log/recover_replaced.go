@@ -23,7 +23,7 @@ func (l *Log) setAsideReplaced(list []*segment) ([]*segment, error) {
 	var kept, replaced []*segment
 	for i := 0; i < len(list); i++ {
 		kept = append(kept, list[i])
-		// The last segment is the active one, which no compaction can have replaced.
+		// The last segment is the active one, which compaction never replaces.
 		if i+2 < len(list) && l.mayReplace(list[i], list[i+1]) {
 			n := l.countReplaced(list[i], list[i+1:])
 			replaced = append(replaced, list[i+1:i+1+n]...)
@@ -41,8 +41,8 @@ func (l *Log) setAsideReplaced(list []*segment) ([]*segment, error) {
 	}
 	l.slog.Info("segments of an older copy set aside; the log has their records",
 		"dir", aside.path, "reason", reason, "remove_with", logfile.RemoveSetAsideCommand)
-	// An older release may have listed the replaced segments at its stop. Do not report them as
-	// missing.
+	// Segments that existed at the last clean shutdown are reported as missing if they are gone. An
+	// older release may have included the replaced segments in that list, so remove them from it.
 	l.o.AtStop.Bases = slices.DeleteFunc(slices.Clone(l.o.AtStop.Bases), func(base int64) bool {
 		return slices.ContainsFunc(replaced, func(s *segment) bool { return s.base == base })
 	})
@@ -52,9 +52,11 @@ func (l *Log) setAsideReplaced(list []*segment) ([]*segment, error) {
 	return kept, l.fs.SyncDir(l.dir)
 }
 
-// mayReplace reports whether s could be a merged segment that overlaps next. It is a cheap filter,
-// because Open cannot read every segment. A merged file is at least as new as the files that it
-// replaces, whereas each segment is normally older than the next.
+// mayReplace reports whether s might be the result of a compaction that also covers the next
+// segment. It is a cheap filter, because Open cannot read every segment.
+//
+// Without other evidence, it compares file times. A segment is normally older than the next one,
+// but a compacted file is at least as new as the files that it replaces.
 func (l *Log) mayReplace(s, next *segment) bool {
 	if suspects := l.damage.suspects.Load(); suspects != nil && slices.Contains(*suspects, s.base) {
 		return true
@@ -77,21 +79,24 @@ func (l *Log) countReplaced(s *segment, later []*segment) int {
 		return 0
 	}
 	beyond, compacted, intact := s.surveyOverlap(later[0].base, later[n].base)
-	// A single damaged offset cannot put two ordered batches into the overlap. If only one batch
-	// overlaps, the time index must confirm its offset.
+	// Rule out that s overlaps the next segment only because an offset is corrupt. One corrupt
+	// offset cannot explain two overlapping batches. If there is only one, the time index must
+	// confirm its offset.
 	if !intact || beyond < 2 && !s.timeIndexEndsAt(last.LastOffset()) {
 		return 0
 	}
-	// If s ends before the segments that it would replace, accept it only if it shows signs of
-	// compaction.
+	// If s ends earlier than the segments that it overlaps, it lacks their last records. Treat it
+	// as their replacement only if gaps in its offsets show that it was compacted.
 	if tail, err := later[n-1].lastHeader(later[n-1].written); !compacted && err == nil && tail.LastOffset() > last.LastOffset() {
 		return 0
 	}
 	return n
 }
 
-// surveyOverlap verifies the segment, whose offsets must be below top. It returns the number of
-// batches at or above offset, whether any offsets lack records, and whether all batches are intact.
+// surveyOverlap reads and verifies the whole segment, whose offsets must be below top. It returns:
+//   - beyond: the number of batches that start at or above the given offset
+//   - compacted: whether there are gaps in the offsets
+//   - intact: whether all batches are valid
 func (s *segment) surveyOverlap(offset, top int64) (beyond int, compacted, intact bool) {
 	f, err := s.fs.Open(s.path(logfile.LogSuffix))
 	if err != nil {

@@ -11,9 +11,9 @@ import (
 // min.compaction.lag.ms keeps them from compaction in the same way.
 
 const (
-	// A timestamp is reported if it is further in the future than the retention time or compaction
-	// lag, clamped to these bounds. minFuture allows for clock skew, and maxFuture is Kafka's
-	// default for message.timestamp.after.max.ms.
+	// A future timestamp causes a warning if it is ahead of the clock by more than a threshold. The
+	// threshold is the retention time or the compaction lag, clamped to these bounds. minFuture
+	// allows for clock skew, and maxFuture is Kafka's default for message.timestamp.after.max.ms.
 	minFuture = time.Minute
 	maxFuture = time.Hour
 )
@@ -81,8 +81,8 @@ func (l *Log) reviewTimestamps() {
 	}
 }
 
-// findFutureSegment looks at the segments at which retention and compaction stop. It returns nil if
-// neither is in the future.
+// findFutureSegment returns a segment that holds up retention or compaction because its timestamp
+// lies in the future, or nil. It checks only the segments at which these two currently stop.
 func (l *Log) findFutureSegment() *futureSegment {
 	cfg := l.Config()
 	if cfg.provisional || l.Err() != nil {

@@ -113,9 +113,11 @@ func (l *Log) syncFirstName() error {
 // directory.
 const onlyNames = 0
 
-// prepareRoll requests a background call of syncFirstNameEarly when the segment of a never flushed
-// log is one eighth full. Otherwise roll would do that sync, and block appends for hundreds of
-// milliseconds on a busy disk. before is the segment's size before the last append. mu is held.
+// prepareRoll starts a background sync of a new log's directory when its first segment is one
+// eighth full, unless the log was already flushed. Otherwise the first roll would do that sync, and
+// block appends for hundreds of milliseconds on a busy disk.
+//
+// The before argument is the segment's size before the last append. mu is held.
 func (l *Log) prepareRoll(s *segment, before int64, cfg *Config) {
 	if mark := int64(cfg.SegmentBytes / 8); before < mark && s.written >= mark && l.flush.neverFlushed.Load() && l.o.Flusher != nil {
 		l.o.Flusher(l, onlyNames)
@@ -134,9 +136,9 @@ func (l *Log) syncFirstNameEarly() error {
 	return nil
 }
 
-// trimForRoll removes the preallocated zeros from the end of old. If the recovery point has already
-// reached base, it also syncs the file: once the new segment exists, recovery skips old, and would
-// not remove the zeros.
+// trimForRoll removes the preallocated zeros from the end of the old segment. If all its records
+// are already flushed, it also syncs the file. Recovery would skip that segment after the roll, and
+// so would not remove the zeros.
 func (l *Log) trimForRoll(old *segment, base int64) error {
 	if trimmed, err := old.trim(); err != nil || !trimmed || l.flush.point.Load() < base {
 		return err

@@ -6,15 +6,16 @@ import (
 	"gregor/internal/metadata"
 )
 
-// become gives the replica the role that the metadata assigns, and queues a report of its log if
-// the controller needs one.
+// become makes the replica a leader or a follower, as the metadata says. If the controller needs to
+// know where the replica's log ends, it also queues that report.
 func (p *Partition) become(m *Manager, mp *metadata.Partition) {
 	p.inISR.Store(mp.InISR(m.o.NodeID))
 	p.oldReplicaStays.Store(keepsOldReplica(mp))
 	p.adding.Store(slices.Contains(mp.Adding, m.o.NodeID) && !mp.InISR(m.o.NodeID))
 	p.takeRole(m, mp)
-	// Report only after the old role has ended. An append of that role could otherwise extend the
-	// log behind the reported end, and the controller would compare replicas by a wrong length.
+	// Report the log end offset to the controller only after the replica's old role has ended.
+	// Otherwise a late append could extend the log after the report, and the controller would
+	// compare the replicas by an outdated length.
 	m.noteForReport(p, mp)
 }
 
@@ -59,9 +60,9 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	p.epochMu.Lock()
 	defer p.epochMu.Unlock()
 	l := p.log.Load()
-	// End the old role before reading the log end. Until endRole returns, a fetcher or a producer
-	// may still append, and the new epoch would start at a wrong offset. Followers truncate by that
-	// offset. The intermediate role accepts no appends.
+	// End the old role before reading the log end offset, at which the new leader epoch starts.
+	// Otherwise a fetcher or a producer could still append, and followers would later truncate at a
+	// wrong offset. The temporary role set here accepts no appends.
 	previous := p.endRole(m, &role{leaderID: metadata.NoLeader, leaderEpoch: mp.LeaderEpoch, continues: p.role.Load().leader})
 	sameLeadership := previous != nil && !p.isDeposed(previous) &&
 		previous.log.Load() == l && m.o.SpansEpochs != nil && m.o.SpansEpochs(p.topic)
@@ -86,9 +87,11 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 		ld.leadership = previous.leadership
 		ld.leadership.newest.Store(ld)
 	}
-	// Publish the role last, because clients can append from this moment. By now the start of the
-	// epoch must be stored, missed transaction markers written, and transactions of unknown outcome
-	// recorded (see Doubt).
+	// Publish the leader role last, because clients can append from this moment. Three things must
+	// be done by then:
+	//   - The start offset of the epoch is stored.
+	//   - Transaction markers that the log has missed are written.
+	//   - Transactions whose outcome is unknown are recorded (see Doubt).
 	p.swapRole(&role{leader: ld, leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch})
 	ld.advance()
 	if !sameLeadership && m.o.OnLeader != nil {
@@ -99,8 +102,8 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 // resign ends the current role and starts the next one.
 func (p *Partition) resign(m *Manager, next *role) { p.announceEnd(m, p.endRole(m, next)) }
 
-// endRole is like resign, but does not call OnResign. It returns the leader of the old role, or
-// nil.
+// endRole stops leading or following, and installs the next role. It returns the old leader state,
+// or nil if the replica did not lead. Unlike resign, it does not call the OnResign callback.
 func (p *Partition) endRole(m *Manager, next *role) *leader {
 	old := p.swapRole(next)
 	if old.follower != nil {
@@ -144,7 +147,8 @@ func (p *Partition) lockRole() {
 	}
 }
 
-// flushed is called when more records are on disk. With flush.messages=1 that moves the log's end.
+// flushed is called when more records are on disk. With flush.messages=1, the log end offset
+// advances only then, so the leader treats it like an append.
 func (p *Partition) flushed() {
 	if ld := p.role.Load().leader; ld != nil {
 		ld.appended(0)

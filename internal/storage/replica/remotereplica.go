@@ -39,9 +39,9 @@ type remoteReplica struct {
 	refusedUntil time.Time
 }
 
-// Special broker epochs. noBrokerEpoch marks a follower that has not fetched yet.
-// unknownBrokerEpoch marks a follower whose Fetch version, below 15, carries no epoch, so that the
-// epoch cannot be checked.
+// These values stand in for a follower's broker epoch. noBrokerEpoch means that the follower has
+// not fetched yet. unknownBrokerEpoch means that it uses a Fetch version below 15, which has no
+// broker epoch to check.
 const (
 	noBrokerEpoch      int64 = -2
 	unknownBrokerEpoch int64 = -1
@@ -57,9 +57,9 @@ func (r *remoteReplica) caughtUp(end int64, now time.Time, lag time.Duration) bo
 	return r.endOffset == end || now.Sub(r.lastCaughtUp) <= lag
 }
 
-// fetched updates the state after a fetch from an offset, when the leader's log ended at end. A
-// follower that is always a little behind is in sync too: it has caught up with the log end of its
-// previous fetch.
+// fetched records a follower's fetch at the given offset. The end argument is the leader's log end
+// offset. Under steady writes a follower is always a little behind. So it also counts as in sync if
+// it has reached the offset at which the log ended during its previous fetch.
 func (r *remoteReplica) fetched(offset, end int64, now time.Time) {
 	switch {
 	case offset >= end:
@@ -72,8 +72,8 @@ func (r *remoteReplica) fetched(offset, end int64, now time.Time) {
 	r.lastFetch = now
 }
 
-// lose discards the position of a follower whose log is lost. The replacement log starts empty, and
-// only a new fetch can prove that it has records.
+// lose forgets how far a follower has fetched, after the follower has lost its log. Its new log
+// starts empty, and only a new fetch can show that it has records.
 func (r *remoteReplica) lose() {
 	r.endOffset, r.lastEnd, r.lastCaughtUp = -1, -1, time.Time{}
 }
@@ -86,8 +86,8 @@ func later(a, b time.Time) time.Time {
 }
 
 // admit returns the state of the fetching follower, or an error if it may not fetch. The broker
-// must be a replica of the partition, and the fetch must come from its newest known process
-// (KIP-903), because a restart may have lost records that a late fetch still claims. ld.mu is held.
+// must be a replica of the partition, and its broker epoch must not be stale (KIP-903). A delayed
+// fetch from before a restart could acknowledge records that the restart has lost. ld.mu is held.
 func (ld *leader) admit(f *ReplicaRead, epoch int32) (*remoteReplica, error) {
 	r := ld.remote[f.ID]
 	if r == nil {
@@ -112,7 +112,8 @@ func (ld *leader) admit(f *ReplicaRead, epoch int32) (*remoteReplica, error) {
 	return r, nil
 }
 
-// mayFetch returns an error if the follower may not fetch; see admit. It locks ld.mu.
+// mayFetch returns an error if the follower may not fetch, for example because it is not a replica
+// or has a stale broker epoch. It locks ld.mu.
 func (ld *leader) mayFetch(f *ReplicaRead, epoch int32) error {
 	ld.mu.Lock()
 	defer ld.mu.Unlock()
@@ -164,9 +165,10 @@ func (ld *leader) fetched(f *ReplicaRead, epoch int32, offset, end int64) (moved
 	return movedBack, nil
 }
 
-// eligible reports whether a follower may join the ISR. Its broker must be unfenced and not
-// shutting down, the last fetch must come from the registered process, and the log of that fetch
-// must still exist. ld.mu is held.
+// eligible reports whether a follower may join the ISR. ld.mu is held. The conditions are:
+//   - Its broker is unfenced and not shutting down.
+//   - Its last fetch came from the broker process that is registered now.
+//   - It has not lost its log since that fetch.
 func (ld *leader) eligible(id int32, r *remoteReplica) bool {
 	b := ld.p.manager.broker(id)
 	return b != nil && !b.Fenced && !b.ShuttingDown && ld.hasLog(b, r) && (r.brokerEpoch == unknownBrokerEpoch || r.brokerEpoch == b.Epoch)
@@ -202,8 +204,8 @@ func (ld *leader) assign(mp *metadata.Partition) {
 	}
 }
 
-// hasLog reports whether a broker still has the log of its last fetch, as far as is known: its
-// directory works, and is the one in the metadata.
+// hasLog reports whether a follower still has the log that it had when it last fetched. The leader
+// assumes so unless the metadata shows that the follower's log directory is offline or has changed.
 func (ld *leader) hasLog(b *metadata.Broker, r *remoteReplica) bool {
 	image := ld.p.manager.current.Load()
 	if image == nil {

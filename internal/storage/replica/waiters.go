@@ -93,7 +93,8 @@ func (p *Partition) wakeAll() {
 	p.wake(&p.waiters.followers)
 }
 
-// advanced tells the coordinator the high watermark, and wakes all waiters.
+// advanced is called after the high watermark has risen. It wakes all waiters, and notifies the
+// coordinator that stores its state in this partition, if there is one.
 func (p *Partition) advanced() {
 	p.waiters.mu.Lock()
 	f := p.waiters.onCommitted

@@ -11,13 +11,14 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// A volume snapshot has the same inodes as the original. If the broker also has the same address, a
-// clone cannot be distinguished from a restart. But a broker that advertises a new address must be
-// in one of its former places. Each log directory defines two places:
-//   - The directory's device and inode during one boot of the machine. This place survives renaming
-//     the directory or replacing the container.
-//   - The directory's path, together with the machine's names. This place survives new ports, a new
-//     IP address, and the move of a pod to another node.
+// A broker that runs on a cloned volume must not pass for the original. A clone has the same
+// inodes, so with the same address it looks like a restart. But a broker that advertises a new
+// address must show that a log directory is still in the same place. There are two ways to identify
+// that place:
+//   - The directory's device and inode during one boot of the machine. They survive renaming the
+//     directory or replacing the container.
+//   - The directory's path, together with the machine's names. They survive new ports, a new IP
+//     address, and the move of a pod to another node.
 
 // Places identifies where the log directories of a process are, as checksums separated by spaces.
 type Places string

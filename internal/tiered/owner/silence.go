@@ -2,16 +2,17 @@ package owner
 
 import "time"
 
-// answerTime returns how long a running broker may need to answer another process's request for
-// write access. Brokers read the claim, which contains these requests, once per lease.
+// answerTime returns how long a running broker may need to answer another process that asks for
+// write access to the remote store. Such requests are written to the store's ownership object,
+// which brokers read once per lease period.
 func answerTime(lease time.Duration) time.Duration { return 3*lease + 2*time.Second }
 
-// silence measures how long the brokers that own the store have not responded, to decide when they
-// count as stopped.
+// silence measures how long the brokers that own the remote store have shown no sign of life, to
+// decide when they count as stopped.
 //
-// They respond by changing the claim, which they cannot do while the store is down, and their
-// requests may still hang after it recovers. So only the time between two successful reads of the
-// claim counts, and slow reads extend the wait.
+// They show that they are alive by rewriting an ownership object in the store. They cannot do so
+// while the store is down, and their requests may still hang after it recovers. So only the time
+// between two successful reads of that object counts, and slow reads extend the wait.
 type silence struct {
 	subject  string // identifies what is being waited on; a new value restarts the count
 	counted  time.Duration
@@ -19,7 +20,8 @@ type silence struct {
 	extra    time.Duration // additional wait because the store was slow
 }
 
-// noteReading updates the measurement after a read of the claim.
+// noteReading is called after each read of the ownership object in the remote store. It adds the
+// time between two successful reads to the time that the owner has been silent.
 func (s *silence) noteReading(began time.Time, err error) {
 	took := time.Since(began)
 	if err != nil {
@@ -27,7 +29,8 @@ func (s *silence) noteReading(began time.Time, err error) {
 		s.lastRead = time.Time{}
 		return
 	}
-	s.extra = max(s.extra, 3*took) // a writer needs three requests to answer
+	// The owner needs three requests to the store to show that it is alive.
+	s.extra = max(s.extra, 3*took)
 	if !s.lastRead.IsZero() {
 		s.counted += min(time.Since(s.lastRead), DefaultLease)
 	}
@@ -36,9 +39,9 @@ func (s *silence) noteReading(began time.Time, err error) {
 
 func (s *silence) restart() { *s = silence{extra: s.extra} }
 
-// hasLasted reports whether there has been no response for the wanted time. subject identifies what
-// the caller waits on, such as a version of the claim. If it differs from the previous call, the
-// measurement restarts.
+// hasLasted reports whether the owners of the remote store have been silent for the wanted time.
+// The subject argument names what they are expected to change, such as a version of the ownership
+// object. A new subject restarts the measurement.
 func (s *silence) hasLasted(subject string, wanted time.Duration) bool {
 	if s.subject != subject {
 		s.subject = subject

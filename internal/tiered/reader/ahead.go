@@ -32,8 +32,8 @@ func (r *Reader) readAhead(rd *read, position, streamed int64, now time.Time) {
 	if window < min(run/2, aheadFactor*streamed) || window <= 0 || r.closed {
 		return
 	}
-	// Open segments twice as far ahead as their records are downloaded, because opening takes two
-	// sequential requests.
+	// Load a segment's manifest and indexes twice as far ahead of the consumer as its records,
+	// because loading them takes two requests in a row.
 	openWindow := 2 * window
 	described := rd.segment.Segment
 	for range maxSegmentsAhead {
@@ -55,9 +55,9 @@ func (r *Reader) readAhead(rd *read, position, streamed int64, now time.Time) {
 	}
 }
 
-// windowShare returns how many bytes of the cache one consumer's read-ahead may use. The last
-// download may exceed this limit. Several consumers share only half of the cache, which leaves room
-// for that excess. The caller holds mu.
+// windowShare returns how many bytes of the cache one consumer's read-ahead may use. If there are
+// several consumers, only half of the cache is divided among them, because each may exceed its
+// share by one download. The caller holds mu.
 func (r *Reader) windowShare() int64 {
 	consumers := r.streams.active()
 	if consumers == 1 {

@@ -76,8 +76,8 @@ func (r *Reader) noteFailedRead(l tiered.Log, offset int64, err error) {
 	r.sweepLater()
 	r.mu.Unlock()
 
-	// Consumers retry, so do not log failures that last less than a second, such as a briefly
-	// lagging catalog.
+	// Consumers retry, so do not log failures that last less than a second, as when the remote log
+	// metadata lags briefly.
 	if now.Sub(current.since) < time.Second {
 		return
 	}

@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// planGroupSettings adds the saved group settings that the cluster lacks to the plan. Unless the
-// user has selected topics, it includes groups without offsets, which need their settings before
-// their first read.
+// planGroupSettings adds to the plan the group configs that are in the backup but not in the
+// cluster. It includes groups without committed offsets, because they need their configs before
+// their first read. Those groups are left out if the user restores only selected topics.
 func (r *restorer) planGroupSettings(ctx context.Context, plan *Plan, due []*candidate) error {
 	saved := map[string]map[string]string{}
 	for _, c := range due {

@@ -20,22 +20,30 @@ type Options struct {
 	LocalTopics bool              // topics without tiered storage are created too, empty
 	Replicas    int16             // replication factor; 0 keeps each topic's old value
 	Settings    map[string]string // overrides for the saved settings of every topic
-	WithGaps    bool              // also restore the segments before a gap
-	AfterGaps   bool              // start after the last gap; a gap requires this or WithGaps
-	NoOffsets   bool              // the offsets of groups are not restored
-	NoSchemas   bool              // the schema registry's records are not restored
+	// WithGaps restores all segments even if the remote store lacks some offsets between them.
+	WithGaps bool
+	// AfterGaps restores only the records after the last range of offsets that the remote store
+	// lacks. If there is such a gap, either AfterGaps or WithGaps must be set.
+	AfterGaps bool
+	NoOffsets bool // the offsets of groups are not restored
+	NoSchemas bool // the schema registry's records are not restored
 
 	NoGroupSettings bool
 
-	// At selects the backup generation and the history of each partition by time. The zero value
-	// selects the latest state.
+	// At is the point in time to restore. It selects the backup, and also the version of a
+	// partition's log if the remote store has diverging ones. The zero value selects the latest
+	// state.
 	At time.Time
 	// Latest confirms that the user wants the latest state, even if the old cluster had lost data
 	// before.
 	Latest bool
 
-	ReadOnly bool // do not take the prefix over, so never write or delete segments
-	Force    bool // the prefix is taken over even if its owner runs
+	// ReadOnly leaves the ownership of the remote store's key prefix unchanged, so this cluster
+	// never writes or deletes segments there.
+	ReadOnly bool
+	// Force takes over the key prefix in the remote store even if the cluster that owns it is still
+	// running.
+	Force bool
 
 	Say func(line string) // receives a progress message for each step; may be nil
 }
@@ -83,10 +91,12 @@ type Schemas struct {
 	SkippedTo int32 `json:"newIdsAbove,omitempty"`
 
 	history *history
-	skips   []subjects.Record // appended after history, to reserve ids assigned since the backup
-	losses  []*backup.Loss
-	from    int64           // current end offset of the topic in the cluster
-	create  *admin.NewTopic // nil if the topic exists
+	// skips are appended after the restored records. They reserve the schema ids that the old
+	// cluster may have assigned since the backup.
+	skips  []subjects.Record
+	losses []*backup.Loss
+	from   int64           // current end offset of the topic in the cluster
+	create *admin.NewTopic // nil if the topic exists
 }
 
 // Skipped describes a topic in the store that is not restored.
@@ -137,7 +147,7 @@ type Partition struct {
 	// MissingBefore is the number of offsets before Start that the partition had at the last
 	// backup. Retention may have deleted them since.
 	MissingBefore int64 `json:"missingOffsetsBefore"`
-	// Gaps are the ranges between Start and End that the store lacks.
+	// Gaps are the ranges of offsets between Start and End that the remote store lacks.
 	Gaps []Range `json:"gaps,omitempty"`
 	// OpenTransactions counts the transactions that are open at End and have no recorded commit.
 	// The restore aborts them.
@@ -148,16 +158,20 @@ type Partition struct {
 	// CutTransactions lists all transactions that are open at End.
 	CutTransactions []producer.CutTransaction `json:"cutTransactions,omitempty"`
 
-	name           tiered.Partition
-	segments       []tiered.Segment // sorted by offset
-	naturalStart   int64            // the log start that the leader would choose by default
-	replacing      int64            // number of trailing offsets that were rewritten after the backup
-	startsAfterGap bool             // the segments before the last gap are omitted
-	leavesOut      bool             // the store has segments of a history that was not chosen
-	lastEpoch      int32            // highest known leader epoch of the old partition
-	lastProducer   int64            // highest producer id in the last segment's producer snapshot
-	committed      []int64          // the producers of CommittedTransactions
-	otherHistory   time.Time        // upload time of the last segment lost in an unclean election, or zero
+	name     tiered.Partition
+	segments []tiered.Segment // sorted by offset
+	// naturalStart is the log start offset that the leader would derive from the remote segments by
+	// itself.
+	naturalStart   int64
+	replacing      int64 // number of trailing offsets that were rewritten after the backup
+	startsAfterGap bool  // the segments before the last gap are omitted
+	// leavesOut is true if the remote store also has segments of a diverged version of the log,
+	// which are not restored.
+	leavesOut    bool
+	lastEpoch    int32     // highest known leader epoch of the old partition
+	lastProducer int64     // highest producer id in the last segment's producer snapshot
+	committed    []int64   // the producers of CommittedTransactions
+	otherHistory time.Time // upload time of the last segment lost in an unclean election, or zero
 }
 
 // Range is the offsets from First to Last, both included.
@@ -182,7 +196,8 @@ type Group struct {
 	ID      string          `json:"group"`
 	Share   bool            `json:"share,omitempty"`
 	Offsets map[int32]int64 `json:"offsets"` // keyed by partition
-	// Moved counts the offsets that were outside the restored range, and were clamped to it.
+	// Moved counts the group's committed offsets that pointed outside the restored records, and
+	// were clamped to the nearest end.
 	Moved int `json:"moved"`
 
 	offsets []admin.GroupOffset

@@ -41,8 +41,9 @@ func (a *attempt) checkStore(ctx context.Context) error {
 	return err
 }
 
-// readBackup reads this cluster's backup. It ignores earlier clusters, because a restore may have
-// recovered records that they had deleted.
+// readBackup reads this cluster's backup from the remote store. It ignores the backups of clusters
+// that used the store before. Those may list records as deleted that a restore has since brought
+// back.
 func (r *Resumer) readBackup(ctx context.Context) (backup.Cluster, error) {
 	own := r.o.Image().Topic(ident.RemoteLogTopic)
 	if own == nil {
@@ -71,7 +72,8 @@ func (a *attempt) isStored(ctx context.Context, s tiered.Segment) bool {
 	return inventory.Retry(ctx, func() error { return a.o.Bucket.Probe(ctx, s) }) == nil
 }
 
-// laterEpochs downloads the leader epochs that followed s in the log from which s was copied.
+// laterEpochs downloads the leader epochs that came after segment s in the log of the broker that
+// uploaded it.
 func (a *attempt) laterEpochs(ctx context.Context, s tiered.Segment) (epochs []int32, err error) {
 	err = inventory.Retry(ctx, func() error {
 		opened, _, err := a.o.Bucket.Open(ctx, s)
@@ -112,8 +114,8 @@ func (a *attempt) describe(ctx context.Context, stored []*inventory.Stored) ([]t
 	return segments, err
 }
 
-// listCopies lists the partition in the store, and returns the view together with the stored
-// segments that are not finished in the view.
+// listCopies searches the remote store for segments of the partition that the remote log metadata
+// in view does not list as completely uploaded. The result contains these segments and the view.
 func (a *attempt) listCopies(ctx context.Context, view catalog.View) (copies, error) {
 	c := copies{view: view, listed: true}
 	objects, err := a.list(ctx)
@@ -133,9 +135,9 @@ func (a *attempt) listCopies(ctx context.Context, view catalog.View) (copies, er
 	c.unreadable = a.unreadableOf(c, stored)
 	kept := finished(view)
 	c.found = slices.DeleteFunc(segments, func(s tiered.Segment) bool {
-		// A delayed upload can recreate a deleted segment, which must stay deleted. This applies
-		// only below the first finished segment, because a deletion above it has merely replaced a
-		// copy.
+		// A delayed upload can recreate a segment that was deleted, so ignore such a segment. Check
+		// this only below the first segment that is recorded as uploaded. Further up, a segment is
+		// deleted only when another upload of the same records has replaced it.
 		isFirst := len(kept) == 0 || s.First < kept[0].First
 		wasDeleted := isFirst && view.DeletedEnd(catalog.Lineage{Epochs: s.Epochs, Start: s.First, End: s.Last + 1}) > s.Last
 		return wasDeleted || slices.ContainsFunc(saved.Losses, func(l *backup.Loss) bool { return l.Disowns(s) })
@@ -143,9 +145,11 @@ func (a *attempt) listCopies(ctx context.Context, view catalog.View) (copies, er
 	return c, err
 }
 
-// unreadableOf returns the unrecorded segments whose manifests could not be read, and logs the
-// first. A segment with a missing object counts only if the backup shows that its records were
-// copied. Otherwise it is a failed upload or an unfinished deletion.
+// unreadableOf returns the stored segments that are missing from the remote log metadata and have
+// no readable manifest. It logs the first.
+//
+// A segment that lacks one of its objects is usually a failed upload or an unfinished deletion. It
+// is returned only if the backup shows that its records were uploaded.
 func (a *attempt) unreadableOf(c copies, stored []*inventory.Stored) (unreadable []*inventory.Stored) {
 	for _, s := range stored {
 		_, isRead := a.manifests.Load(s.Key)
@@ -182,7 +186,8 @@ func (a *attempt) latestStored(ctx context.Context) ([]tiered.Segment, error) {
 	return segments, err
 }
 
-// record adds stored segments to the catalog as finished, unless they are finished already.
+// record adds segments that were found in the remote store to the remote log metadata, marked as
+// completely uploaded. It skips those that are already marked so.
 func (a *attempt) record(ctx context.Context, segments ...tiered.Segment) error {
 	view, err := a.o.Catalog.View(a.name)
 	if err != nil {
@@ -205,9 +210,11 @@ func (a *attempt) record(ctx context.Context, segments ...tiered.Segment) error 
 	})
 }
 
-// recordMissing adds the found segments to the catalog that fill gaps in history, and returns the
-// new view. It omits segments of other histories, because retention would delete them once they are
-// in the catalog.
+// recordMissing adds segments that were found in the remote store to the remote log metadata, if
+// they fill gaps in the log that the history argument describes. It returns the updated metadata.
+//
+// It skips segments of a diverged version of the log, because retention would delete them once they
+// are recorded.
 func (a *attempt) recordMissing(
 	ctx context.Context, view catalog.View, history catalog.Lineage, found []tiered.Segment,
 ) (catalog.View, error) {
@@ -224,8 +231,8 @@ func (a *attempt) recordMissing(
 	return a.o.Catalog.View(a.name)
 }
 
-// stateAt loads the epochs and producer state of s, or of another segment with the same record at
-// offset.
+// stateAt downloads the leader epochs and the producer state for an offset in the remote segment s.
+// They may come from another remote segment that contains the same record.
 func (a *attempt) stateAt(ctx context.Context, s tiered.Segment, offset int64) (log.RemoteState, error) {
 	if err := a.takeSlot(ctx); err != nil {
 		return log.RemoteState{}, err
@@ -235,8 +242,9 @@ func (a *attempt) stateAt(ctx context.Context, s tiered.Segment, offset int64) (
 	return a.o.StateAt(ctx, a.Log, offset, epochAt(s, offset))
 }
 
-// savedStart returns the log start offset that the running restore or the backup has recorded for
-// the given log history.
+// savedStart returns the partition's log start offset from the running restore, or else from the
+// backup. An unclean election can leave diverging versions of a log, and the history argument
+// selects one of them.
 func (a *attempt) savedStart(ctx context.Context, history catalog.Lineage) (int64, error) {
 	if a.Restore {
 		return a.RestoreStart, nil

@@ -9,14 +9,14 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// lateDeletion bounds how late a deletion record can reach the catalog. It is much longer than a
-// leader retries the write, and much longer than a hanging broker can remain the leader of a
-// catalog partition.
+// lateDeletion is the longest expected delay until a record about a segment's deletion reaches
+// __remote_log_metadata. It far exceeds the time for which a leader retries that write. It also far
+// exceeds the time for which a hung broker can keep leading a partition of that topic.
 const lateDeletion = 5 * time.Minute
 
-// undisputedEnd returns copied, the end of the uploaded range, unless the catalog announces a
-// pending deletion of the remote segments. In that case it returns the local log start, so that no
-// local segment is deleted.
+// undisputedEnd returns the offset below which local segments may be deleted. Normally that is the
+// copied argument, the end of the uploaded segments. If the remote segments are about to be
+// deleted, it is the local log start, so that all local segments stay.
 func undisputedEnd(f facts, copied int64) int64 {
 	if len(openNotices(f.view)) > 0 {
 		return f.localStart
@@ -24,12 +24,14 @@ func undisputedEnd(f facts, copied int64) int64 {
 	return copied
 }
 
-// checkNotices closes overdue notices. A notice is a catalog entry that announces the deletion of
-// the remote segments, and blocks local retention while it is open. Every replica closes notices,
-// because an Apache Kafka leader would not.
+// checkNotices closes deletion notices that have been open for too long. A notice is an entry in
+// __remote_log_metadata which says that a partition's remote segments are about to be deleted. It
+// blocks local retention while it is open. Every replica closes notices, because an Apache Kafka
+// leader would not.
 //
-// A notice must be closed by a record, and never just time out. A deletion can stay uncommitted in
-// the catalog's log indefinitely, but it is committed before the closing record that follows it.
+// A notice is closed by writing a record, and never just times out. The deletion records may stay
+// uncommitted for any length of time. But once the closing record is committed, so is every
+// deletion before it.
 func (t *Tasks) checkNotices(ctx context.Context, id tiered.Partition) (more bool, err error) {
 	p := t.partition(id)
 	if p == nil {

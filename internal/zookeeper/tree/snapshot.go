@@ -29,10 +29,10 @@ type NodeImage struct {
 	Stat proto.StatPersisted
 }
 
-// Snapshot iterates over the tree to write a snapshot file. Transactions may be applied between its
-// steps. So it includes everything up to Zxid, and possibly effects of later transactions, which a
-// replay of these transactions makes consistent. A node may refer to an ACL id that is missing from
-// ACLs; the replay then supplies that ACL too.
+// Snapshot iterates over the tree to write a snapshot file, while the tree keeps changing. The file
+// contains all transactions up to Zxid, and possibly parts of later ones. Replaying the later
+// transactions makes it consistent. The replay also supplies any ACL that a node refers to but that
+// is missing from the ACLs field.
 type Snapshot struct {
 	Zxid     int64
 	Sessions []Session

@@ -79,7 +79,8 @@ func (d *directory) advice() []string {
 	logDirs := "log.dirs=" + config.JoinDirs(d.others...)
 	restart := fmt.Sprintf("Set %s on broker %d, and restart it.", logDirs, d.broker)
 	if d.hasMetadata {
-		// Copying preserves the directory id, which is part of a voter's identity.
+		// Advise copying the directory, because that keeps its directory id. The controller quorum
+		// identifies a voter by its node id and directory id.
 		restart = fmt.Sprintf(
 			"The directory also has the metadata log of node %d. Stop the node, copy the whole directory to a disk that stays, "+
 				"set metadata.log.dir to the copy and %s, and start the node.", d.broker, logDirs)

@@ -6,15 +6,15 @@ import (
 	"slices"
 )
 
-// These constants limit the exhaustive search. It is needed in small clusters, where one replica is
-// a large part of a plan, and the best plan may be more steps away than refine can explore.
+// These constants limit the exhaustive search. Small clusters need that search: there one replica
+// makes a large difference, and improving a plan a few moves at a time may miss the best plan.
 const (
 	maxExactReplicas = 32
 	maxExactDisks    = 8
 	maxExactTries    = 100_000
-	// minExactSaving is the fraction of the copying cost that a placement must save to replace the
-	// current placement. Smaller savings are ignored, because the exhaustive search omits the cost
-	// of spreading a topic unevenly.
+	// minExactSaving is the fraction of the copying cost that the exhaustive search must save for
+	// its result to replace the current plan. That search does not consider whether topics are
+	// spread evenly, so a smaller saving is not worth it.
 	minExactSaving = 0.05
 )
 
@@ -43,10 +43,11 @@ type placement struct {
 	price float64
 }
 
-// searchExactly searches exhaustively for the placement of replicas that satisfies all balancing
-// rules with the least copying, and applies it to the model. Failing that, it applies the cheapest
-// placement that is no worse than the current one in any rule. countsAsCopy reports whether a
-// replica of p on d counts towards the cost.
+// searchExactly tries all placements of replicas, and applies the best one to the model. That is
+// the one that satisfies all balancing rules with the least copying. If none satisfies them, it is
+// the cheapest one that makes no rule worse.
+//
+// The countsAsCopy function reports whether placing partition p on disk d counts as copying.
 func (m *model) searchExactly(countsAsCopy func(p int32, d *disk) bool) {
 	if !m.goal.Even || len(m.openDisks) > maxExactDisks || len(m.partitions) > 100*maxExactReplicas {
 		return
@@ -82,8 +83,8 @@ func (m *model) searchExactly(countsAsCopy func(p int32, d *disk) bool) {
 	}
 }
 
-// findChoices lists the placements of each partition. It returns false if there are too many
-// replicas.
+// findChoices lists, for each partition, the possible ways to place its replicas. It returns false
+// if there are too many replicas for an exhaustive search.
 func (e *exactSearch) findChoices() bool {
 	var partitions []int32
 	replicas := 0
@@ -231,8 +232,8 @@ func (e *exactSearch) isAcceptable() bool {
 			return false
 		}
 	}
-	// The score contains only the total excess over all file systems. Also reject a placement that
-	// overfills a file system by copying replicas to it.
+	// The check above sees only the sum of the excess bytes on all file systems. So also reject a
+	// placement that copies replicas to a file system and leaves it too full.
 	return len(e.fileSystems) == 1 || !slices.ContainsFunc(e.fileSystems, func(f *fileSystem) bool {
 		return f.incoming > 0 && f.used > relieved*f.total
 	})

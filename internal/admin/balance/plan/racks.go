@@ -90,8 +90,9 @@ func (m *model) hasUnknownRack(p int32) bool {
 	return false
 }
 
-// bestRackChange returns the best change in rack spread (see rackChange) that moving r to an open
-// broker could achieve, ignoring disk space.
+// bestRackChange returns how much moving replica r could at best improve its partition's spread
+// over racks. Lower is better. It considers the brokers that may receive replicas, and ignores disk
+// space.
 func (m *model) bestRackChange(r int32) int {
 	best := math.MaxInt
 	for _, rack := range m.racks {

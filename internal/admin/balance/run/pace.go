@@ -7,7 +7,8 @@ import (
 	"gregor/internal/base/words"
 )
 
-// copyProgress is the progress of a move in bytes, summed over all its copies.
+// copyProgress is the progress of one partition's move in bytes, summed over all replicas being
+// copied.
 type copyProgress struct {
 	total  int64 // total is the size to reach. It grows while producers write.
 	copied int64
@@ -52,15 +53,16 @@ const rateWindow = 20 * time.Second
 
 // rateMeter measures the copy rate of a run, and detects stalls.
 type rateMeter struct {
-	// copied is the total number of bytes copied. written is the total by which producers have
-	// increased the bytes to copy.
+	// copied is the total number of bytes copied to new replicas. written is the number of bytes
+	// that producers have added meanwhile, which must be copied too.
 	copied, written int64
 	finished        int      // finished counts the completed moves.
 	samples         []sample // samples covers the last rateWindow, plus one older sample.
 	advanced        time.Time
 	stage           stage // stage is how far the current stall has escalated.
-	// writtenAtHalfTime is the producers' write rate before the run fell back to a single move. The
-	// suggested throttle must cover this rate, because the next run starts several moves again.
+	// writtenAtHalfTime is the producers' write rate just before stalled moves were reduced to a
+	// single one. The throttle suggested to the operator must cover this rate, because the next run
+	// starts several moves again.
 	writtenAtHalfTime int64
 }
 
@@ -70,14 +72,16 @@ type sample struct {
 	finished        int
 }
 
-// stage is the escalation level of a stall.
+// stage says how strongly to react to replica moves that make no progress. It rises the longer they
+// are stalled.
 type stage int
 
 const (
-	flowing  stage = iota
-	noticed        // Warn the operator, or raise the throttle.
-	halfTime       // Continue with one move, which gets the whole throttle.
-	hopeless       // Cancel the stalled moves.
+	flowing stage = iota
+	noticed       // Warn the operator, or raise the throttle.
+	// Half of the stall timeout has passed: continue with one move, which gets all the bandwidth.
+	halfTime
+	hopeless // Cancel the stalled moves.
 )
 
 // advance ends the current stall, if any. It is called when a move starts, ends, or gets closer to
@@ -97,8 +101,8 @@ func (p *rateMeter) update(a *copyProgress, total, copied int64, now time.Time) 
 	}
 	a.total = total
 	a.copied = copied
-	// A copy can outgrow its source if the source was compacted meanwhile. The copy's growth is
-	// then the only sign of progress.
+	// A new replica can grow larger than the log that it copies, if that log was compacted
+	// meanwhile. Its growth is then the only sign of progress.
 	if !a.measured || a.remaining() < a.closest || copied > total && grown {
 		a.closest = a.remaining()
 		a.advanced = now
@@ -159,8 +163,9 @@ func (p *rateMeter) timeForMoves(moves int) time.Duration {
 	return last.at.Sub(first.at) / time.Duration(last.finished-first.finished) * time.Duration(moves)
 }
 
-// escalate advances a stall to its next stage when that stage is due, and returns the new stage.
-// Otherwise it returns flowing. moves must exclude blocked moves.
+// escalate checks whether the moves have been stalled long enough for the next, stronger reaction.
+// It returns that stage, or the constant flowing if none is due. The moves argument must exclude
+// blocked moves.
 func (p *rateMeter) escalate(moves []*move, now time.Time, timeout time.Duration) stage {
 	if len(moves) == 0 {
 		p.advance(now)
@@ -197,16 +202,17 @@ func (p *rateMeter) startOver(moves []*move, now time.Time) {
 	p.advance(now)
 }
 
-// isLimitedBy reports whether throttle could be the reason that the copies do not catch up. A
-// leader also charges its traffic to in-sync followers against the throttle, so that traffic alone
-// can use it up.
+// isLimitedBy reports whether the throttle could be the reason that the new replicas do not catch
+// up. A leader also counts its traffic to in-sync followers against the throttle, so that traffic
+// alone can use it up.
 func (p *rateMeter) isLimitedBy(throttle int64) bool {
 	const followers = 3
 	copied, written := p.rates()
 	return throttle > 0 && written > 0 && copied+followers*written >= throttle/2
 }
 
-// sufficientThrottle returns a rate at which the copies are likely to catch up with the producers.
+// sufficientThrottle returns a rate at which the new replicas are likely to catch up with the
+// producers.
 func (p *rateMeter) sufficientThrottle(throttle int64) int64 {
 	_, written := p.rates()
 	return max(2*throttle, 4*written, 4*p.writtenAtHalfTime)

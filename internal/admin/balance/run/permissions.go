@@ -78,13 +78,15 @@ func Check(ctx context.Context, client Client, p *plan.Plan, o Options) error {
 // unusedTopic is a topic name that only a wildcard ACL is expected to match.
 const unusedTopic = "-any-topic-at-all-"
 
-// checkSeesAll fails if any topic is hidden from the user. Metadata silently omits such topics, so
-// a broker could appear empty while it still has replicas.
+// checkSeesAll fails if ACLs hide any topic from the user. Metadata responses silently omit such
+// topics, so a broker could appear empty while it still has replicas.
 //
-// unlisted contains the topics that brokers store but Metadata omitted. They may be hidden, or just
-// created or deleted; requesting them by name shows which. Unless allDescribed is set, some broker
-// or directory could not list its logs, and the ACLs are the only evidence: the user must be
-// allowed to describe an arbitrary topic name, and every name in a deny ACL.
+// The unlisted argument names the topics that brokers store but Metadata omitted. They are
+// requested by name, to tell hidden topics from those just created or deleted.
+//
+// allDescribed is false if some broker or directory could not list its logs, so that unlisted may
+// be incomplete. The user must then also be allowed to describe a made-up topic name, and every
+// name in a deny ACL.
 func (c Client) checkSeesAll(ctx context.Context, unlisted []string, allDescribed bool) error {
 	_, err := c.someTopics(ctx, unlisted)
 	if err != nil || allDescribed {
@@ -117,7 +119,8 @@ func (c Client) topicsDeniedToSome(ctx context.Context) ([]string, error) {
 	}
 	var names []string
 	for _, r := range resp.Resources {
-		if r.ResourceName != "*" { // The check of unusedTopic covers the wildcard.
+		// A wildcard ACL is tested separately, by describing a made-up topic name.
+		if r.ResourceName != "*" {
 			names = append(names, r.ResourceName)
 		}
 	}

@@ -60,8 +60,9 @@ func storeDifference(own, other profile) string {
 	return ""
 }
 
-// largestOtherSide groups brokers by sideOf, where "" is this broker's own group. It returns the
-// largest other group, or "" if this broker's group is strictly the largest.
+// largestOtherSide returns the largest group of brokers that disagree with this broker about a
+// setting. The sideOf function names each broker's group, with "" for those that agree. The result
+// is "" if the brokers that agree outnumber every other group.
 func largestOtherSide(all []profile, sideOf func(profile) (side string, counts bool)) (string, []profile) {
 	sides := map[string][]profile{}
 	largest := ""

@@ -20,8 +20,8 @@ const (
 	maxCheckups   = 2 // maxCheckups limits concurrent checkups across all sessions.
 	checkInterval = 10 * time.Second
 	checkTimeout  = 5 * time.Second
-	// restartsInPause limits how often changes in the cluster's health can restart a running
-	// checkup, per regular interval between checkups.
+	// restartsInPause limits the restarts of the doctor's checks, which start over when the
+	// cluster's health changes. It is the number allowed within one interval between regular runs.
 	restartsInPause = 20
 	// keptReports is the number of reports kept per session, so that links to findings still work
 	// after the next checkup.
@@ -119,9 +119,9 @@ func (d *Doctor) Recent(own *Checkups, kafka *cluster.Client, s *cluster.State) 
 	return own.kept
 }
 
-// check runs one checkup, over its own connections so that the session may end meanwhile. It
-// publishes early, partial results only if the previous results are stale; otherwise findings would
-// flicker.
+// check runs the doctor's checks once. It uses its own connections, so the user's session may end
+// meanwhile. It shows partial results only if the previous results are stale, because findings
+// would otherwise disappear and come back in every run.
 func (d *Doctor) check(ctx context.Context, own *Checkups, kafka *cluster.Client, stale bool) {
 	defer func() { <-d.slots }()
 	options := d.options
@@ -149,8 +149,8 @@ func (own *Checkups) end(stopped bool) {
 	own.stop()
 	own.stop = nil
 	if stopped {
-		// Store a health summary that no cluster can match, so that a new checkup starts even if
-		// the cluster has returned to its previous state.
+		// The checks were canceled, so they must run again. A change in the cluster's health
+		// triggers them, so store an impossible value that always counts as a change.
 		own.symptoms = symptoms{up: -1}
 	}
 }

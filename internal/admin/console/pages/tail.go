@@ -79,7 +79,8 @@ func (t *tail) step(ctx context.Context, r *Request, partitions []*cluster.Parti
 		section.Table.Rows = append(section.Table.Rows, n.row)
 	}
 	if r.Live && len(due) < tailedPartitions {
-		// Make future records sort above the current rows, regardless of their producer timestamps.
+		// Records that arrive later must appear above the current rows, whatever their timestamps.
+		// So give the current rows the lowest possible timestamp.
 		for i := range t.newest {
 			t.newest[i].timestamp = math.MinInt64
 		}

@@ -82,7 +82,8 @@ func (e *Engine) checkMove(ctx context.Context, before, after journal.Voter) err
 		return err
 	}
 	if conn := e.links.conn(before.ID); conn != nil && conn.Addr() != old {
-		// The link has already tried the old address in vain. Trying again could cost a timeout.
+		// This node's connection to the voter has already failed at the old address and switched to
+		// another. Probing the old address again could cost a timeout.
 		return nil
 	}
 	who, err := e.o.identify(ctx, old)
@@ -136,9 +137,9 @@ func (o *Options) identify(ctx context.Context, addr string) (identity, error) {
 	return identity{Identity: resp.(*peer.HelloResponse).Identity}, nil
 }
 
-// isVoter reports whether an identity is compatible with the voter v. A zero directory id matches
-// any id, because earlier releases report none during the run in which they formatted the
-// directory.
+// isVoter reports whether the ids that a process has reported match the voter v. A zero directory
+// id matches any id. Older releases report zero from formatting their directory until their next
+// restart.
 func (o *Options) isVoter(who identity, v journal.Voter) bool {
 	none := journal.DirectoryID{}
 	sameDirectory := who.DirectoryID == v.DirectoryID || who.DirectoryID == none || v.DirectoryID == none

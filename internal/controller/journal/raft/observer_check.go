@@ -15,28 +15,31 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// leaderCheck keeps an observer from following a leader of another history; see metalog.BatchID. On
-// each new connection the observer first probes the leader: it fetches the last batch that it knows
-// to be committed, and compares the result with its own copy. Until a leader has passed this check,
-// the observer stores nothing and reports no leader to the handler. If a leader fails the check,
-// the observer keeps trying all controllers, because a correct leader may return.
+// leaderCheck keeps an observer from following a leader whose metadata log has diverged from the
+// committed log; see metalog.BatchID.
 //
-// The local log may itself be the wrong log, if it lacks the batch Options.Seen. Such a log is
-// withheld from the handler until a leader has shown that it has that batch. If that leader's log
-// differs from the local log, the local log is set aside.
+// On each new connection, the observer fetches the last batch that it knows to be committed, and
+// compares it with its local batch. Until a leader has passed this check, the observer stores
+// nothing and reports no leader. If a leader fails, the observer keeps trying all controllers,
+// because a correct leader may return.
+//
+// The local log is itself suspect if it lacks a batch that this node once saw committed
+// (Options.Seen). Its records are then not applied until a leader has shown that it has that batch.
+// If that leader's log differs from the local log, the local log is moved to a backup directory.
 type leaderCheck struct {
 	// seen is the newest batch of metadata records that is known to be committed.
 	seen journal.Mark
-	// withheld is true while the local log is hidden from the handler, because the log lacks a
-	// batch that is known to be committed (the field seen).
+	// withheld is true while the local log must not be applied, because it lacks a batch that this
+	// node once saw committed.
 	withheld bool
-	// leaderCommitted is the value of Status.LeaderCommitted.
+	// leaderCommitted is the latest high watermark from a leader that has passed the check, or -1.
 	leaderCommitted int64
 
-	// probes lists the batches that the leader on the current connection must still prove to have.
+	// probes lists the committed batches that must still be fetched from the current leader, to
+	// check that its log contains them.
 	probes []metalog.BatchID
-	// hasSeen is true if the current leader has shown that it has the committed batch that the
-	// local log lacks (the field seen).
+	// hasSeen is true if the local log lacks a batch that this node once saw committed, and the
+	// current leader has shown that it has that batch.
 	hasSeen bool
 	// shared is true if a batch of the current leader has matched a local batch by timestamp or
 	// checksum, and not merely by offset and epoch.
@@ -89,9 +92,11 @@ func (e *Observer) lowestEpoch() int32 {
 func (e *Observer) beginCheck() {
 	c, end := &e.check, e.ownCommitted()
 	c.probes, c.hasSeen, c.shared = nil, false, false
-	// Asking the leader for the log's last committed batch normally suffices, because a leader that
-	// has it also has all earlier batches. Also ask for the batch c.seen if the local log lacks it,
-	// or if the last batch is in a snapshot, where only its offset and epoch can be compared.
+	// It normally suffices to ask the leader for the last committed batch of the local log, because
+	// a leader that has it also has all earlier batches. In two cases, also ask for the newest
+	// batch that this node has seen committed:
+	//   - The local log lacks that batch.
+	//   - The local log's last committed batch is in a snapshot, so its content cannot be compared.
 	if !c.seen.IsZero() && (c.withheld || c.seen.Offset >= end || end <= e.log.Snapshot().End) {
 		c.probes = append(c.probes, metalog.IDOfMark(c.seen))
 	}
@@ -104,8 +109,9 @@ func (e *Observer) beginCheck() {
 	}
 }
 
-// probeRequest builds a Fetch for the next batch that the leader must prove to have. It uses the
-// replica id -1, so that the leader does not record the offset as this observer's progress.
+// probeRequest builds a Fetch that tests whether the leader has a batch that this node knows to be
+// committed. It uses the replica id -1, so that the leader does not record the offset as this
+// observer's progress.
 func (e *Observer) probeRequest() *kmsg.FetchRequest {
 	probe := e.check.probes[0]
 	req := fetchRequest(&e.o.Options, e.epoch, journal.FetchPosition{Offset: probe.End - 1, LastEpoch: min(probe.Epoch, e.epoch)}, 0)
@@ -124,8 +130,9 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 		return e.handleOtherHistory(to, lacksMark(journal.Mark{Offset: probe.End - 1, Epoch: probe.Epoch}))
 	case p.SnapshotID.EndOffset >= 0:
 		got = metalog.IDOfEnd(p.SnapshotID.EndOffset, p.SnapshotID.Epoch)
-		// A snapshot can be compared only by offset and epoch. A leader whose batches differed
-		// earlier must not pass just because retention has since deleted these batches.
+		// The leader has only a snapshot for this offset, so the batch contents cannot be compared.
+		// If this node has already rejected a leader of the same epoch, reject this one too. It may
+		// have the same diverged log, with the differing batches deleted since.
 		if c.differs != "" && !c.hasSeen && got.End > probe.End && (e.epoch == c.differsIn || got.Epoch == c.differsIn) {
 			e.warnOfSnapshot()
 			e.rejectLeader(to)
@@ -157,9 +164,9 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 	c.probes = c.probes[1:]
 	if c.withheld && !c.hasSeen {
 		c.hasSeen = true
-		// The leader has the committed batch that the local log lacks. If the local log has other
-		// records in its place, or a later epoch before it, the local log is wrong and must be
-		// replaced.
+		// This node once saw a batch committed that is now missing from its local log, and the
+		// leader has that batch. The local log may merely be short. But if it has other records at
+		// that offset, or a later epoch before it, it has diverged and must be replaced.
 		if e.log.EndOffset() > c.seen.Offset || e.log.IDAt(probe.End).Excludes(probe) {
 			return e.startOver(to, differsAt(probe))
 		}
@@ -175,9 +182,9 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 	return nil
 }
 
-// acceptLeader marks the leader on the current connection as checked, and records its high
-// watermark, which may be -1. The first call for a connection also delivers the log and the leader
-// to the handler.
+// acceptLeader is called when the leader's log has been found to match the local log. It records
+// the leader's high watermark, which may be -1. On the first call for a connection, it also tells
+// the node who leads, and lets it apply the local log.
 func (e *Observer) acceptLeader(highWatermark int64) error {
 	c := &e.check
 	// A new leader's high watermark may be stale until it has committed a batch of its own epoch.
@@ -239,10 +246,13 @@ func (e *Observer) warnOfOtherLog(how string) {
 		"directory", e.dir, "cause", "the leader's log is older or different: "+how, "action", e.waitAction())
 }
 
-// warnOfSnapshot warns once that the leader cannot be distinguished from a leader that was rejected
-// earlier. The correct controllers often return in the same epoch as the wrong controllers, because
-// both continued from the same backup. Only the operator can decide, by restarting this node, which
-// clears the rejection.
+// warnOfSnapshot warns once that this node cannot tell whether the leader has the right metadata
+// log. The leader has only a snapshot of the batches to compare, and has the same epoch as a leader
+// that this node has rejected.
+//
+// It may still be a correct leader: two sets of controllers that continued from the same backup
+// often reach the same epoch. Only the operator can decide. Restarting this node clears the
+// rejection.
 func (e *Observer) warnOfSnapshot() {
 	if e.check.warnedOfSnapshot {
 		return
@@ -261,8 +271,8 @@ func (e *Observer) waitAction() string {
 	return e.o.withResetAdvice(otherHistoryAction)
 }
 
-// rejectLeader disconnects from a leader and forgets its epoch, because the correct controllers may
-// be in a lower epoch.
+// rejectLeader disconnects from a leader whose metadata log has diverged. It also forgets that
+// leader's epoch, because the controllers with the right log may be in a lower epoch.
 func (e *Observer) rejectLeader(to target) {
 	e.endCheck()
 	e.epoch, e.leader = e.lowestEpoch(), -1
@@ -281,8 +291,9 @@ func (e *Observer) retryInOlderEpoch(to target, leader, epoch int32) bool {
 		e.check.behind++
 		return false
 	}
-	// The local log has no batch of the newer epoch, so this node may have learned that epoch from
-	// controllers with a wrong log.
+	// This node knows a higher epoch than the leader's, but has no batch of that epoch. It may have
+	// learned the epoch from controllers whose log has diverged. So go back to the leader's epoch,
+	// and check the leader's log.
 	e.endCheck()
 	e.epoch, e.leader = epoch, -1
 	e.beginCheck()
@@ -290,8 +301,9 @@ func (e *Observer) retryInOlderEpoch(to target, leader, epoch int32) bool {
 	return true
 }
 
-// startOver moves a wrong local log to a backup directory, and continues with an empty log. This is
-// safe only because the handler has received nothing from the old log.
+// startOver moves a local metadata log that has diverged from the cluster's log to a backup
+// directory, and continues with an empty log. This is safe only because the node has applied no
+// record from the old log.
 func (e *Observer) startOver(to target, how string) error {
 	name := metalog.AsideName(e.dir) + logfile.StrayDirSuffix
 	if err := e.o.FS.Rename(e.dir, name); err != nil {
@@ -366,14 +378,19 @@ func (e *Observer) remind(round, times int) {
 	})
 }
 
-// lacksRemoval reports whether this node has been notified of its removal, but has not fetched that
-// change yet. It must not become a voter meanwhile: the voters that a recovery has left out still
-// list each other in their old logs, and their messages would turn each other back into voters.
+// lacksRemoval reports whether this node has been told that it was removed from the voters, but has
+// not fetched that change yet.
+//
+// Until then its log still lists it as a voter, but it must not become one. A recovery can remove
+// several voters, whose old logs all list each other. Their messages would otherwise turn each
+// other back into voters.
 func (e *Observer) lacksRemoval() bool { return e.Status().EndOffset < e.o.removalEnd }
 
 // returnToVoters turns a controller from an observer into a voter once it has caught up and is in
-// the current voter set. Such a node was an observer because its log lacked the batch Options.Seen,
-// because a node with a wrong log reported its removal, or because it was only just added.
+// the current voter set. The node was an observer for one of these reasons:
+//   - Its log lacked a batch that it had once seen committed.
+//   - A node with a diverged log told it that it had been removed.
+//   - It was only just added to the voters.
 func (e *Observer) returnToVoters(highWatermark int64) error {
 	if e.o.added == nil || highWatermark < 0 || e.log.EndOffset() < highWatermark || e.log.LastEpoch() != e.epoch || e.lacksRemoval() {
 		return nil
@@ -393,9 +410,9 @@ func (e *Observer) returnToVoters(highWatermark int64) error {
 	if err != nil {
 		return err
 	}
-	// A node that has lost records may have lost its vote too, which catching up does not restore.
-	// Store the joining state before the role change, so that the node cannot vote twice in one
-	// epoch.
+	// A node that has lost records may also have forgotten whom it voted for, and catching up does
+	// not restore that. So mark it as joining in quorum-state before it becomes a voter. This keeps
+	// it from voting twice in one epoch.
 	state.Joining = new(int32)
 	if err := state.Write(e.o.FS, e.dir); err != nil {
 		return err

@@ -15,16 +15,17 @@ import (
 // that both logs contain the same committed batches. Older releases neither send nor read reports.
 type Report struct {
 	Flags uint8
-	// Epoch, TimestampMs and CRC describe the batch that ends at Offsets.End in an append or vote
-	// request, or at Offsets.Commit in a heartbeat. Flags indicates which of these fields are set.
+	// Epoch, TimestampMs and CRC describe one batch of the sender's log. In an append or vote
+	// request, that batch ends at Offsets.End. In a heartbeat, it ends at Offsets.Commit. Flags
+	// says which of the three fields are set.
 	Epoch       int32
 	TimestampMs int64
 	CRC         uint32
 
 	// Committed is the newest batch of metadata records that the sender knows to be committed.
 	Committed journal.Mark
-	// Lacks is set by a leader that does not have the batch which the receiver has reported in
-	// Committed. It identifies that batch.
+	// Lacks identifies a batch that the receiver has reported as committed, but that is missing
+	// from the sender's log. Only a leader sets it.
 	Lacks journal.Mark
 	// HighWatermark is -1 unless the sender is a leader that has committed a batch of its own
 	// epoch.
@@ -82,9 +83,12 @@ func readMark(b []byte) journal.Mark {
 
 func (r *Report) has(flag uint8) bool { return r != nil && r.Flags&flag != 0 }
 
-// subject returns the batch in the sender's log that a message refers to: the batch before an
-// append's entries, a heartbeat's commit position, or the last batch of a candidate or snapshot.
-// Its End is 0 if the message identifies no batch.
+// subject returns the batch in the sender's log that a Raft message refers to:
+//   - for an append, the batch before the new entries
+//   - for a heartbeat, the batch at the commit position
+//   - for a vote request or a snapshot, the last batch
+//
+// The result's End is 0 if the message identifies no batch.
 func subject(m *pb.Message, at Offsets) metalog.BatchID {
 	var id metalog.BatchID
 	switch m.GetType() {
@@ -110,8 +114,9 @@ type voterReport struct {
 	hasLog    bool
 	joining   bool
 
-	// checkedIn is the term in which this node, as the leader, searched its own log for the batch
-	// that the voter reports as committed, or 0. lacking is true if the batch was missing.
+	// A leader checks once per term that its log has the batch that this voter reports as
+	// committed. checkedIn is the term of the last check, or 0. lacking is true if the batch was
+	// missing.
 	checkedIn uint64
 	lacking   bool
 }
@@ -180,10 +185,11 @@ func (e *eventLoop) describeBatch(r *Report, index uint64, end int64) {
 	}
 }
 
-// missingMark returns the batch that a voter has reported as committed if this leader lacks it, and
-// the zero Mark otherwise. The voter cannot detect this itself if the leader's snapshot covers the
-// batch's offset. The search may read a file, so it runs only for voters that are not replicating
-// yet.
+// missingMark checks whether this leader's log contains the batch that a voter has reported as
+// committed. It returns that batch if it is missing, and the zero Mark otherwise.
+//
+// The leader must do this check, because the voter cannot see a batch that the leader has replaced
+// by a snapshot. The check may read a file, so it is skipped for voters that already replicate.
 func (e *eventLoop) missingMark(id int32, term uint64) journal.Mark {
 	r := e.guard.reports[id]
 	if r.checkedIn != term && !r.committed.IsZero() && !e.replicatesTo(id) {

@@ -2,26 +2,28 @@ package zk
 
 import "time"
 
-// Apache Kafka's kafka-configs writes twice: first the znode of a user or a broker, then an
-// announcement that only names this znode. If the mirror corrected the znode between these writes,
-// the change would be lost. So when the mirror finds unexpected data, it waits for an announcement
-// before it corrects the znode.
+// Apache Kafka's kafka-configs writes twice: first the znode of a user or a broker, then a change
+// notification (an "announcement") that only names this znode. If the controller reset the znode to
+// match the metadata between these writes, the change would be lost. So when it finds unexpected
+// data, it first waits for the notification.
 const (
-	// lateAnnouncementWait is how long the mirror normally waits for a change notification before
-	// it overwrites unexpected data. It is twice the session timeout of Apache Kafka's
-	// kafka-configs.
+	// lateAnnouncementWait is how long the controller normally waits for a change notification
+	// before it overwrites unexpected data in a config znode. It is twice the session timeout of
+	// Apache Kafka's kafka-configs.
 	lateAnnouncementWait = time.Minute
-	// announcementWait replaces lateAnnouncementWait if the correction is urgent: the data may come
-	// from an unauthorized client, or the metadata has a newer value.
+	// announcementWait is the shorter wait for a change notification before a config znode with
+	// unexpected data is overwritten. It applies if the data may come from an unauthorized client,
+	// or if the metadata has a newer value.
 	announcementWait = time.Second
 )
 
-// unannounced contains, by path, the znodes with unexpected data that the mirror does not correct
-// yet, because an announcement may follow.
+// unannounced contains, by path, the config znodes whose data differs from the metadata. They are
+// not overwritten yet, because kafka-configs --zookeeper may have written them, and its change
+// notification may still come.
 type unannounced map[string]unexpectedData
 
-// unexpectedData records the values that another ZooKeeper client wrote to the znode of a user or a
-// broker, and when the mirror first saw them.
+// unexpectedData records the values that another ZooKeeper client wrote to the config znode of a
+// user or a broker, and when the controller first saw them.
 type unexpectedData struct {
 	prints fingerprints
 	since  time.Time
@@ -35,10 +37,12 @@ func (s unexpectedData) deadline() time.Time {
 	return s.since.Add(lateAnnouncementWait)
 }
 
-// spares records unexpected data in the znode p, and reports whether the mirror must keep waiting
-// for an announcement. All announcements before appliedUntil have been applied. The wait starts
-// when the same data was first seen, so that repeated comparisons do not postpone the correction
-// forever.
+// spares reports whether the znode p, whose data differs from the metadata, must be left alone for
+// now. kafka-configs --zookeeper writes the data first, so its change notification may still come.
+// All notifications before appliedUntil have been applied.
+//
+// spares remembers when it first saw this data, and counts the wait from then. Repeated calls
+// therefore cannot postpone the correction forever.
 func (u unannounced) spares(p string, latest unexpectedData, appliedUntil time.Time) bool {
 	first, seen := u[p]
 	if seen && first.prints.equal(latest.prints) {
@@ -65,8 +69,8 @@ func (u unannounced) overdue(appliedUntil time.Time) subtrees {
 	return paths
 }
 
-// nextDeadline returns a timer channel that fires when the next wait for an announcement ends, or
-// nil if there is no such wait.
+// nextDeadline returns a channel that fires when the first wait for a change notification in
+// /config/changes times out. It returns nil if no notification is awaited.
 func (u unannounced) nextDeadline() <-chan time.Time {
 	if len(u) == 0 {
 		return nil

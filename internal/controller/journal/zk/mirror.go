@@ -13,11 +13,14 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// Mirror writes the metadata to Kafka 3.9's znodes for people and tools: /brokers/topics, the
-// states of partitions and /config. Only the mirror of the active controller writes. It uses the
-// leader's fence and its own goroutine, and writes only the newest state. After a failure it warns
-// and retries. Nothing else reads these znodes, except the mirror itself: when its node becomes the
-// controller, and when kafka-configs --zookeeper has written into them.
+// Mirror copies the metadata to the znodes that Kafka 3.9 uses, for people and tools to read:
+// /brokers/topics, the partition states and /config.
+//
+// Only the active controller writes them, and each write checks that it is still active. A separate
+// goroutine writes the newest state, and warns and retries after a failure.
+//
+// In gregor, only the Mirror reads these znodes. It does so when its node becomes the controller,
+// and when kafka-configs --zookeeper has changed them.
 type Mirror struct {
 	e      *Engine
 	store  ConfigStore
@@ -29,19 +32,22 @@ type Mirror struct {
 	// helpers tracks the goroutines of RunOrders, ProtectZnodes and confirm.
 	helpers sync.WaitGroup
 
-	// ordering serializes the changes of kafka-configs --zookeeper with client requests. It is held
-	// while a change notification is applied, and while requests are handled ahead of pending
-	// notifications. So a notification either reaches the log before such a request, or finds the
-	// request recorded below overtakenPath. ordering is locked before mu.
+	// ordering keeps an older change by kafka-configs --zookeeper from undoing a newer client
+	// request. It is held while a change notification is applied, and while a request is handled
+	// ahead of pending notifications.
+	//
+	// Such a request is recorded in a znode below overtakenPath. So a notification is either
+	// applied before the request, or finds that znode. Lock ordering before mu.
 	ordering sync.Mutex
-	// rereadMarkers is true if the list below distrustedPath must be read again, because the method
-	// overtake may have added to it. It is guarded by ordering.
+	// rereadMarkers is true if the list of untrusted config znodes, below distrustedPath, may have
+	// grown and must be read from ZooKeeper again. The ordering mutex guards it.
 	rereadMarkers bool
 
 	queue requestQueue
 	// confirming is the set of finished requests whose znodes are scheduled for deletion.
 	confirming sync.Map
-	// foundOpen notifies the goroutine of ProtectZnodes that everybody can write below /admin.
+	// foundOpen is signaled when the ACLs below /admin turn out to let everybody write. It wakes
+	// the goroutine that protects the znodes (ProtectZnodes).
 	foundOpen chan struct{}
 
 	// changesApplied is closed, by noteChangesApplied, when the pending changes of kafka-configs
@@ -55,7 +61,8 @@ type Mirror struct {
 	// topics and configs record what has changed since the mirror's goroutine last took the image.
 	topics  map[string]struct{}
 	configs map[metadata.ConfigResource]struct{}
-	// settled is the newest image that has been written to all znodes that the brokers may change.
+	// settled is the newest image that has been written to ZooKeeper completely, except for znodes
+	// that the brokers are not allowed to change.
 	settled *metadata.Image
 	// stale is true if somebody else may have changed the znodes, so that all must be compared.
 	stale bool
@@ -63,42 +70,49 @@ type Mirror struct {
 	// /config.
 	pass mirrorPass
 
-	// Only the goroutine uses the following fields.
+	// Only the goroutine of Mirror.run uses the following fields.
 
-	// under identifies the leadership in which the mirror last ran. It is nil if this node did not
-	// lead.
+	// under identifies the term as active controller in which the Mirror last ran. It is nil if
+	// this node was not active.
 	under *fence
-	// applying is the task that writes announced changes to the metadata log.
+	// applying is the task that writes the changes of kafka-configs --zookeeper to the metadata
+	// log.
 	applying mirrorTask
 
 	topicsCopy copiedTree
 	warned     map[string]struct{}
 
 	configsCopy copiedTree
-	// clients contains the znodes for the quotas and credentials of configsCopy.written.
+	// clients contains the znodes for quotas and SCRAM credentials, as of the image that was last
+	// written to /config.
 	clients zkdata.ClientZnodes
-	// root identifies the znode /config, so that a replacement is noticed.
+	// root identifies the znode /config, to detect that somebody has deleted and recreated it.
 	root        ownedRoot
 	entities    copiedEntities
 	sparingEnds <-chan time.Time
 
-	// changes is the watch on changesPath, or nil if the announcements must be listed again.
-	changes      <-chan gozk.Event
-	changesUnder *fence // the leadership in which the watch on changesPath was set
-	// listed contains the paths of the announcements that existed when the watch was set.
+	// changes is the watch on /config/changes, or nil if the change notifications there must be
+	// listed again.
+	changes <-chan gozk.Event
+	// changesUnder identifies the term as active controller in which /config/changes was watched.
+	changesUnder *fence
+	// listed contains the paths of the notifications that were in /config/changes when its watch
+	// was set.
 	listed []string
 	// nextPoll fires when /config/changes and its ACLs must be checked again. It is nil while that
 	// check is due.
 	nextPoll <-chan time.Time
-	// closingZxid is the zxid at which /config was last protected after being found open. Older
-	// announcements are ignored.
+	// closingZxid is the zxid at which the ACLs of /config were last restricted after everybody
+	// could write there. Older change notifications are ignored, because anybody may have written
+	// them.
 	closingZxid int64
 }
 
 var _ metadata.Publisher = (*Mirror)(nil)
 
-// NewMirror starts a mirror. With an empty store, the mirror ignores what kafka-configs --zookeeper
-// writes. The caller must close the mirror before its engine.
+// NewMirror starts copying the metadata to Kafka's znodes. If the store argument is the zero value,
+// changes made with kafka-configs --zookeeper are ignored. The caller must close the Mirror before
+// closing e.
 func NewMirror(e *Engine, store ConfigStore) *Mirror {
 	m := &Mirror{e: e, store: store, log: e.log, wake: e.signalLead(), done: make(chan struct{}), warned: map[string]struct{}{}}
 	m.forgetChanges()
@@ -119,9 +133,12 @@ func NewMirror(e *Engine, store ConfigStore) *Mirror {
 func (m *Mirror) Publish(delta *metadata.Delta, image *metadata.Image) {
 	m.mu.Lock()
 	m.image = image
-	// Only the leader collects changes, because a new leader starts by comparing all znodes. No
-	// change is missed at an election: step checks the leadership before it takes the image. So
-	// either step takes this image, or the check below also sees that this node leads.
+	// Only the active controller tracks which topics and configs have changed. A newly elected one
+	// starts by comparing all znodes with the image.
+	//
+	// No change is lost during an election, because Mirror.step checks that this node leads before
+	// it reads m.image. If it has read an older image, the node already leads, and the change is
+	// tracked here.
 	if m.e.leading() != nil {
 		for t := range delta.Topics() {
 			m.topics[t.Name()] = struct{}{}
@@ -229,12 +246,13 @@ func (m *Mirror) step() {
 			return w.copyConfigs(old, image, configs)
 		})
 	} else {
-		// Do not write below /config, because that could overwrite a change that is not applied
-		// yet.
+		// A change that kafka-configs --zookeeper has made below /config may not be in the metadata
+		// yet. Write nothing there, so as not to overwrite it.
 		m.configsCopy.written = nil
 	}
-	// Wake up when the next wait for a change notification ends. After a failure this timer is not
-	// needed, because the retry wakes the mirror.
+	// A znode with unexpected data is corrected if no change notification arrives in time, so set a
+	// timer for the next such deadline. After a failure no timer is needed, because a retry follows
+	// anyway.
 	if m.configsCopy.written != nil {
 		m.sparingEnds = m.entities.spared.nextDeadline()
 	}

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// mirrorReaders limits the mirror's concurrent reads, to leave room for the requests of the
-	// log.
+	// mirrorReaders limits the concurrent ZooKeeper reads of the Mirror, so that they do not delay
+	// the requests for the metadata log.
 	mirrorReaders = 4
 	// manyLocked is the number of unwritable znodes after which the mirror interrupts its writes to
 	// apply pending change notifications.
@@ -41,8 +41,9 @@ type mirrorWrite struct {
 	leftOut subtrees
 	// slowItems counts the znodes found in this attempt whose ACLs exclude the brokers.
 	slowItems int
-	// baselines contains the pending baseline updates, by the path of the user or broker. Each
-	// update is sent in the same multi as the write of that znode.
+	// baselines contains pending writes to the znodes that record which config values of a user or
+	// broker the controller already knows. The key is the path of the config znode. Both znodes are
+	// written in the same multi.
 	baselines map[string]mirrorOp
 }
 
@@ -68,8 +69,9 @@ func (w *mirrorWrite) version(p string) int32 {
 	return anyVersion
 }
 
-// write queues an operation on the znode p together with the update of its baseline. The baseline
-// comes first, because its operations may check the old version of p.
+// write queues an operation on the config znode p. It also queues the update of p's baseline, the
+// znode that records which of p's values the controller already knows. That update comes first,
+// because it may check the old version of p.
 func (w *mirrorWrite) write(p string, op any, dataBytes int) error {
 	baseline := w.baselines[p]
 	delete(w.baselines, p)
@@ -96,7 +98,8 @@ func (w *mirrorWrite) send(batch []mirrorOp) error {
 	if len(batch) == 0 {
 		return nil
 	}
-	// Never write the users' keys below a /config that an unauthorized client has created.
+	// Check that no unauthorized ZooKeeper client has replaced /config with its own znode. The
+	// users' SCRAM keys must never be written below such a znode.
 	if err := w.root.verify(w.ctx, w.s); err != nil {
 		return err
 	}
@@ -139,10 +142,10 @@ func (w *mirrorWrite) skipRefused(p string, refusal error) error {
 	return refusal
 }
 
-// yieldIfSlow counts a znode whose ACL excludes the brokers. Each such znode costs several
-// requests, so after manyLocked of them, yieldIfSlow interrupts the attempt if a change
-// notification is pending. The next attempt skips the znodes found so far, so the mirror still
-// makes progress.
+// yieldIfSlow is called for each znode whose ACL denies access to the brokers. Each costs several
+// requests, which delays pending change notifications. So after many such znodes (manyLocked), it
+// interrupts the writes if a notification is pending. The next attempt skips these znodes, and so
+// still makes progress.
 func (w *mirrorWrite) yieldIfSlow() error {
 	w.slowItems++
 	if w.slowItems > manyLocked && len(w.m.changes) > 0 {

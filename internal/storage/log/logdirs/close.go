@@ -21,8 +21,8 @@ import (
 func (d *Dirs) Close() error {
 	defer d.stopWatchdogs()
 	d.background.interrupt()
-	// The cleaner and the scrub serve all directories, and may be stuck on a hung disk. It is safe
-	// not to wait for them then: when they resume, they find the logs closed.
+	// Compaction and the background check of segments serve all directories, and may be stuck on a
+	// hung disk. It is safe not to wait for them then: when they resume, they find the logs closed.
 	vfs.AwaitAll(d.watchdogs(), d.background.wg.Wait)
 	errs := make([]error, len(d.dirs))
 	logio.Parallel(len(d.dirs), d.dirThreads(), func(i int) { errs[i] = d.closeUnlessHung(d.dirs[i]) })
@@ -59,9 +59,10 @@ func (d *Dirs) unlockClosed(dir *logDir) {
 	}
 }
 
-// closeDir closes the logs of one directory. Each file that it writes vouches for the earlier ones,
-// so they become durable in this order: the logs, the checkpoints, the clean shutdown marker, and
-// the lists of segments. A crash before the marker only causes a normal recovery.
+// closeDir closes the logs of one directory. The next start takes each file as proof that the
+// earlier ones are complete. So they are synced in this order: the logs, the checkpoints, the clean
+// shutdown marker, and the lists of segments. A crash before the marker only causes a normal
+// recovery.
 func (d *Dirs) closeDir(dir *logDir) error {
 	// Unlock last, so that no other process can load the directory while this process still writes.
 	defer d.unlockClosed(dir)
@@ -84,8 +85,8 @@ func (d *Dirs) closeDir(dir *logDir) error {
 		}
 	})
 	stopWriting()
-	// The logs have skipped their fsyncs, so their recovery points are true only after this sync of
-	// the whole disk. No checkpoint may be written before it has succeeded.
+	// The logs were closed without fsync, and this call syncs the whole disk instead. A checkpoint
+	// declares records durable, so none may be written before this call has succeeded.
 	lateErr := dir.late.Close()
 	if lateErr != nil {
 		d.notePagesLost(dir)
@@ -142,7 +143,8 @@ func (d *Dirs) closeThreads() int {
 // hasBroken reports whether a directory has logs that are not open, and so may need a recovery.
 func (d *Dirs) hasBroken(dir *logDir) bool { return len(d.closedLogs(dir)) > 0 }
 
-// closedLogs returns the logs of a directory that are broken, missing, or one of several copies.
+// closedLogs returns the logs of a directory that are not open: they are broken, have disappeared,
+// or exist in several log directories.
 func (d *Dirs) closedLogs(dir *logDir) map[ident.TopicPartition]brokenLog {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -166,9 +168,9 @@ func (d *Dirs) closedLogs(dir *logDir) map[ident.TopicPartition]brokenLog {
 	return closed
 }
 
-// noteUnconfirmed creates a file that warns the next start that some log may have committed records
-// above its high watermark; see log.Log.Unconfirmed. If no log does, it removes the file. The
-// directory sync for the clean shutdown marker makes the change durable.
+// noteUnconfirmed creates a marker file if any log's saved high watermark may be too low, so that
+// the next start knows that later records may be committed. Otherwise it removes the file. It does
+// not sync, because the directory is synced later for the clean shutdown marker.
 func (d *Dirs) noteUnconfirmed(dir *logDir, list []placed) error {
 	path := filepath.Join(dir.path, logfile.UnconfirmedFile)
 	if slices.ContainsFunc(list, func(p placed) bool { return p.l.Unconfirmed() }) {

@@ -43,8 +43,8 @@ type Options struct {
 	// directories are created by Open.
 	MetadataDir string
 
-	// Config holds the broker's defaults. Logs are loaded with a provisional copy; see
-	// log.Config.Provisional.
+	// Config holds the broker's default log settings. A log uses them until its topic's settings
+	// are known; see log.Config.Provisional.
 	Config *log.Config
 	Clock  func() time.Time
 	FS     vfs.FS
@@ -58,7 +58,8 @@ type Options struct {
 	CheckpointInterval      time.Duration // log.flush.offset.checkpoint.interval.ms
 	StartCheckpointInterval time.Duration // log.flush.start.offset.checkpoint.interval.ms
 	HighWatermarkInterval   time.Duration // replica.high.watermark.checkpoint.interval.ms
-	FlushCheckInterval      time.Duration // how often flush.ms is checked
+	// FlushCheckInterval is the time between checks of flush.ms
+	FlushCheckInterval time.Duration
 	// Cleaner returns the current settings of the log cleaner. If nil, Kafka's defaults apply.
 	Cleaner func() CleanerConfig
 	// MaxOpenFiles limits the open segment files. The default is half of the process's limit.
@@ -73,8 +74,9 @@ type Options struct {
 	// full. If 0, there is no such file.
 	Ballast int64
 
-	// Scrub returns the scrub's read rate for all directories together, and the time between the
-	// starts of two passes. A nil function or a rate of 0 disables the scrub.
+	// Scrub configures the background check of stored segments for corruption. It returns the read
+	// rate for all directories together, and the time between the starts of two passes. A nil
+	// function or a rate of 0 disables the check.
 	Scrub func() (bytesPerSecond int64, interval time.Duration)
 
 	// HangTimeout is log.dir.hang.timeout.ms. If it is 0, no disk ever counts as hung. The
@@ -126,9 +128,10 @@ type Dirs struct {
 
 	moving nameLocks // held to create, open, rename or delete the directory of a log
 
-	mu      sync.Mutex // mu guards the maps. It must not be held while waiting for a log in use.
-	logs    map[ident.TopicPartition]placed
-	futures map[ident.TopicPartition]placed // copies on their way to another directory
+	mu   sync.Mutex // mu guards the maps. It must not be held while waiting for a log in use.
+	logs map[ident.TopicPartition]placed
+	// futures holds the future logs of replicas that are moving to another log directory.
+	futures map[ident.TopicPartition]placed
 	broken  map[ident.TopicPartition]brokenLog
 	making  map[ident.TopicPartition]*logDir // making holds the logs that are being created.
 	planned map[ident.TopicPartition]*logDir // planned holds the directories that Plan has chosen for new logs.
@@ -140,7 +143,9 @@ type Dirs struct {
 	refusals health.Recent // writes that a full disk has refused
 	failures health.Recent // failures holds recent failures of background file operations.
 
-	metadataClosed <-chan struct{} // metadataClosed delays unlocking the metadata log's directory.
+	// metadataClosed signals that the metadata log is closed. Its directory stays locked until
+	// then.
+	metadataClosed <-chan struct{}
 
 	stopWatchdogs func()
 	background    background
@@ -154,7 +159,7 @@ type notOpen struct {
 	copies map[ident.TopicPartition][]brokenLog
 	// missing holds the logs that had records and have disappeared.
 	missing map[ident.TopicPartition]brokenLog
-	// strays holds the set-aside logs that can be restored.
+	// strays holds the stray logs, which are kept on disk but not served, that can be restored.
 	strays map[ident.TopicIDPartition][]strayLog
 
 	dirMissing atomic.Bool           // dirMissing is true if a whole log directory may have been lost.
@@ -193,7 +198,8 @@ type brokenLog struct {
 	atStop               logfile.SegmentList // atStop lists the segments at the last clean stop, if known.
 	minEnd               int64               // minEnd is the committed offset that the reopened log must reach.
 
-	wantedID [16]byte // the topic id in the metadata; zero before Select
+	// wantedID is the topic id according to the cluster metadata, or zero until that is known.
+	wantedID [16]byte
 }
 
 // errNotOpened is the error of a brokenLog that nobody has tried to open yet.

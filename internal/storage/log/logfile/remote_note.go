@@ -25,8 +25,9 @@ type RemoteNote struct {
 	Start     int64 // Start is the log start offset.
 	Base      int64 // Base is the base offset of the first local segment.
 	Confirmed bool  // Confirmed is true if the topic is known to have had tiered storage.
-	// Overruled is a higher start offset that Kafka's checkpoint files had, but that is not trusted
-	// yet, or 0; see log.Log.OverruledStart.
+	// Overruled is the log start offset from Kafka's checkpoint files if it is higher than Start,
+	// and otherwise 0. Those files have no checksum, so the offset is not used until it is
+	// confirmed.
 	Overruled int64
 	Epochs    []EpochStart
 }

@@ -52,8 +52,8 @@ type Options struct {
 	Addressing Addressing
 
 	Credentials credentials.Options
-	// Getenv reads the environment, as os.Getenv does. If it is nil, no variable, no profile and no
-	// role of the machine is used.
+	// Getenv reads the environment, as os.Getenv does. If it is nil, the store uses no environment
+	// variables, no AWS profile and no IAM role of the machine.
 	Getenv func(name string) string
 
 	// CAFile is a PEM file with the only certificate authorities to trust. It defaults to

@@ -125,8 +125,8 @@ func (m *Machine) offsetsRequest(asked []*followedPartition, timestamp int64) km
 	return req
 }
 
-// epochsRequest asks the leader, for each partition, for the end offset of the epoch before
-// tierStart.Epoch.
+// epochsRequest builds an OffsetForLeaderEpoch request. For each partition, it takes the leader
+// epoch in which the local log will begin, and asks where the previous epoch ends.
 func (m *Machine) epochsRequest(asked []*followedPartition) kmsg.Request {
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	req.ReplicaID = m.o.NodeID
@@ -269,8 +269,8 @@ func (m *Machine) continueAtStart(fp *followedPartition, now time.Time) error {
 	return nil
 }
 
-// learnedFirstWanted handles the answer that names the first offset to fetch, and the leader epoch
-// of that offset.
+// learnedFirstWanted handles the ListOffsets response that tells a follower of a tiered partition
+// at which offset, and in which leader epoch, its local log should begin.
 func (m *Machine) learnedFirstWanted(fp *followedPartition, a leaderAnswer, now time.Time) error {
 	switch {
 	case a.offset <= fp.Offset && fp.movedToTier:
@@ -291,8 +291,9 @@ func (m *Machine) learnedFirstWanted(fp *followedPartition, a leaderAnswer, now 
 	return nil
 }
 
-// learnedEpoch determines the epoch of the record just before tierStart.Offset. That record belongs
-// to the previous epoch if the previous epoch extends up to the offset.
+// learnedEpoch determines the leader epoch of the last record before the offset at which the local
+// log will begin. The leader has answered where the previous epoch ends. If it reaches that offset,
+// the record belongs to it.
 func (m *Machine) learnedEpoch(fp *followedPartition, previous leaderAnswer) {
 	if previous.offset >= fp.tierStart.Offset {
 		fp.tierStart.Epoch = previous.epoch
@@ -305,8 +306,8 @@ func (m *Machine) awaitTier(fp *followedPartition) {
 	m.startAfterTier(fp)
 }
 
-// continued resumes fetching a partition after Follower.StartAfterTier has finished, or handles its
-// error.
+// continued is called when a follower's log has been reset to begin where the remote segments end.
+// It resumes fetching the partition, or handles the error of the reset.
 func (m *Machine) continued(fp *followedPartition, err error, now time.Time) {
 	switch {
 	case m.parts[fp.key] != fp || fp.state != fetchAwaitsTier:

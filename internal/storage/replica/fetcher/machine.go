@@ -23,8 +23,8 @@ import (
 type Machine struct {
 	o      *Options
 	broker int32
-	// startAfterTier calls Follower.StartAfterTier for a partition. The loop passes the result to
-	// continued.
+	// startAfterTier starts resetting a partition's log so that it begins after the remote
+	// segments. The fetch loop reports the result by calling Machine.continued.
 	startAfterTier func(*followedPartition)
 	// leaderLacksTiering is set if the leader runs a version of gregor without tiered storage.
 	leaderLacksTiering bool
@@ -69,7 +69,8 @@ type followedPartition struct {
 	leaderEpoch int32
 
 	state fetchState
-	// Position is the position that was sent to the leader last, or that the next fetch will send.
+	// Position is the fetch position that was last sent to the leader, or that the next fetch will
+	// send.
 	Position
 	leaderHW  int64 // leaderHW is the leader's high watermark, or UnknownHighWatermark.
 	inSession bool
@@ -94,10 +95,12 @@ const (
 	fetchAskEnd                // waits for the leader's log end
 	fetchAskStart              // waits for the leader's log start
 	fetchAskPending            // waits for the leader's first offset that is not copied to the remote tier
-	fetchAskLocal              // waits for the leader's local start
-	fetchAskEpoch              // waits for the epoch of the record before the new position
-	fetchAwaitsTier            // waits for Follower.StartAfterTier
-	fetchStopped               // not fetched in this leader epoch any more
+	// fetchAskLocal waits for the leader's local log start offset.
+	fetchAskLocal
+	fetchAskEpoch // waits for the epoch of the record before the new position
+	// fetchAwaitsTier waits until the log is reset to begin after the remote segments.
+	fetchAwaitsTier
+	fetchStopped // not fetched in this leader epoch any more
 )
 
 // initialFetchEpoch is the session epoch of a full fetch, which asks the leader for a new session.
@@ -232,8 +235,8 @@ func (m *Machine) pauseUntil(fp *followedPartition, until time.Time) {
 // leaders can explain them. With the backoff, that covers about 2.5 seconds.
 const quietFailures = 8
 
-// failureInterval is how often the same failure is logged. Many partitions often fail for the same
-// reason.
+// failureInterval is the minimum time between two log messages about the same failure. Many
+// partitions often fail for the same reason.
 const failureInterval = 30 * time.Second
 
 func (m *Machine) logFailure(fp *followedPartition, err error, now time.Time, pause time.Duration) {
@@ -246,7 +249,7 @@ func (m *Machine) logFailure(fp *followedPartition, err error, now time.Time, pa
 		"error", err.Error(), "retry_in", pause, "failing_partitions", len(m.paused))
 }
 
-// isLeaderChange reports whether a change of leaders can explain an error from the leader.
+// isLeaderChange reports whether a fetch error may just mean that the partition has a new leader.
 func isLeaderChange(err error) bool {
 	code, _ := errors.AsType[*kerr.Error](err)
 	return code == kerr.NotLeaderForPartition || code == kerr.UnknownLeaderEpoch || code == kerr.FencedLeaderEpoch ||

@@ -29,8 +29,9 @@ type Stored struct {
 }
 
 // ReadStored salvages as much as possible from a metadata log that no process is using, without
-// changing it. It passes snapshots to load, newest first, until one loads. It then passes the valid
-// batches to commit, including batches before the snapshot and in segments after a damaged segment.
+// changing it. It calls the load function with each snapshot, newest first, until a call succeeds.
+// It then calls the commit function with every valid batch, even those before the snapshot or after
+// a damaged segment.
 func ReadStored(fsys vfs.FS, dir string, load func(journal.Snapshot) error, commit func(journal.Batch)) (Stored, error) {
 	files, err := fsys.ReadDir(dir)
 	if err != nil {
@@ -124,8 +125,8 @@ func (r *storedReader) readSegment(base int64, last bool) error {
 	return nil
 }
 
-// isTorn reports whether the invalid bytes at a position of the last segment are a torn write; see
-// cutTail.
+// isTorn reports whether the invalid bytes at pos in the last segment come from a write that a
+// crash interrupted, rather than from corruption.
 func isTorn(seg *segment, pos, offset int64) bool {
 	next, damaged, err := findBatch(seg, pos+1, offset)
 	if err == nil && damaged {

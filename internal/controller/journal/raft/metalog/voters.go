@@ -121,8 +121,8 @@ func (s VoterSet) with(kind record.ControlType, value []byte) (next VoterSet, ok
 	return s, false, nil
 }
 
-// MayStillVote reports whether this set removes the given node, but is not committed yet. committed
-// is the log's high watermark.
+// MayStillVote reports whether the node was removed from the voters by a change that is not
+// committed yet. The committed argument is the log's high watermark.
 func (s VoterSet) MayStillVote(id int32, committed int64) bool {
 	return s.Offset >= committed && slices.ContainsFunc(s.Removed, func(v journal.Voter) bool { return v.ID == id })
 }
