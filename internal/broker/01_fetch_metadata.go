@@ -104,10 +104,12 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener strin
 		return resp, false
 	}
 	s, replica := l.quorum.Status(), metadataReader(req)
-	// A fetch from the supposed leader means that the leader has restarted. Report no leader,
-	// because Apache Kafka stops if a response names it as the leader. The exception is a broker
-	// that is misconfigured with this node's id: it must be able to continue until its registration
-	// is refused.
+	// If the fetch comes from the node that is believed to be the leader, that node has restarted.
+	// Answer that there is no leader, because an Apache Kafka node stops if a response names that
+	// node itself as the leader.
+	//
+	// A sender with our own node id is different: it is a misconfigured broker. Let it continue, so
+	// that it reaches the point where its registration is refused.
 	if s.Leader == replica && replica != l.nodeID {
 		s.Leader = -1
 	}

@@ -98,7 +98,8 @@ func (n *node) addFeatures(resp *kmsg.ApiVersionsResponse, version int16) {
 		}
 		f := kmsg.NewApiVersionsResponseSupportedFeature()
 		f.Name, f.MinVersion, f.MaxVersion = name, supported[name].Min, supported[name].Max
-		// Clients before version 4 fail on a range that starts at 0 (KIP-1022).
+		// Before ApiVersions version 4, clients fail on a feature whose minimum level is 0
+		// (KIP-1022).
 		if f.MinVersion == 0 && version < 4 {
 			continue
 		}
@@ -106,7 +107,7 @@ func (n *node) addFeatures(resp *kmsg.ApiVersionsResponse, version int16) {
 	}
 	features := map[string]int16{}
 	maps.Copy(features, image.Features())
-	// not part of the image: Raft stores it in control records
+	// kraft.version is not in the metadata image, because Raft stores it in control records.
 	features[metadata.KRaftVersionFeature] = n.kraftVersion()
 	for _, name := range slices.Sorted(maps.Keys(features)) {
 		if features[name] == 0 {

@@ -169,17 +169,18 @@ func (c *javaCheck) conflict(k *JavaKey, o jvm.Option) error {
 		other, _, _ = strings.Cut(system, "\n")
 	}
 	if Lookup(ScopeBroker, o.Name) != nil && o.Name != allowedURLsKey {
-		// Only warn about these properties, which select the login configuration. Operators often
-		// run a tool in a shell that still has the broker's variables.
+		// This property selects the login configuration. Conflicting values cause only a warning,
+		// because operators often run a tool in a shell that still has the broker's environment
+		// variables.
 		c.warnings = append(c.warnings, Warning{o.Name, "the value in " + other + " counts, not the different one in " + o.Source})
 		return nil
 	}
 	return verbatimError(o.Name, "%s has one value in %s and another in %s; remove one of them", o.Name, o.Source, other)
 }
 
-// unreadable handles a variable or file of options that could not be read. It returns an error if
-// the unknown options could affect this process. Java also refuses to start if an argument file is
-// missing.
+// unreadable handles JVM options that could not be read from an environment variable or a file. It
+// returns an error if such options could affect this process, and otherwise warns. Java also
+// refuses to start if an argument file is missing.
 func (c *javaCheck) unreadable(o jvm.Option) error {
 	matters := usesSecurity
 	if o.Name != jvm.SecurityFile {
@@ -209,8 +210,8 @@ func (c *javaCheck) agent(o jvm.Option) error {
 	return nil
 }
 
-// stray refuses a known property whose prefix -D is missing or mangled, for example by a word
-// processor's dash.
+// stray returns an error if a known Java property is given without a proper -D in front. For
+// example, a word processor may have turned the hyphen into a dash.
 func (c *javaCheck) stray(o jvm.Option) error {
 	name := strings.TrimLeftFunc(o.Name, func(r rune) bool { return r < 'a' || r > 'z' })
 	for _, name := range []string{name, strings.TrimPrefix(name, "d")} {
@@ -221,16 +222,16 @@ func (c *javaCheck) stray(o jvm.Option) error {
 	return nil
 }
 
-// misplaced checks a system property that is not in the table. It refuses a misspelling of a known
-// property, and warns about a Kafka security setting given with -D. Other names are accepted: they
-// usually belong to other programs, or to ${name} in a JAAS file.
+// misplaced checks a Java system property that gregor does not know. It refuses a misspelling of a
+// known property, and warns about a Kafka security setting given with -D. Other names are accepted:
+// they are usually meant for other programs, or for ${name} references in a JAAS file.
 func (c *javaCheck) misplaced(o jvm.Option) error {
 	if o.Kind != jvm.System {
 		return nil
 	}
 	for _, k := range JavaKeys() {
-		// Other programs have names for proxies that differ from Java's in one letter, such as
-		// https.nonProxyHosts.
+		// Do not look for misspellings of proxy properties. Other programs use names that differ
+		// from Java's in just one letter, such as https.nonProxyHosts.
 		if k.Status == Irrelevant || k.Subject&c.uses == 0 || strings.Contains(strings.ToLower(k.Name), "proxy") {
 			continue
 		}

@@ -12,10 +12,12 @@ import (
 // Replicas on a hung disk are treated like the replicas of a fenced broker: they leave their ISRs
 // and cannot be elected. They have lost nothing, so they join the ELR by the usual rules.
 //
-// The set of hung disks is soft state, which each heartbeat repeats. A new controller may elect
-// such a replica before it has received a heartbeat. That delays the partition until the next
-// heartbeat, but loses no records. If the disk recovers during a failover, the log reports of its
-// replicas trigger the election.
+// Brokers list their hung disks in every heartbeat, and the controller keeps the lists only in
+// memory. This has two effects in a controller failover:
+//   - The new controller may elect a replica on a hung disk before it gets a heartbeat. That stalls
+//     the partition until the next heartbeat, but loses no records.
+//   - If a disk recovers meanwhile, the new controller never sees the change. The broker's
+//     ReportLogs requests then trigger the elections for its leaderless partitions.
 
 // diskFaults contains the log directories that a broker's last heartbeat has reported as hung or
 // full.

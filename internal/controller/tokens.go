@@ -59,8 +59,9 @@ func (m *machine) createToken(e env, from Caller, req *kmsg.CreateDelegationToke
 	return decision{records: []metadata.Record{r}, reply: resp}
 }
 
-// principalFits reports whether the type and the name of a principal fit into the strings of a
-// response. An overlong name can come from a login, or from a requested type that contains a colon.
+// principalFits reports whether both parts of "Type:name" are short enough for a string field in a
+// response. An overlong name can come from a login. It can also come from a request whose principal
+// type contains a colon, because the text after that colon becomes part of the name.
 func principalFits(principal string) bool {
 	kind, name, _ := strings.Cut(principal, ":")
 	return len(kind) <= maxText && len(name) <= maxText

@@ -19,7 +19,8 @@ type outgoing[R any] struct {
 	position int64
 }
 
-// send queues a message for the outbox until position is committed.
+// send queues an outgoing message, such as a request for transaction markers. It is delivered once
+// the log is committed up to the given position.
 func (p *replies[R]) send(body R, position int64) {
 	p.outgoing = append(p.outgoing, outgoing[R]{body, position})
 }
@@ -89,9 +90,11 @@ func (p *replies[R]) release(committed int64, send func(R)) {
 	p.held = slices.Delete(p.held, 0, n)
 }
 
-// expire fails the held replies whose deadline has passed with ErrTimeout. Their records stay
-// applied, and may still be committed. For that reason outgoing messages never expire: a
-// transaction whose decision commits late still needs its markers.
+// expire answers with ErrTimeout each request that has waited too long for its records to be
+// committed.
+//
+// The records stay applied, and may still be committed later. So the messages in p.outgoing never
+// expire. For example, a transaction whose decision is committed late still needs its markers.
 func (p *replies[R]) expire(now int64) {
 	var none R
 	n := 0

@@ -195,7 +195,8 @@ func (i *Image) ACL(id UUID) *AccessControlEntryRecord {
 // ScramCredentials returns the SCRAM credentials, sorted by mechanism and user.
 func (i *Image) ScramCredentials() iter.Seq[*UserScramCredentialRecord] { return i.scram.values() }
 
-// ScramCredentialsSince is like [Image.QuotasSince], but yields SCRAM credentials.
+// ScramCredentialsSince yields the old and the new value of each SCRAM credential that may have
+// changed since an earlier image. See [Image.QuotasSince] for the details.
 func (i *Image) ScramCredentialsSince(earlier *Image) iter.Seq2[*UserScramCredentialRecord, *UserScramCredentialRecord] {
 	return changes(earlier.scram, i.scram)
 }

@@ -16,7 +16,7 @@ func newExpiry(tickMs, nowMs int64) *expiry {
 	return e
 }
 
-// round returns the first tick after a time.
+// round returns the first multiple of the tick length that is greater than ms.
 func (e *expiry) round(ms int64) int64 { return (ms/e.tickMs + 1) * e.tickMs }
 
 // touch extends a session to its full timeout from now on.

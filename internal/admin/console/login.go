@@ -88,7 +88,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c.sessions.end(c.token(r))
-	// New has validated the options.
+	// This cannot fail, because the options were validated when the console was created.
 	schemas, _ := c.o.Registry.forUser(user, r.PostForm.Get("password"), c.schemaCache)
 	token, ok := c.sessions.add(user, kafka, schemas)
 	if !ok {

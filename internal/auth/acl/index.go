@@ -131,8 +131,8 @@ func (r rules) of(principal string) rules {
 	return r[first:last]
 }
 
-// eachPrefix calls look with the rules of each prefix of a name, the longest first, until look
-// returns true.
+// eachPrefix finds the prefixed ACL patterns that match a resource name, the longest first. It
+// passes the rules of each pattern to the callback, until the callback returns true.
 func (p *patterns) eachPrefix(name string, look func(rules) bool) bool {
 	root := p.prefixed.Root()
 	for {

@@ -6,12 +6,12 @@ import (
 )
 
 // Decoy returns a fake credential for a user that does not exist, so that clients cannot probe for
-// user names. It has the same iteration count and salt format as the real credential like, and its
-// salt changes when that credential gets a new password.
+// user names. The like argument is a real credential to imitate. The fake has the same iteration
+// count and salt format, and its salt changes when the real credential gets a new password.
 //
-// secret must be known to all nodes, but not to unauthenticated clients. It must not be derived
-// from a password, and for the same reason the keys of like are not used: an attacker could compute
-// the decoy's salt for each guess, and so crack the password offline.
+// The secret must be known to all nodes, but not to unauthenticated clients. It must not be derived
+// from a password. Otherwise an attacker could crack that password offline, by computing the fake
+// salt for each guess. For the same reason, Decoy does not use the keys of the real credential.
 func Decoy(mechanism, secret, user string, like ScramCredential) ScramCredential {
 	newHash := scramHashes[mechanism]
 	seed := sign(newHash, []byte(secret), string(like.Salt))

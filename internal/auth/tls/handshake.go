@@ -24,7 +24,8 @@ type serverHandshake struct {
 	// checkedAfterwards is true if the caller of the handshake checks the client's signature scheme
 	// at the end.
 	checkedAfterwards bool
-	selfTest          bool // see peer.selfTest
+	// selfTest is true if the node is only trying its own settings in an in-memory handshake.
+	selfTest bool
 }
 
 // handshakeKey is the context key under which runHandshake stores the serverHandshake.
@@ -58,7 +59,9 @@ func (c *serverConfig) forClient(hello *tls.ClientHelloInfo) (*tls.Config, error
 	h.server, h.ctx = c, hello.Context()
 	restore := c.hideSuites(hello)
 	if out, ok := hello.Conn.(*batchingConn); ok {
-		out.beforeNextWrite = restore // the server has chosen the suite by the time of its first write
+		// Put the hidden cipher suites back into the ClientHello just before the server's first
+		// write. By then the server has chosen its suite.
+		out.beforeNextWrite = restore
 	}
 	gets13 := c.config.MaxVersion == tls.VersionTLS13 && slices.Contains(hello.SupportedVersions, tls.VersionTLS13)
 	legacySecret := !gets13 && !slices.Contains(hello.Extensions, extendedMasterSecret)
@@ -66,8 +69,9 @@ func (c *serverConfig) forClient(hello *tls.ClientHelloInfo) (*tls.Config, error
 		return nil, refuseLegacySecret()
 	}
 	noTickets := legacySecret && !c.resumesLegacySecret
-	// The shared config has no VerifyConnection callback, and crypto/tls verifies no certificate
-	// here. So it may be used only if no client certificate is requested.
+	// Use the shared config if this handshake needs nothing special. That config lacks the
+	// VerifyConnection callback, which is the only check of a client's certificate. So it must not
+	// be used if a certificate is requested.
 	if c.config.ClientAuth == tls.NoClientCert && c.suites13 == nil && !noTickets {
 		return c.config, nil
 	}

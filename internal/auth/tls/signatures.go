@@ -104,8 +104,8 @@ func (p *policy) readSchemes(s Settings, w *warnings) (err error) {
 	return nil
 }
 
-// lists reports whether p.listedSchemes allows s as a certificate signature. As in Java, any listed
-// RSASSA-PSS scheme allows all RSASSA-PSS hashes.
+// lists reports whether the properties jdk.tls.*.SignatureSchemes allow a certificate to be signed
+// with s. As in Java, listing one RSASSA-PSS scheme allows RSASSA-PSS with any hash.
 func (p *policy) lists(s scheme) bool {
 	same := func(listed scheme) bool {
 		return listed == s || listed.algorithm == "RSASSA-PSS" && s.algorithm == "RSASSA-PSS"

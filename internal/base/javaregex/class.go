@@ -102,7 +102,7 @@ func (t *translator) classRange() (runeSet, error) {
 // \d.
 func (t *translator) classChar() (rune, runeSet, error) {
 	c := t.peekAt(0)
-	// The pattern can end here after whitespace that was skipped because of the flag x.
+	// With the (?x) flag, skipping whitespace may have led to the end of the pattern.
 	if c == end {
 		return 0, nil, errors.New("Unclosed character class")
 	}

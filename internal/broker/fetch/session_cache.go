@@ -35,7 +35,9 @@ type sessionCache struct {
 	followers []*session // the subset of sessions that belong to followers
 	reserved  int        // slots for sessions that are being built
 	searched  time.Time  // when a search last found nothing to evict
-	tooSmall  int64      // the last failed search found no room for a session of up to this many partitions
+	// tooSmall caches the result of the last failed search for a session to evict. A new session
+	// with at most this many partitions is too small to evict any other.
+	tooSmall int64
 }
 
 func newSessionCache(slots int, now func() time.Time, newID func() int32) *sessionCache {
@@ -118,10 +120,12 @@ func (c *sessionCache) makeRoom(now time.Time, size int64) (evicted *session, ha
 	return evicted, true
 }
 
-// evictable returns the consumer session to evict for a new session with size partitions, or nil.
-// The first choice is the least recently used session, if it has been idle for longer than
-// evictAfter. The second choice is the smallest session older than evictAfter, if it is smaller
-// than the new session. The caller holds c.mu.
+// evictable returns the consumer session to evict for a new session, or nil. The size argument is
+// the new session's number of partitions. The candidates are, in this order:
+//  1. The least recently used session, if it has been idle for longer than evictAfter.
+//  2. The smallest session older than evictAfter, if it is smaller than the new session.
+//
+// The caller holds c.mu.
 func (c *sessionCache) evictable(now time.Time, size int64) *session {
 	if size <= c.tooSmall && now.Sub(c.searched).Abs() < searchAgainAfter {
 		return nil
@@ -151,8 +155,8 @@ func (c *sessionCache) evictable(now time.Time, size int64) *session {
 	return nil
 }
 
-// dropIdleFollowers closes the sessions that followers have abandoned. They remain in the cache if
-// a connection ends while no long poll is waiting.
+// dropIdleFollowers closes the fetch sessions that followers have abandoned. A session is left
+// behind if the follower's connection closes at a moment when none of its fetches is waiting.
 func (c *sessionCache) dropIdleFollowers(now time.Time) {
 	for _, s := range c.followersWith(func(s *session) bool { return now.Sub(s.lastUsed) > maxFollowerIdle }) {
 		if !s.state().Waiting {

@@ -130,8 +130,9 @@ var observers = []string{
 	"io.confluent.monitoring.", "com.hortonworks.smm.", "io.opentelemetry.", "io.opentracing.", "brave.kafka.", "io.micrometer.",
 }
 
-// checkInterceptors rejects interceptor.classes other than the observers. The tools cannot run Java
-// classes, and an interceptor may be meant to encrypt, sign or verify records.
+// checkInterceptors rejects each class in interceptor.classes, unless it is known to collect only
+// metrics or traces. The tools cannot run Java classes, and an interceptor may be meant to encrypt,
+// sign or verify records.
 func checkInterceptors(props map[string]string) error {
 	for class := range strings.SplitSeq(props["interceptor.classes"], ",") {
 		class = strings.TrimSpace(class)

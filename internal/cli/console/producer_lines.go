@@ -134,8 +134,8 @@ func (r *lineReader) parse(line []byte) (*kgo.Record, error) {
 
 func (r *lineReader) isNull(text string) bool { return r.hasNullMarker && text == r.nullMarker }
 
-// cut splits rest at separator. A missing separator is an error unless ignore.error is set, in
-// which case the first result is nil.
+// cut splits the unparsed rest of a line at the separator. A missing separator is an error, unless
+// ignore.error is set. In that case the first result is nil.
 func (r *lineReader) cut(line []byte, rest, separator, name string) (*string, string, error) {
 	before, after, found := strings.Cut(rest, separator)
 	if found {

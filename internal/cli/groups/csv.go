@@ -45,8 +45,8 @@ func parsePlan(text string, groups []string) ([]plannedOffset, error) {
 	r.FieldsPerRecord = -1
 	r.TrimLeadingSpace = r.Comma != '\t'
 	var plan []plannedOffset
-	// lines maps each group and partition to its line number, to detect duplicates. The keys have
-	// no offset.
+	// lines maps each pair of group and partition to its line number, to detect duplicates. The
+	// offset field is left unset in the map's keys.
 	lines := map[plannedOffset]int{}
 	for {
 		row, err := r.Read()

@@ -12,9 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// judgeSuccessors warns about new brokers whose settings could lose records that the replaced
-// brokers retain. It sees only running brokers, and may mistake two paths of one object store for
-// two stores. It therefore only warns; the binding check happens when the replicas are moved.
+// judgeSuccessors compares the settings of each new broker with those of the broker that it
+// replaces. It warns if the new broker could lose records that the old broker keeps.
+//
+// The comparison is not reliable: it sees only running brokers, and may mistake two paths of one
+// object store for two stores. So it only warns. The check that can refuse runs later, when the
+// replicas are moved.
 func (g goal) judgeSuccessors(r *report, c *cluster, all []resource) {
 	brokers := map[int32]differ.Broker{}
 	topics := map[string]differ.Topic{}
@@ -43,8 +46,8 @@ func (g goal) judgeSuccessors(r *report, c *cluster, all []resource) {
 	}
 }
 
-// checkTrash returns a *plan.Refusal if the brokers that are replaced have the last copy of a
-// deleted topic.
+// checkTrash returns a *plan.Refusal if a deleted topic is still being retained, and its last copy
+// is on the brokers that the migration replaces.
 func (g goal) checkTrash(ctx context.Context, n *nodes, c *cluster) error {
 	var leaving []int32
 	for _, pair := range g.replace {

@@ -66,9 +66,9 @@ func (p place) choosePorts() ([]int, error) {
 	case p.port != 0:
 		return p.portsFrom(p.port)
 	}
-	// Stay below the ephemeral port range, where an outgoing connection could take a port before
-	// its server starts. Also stay below the ports of gregor up's controllers and of test servers,
-	// which look free while they restart.
+	// Stay below two ranges of ports that may look free but are not safe to use:
+	//   - The ephemeral ports. An outgoing connection could take one before the server starts.
+	//   - The ports of test servers and of the controllers of `gregor up`, which may be restarting.
 	const from, to, tries = 14_000, 18_000, 200
 	for try := 1; ; try++ {
 		ports, err := p.portsFrom(from + rand.IntN(to-from-brokerCount))

@@ -203,7 +203,8 @@ func (f *Forwarder) send(conn *peer.Conn, c *call) {
 	})
 }
 
-// later runs do in a goroutine that Close waits for. It returns false after Close.
+// later runs the given function in a new goroutine, which Close waits for. If the Forwarder is
+// already closed, it runs nothing and returns false.
 func (f *Forwarder) later(do func()) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -32,8 +32,8 @@ type ring struct {
 	round   int
 }
 
-// next returns a broker that it has not yet returned in the given round, or false if no broker is
-// left.
+// next returns the next broker for the partition that is being placed, or false if that partition
+// has used all brokers of the ring. The caller passes a new round number for each partition.
 func (r *ring) next(round int) (int32, bool) {
 	if len(r.brokers) == 0 {
 		return 0, false
@@ -152,8 +152,8 @@ func (p *Placer) Check(replicas int) error {
 // must have called Check.
 func (p *Placer) Place(replicas int) []int32 {
 	if p.used == p.live && p.live > 1 {
-		// Shuffle after as many partitions as there are unfenced brokers, so that the same replica
-		// sets do not repeat.
+		// With n unfenced brokers, shuffle after every n partitions. Otherwise the same replica
+		// sets would repeat.
 		p.shuffle()
 	}
 	if p.start == len(p.racks) {

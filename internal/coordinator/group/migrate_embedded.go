@@ -7,8 +7,8 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// Classic consumers send their subscriptions, and get their assignments, as bytes inside the
-// requests.
+// In the classic group protocol, subscriptions and assignments are opaque bytes inside JoinGroup
+// and SyncGroup messages. This file decodes and encodes these bytes.
 
 // newestEmbedded is the newest known version of the embedded consumer protocol. Later versions only
 // append fields.

@@ -10,8 +10,9 @@ import (
 	"gregor/internal/base/tagged"
 )
 
-// Position identifies a record in a partition's log. The transactions of a version 1 producer share
-// an epoch, so only their positions distinguish them.
+// Position identifies a record in a partition's log. With transaction version 1, consecutive
+// transactions of a producer have the same producer epoch. Only their positions in the log tell
+// them apart.
 type Position struct {
 	Topic       uint32 // a checksum of the topic's id
 	Partition   int32
@@ -66,8 +67,8 @@ func (all positions) decode() (decoded []Position) {
 	return decoded
 }
 
-// updatedBy returns a list in which the positions in newer replace any existing positions in the
-// same logs. The newer positions come first, and the list is truncated to limit entries.
+// updatedBy merges two lists of log positions. The result starts with the newer list, followed by
+// the receiver's positions for all other partitions. It is cut off after limit entries.
 func (all positions) updatedBy(newer []Position, limit int) (updated positions) {
 	if len(newer) == 0 {
 		return all
@@ -81,8 +82,9 @@ func (all positions) updatedBy(newer []Position, limit int) (updated positions) 
 	return updated
 }
 
-// ReportPosition adds the position of a written marker to the response for the coordinator. It does
-// nothing for transaction version 2, which needs no positions.
+// ReportPosition tells the transaction coordinator where in the log a marker was written, in a
+// tagged field of the WriteTxnMarkers response. It does nothing for transaction version 2, where
+// the producer epoch already tells transactions apart.
 func ReportPosition(m *kmsg.WriteTxnMarkersRequestMarker, answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition, at Position) {
 	if m.TransactionVersion < epochBump {
 		answer.UnknownTags.Set(positionTag, make(positions, 0, positionBytes).with(at))

@@ -11,9 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// zkController wraps this node's controller when the metadata is in ZooKeeper. It keeps requests in
-// order with the changes that tools write directly to ZooKeeper. It also ignores WantFence in
-// heartbeats during and shortly after an outage of ZooKeeper, as zookeeper_fencing.go explains.
+// zkController wraps this node's controller when the metadata is in ZooKeeper. It adds two things:
+//   - Client requests and the changes that tools write directly to ZooKeeper are applied in order.
+//   - WantFence in heartbeats is ignored during and shortly after a ZooKeeper outage. Otherwise all
+//     brokers would be fenced; see zookeeper_fencing.go.
 type zkController struct {
 	*controller.Controller
 	// contact is how long this node has been connected to ZooKeeper. It is negative while the node

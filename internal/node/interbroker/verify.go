@@ -57,10 +57,12 @@ func stillEnding(errs []error) bool {
 	return !slices.ContainsFunc(errs, func(err error) bool { return err != kerr.ConcurrentTransactions })
 }
 
-// ask sends one verification request. lanes is the number of dedicated connections that it may try.
-// The coordinator is allowed to wait for markers if such a connection is free, or if the
-// coordinator is local and lanes is not 0. It must never wait on the connection that all producers
-// and the markers share.
+// ask sends one AddPartitionsToTxn request to the transaction coordinator.
+//
+// If the lanes argument is above 0, the coordinator may delay its response until the markers of the
+// previous transaction are written. Such a delay must not block the shared connection, which
+// carries those markers and the requests for all other producers. So a remote coordinator may delay
+// only if a dedicated connection is free. The lanes argument says how many of those to try.
 func (t *Transactions) ask(v replica.Verification, lanes int) []error {
 	broker, known := t.coordinatorOf(v.TransactionalID)
 	if !known {
@@ -95,8 +97,8 @@ func (t *Transactions) coordinatorOf(transactionalID string) (broker int32, know
 	return broker, b != nil && !b.Fenced
 }
 
-// addPartitions sends a request to this broker, or over links to another one, and waits for the
-// response. Close ends the wait.
+// addPartitions sends AddPartitionsToTxn to the given broker, and waits for the response. The local
+// broker is called directly, without a connection. Close ends the wait.
 func (t *Transactions) addPartitions(
 	links *Links, broker int32, req *kmsg.AddPartitionsToTxnRequest,
 ) (resp *kmsg.AddPartitionsToTxnResponse, err error) {

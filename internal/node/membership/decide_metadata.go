@@ -9,8 +9,9 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// metadataNotCurrent matches a broker that has not caught up with the metadata log. A dedicated
-// controller need not wait: it has no partitions, and Raft protects its log.
+// metadataNotCurrent is a startup check that makes a broker wait until it has caught up with the
+// metadata log. A dedicated controller need not wait: it has no partitions, and Raft protects its
+// log.
 func metadataNotCurrent(s *situation) *Finding {
 	if s.Joined == "" || s.Metadata != nil || !s.Settings.Roles.Broker {
 		return nil
@@ -42,8 +43,8 @@ func (s *situation) registration() *metadata.Broker {
 // there is none, or if this process listens at that address itself.
 func (s *situation) registeredAddress() (registered Peer, ok bool) {
 	b := s.registration()
-	// Skip a single node. Its previous process was also the controller, so otherProcessAtOwnAddress
-	// already detects whether that process still runs.
+	// A single-node cluster needs no check of the broker's address. Its previous process was also
+	// the controller, so otherProcessAtOwnAddress already detects whether that process still runs.
 	if b == nil || s.Settings.Alone && s.onlyVoter() {
 		return registered, false
 	}
@@ -60,9 +61,10 @@ func registeredAddressNotAsked(s *situation) *Finding {
 	return because("waiting for an answer at %s, to see whether the registered process of this broker still runs", registered.Addr)
 }
 
-// cloneOfRunningBroker matches if another process responds with this broker's id at the registered
-// address. Holding the locks of the registered directories does not prove that the registered
-// process has ended, because a copy of a directory has the same id.
+// cloneOfRunningBroker is a startup check that detects a broker started on a copy of a running
+// broker's disks. It reports a problem if another process answers with this broker's id at the
+// registered address. Directory locks cannot detect this, because a copied directory has the same
+// id but its own lock.
 func cloneOfRunningBroker(s *situation) *Finding {
 	registered, ok := s.registeredAddress()
 	who, answers := s.heard(registered.Addr)
@@ -77,15 +79,16 @@ func inUseAt(nodeID int32, addr string) *Finding {
 		advise("stop that process if this one replaces it, or give this one its own id and directories").as(ErrNodeInUse)
 }
 
-// whyOlder explains why the current metadata is older than the metadata that this broker has seen
-// before, or returns "".
+// whyOlder checks whether the cluster's metadata is older than metadata that this broker has seen
+// before. It returns the evidence as text, or "".
 //
-// The node state records only committed metadata, and a correct log never loses that: offsets,
-// broker epochs and producer ids never decrease, and a committed batch never changes. So each
-// mismatch proves that the log was restored or replaced. The offset alone is not enough, because a
-// restored controller keeps appending, and soon passes the recorded offset. The recorded batch
-// exposes that. If a snapshot has replaced the batch, the registration and the producer ids can
-// still expose it.
+// The broker notes in gregor-node.json what committed metadata it has seen. A correct log never
+// loses committed metadata, so each of these proves that the log was restored or replaced:
+//   - The log ends before the noted offset.
+//   - The log has a different batch at that offset. This check is needed because a restored
+//     controller keeps appending, and soon passes the offset.
+//   - The broker's registration or the next producer id is older than noted. This check still works
+//     after a snapshot has replaced the batch.
 func (s *situation) whyOlder() string {
 	if s.Metadata == nil || !s.Settings.Roles.Broker {
 		return ""
@@ -107,13 +110,15 @@ func (s *situation) whyOlder() string {
 	return ""
 }
 
-// epochOfOtherProgram returns the latest broker epoch at which Apache Kafka or an older release,
-// which write no node state, has stopped cleanly on these directories. It returns 0 if there is
-// none.
+// epochOfOtherProgram returns the highest broker epoch in the clean shutdown markers that Apache
+// Kafka or an older gregor release has left on these disks, or 0. Those programs do not record
+// their epoch in gregor-node.json.
 //
-// It skips directories without an id, which come from Apache Kafka on ZooKeeper, whose epochs are
-// not offsets. It also ignores a clean shutdown marker without partitions or node state, because
-// `rm -r DIR/*` leaves that hidden file behind.
+// Two kinds of markers are ignored:
+//   - A marker in a directory without an id. It comes from Apache Kafka on ZooKeeper, whose broker
+//     epochs are not offsets in a metadata log.
+//   - A marker that is found without any partitions and without gregor-node.json. It is a hidden
+//     file, so `rm -r DIR/*` leaves it behind.
 func (disks Disks) epochOfOtherProgram() (epoch int64) {
 	hasPartitions := disks.first(func(d *Directory) bool { return len(d.Topics) > 0 }) != nil
 	for _, d := range disks {
@@ -138,9 +143,10 @@ func onlyVoterHasOlderMetadata(s *situation) *Finding {
 		s.own.Path, s.whyOlder()).advise(restoreOwnLog).orBeginAnew(s)
 }
 
-// controllersHaveOlderMetadata matches if the controllers' metadata is older than the broker has
-// seen. With that metadata the broker would set newer topics aside, apply old retention settings,
-// and accept producer ids that were issued twice.
+// controllersHaveOlderMetadata is a startup check. It makes the broker wait if it has seen newer
+// metadata than the controllers now have. With the old metadata, the broker would treat the logs of
+// newer topics as stray, apply old retention settings, and accept producer ids that were issued
+// twice.
 func controllersHaveOlderMetadata(s *situation) *Finding {
 	if s.whyOlder() == "" || s.Settings.ZooKeeper != nil {
 		return nil
@@ -175,32 +181,34 @@ func (disks Disks) OlderCopies(nodeID int32, image *metadata.Image) (older Disks
 	return older
 }
 
-// unusedSince reports whether d was provably not in use when the broker made the registration r,
-// although r listed a directory with d's id. In that case d is an older copy of that directory,
-// such as a restored backup. byOtherProgram is true if Apache Kafka or an older release made the
+// unusedSince reports whether d is provably an outdated copy of a log directory, such as a restored
+// backup. That is the case if the broker's registration r listed d's id, but d itself was not in
+// use at that time. byOtherProgram is true if Apache Kafka or an older gregor release made the
 // registration.
 //
-// An outdated node state file is no proof, because those programs register without updating it.
-// Their only trace is the clean shutdown marker, which they remove when they load the logs, and
-// write with their own epoch when they stop. Without the marker, the directory is treated as after
-// an unclean stop anyway.
+// An outdated gregor-node.json is no proof, because those programs register without updating it.
+// Their only trace is the clean shutdown marker. They remove it when they load the logs, and write
+// it with their own epoch when they stop. A directory without the marker is treated as uncleanly
+// stopped anyway.
 func (d *Directory) unusedSince(r KnownRegistration, byOtherProgram bool) bool {
 	m := d.State
 	switch {
 	case m != nil && (m.registeredAs(r.Incarnation) || m.Registration.BrokerEpoch >= r.BrokerEpoch):
 		return false
 	case byOtherProgram && m != nil && d.CleanStopEpoch == m.Registration.BrokerEpoch && d.LockedBy == 0:
-		// The directory is current. Apache Kafka has registered, and then stopped before it loaded
-		// the logs. That leaves the old clean shutdown marker in place, and deletes the lock file.
+		// The directory only looks outdated. An Apache Kafka broker has registered with it, and
+		// then stopped before it loaded the logs. Such a run leaves the old clean shutdown marker
+		// in place, and deletes the lock file.
 		return false
 	case d.CleanStopEpoch > 0:
 		return d.CleanStopEpoch < r.BrokerEpoch
 	case m == nil || byOtherProgram:
 		return false
 	}
-	// The node state file predates r, but a later run may merely have failed to write it. Such a
-	// run would still have changed the clean shutdown marker or the lock file. If both match the
-	// node state, there was no later run.
+	// gregor-node.json is older than the registration r. That alone proves nothing, because the
+	// broker may have run here again and failed to write the file. But such a run would have
+	// changed the clean shutdown marker or the lock file. If both are still as gregor-node.json
+	// describes them, the directory has not been used since.
 	return m.Stopped == d.CleanStop && m.ProcessID == d.LockedBy
 }
 
@@ -211,9 +219,10 @@ func (s *situation) olderCopies() Disks {
 	return s.Disks.OlderCopies(s.nodeID, s.Metadata)
 }
 
-// olderCopyOfOnlyReplica matches if a directory that was restored from an older copy holds the only
-// replica of a partition. No other replica can supply the missing records, so the broker would
-// reuse the offsets of acknowledged records.
+// olderCopyOfOnlyReplica is a startup check for log directories that were restored to an earlier
+// state, for example from a backup. It reports a problem if such a directory holds the only replica
+// of a partition. No other replica can supply the missing records, so the broker would reuse the
+// offsets of acknowledged records.
 func olderCopyOfOnlyReplica(s *situation) *Finding {
 	for _, d := range s.olderCopies() {
 		if d.State != nil && d.State.OlderCopyAccepted {
@@ -252,9 +261,9 @@ func olderCopy(s *situation) *Finding {
 		older[0].Path)
 }
 
-// absentRegisteredIDs returns the directory ids of the last registration that no readable directory
-// has. At old metadata versions a registration lists no directories, so the ids then come from the
-// node state.
+// absentRegisteredIDs returns the ids of the log directories that the broker had at its last
+// registration, and that are now missing or unreadable. At old metadata versions a registration
+// lists no directories, so the ids then come from gregor-node.json.
 func (s *situation) absentRegisteredIDs() (ids []ID) {
 	if b := s.registration(); b != nil {
 		for _, id := range b.Dirs {

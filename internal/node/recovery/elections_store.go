@@ -102,8 +102,9 @@ func describeContinuation(plan *Plan, p *leaderless, w *replica, instead string)
 	return true
 }
 
-// warnOfCutTransactions warns that transactions may be cut off where the remote records end. It
-// cannot list them, because only the elected broker reads the last segment.
+// warnOfCutTransactions warns that the election may lose the end of any transaction that is still
+// open at the end of the last remote segment. It cannot list these transactions, because only the
+// elected broker reads that segment.
 func warnOfCutTransactions(plan *Plan, elected []*leaderless) {
 	if slices.ContainsFunc(elected, func(p *leaderless) bool { return p.store().state == storeUnknown || p.winner().isBehindStore() }) {
 		add(&plan.Losses,
@@ -112,8 +113,9 @@ func warnOfCutTransactions(plan *Plan, elected []*leaderless) {
 	}
 }
 
-// adviseOnCatalog advises the operator to claim the remote store again if __remote_log_metadata may
-// lose records. That topic also proves which cluster owns the store.
+// adviseOnCatalog adds advice to the plan if the election may lose records of
+// __remote_log_metadata. Records in that topic prove that this cluster owns the remote store. If
+// they are lost, the operator must restore the ownership with `gregor tiered claim`.
 func (o ElectionOptions) adviseOnCatalog(plan *Plan, elected []*leaderless) {
 	if slices.ContainsFunc(elected, func(p *leaderless) bool { return p.Topic == ident.RemoteLogTopic }) {
 		add(&plan.Next,
@@ -122,9 +124,10 @@ func (o ElectionOptions) adviseOnCatalog(plan *Plan, elected []*leaderless) {
 	}
 }
 
-// awaitContinuations waits for the new leaders of tiered partitions, and prints the offset at which
-// each partition continues, or that it still waits for the remote store. It returns an error if a
-// partition has fewer records than the plan has promised.
+// awaitContinuations waits for the new leaders of tiered partitions. For each partition it prints
+// the offset at which new records will be appended, or a note that the leader still waits for the
+// remote store. It returns an error if a partition has fewer records than the election plan
+// predicted.
 func (o ElectionOptions) awaitContinuations(
 	ctx context.Context, brokers []kmsg.MetadataResponseBroker, elected []*leaderless, w io.Writer,
 ) error {
@@ -159,8 +162,9 @@ func (o ElectionOptions) awaitContinuations(
 	return nil
 }
 
-// reportContinuation prints where a new leader continues, according to its ListOffsets response,
-// and reports whether that matches the plan.
+// reportContinuation prints the offsets at which a new leader's log starts and ends, according to
+// its ListOffsets response. It reports whether the log has the records that the election plan
+// predicted.
 func reportContinuation(w io.Writer, p *leaderless, answer kmsg.ListOffsetsResponseTopicPartition) (isAsPlanned bool) {
 	var c log.Continuation
 	text, _ := tagged.Value(&answer.UnknownTags, log.ContinuationTag)

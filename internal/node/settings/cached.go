@@ -6,9 +6,9 @@ import (
 	"gregor/internal/config"
 )
 
-// cached returns a function that returns read's result for the current configuration. The result is
-// computed when the configuration changes, not at each call, because the callers call it for each
-// request.
+// cached returns a getter for a value that the read function derives from the configuration. The
+// value is recomputed only when the configuration changes, so the getter is cheap enough to call
+// for each request.
 func cached[T any](live *config.Live, read func(*config.Values) T) func() T {
 	var current atomic.Pointer[T]
 	current.Store(new(read(live.Load())))

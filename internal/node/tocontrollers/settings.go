@@ -45,12 +45,13 @@ func (n *node) newText(quorum voters) (string, error) {
 	return text, nil
 }
 
-// changes returns the settings that the move adds or replaces.
+// changes returns the settings to add or replace when this node migrates from ZooKeeper to a
+// controller quorum.
 //
 // On ZooKeeper, brokers reach the controller on one of the broker listeners. The new controller
 // listener copies that listener's interface, protocol, certificates and logins, so it admits
-// exactly the same clients. Values are copied with their references unresolved, so a password from
-// a config provider does not end up in the file.
+// exactly the same clients. References to config providers are copied unresolved, so that no
+// password from a provider ends up in the file.
 func (n *node) changes(quorum voters) (map[string]string, error) {
 	all, err := n.settings.Listeners()
 	if err != nil {

@@ -30,8 +30,8 @@ const (
 type Log struct {
 	TopicID   [16]byte
 	Partition int32
-	// LeaderEpoch is the partition's leader epoch in the broker's metadata. The log does not change
-	// in that epoch.
+	// LeaderEpoch is the partition's leader epoch in the broker's metadata. The report stays valid
+	// for this whole epoch, because the log does not change during it.
 	LeaderEpoch int32
 	State       State
 	// LastEpoch is the leader epoch of the last record; -1 if there is none, or it is unknown.
@@ -65,8 +65,9 @@ func NoEpochs() (unused [MaxEpochs]EpochStart) {
 	return unused
 }
 
-// Request is a ReportLogs request. A broker sends a request without logs to find out, from
-// Response.Tenure, whether it must resend its reports.
+// Request is a ReportLogs request, in which a broker tells the controller the state of its logs. A
+// request with an empty Logs list is a poll: the response shows whether a new controller has taken
+// over, and needs all log states again.
 type Request struct {
 	Version     int16
 	BrokerID    int32
@@ -83,11 +84,11 @@ type Response struct {
 	Version   int16
 	ErrorCode int16
 	// Tenure changes each time a node becomes the active controller, which can happen more than
-	// once in an epoch. The controller keeps the reports only in memory, so the broker resends all
-	// of them when Tenure changes.
+	// once in an epoch. The controller keeps the log states from ReportLogs requests only in
+	// memory. So a broker sends all of them again when Tenure changes.
 	Tenure int64
-	// TookTrash confirms that the controller has read Request.Trash. Older controllers never set
-	// it.
+	// TookTrash confirms that the controller has read Request.Trash, the broker's report about
+	// deleted topics that are still retained. Older controllers never set it.
 	TookTrash bool
 }
 

@@ -32,10 +32,10 @@ type pair struct{ reader, writer *node }
 // comparison checks whether a reader schema can read a writer schema, by Avro's rules of schema
 // resolution.
 //
-// Each pair of named types is compared once, and assumed to be compatible when it occurs again.
-// This terminates cycles. It is sound as long as the messages from the first comparison are kept:
-// if the assumption is wrong, those messages make the whole result incompatible. Only attempt
-// discards messages, and it also discards the assumptions made along with them.
+// Types can be recursive. So each pair of named types is compared only once, and is assumed to be
+// compatible when it occurs again. A wrong assumption does no harm: the first comparison of the
+// pair records an error message, which makes the whole result incompatible. Only the attempt method
+// discards messages, and it discards the related assumptions too.
 type comparison struct {
 	schema.Comparison
 	path           []string // the names of the fields that lead to the current type
@@ -100,8 +100,9 @@ func (c *comparison) compareUnion(union, writer *node, depth int) {
 		c.Reader, writer, c.Writer)
 }
 
-// attempt compares two types tentatively. If they are incompatible, it returns the messages, and
-// rolls back c.messages and c.assumed.
+// attempt compares two types on trial. If they are incompatible, it returns the messages instead of
+// recording them. It then also forgets the pairs of types that it assumed to be compatible during
+// the trial.
 func (c *comparison) attempt(reader, writer *node, depth int) []string {
 	messageCount, assumedCount := len(c.messages), len(c.assumedInOrder)
 	c.compare(reader, writer, depth)
@@ -185,8 +186,8 @@ func (c *comparison) compareField(f *field, writer *node, depth int) {
 	}
 }
 
-// proceed charges steps to the budget, and reports whether the comparison should continue. It stops
-// when the budget or the message limit is exhausted.
+// proceed deducts the given number of steps from the comparison's work budget. It returns false if
+// the comparison should stop, because the budget is used up or enough incompatibilities were found.
 func (c *comparison) proceed(steps int) bool {
 	return c.Budget.Spend(steps) && len(c.messages) < schema.MaxMessages
 }

@@ -18,8 +18,8 @@ type parsed struct {
 	symbols *symbols
 }
 
-// Parse reads the text of a .proto file, or its FileDescriptorProto in base64. A stored schema may
-// use unknown types.
+// Parse reads the text of a .proto file, or its FileDescriptorProto in base64. It tolerates unknown
+// types if the schema is already in the registry (source.Stored).
 func Parse(source schema.Source) (schema.Parsed, error) {
 	p := &parsed{}
 	meter := cmp.Or(source.Meter, new(schema.Meter))
@@ -48,9 +48,9 @@ func Parse(source schema.Source) (schema.Parsed, error) {
 	return p, nil
 }
 
-// read sets p.text and p.file. It builds the tree from the printed text and not from the input.
-// This proves that the stored text can be parsed, and makes a schema behave the same before and
-// after it is stored.
+// read parses a schema, and prints it in a fixed layout to p.text, which is the text that gets
+// stored. It then parses p.text again to get the syntax tree p.file. This proves that the stored
+// text can be parsed, and makes a schema behave the same before and after it is stored.
 func (p *parsed) read(text string, meter *schema.Meter) (err error) {
 	p.file, err = parseFile(text, meter)
 	if err != nil {

@@ -20,9 +20,11 @@ const (
 	perResult registry.Operation = -2
 )
 
-// route maps a method and a path pattern to a handler. Both {subject} and {scope} match a subject
-// name, but aliases are resolved only for {subject}. A path with neither applies to the request's
-// context.
+// route maps an HTTP method and a path pattern to a handler. The pattern determines what the
+// request applies to:
+//   - {subject} matches a subject name, and resolves it if it is an alias.
+//   - {scope} matches a subject name, and does not resolve aliases.
+//   - Without either, the request applies to its whole schema context.
 type route struct {
 	method string
 	path   []string

@@ -94,8 +94,8 @@ func (s *Serde) Decode(ctx context.Context, p Part) (Decoded, error) {
 	return Decoded{json, found.parsed.Type(), name, found.subject, found.version}, err
 }
 
-// decode converts p to JSON. rest contains the bytes that follow the id or guid, in the header if p
-// has one, and otherwise in the data.
+// decode converts a key or value to JSON. The rest argument holds the bytes after the schema id or
+// guid. They come from p.Header if that is set, and otherwise from p.Data.
 func decode(parsed schema.Parsed, p Part, rest []byte) (json []byte, err error) {
 	var indexes []int
 	if parsed.Type() == schema.Protobuf {

@@ -67,32 +67,36 @@ func (s *Store) repeatRound(r *reader) {
 	}
 }
 
-// round reads the topic up to the leader's high watermark, and publishes the result as a new view.
+// round reads the schemas topic up to the leader's high watermark, and makes the resulting state
+// visible to requests.
 func (s *Store) round(r *reader) error {
-	// Take the round's number and start time before contacting the leader. nextView and the lease
-	// rely on the view containing everything that was committed before this point.
+	// Assign this read its sequence number and start time before contacting the leader. Callers use
+	// both to judge whether the result is fresh enough. They assume that it contains everything
+	// that was committed before this point.
 	v := &view{round: s.rounds.Add(1), began: time.Now(), replaced: make(chan struct{})}
 	s.awaitMetadataAfterPause()
 	v.leadership = s.leadership()
-	// Read the saved ids before the log. An id is saved only after its record is committed, so the
-	// log must contain all these ids unless it has lost records. In the opposite order, a
-	// concurrent registration would look like a loss.
+	// The cluster metadata stores the highest schema ids, so that a loss of records in the schemas
+	// topic can be detected. An id is stored there only after its record is committed. So get these
+	// ids first, and read the topic afterwards. In the opposite order, a concurrent registration
+	// would look like a loss.
 	savedIDs := s.o.Image().SchemaIDs()
 	if err := s.catchUp(r, v.leadership); err != nil {
 		if s.view.Load().state == nil && r.state != nil {
-			// Publish the partly loaded state with round number 0. It can serve as the last known
-			// state, but never satisfies nextView.
+			// The first load has failed partway. Publish the schemas read so far, for callers that
+			// accept stale data. The view's sequence number (round) stays 0, so callers that need
+			// current data keep waiting.
 			s.publish(&view{state: r.state, replaced: v.replaced})
 		}
 		return err
 	}
-	// If the leader changed while the topic was being read, the former leader may have answered. It
-	// lacks the ids that its successor has assigned, which must not be reported as lost.
+	// Skip the check for lost schema ids if the topic's leader changed during the read. The former
+	// leader may have answered, and it lacks the ids that its successor has assigned.
 	if v.leadership != s.leadership() {
 		savedIDs = nil
 	}
-	// Reserve lost ids before publishing the view, so that no write is decided on a state in which
-	// they are free.
+	// If the topic has lost schemas, mark their ids as taken before publishing the new state.
+	// Otherwise a registration could reuse one of these ids.
 	r.reserveSaved(savedIDs)
 	r.skipAfterElection()
 	v.hasOtherWriter = r.hasOtherWriter
@@ -109,10 +113,11 @@ func (s *Store) round(r *reader) error {
 
 func (s *Store) publish(v *view) { close(s.view.Swap(v).replaced) }
 
-// awaitMetadataAfterPause refreshes the metadata if this broker leads the topic and has not read it
-// for a while. The process may have been paused, and a new leader may have schemas that this broker
-// would report as unknown. If the controller does not answer, the read continues anyway, because
-// the registry must keep working during a controller outage.
+// awaitMetadataAfterPause refreshes the cluster metadata if this broker leads the schemas topic,
+// but has not read the topic for a while. The process may have been paused, and lost the leadership
+// without noticing. It would then report schemas that only the new leader has as unknown.
+//
+// An error is ignored, because the registry must keep working during a controller outage.
 func (s *Store) awaitMetadataAfterPause() {
 	l := s.view.Load().leadership
 	if l.exists() && l.Leader == s.o.NodeID && time.Since(s.lastRound) > longestGap {

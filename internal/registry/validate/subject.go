@@ -17,8 +17,10 @@ var errNoName = errors.New("does not begin with the id or guid of a schema")
 // unregistered is the error for a schema id or guid that is not registered under the required
 // subject. Its message is built only if the record is refused.
 type unregistered struct {
-	name    framing.Name
-	subject string // empty if the subject would be derived from the unknown schema
+	name framing.Name
+	// subject is empty if it cannot be determined, because the naming strategy needs the record
+	// name from the very schema that is unknown.
+	subject string
 }
 
 func (u unregistered) Error() string {
@@ -43,15 +45,17 @@ type lookup struct {
 	hasMissed bool
 }
 
-// accepted caches the last valid schema prefix. In most batches, all records have the same prefix.
+// accepted caches the leading bytes that identify the schema of the last valid key or value. In
+// most batches, all records begin with the same bytes.
 type accepted struct {
 	prefix  [32]byte
 	size    int
 	version *subjects.Version
 }
 
-// find returns the version that the id or guid at the start of front identifies. It returns an
-// error unless that schema is registered under the subject that rule requires.
+// find looks up the schema version for a key or value. The front argument holds its first bytes,
+// which start with the schema id or guid. It returns an error unless the schema is registered under
+// the subject that the rule requires.
 func (l *lookup) find(rule metadata.SubjectRule, last *accepted, front []byte) (*subjects.Version, error) {
 	if last.version != nil && bytes.HasPrefix(front, last.prefix[:last.size]) {
 		return last.version, nil

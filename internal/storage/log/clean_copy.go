@@ -56,8 +56,8 @@ func (c *cleaning) walk(s *segment, from int64, do func(record.Batch) error) err
 // waitForThrottle waits until n more bytes are within the rate limit, or until the context ends.
 func (c *cleaning) waitForThrottle(n int) error { return c.o.Throttle.Wait(c.ctx, n) }
 
-// group copies a group of segments, and replaces the segments with the copy. If retention deleted
-// one of them meanwhile, the group stays as it is.
+// group compacts several adjacent segments into one new segment, which replaces them. If retention
+// deletes one of them meanwhile, nothing is replaced.
 func (c *cleaning) group(group []*segment, f *cleaner.Filter) error {
 	if c.stopped() {
 		return ErrCleanStopped

@@ -40,8 +40,9 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 	defer l.structure.Unlock()
 	l.mu.Lock()
 	err = l.usable()
-	// After a truncation, the copy may contain removed records, or may lack values that only a
-	// removed record had superseded.
+	// Give up if the log was truncated during the compaction. The compacted segment may still
+	// contain truncated records. It may also have dropped a key's value in favor of a newer record
+	// that is now gone.
 	if err == nil && l.truncations != truncations {
 		err = ErrCleanStopped
 	}
@@ -78,12 +79,13 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 		return true, l.swapFailed(err)
 	}
 
-	// The renames to .swap are durable now, so the old segments can go. Had one been deleted
-	// earlier, a power failure could keep that deletion and undo a rename to .swap. Recovery would
-	// discard the compacted copy too, and the records would be lost.
+	// The old segments may be deleted only now that the renames to .swap are durable. Otherwise a
+	// power failure could preserve a deletion but undo a rename. Recovery would then discard the
+	// compacted segment as unfinished, and the records would be lost.
 	l.mu.Lock()
 	list := *l.segments.Load()
-	at = indexOfAll(list, old) // A roll may have replaced the list since the first lookup.
+	// Find the old segments again, because a segment roll may have changed the list meanwhile.
+	at = indexOfAll(list, old)
 	for _, o := range old {
 		o.retire()
 	}
@@ -133,8 +135,8 @@ func (l *Log) swapFailed(err error) error {
 	return l.Err()
 }
 
-// indexOfAll returns the index at which part occurs in list. It returns -1 if a segment of part is
-// missing, or is the active segment.
+// indexOfAll searches the list for a run of consecutive segments, and returns the index of the
+// first. It returns -1 if one of them is missing, or is the active segment.
 func indexOfAll(list, part []*segment) int {
 	i := floor(list, part[0].base)
 	if i < 0 || i+len(part) >= len(list) || !slices.Equal(list[i:i+len(part)], part) {

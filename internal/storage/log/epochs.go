@@ -24,8 +24,12 @@ type epochs struct {
 	list atomic.Pointer[[]logfile.EpochStart] // The slice is replaced, and never modified.
 
 	compared atomic.Bool // compared is true once compareEpochs has checked the list against the batches.
-	followed atomic.Bool // followed is true if FollowStart has changed the list since it was saved.
-	overdue  atomic.Bool // overdue is true if the last trySaveEpochs failed. writing guards changes.
+	// followed is true if a follower has trimmed the list to a new log start offset, and has not
+	// saved it yet.
+	followed atomic.Bool
+	// overdue is true if the last trySaveEpochs failed, so that the write must be retried. It is
+	// changed only under the writing mutex.
+	overdue atomic.Bool
 
 	writing sync.Mutex           // writing guards saved and the file. It is taken after Log.mu.
 	saved   []logfile.EpochStart // the entries in the file
@@ -85,10 +89,11 @@ func (c *epochs) write(list []logfile.EpochStart) error {
 	return nil
 }
 
-// writeFile writes the checkpoint, normally by atomic replacement. It skips the temporary file if
-// fsyncs are being deferred, the old file has no entries, and the content is tiny. A rename without
-// an fsync would not protect against a power failure anyway, and a kill leaves the file either
-// complete or empty, as before.
+// writeFile writes leader-epoch-checkpoint, normally by renaming a temporary file. It writes in
+// place if all of these hold:
+//   - The old file has no entries, so an empty file after a kill loses nothing.
+//   - The content fits into one sector, so a kill cannot leave just a part of it.
+//   - Fsyncs are being deferred, so a rename would not protect against a power failure anyway.
 func (c *epochs) writeFile(content []byte) error {
 	if len(c.saved) > 0 || len(content) > sectorBytes || !logio.SyncsLater(c.fs) {
 		return vfs.ReplaceFile(c.fs, c.path, content, vfs.Synced)
@@ -96,8 +101,9 @@ func (c *epochs) writeFile(content []byte) error {
 	return vfs.WriteFile(c.fs, c.path, content, vfs.Synced)
 }
 
-// needsSave reports whether the file differs from memory in the entries that start below end. An
-// epoch that starts at the log end has no records, and Open would ignore it.
+// needsSave reports whether leader-epoch-checkpoint is out of date. It compares only the epochs
+// that start below the given end offset. An epoch that starts at the log end has no records, and
+// would be ignored when the log is opened.
 func (c *epochs) needsSave(end int64) bool {
 	c.writing.Lock()
 	defer c.writing.Unlock()
@@ -139,16 +145,19 @@ func withEpoch(list []logfile.EpochStart, epoch int32, start int64) []logfile.Ep
 	return append(keep[:n], logfile.EpochStart{Epoch: epoch, Start: start})
 }
 
-// assign records, in memory only, that epoch begins at or before the offset start.
+// assign records, in memory only, that a leader epoch begins at the given offset. It does nothing
+// if that epoch is already the latest, and begins at or before that offset.
 func (c *epochs) assign(epoch int32, start int64) {
 	if list := c.entries(); len(list) == 0 || list[len(list)-1].Epoch != epoch || list[len(list)-1].Start > start {
 		c.publish(withEpoch(list, epoch, start))
 	}
 }
 
-// found records the epoch of a batch that recovery has read. The batch overrides the file, which
-// may still list a newer epoch that never got records, and that was dropped only in memory when
-// this replica fetched batches of an older epoch.
+// found records the leader epoch of a batch that log recovery has read.
+//
+// If leader-epoch-checkpoint lists a newer epoch for that offset, the batch wins. This happens if
+// the newer epoch never got any records, and the replica then fetched batches of an older epoch.
+// That drops the newer epoch from memory, but not from the file.
 func (c *epochs) found(epoch int32, offset int64) {
 	if epoch < 0 {
 		return
@@ -226,8 +235,8 @@ func (c *epochs) endOffset(epoch int32, logEnd int64) (int32, int64) {
 	return list[i-1].Epoch, list[i].Start
 }
 
-// trySaveEpochs stores the leader epochs. After a retriable error it returns nil, and leaves them
-// to saveOverdueEpochs.
+// trySaveEpochs writes leader-epoch-checkpoint. If that fails with a retriable error, it returns
+// nil, and saveOverdueEpochs repeats the write later.
 func (l *Log) trySaveEpochs() error {
 	c := l.epochs
 	c.writing.Lock()

@@ -7,22 +7,24 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Plenty is the result of Gauge.Measure if waiting is pointless, because the read would stop at the
-// end of a sealed segment, or would fail.
+// Plenty is a byte count that satisfies any fetch. Gauge.Measure returns it if waiting for more
+// data is pointless: the read would stop at the end of a sealed segment anyway, or would fail.
 const Plenty = math.MaxInt64
 
-// Gauge counts the bytes that a waiting fetch could read from one offset of one log. It remembers
-// the positions of the offset and of the last limit, so it must not be used after a truncation. The
-// zero Gauge is ready, and goroutines may share it.
+// Gauge counts the bytes that are available to a waiting fetch in one log. It caches the file
+// positions at which these bytes begin and end, so it must not be used after a truncation. The zero
+// value is ready to use, and is safe for concurrent use.
 type Gauge struct{ from, to knownPosition }
 
 // knownPosition caches a relative offset in its upper 32 bits, and the position of that offset's
 // batch in its lower 32 bits. The zero value is valid, because every segment begins at position 0.
 type knownPosition struct{ atomic.Int64 }
 
-// Measure returns the exact number of bytes that a Read without a size limit would return, or
-// Plenty. If mayBlock is false, it waits for neither a lock nor the disk, and returns ok=false if
-// it would have to. Near the end of the log, it normally does not have to.
+// Measure returns the exact number of bytes that a fetch without a size limit could read between
+// the two offsets. It returns the constant Plenty if the fetch has no reason to wait for more.
+//
+// If mayBlock is false, Measure returns ok=false instead of waiting for a lock or the disk. That is
+// rarely necessary near the end of the log.
 func (g *Gauge) Measure(l *Log, offset, limit int64, mayBlock bool) (bytes int64, ok bool) {
 	if offset >= limit {
 		return 0, true
@@ -40,7 +42,8 @@ func (g *Gauge) Measure(l *Log, offset, limit int64, mayBlock bool) (bytes int64
 	return to - from, true
 }
 
-// find returns the position at which the batches below offset end, and caches it.
+// find returns the file position just after the last batch that lies entirely below the given
+// offset. It caches the result.
 func (k *knownPosition) find(s *segment, offset int64, mayBlock bool) (position int64, ok bool) {
 	relative := offset - s.base
 	if known := k.Load(); known>>32 == relative {

@@ -14,19 +14,30 @@ type remotePart struct {
 	// copied is the offset below which all local records are known to be uploaded, or -1. Log.mu
 	// guards changes.
 	copied atomic.Int64
-	due    atomic.Int64 // due is the offset below which local retention wants to delete.
+	// due is the offset below which records have exceeded the local retention limits.
+	due atomic.Int64
 
-	// possible is true if the log may start below its first segment, now or later. confirmed is
-	// true if the topic is known to have had tiered storage, and not merely suspected. Log.mu
-	// guards changes of both. See remote_start.go.
+	// These flags say whether the topic uses, or has used, tiered storage:
+	//   - possible: it may have, so the log start offset may lie below the first local segment, now
+	//     or later.
+	//   - confirmed: it is known to have.
+	//
+	// Log.mu guards changes of both. See remote_start.go.
 	possible  atomic.Bool
 	confirmed atomic.Bool
 
-	doubted   atomic.Bool  // doubted is true if the start offset may be too high; see StartInDoubt.
-	overruled atomic.Int64 // overruled is the start offset in Kafka's files; see OverruledStart.
+	// doubted is true if the log start offset may be too high, so that the remote tier may still
+	// have live records below it.
+	doubted atomic.Bool
+	// overruled is the log start offset from Kafka's checkpoint files, if the log was opened with a
+	// lower offset from gregor-remote-part instead. See OverruledStart.
+	overruled atomic.Int64
 
-	noting sync.Mutex // noting guards noted and the remote note's file. It is taken after Log.mu.
-	noted  []byte     // noted is the content of the remote note, or nil if there is none.
+	// The noting mutex guards the noted field and the file gregor-remote-part. It is taken after
+	// Log.mu.
+	noting sync.Mutex
+	// noted is the content of the file gregor-remote-part, or nil if there is no such file.
+	noted []byte
 
 	epochsIncomplete bool // epochsIncomplete tells recover to rebuild the epochs of the local records.
 }
@@ -62,13 +73,13 @@ func (l *Log) LocalAborted(from, end int64) ([]logfile.AbortedTxn, error) {
 	}
 }
 
-// SetCopied records, in memory only, that all local records below end are in the remote tier.
-// lastEpoch is the leader epoch of the last uploaded record. Local retention never deletes above
-// end.
+// SetCopied records, in memory only, that all local records below the given end offset are in the
+// remote tier. Local retention deletes only such records. lastEpoch is the leader epoch of the last
+// uploaded record.
 //
-// The caller has compared the remote segments with this log's epochs, but the log may have been
-// truncated since. So the call is ignored unless the record before end is committed and has the
-// epoch lastEpoch: two logs with the same epoch at an offset are identical up to that offset. A
+// The log may have been truncated since the caller compared it with the remote segments. So the
+// call is ignored unless the record at offset end-1 is committed and has the epoch lastEpoch. That
+// check is enough, because two logs with the same epoch at an offset are identical up to there. A
 // later truncation lowers the recorded offset.
 func (l *Log) SetCopied(end int64, lastEpoch int32) {
 	l.mu.Lock()
@@ -80,9 +91,10 @@ func (l *Log) SetCopied(end int64, lastEpoch int32) {
 		return
 	}
 	if l.remote.copied.Swap(end) < end && end > l.start.Load() && l.usable() == nil {
-		// The leader writes its logfile.RemoteNote before an upload. A follower uploads nothing, so
-		// it writes the note here. The file is rewritten only if its content changes. writeFailed
-		// takes the log offline after a disk error.
+		// Update the file gregor-remote-part, which stores the start offset and leader epochs of
+		// the remote records. A leader writes it before an upload, but a follower uploads nothing,
+		// and so writes it here. The file is rewritten only if its content changes. After a disk
+		// error, writeFailed takes the log offline.
 		_ = l.writeFailed(l.trySaveRemoteNote())
 	}
 }

@@ -67,9 +67,9 @@ func (l *Log) loadTxnChecksums(list []*segment, names []fs.DirEntry) {
 	}
 }
 
-// useSavedChecksum derives the expected checksum of the transaction index from the entry that Open
-// has loaded. That needs the segment's last batch, so it is deferred until just before the index is
-// first used. mu is held.
+// useSavedChecksum computes the expected checksum of the transaction index from the segment's entry
+// in gregor-txn-checksums. It has to read the segment's last batch, so it runs just before the
+// index is first used, and not when the log is opened. The caller holds mu.
 func (s *segment) useSavedChecksum() {
 	saved := s.txn.saved
 	s.txn.saved = txnChecksum{}
@@ -86,8 +86,8 @@ type headerSum struct {
 	sum uint32
 }
 
-// lastBatchSum returns the checksum of the header of the batch that ends at position end, or false
-// if that header cannot be read. mu is held.
+// lastBatchSum finds the batch that ends at the given file position, and returns the checksum of
+// its header. It returns false if the header cannot be read. The caller holds mu.
 func (s *segment) lastBatchSum(end int64) (uint32, bool) {
 	if end == 0 {
 		return 0, true

@@ -19,8 +19,8 @@ import (
 // background, because the fetcher has other partitions to serve.
 
 const (
-	// tierStartsAtOnce is how many followers of a broker read their state from the store at the
-	// same time.
+	// tierStartsAtOnce limits how many follower replicas of a broker download leader epochs and
+	// producer state from the object store at the same time.
 	tierStartsAtOnce = 16
 	// tierStartTimeout limits one attempt, so that a request that hangs does not keep the others
 	// waiting for ever.
@@ -35,8 +35,9 @@ type tierStarts struct {
 	workers int
 }
 
-// StartAfterTier makes the log continue after a remote segment, and calls done with the result on
-// another goroutine. With an Inline manager it finishes before it returns.
+// StartAfterTier resets the follower's log, so that it continues at the end of a remote segment. It
+// works in the background, and passes the result to the done callback. In simulations
+// (Options.Inline) it works synchronously.
 func (f *follower) StartAfterTier(at fetcher.TierStart, done func(error)) {
 	m := f.p.manager
 	job := func() { done(f.continueAfter(m.ticker.ctx, at)) }
@@ -77,9 +78,9 @@ func (q *tierStarts) next() func() {
 	return job
 }
 
-// continueAfter reads the state at the end of a remote segment, and replaces the log with that
-// state. No lock is held during the read, so the role can change meanwhile. The log is not modified
-// until the whole state has arrived.
+// continueAfter resets the log, so that it continues at the end of a remote segment. It first
+// downloads the leader epochs and producer state for that offset, and changes the log only once it
+// has both. It holds no lock during the download, so the replica's role can change meanwhile.
 func (f *follower) continueAfter(ctx context.Context, at fetcher.TierStart) error {
 	if !f.IsCurrent() || ctx.Err() != nil {
 		return errRoleEnded
@@ -136,10 +137,12 @@ func (f *follower) remoteState(ctx context.Context, at fetcher.TierStart) (log.R
 var ErrCopyLost = errors.New("the store has lost records")
 
 // verifyRemoteCopies checks that the object store contains the records that this follower will not
-// keep. If the store lacks records that the follower would skip on the leader's disk, it returns
-// ErrCopyLost, because a reassignment may remove the other replicas as soon as this replica is in
-// sync. If the store lacks records of the follower's own log, it raises state.LacksBelow, so that
-// replaceLog sets them aside.
+// keep locally. There are two kinds of such records:
+//   - Records on the leader's disk that the follower is about to skip. If the store lacks any, the
+//     result is ErrCopyLost. The follower must fetch them, because a reassignment may remove the
+//     other replicas as soon as this one is in sync.
+//   - Records in the follower's own log. If the store lacks any, state.LacksBelow is raised, so
+//     that they are moved aside instead of being deleted.
 func verifyRemoteCopies(ctx context.Context, tier Tier, l *log.Log, at fetcher.TierStart, state *log.RemoteState) error {
 	lost, err := tier.LostEnd(ctx, l, state.Epochs, at.Offset-at.Skipped, at.Offset)
 	if err != nil {
@@ -153,19 +156,21 @@ func verifyRemoteCopies(ctx context.Context, tier Tier, l *log.Log, at fetcher.T
 	return err
 }
 
-// errTierGivenUp means that the leader has remote records, but this broker's version of the topic's
-// settings disables tiering and deletes such records. If the follower continued, it would drop the
-// remote records at once, and its log would start above the leader's.
+// errTierGivenUp means that the leader and this follower disagree about tiered storage. The leader
+// has records in the remote tier. But according to this broker's metadata, the topic has disabled
+// tiering and deletes its remote records. The follower must not continue: it would drop those
+// records at once, and its log would start above the leader's.
 var errTierGivenUp = errors.New("the leader has remote records, but the topic's settings on this broker give them up")
 
-// replaceLog drops the local records, and continues the log after a remote segment. The leader has
-// found no divergence, so the dropped records should be in the remote tier or below the leader's
-// log start. They are set aside if the remote tier lacks some of them, for example because segments
-// of the leader were removed before they were copied. Records after a hole are set aside too,
-// because they were not compared.
+// replaceLog drops the local records, and makes the log continue at the end of a remote segment.
+// The leader has found no divergence, so the dropped records should be in the remote tier, or below
+// the leader's log start. In two cases records are moved aside instead of being deleted:
+//   - The remote tier lacks some of them, for example because the leader's segments were removed
+//     before their upload.
+//   - They follow a gap in the local log, and so were not compared with the leader's records.
 //
-// The remote segment may end with records that an unclean election has lost. The next fetch carries
-// their epoch, so the leader reports a divergence, which shortenRemotePart handles.
+// The remote segment may end with records that were lost in an unclean election. The next fetch
+// then carries their epoch, so the leader reports a divergence, which shortenRemotePart handles.
 func (f *follower) replaceLog(state log.RemoteState) error {
 	l, release, err := f.lockLog()
 	if err != nil {
@@ -232,8 +237,9 @@ func (m *Manager) deleteOnceCopied(name ident.TopicPartition) error {
 	return m.o.Dirs.SetAside(name, logdirs.ReasonAwaitsCopies)
 }
 
-// setLastCopiesAside calls deleteOnceCopied for the tiered logs of replicas that were reassigned to
-// other brokers. It returns the names of the remaining logs, which can be deleted at once.
+// setLastCopiesAside handles the tiered logs of replicas that were reassigned to other brokers. It
+// removes these logs, but keeps their files until the records have been verified in the object
+// store. It returns the names of all other logs, which can be deleted at once.
 func (m *Manager) setLastCopiesAside(removed []ident.TopicPartition) (others []ident.TopicPartition) {
 	for _, name := range removed {
 		l := m.o.Dirs.Get(name.Topic, name.Partition)

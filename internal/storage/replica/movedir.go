@@ -60,8 +60,8 @@ func (m *Manager) MoveReplica(topic string, partition int32, dir metadata.UUID) 
 		return err
 	}
 	m.logger.Info("moving a replica to another log directory", "topic", topic, "partition", partition, "from", l.Dir(), "to", future.Dir())
-	// A move that has just finished may still be listed. Replace its entry, or its cleanup would
-	// end the new move too.
+	// An earlier directory move of this replica may have just finished, and still be in m.moves.
+	// Replace its entry. Otherwise the cleanup of the old move would end the new move too.
 	m.moves.remove(p)
 	m.moves.add(p)
 	return nil
@@ -94,7 +94,8 @@ func (p *preferredDirs) of(name ident.TopicPartition) metadata.UUID {
 	return p.dirs[name]
 }
 
-// take is like of, but also removes the entry.
+// take removes and returns the log directory that was requested for a replica. It returns the zero
+// id if there is none.
 func (p *preferredDirs) take(name ident.TopicPartition) metadata.UUID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -107,7 +108,8 @@ func (p *preferredDirs) take(name ident.TopicPartition) metadata.UUID {
 // exits when no move is left.
 type moves struct {
 	manager *Manager
-	// promote is Dirs.Promote. A test wraps it to act just before the copy replaces the log.
+	// promote replaces a partition's log with its future log. It is always Dirs.Promote, except in
+	// a test that needs to act just before the replacement.
 	promote func(topic string, partition int32) (*log.Log, error)
 
 	mu         sync.Mutex
@@ -116,7 +118,8 @@ type moves struct {
 	stepping   sync.Mutex // stepping serializes calls of step.
 }
 
-// move is the state of one replica's move. Only moves.step and its callees access it.
+// move is the state of a replica that is moving to another log directory. Only moves.step and its
+// callees access it.
 type move struct {
 	p      *Partition
 	until  time.Time // until is the end of the pause after an error.
@@ -130,7 +133,8 @@ func (ms *moves) remove(p *Partition) {
 	delete(ms.inProgress, p.key())
 }
 
-// add starts or continues a move.
+// add registers p as moving to another log directory, and starts the copying goroutine if
+// necessary.
 func (ms *moves) add(p *Partition) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
@@ -146,11 +150,13 @@ func (ms *moves) add(p *Partition) {
 	ms.running = ms.manager.ticker.run(ms.run)
 }
 
-// resumeMove continues a move that an earlier process began, or deletes the copy if it is not
-// needed.
+// resumeMove continues a move between log directories that a restart has interrupted. If the future
+// log is no longer needed, it deletes that log instead.
 func (m *Manager) resumeMove(p *Partition) {
 	if !p.futureMu.TryLock() {
-		return // The holder of futureMu handles the copy, and may be waiting for another disk.
+		// Another goroutine is creating, deleting or promoting the future log. Do not wait for it,
+		// because it may be blocked on another disk.
+		return
 	}
 	defer p.futureMu.Unlock()
 	f, l := m.o.Dirs.Future(p.topic, p.index), p.log.Load()
@@ -263,8 +269,8 @@ func (m *Manager) advanceUnlessHung(mv *move) (bool, bool, error) {
 	return done, progress, err
 }
 
-// advanceMove does one step of a move. done says that the move has ended: it is complete, or the
-// replica was removed.
+// advanceMove does one step of moving a replica to another log directory. The done result is true
+// if the move is over: it is complete, the replica was removed, or one of the two logs has failed.
 func (m *Manager) advanceMove(mv *move) (done, progress bool, err error) {
 	p := mv.p
 	l, f := p.log.Load(), m.o.Dirs.Future(p.topic, p.index)
@@ -282,9 +288,10 @@ func (m *Manager) advanceMove(mv *move) (done, progress bool, err error) {
 		return false, false, errHole
 	}
 	f.SetConfig(l.Config().ForFuture())
-	// Discard a copy of a compacted log that an earlier process has left. Compaction continues
-	// while the copy's disk is absent, so the log may have dropped a tombstone whose key still has
-	// a value in the copy. Continuing that copy would bring the deleted key back.
+	// For a compacted topic, discard a future log that is left from before a restart. Its disk may
+	// have been absent for a while, during which compaction removed a tombstone from the current
+	// log. The future log may still have a value for that key, and would bring the deleted key
+	// back.
 	if !mv.begun && l.Config().CleanupCompact && f.EndOffset() > l.StartOffset() {
 		if err := resetFuture(l, f); err != nil {
 			return false, false, err

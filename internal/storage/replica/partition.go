@@ -35,10 +35,11 @@ type Partition struct {
 	// and while it replaces the current log.
 	futureMu sync.Mutex
 
-	// epochMu is held for writing while a leader epoch begins, and for reading while a coordinator
-	// appends. A coordinator therefore never sees the short leaderless state between two
-	// consecutive epochs of this broker. The switch to another log directory also holds epochMu for
-	// reading.
+	// epochMu hides from coordinators the short moment without a leader that occurs when this
+	// broker leads two epochs in a row. It is held:
+	//   - for writing while a leader epoch begins;
+	//   - for reading while a coordinator appends;
+	//   - for reading while the replica switches to another log directory.
 	epochMu sync.RWMutex
 
 	// roleMu is held for reading to change the log's contents, and for writing to change the role
@@ -47,8 +48,8 @@ type Partition struct {
 	role   atomic.Pointer[role]
 	// log is nil while the replica has no usable log.
 	log atomic.Pointer[log.Log]
-	// leaving is set after the replica has reported its log as lost, because the log is damaged or
-	// cannot be opened.
+	// leaving is set once the broker has told the controller to treat this replica as lost, because
+	// its log is damaged or cannot be opened.
 	leaving atomic.Bool
 	// inISR is set if this broker's metadata lists the replica in the ISR.
 	inISR atomic.Bool
@@ -61,8 +62,8 @@ type Partition struct {
 	lost atomic.Bool
 	// offlineCause is the error that last took the replica offline.
 	offlineCause atomic.Pointer[error]
-	// refilled is the log that replaces a lost log, and refill is the stage that the copying from
-	// the leader has reached.
+	// A replica that has lost its log gets a new log, and copies the records from the leader. The
+	// refill field is the stage of that process, and the refilled field is the new log.
 	refill   atomic.Int32
 	refilled *log.Log
 	waiters  waiters
@@ -79,10 +80,10 @@ type role struct {
 	offline     bool // offline is set if the replica has no usable log.
 	ahead       bool // ahead is set if the log has a newer leader epoch than the metadata.
 
-	// continues is the previous leader during the short transition between two epochs that this
-	// broker leads.
+	// continues is set only during the short transition between two epochs that this broker both
+	// leads. It is the leader state of the earlier epoch.
 	continues *leader
-	// otherLeaders counts the roles so far in which another broker was the leader.
+	// otherLeaders increases each time the replica takes on a role in which another broker leads.
 	otherLeaders int
 }
 
@@ -115,8 +116,10 @@ func (p *Partition) Leader() (id, epoch int32) {
 // Leadership describes whether this broker leads a partition. It serves callers that keep state
 // across leader epochs.
 type Leadership struct {
-	// Leads is set if this broker leads. It stays set during the transition between two epochs of
-	// this broker, when Epoch is the earlier epoch. It is false during a [log.TierWait].
+	// Leads is true if this broker is the leader. Two cases are special:
+	//   - While the broker passes from one of its own epochs to the next, Leads stays true, and
+	//     Epoch is the earlier epoch.
+	//   - While a new leader waits for its log to be compared with the remote tier, Leads is false.
 	Leads bool
 	Epoch int32
 	// Term changes when the replica learns of another leader. An unchanged Term does not prove that
@@ -124,7 +127,8 @@ type Leadership struct {
 	Term int
 }
 
-// Leadership returns the current leadership. The waiters are woken after it has changed.
+// Leadership reports whether this broker leads the partition, and in which epoch. Anything that
+// waits on the partition is woken when the result changes.
 func (p *Partition) Leadership() Leadership {
 	r := p.role.Load()
 	if r.continues != nil {

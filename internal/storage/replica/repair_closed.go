@@ -8,15 +8,17 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// If damage is found at startup, the log is not opened, and its replica is offline. If another
-// replica is complete, the broker reports the damaged replica as lost, so that it cannot be
-// elected. Then the file is repaired, the log is opened, and the replica follows. If no other
-// replica has matching records, the whole replica is copied again. While no other replica is
-// complete, the damaged replica stays offline and unchanged, because it may hold the only copy of
-// some records.
+// A log that is found to be damaged at startup is not opened, so its replica is offline. It is
+// repaired in these steps:
+//
+//  1. Wait until another replica is complete. Until then the damaged log stays unchanged, because
+//     it may hold the only copy of some records.
+//  2. Report the damaged replica to the controller as lost, so that it cannot be elected.
+//  3. Repair the file with records from another replica, open the log, and become a follower. If no
+//     replica has matching records, fetch the whole log again instead.
 
-// maxRepairedRanges is how many ranges of a log are repaired before the whole replica is copied
-// instead. Each repair needs another recovery of the log.
+// maxRepairedRanges limits how many damaged regions of one log are repaired individually, because
+// each repair runs log recovery again. A log with more damage is fetched again in full.
 const maxRepairedRanges = 32
 
 // repairClosed takes the next step in repairing a replica whose log is too damaged to be opened.
@@ -44,7 +46,7 @@ func (m *Manager) repairClosed(ctx context.Context, p *Partition) {
 		m.replaceBroken(p, d, cause)
 		return
 	}
-	r.until = m.now() // no pause before the next range
+	r.until = m.now() // if the log has more damage, repair it without a pause
 	err := m.repairRange(ctx, p, d)
 	if err == nil {
 		r.repairedRanges++
@@ -57,9 +59,9 @@ func (m *Manager) repairClosed(ctx context.Context, p *Partition) {
 	case ctx.Err() != nil:
 	case err == nil:
 		m.useRepaired(p)
-	case errors.Is(err, log.ErrNoFit), errors.Is(err, errShort): // do not wait for more committed records
+	case errors.Is(err, log.ErrNoFit), errors.Is(err, errShort): // no replica can fill the gap right now
 		m.replaceBroken(p, d, err)
-	case errors.Is(err, log.ErrCorrupt): // the next range is damaged too
+	case errors.Is(err, log.ErrCorrupt): // the log has more damage, which the next call repairs
 	default:
 		r.until = m.now().Add(repairPause)
 		r.logOnce(m, p, d, err)
@@ -75,8 +77,9 @@ func (m *Manager) reportLost(p *Partition, r *repairState) {
 	m.leave(p, r)
 }
 
-// repairRange overwrites a range with the records of another replica. If nothing intact follows the
-// range, it is removed, and the follower fetches the records.
+// repairRange overwrites the damaged region d of a log with records from another replica. If no
+// intact data follows the region, it cuts the region off instead, and normal replication fetches
+// the records again.
 func (m *Manager) repairRange(ctx context.Context, p *Partition, d log.Damage) error {
 	fill := func(records []byte) (bool, error) { return m.o.Dirs.RepairClosed(p.topic, p.index, d, records) }
 	if d.Tail() {
@@ -86,7 +89,7 @@ func (m *Manager) repairRange(ctx context.Context, p *Partition, d log.Damage) e
 	return m.repairDamage(ctx, p, d, fill)
 }
 
-// useRepaired gives a replica its role after its log was opened.
+// useRepaired puts a replica back in service, as leader or follower, after its log was repaired.
 func (m *Manager) useRepaired(p *Partition) {
 	defer m.lockReplica(p)()
 	mp := m.metadataOf(p)

@@ -8,13 +8,13 @@ import (
 	"gregor/internal/tiered"
 )
 
-// Token identifies a catalog record that has a random id and no effect. Only the cluster that wrote
-// the record, and later clones of that cluster, can contain it. Package owner uses tokens to detect
-// outdated clones. The zero value means no token.
+// Token identifies a no-op record with a random id in __remote_log_metadata. Package owner uses
+// such records to detect outdated clones of a cluster: a clone that was made before the record was
+// written cannot contain it. The zero value means no token.
 //
-// The record finishes the deletion of a segment that never existed, in a partition that no topic
-// can have. Apache Kafka skips the records of partitions that it does not serve, and [State] in
-// every release ignores updates of unknown segments.
+// The record is encoded as "deletion finished" for a made-up segment of a made-up partition, so all
+// readers ignore it. Apache Kafka skips partitions that it does not serve, and every gregor release
+// skips updates of unknown segments.
 type Token struct {
 	Partition int32 // partition of __remote_log_metadata
 	Offset    int64
@@ -28,11 +28,12 @@ func (t Token) String() string {
 	return fmt.Sprintf("the record %s at offset %d of %s-%d", t.ID, t.Offset, ident.RemoteLogTopic, t.Partition)
 }
 
-// tokenTopic is the topic name in token records. The colon makes it invalid for a real topic.
+// tokenTopic is the made-up topic name that marks a record of __remote_log_metadata as a [Token].
+// No real topic can have this name, because of the colon.
 const tokenTopic = "gregor:owner"
 
-// TokenPartition returns a fictitious partition that [PartitionFor] maps to home, which is one of
-// the n partitions of __remote_log_metadata.
+// TokenPartition makes up a topic partition to name in a [Token] record. It chooses one whose
+// records go to partition number home of __remote_log_metadata. That topic has n partitions.
 func TokenPartition(home, n int32) tiered.Partition {
 	p := tiered.Partition{Topic: tokenTopic}
 	copy(p.TopicID[:], tokenTopic)
@@ -42,13 +43,14 @@ func TokenPartition(home, n int32) tiered.Partition {
 	return p
 }
 
-// EncodeToken encodes the catalog record for the ownership token with the given id. p must come
-// from [TokenPartition].
+// EncodeToken encodes the no-op record of __remote_log_metadata for the [Token] with the given id.
+// p must come from [TokenPartition].
 func EncodeToken(p tiered.Partition, id metadata.UUID, broker int32, eventMs int64) ([]byte, error) {
 	return EncodeUpdate(tiered.Segment{Partition: p, ID: id, State: tiered.DeleteFinished, Broker: broker, EventMs: eventMs})
 }
 
-// IsToken reports whether r is a token record. If so, r.Segment.ID is the token's id.
+// IsToken reports whether r is one of the no-op records that serve to detect outdated clones of a
+// cluster; see [Token]. If so, r.Segment.ID is the token's id.
 func (r Record) IsToken() bool {
 	return r.Kind == UpdateSegment && r.Segment.Partition.Topic == tokenTopic
 }

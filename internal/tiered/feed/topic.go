@@ -49,7 +49,8 @@ func (f *Feed) followTopic() {
 	}
 }
 
-// replaceShards discards the current shards, and installs new shards. All fetchers must be stopped.
+// replaceShards replaces the in-memory state of all partitions of __remote_log_metadata. The caller
+// must have stopped all fetchers.
 func (f *Feed) replaceShards(id metadata.UUID, shards []*shard) {
 	var old []*shard
 	f.update(func() {
@@ -81,7 +82,8 @@ func (f *Feed) assign(fetchers map[int32]*fetcher, topic *metadata.Topic) {
 	for i, p := range topic.Partitions {
 		byLeader[p.Leader] = append(byLeader[p.Leader], leadership{partition: int32(i), epoch: p.LeaderEpoch})
 	}
-	// The old fetchers end first, so that only one goroutine at a time changes a shard.
+	// Stop the old fetchers first, so that two goroutines never update the state of the same
+	// partition.
 	stopFetchers(fetchers, byLeader)
 	for _, led := range byLeader[metadata.NoLeader] {
 		f.noteFailure(f.shards[led.partition], errNoLeader)

@@ -44,17 +44,21 @@ func (i Index) String() string {
 	return [...]string{"offset index", "time index", "producer snapshot", "list of leader epochs", "transaction index"}[i]
 }
 
-// In returns a pointer to the field for index i in the given SegmentIndexes.
+// In returns a pointer to the field that holds this kind of index, such as &all.Offsets for the
+// offset index.
 func (i Index) In(all *log.SegmentIndexes) *[]byte {
 	return [...]*[]byte{&all.Offsets, &all.Times, &all.Producers, &all.Epochs, &all.Transactions}[i]
 }
 
 // Manifest describes the objects of a segment.
 type Manifest struct {
-	// Segment is the description recorded at the upload, in state CopyFinished and without custom
-	// metadata. The earliest versions of the plugin record no description. In that case Described
-	// is false, only Size and the fields from the key are valid, and Last is the highest possible
-	// offset.
+	// Segment is the segment's metadata as recorded at the upload. It has the state CopyFinished,
+	// and no custom metadata.
+	//
+	// The earliest versions of Aiven's plugin do not record this metadata. For their manifests:
+	//   - Described is false.
+	//   - Only the size, partition, id and first offset are valid.
+	//   - Last is the highest possible offset.
 	Segment   tiered.Segment
 	Described bool
 
@@ -281,8 +285,8 @@ func (m *Manifest) setSegment(j *segmentJSON) error {
 	return nil
 }
 
-// match checks that the manifest describes s. If s.Size is 0, only the fields from the object key
-// are compared.
+// match checks that the manifest describes the segment s. If s.Size is 0, it compares only the
+// fields that appear in the object's key: the partition, the segment id and the first offset.
 func (m *Manifest) match(s tiered.Segment) error {
 	own := &m.Segment
 	if s.Size > 0 && own.Size != s.Size {

@@ -8,7 +8,8 @@ import (
 	"gregor/internal/tiered"
 )
 
-// probeAttempts is how often the store must return wrong bytes before a copy counts as damaged.
+// probeAttempts is the number of reads that must return corrupt data before a remote segment counts
+// as damaged.
 const probeAttempts = 3
 
 // Probe checks cheaply that a segment can be read now. With three requests it reads the manifest,

@@ -11,8 +11,9 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// claimVersion is the format version of the claim. Older releases accept no other version. They
-// neither read nor write Revision and the fields after it.
+// claimVersion is the format version of gregor/owner.json, the object that names the cluster which
+// owns the remote store. Older releases accept no other version. They neither read nor write
+// storedClaim.Revision and the fields after it.
 const claimVersion = 1
 
 type storedClaim struct {

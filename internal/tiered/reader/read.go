@@ -167,8 +167,8 @@ func (r *Reader) beginRead(rd *read, described tiered.Segment) (*contents, log.P
 	if s.contents != nil {
 		return s.contents, nil, nil
 	}
-	// Start the download as soon as the segment is open, even if the fetch has ended by then. If
-	// that fails, the next read gets the error.
+	// Load the segment's manifest and indexes, and then start downloading the records, even if the
+	// client's fetch has ended by then. If the download fails, the next read gets the error.
 	pending, err := r.needOpen(s, nil, now, func(now time.Time) {
 		position := r.seek(s, s.contents, rd.Offset, rd.cursor).position
 		if position < s.Size {
@@ -203,7 +203,8 @@ func (rd *read) selectBatches(w *walk) (selection, error) {
 		if !fits && (selected.bytes > 0 || header.BaseOffset() < rd.validEnd) {
 			return selected, nil
 		}
-		// Verify the batch before trusting its offsets, even if they only make the read stop.
+		// Verify the batch first. Otherwise a corrupt offset in its header could end the read at
+		// the limit check below.
 		if err := w.check(header); err != nil {
 			return selected, err
 		}
@@ -257,8 +258,9 @@ func (r *Reader) serve(rd *read, w *walk, start int64, selected selection) (log.
 	now := time.Now()
 	key := keyOf(rd.segment.Segment)
 	before := rd.cursor.streamed
-	// A share group consumes only part of each read, and starts the next read after that part.
-	// Count the consumed part as read sequentially, but not the bytes that a seek skips.
+	// Track how many bytes the consumer has read sequentially. A share group consumes only part of
+	// a read, so this read may start inside the previous one. In that case add the part that it has
+	// consumed. Bytes that a consumer skips by seeking do not count.
 	if rd.cursor.segment == key && rd.cursor.offset < rd.Offset {
 		before += max(selected.first.position-rd.cursor.place.position, 0)
 	}
@@ -272,8 +274,9 @@ func (r *Reader) serve(rd *read, w *walk, start int64, selected selection) (log.
 	return result, nil
 }
 
-// stopped handles a read that reached an uncached page or a damaged batch before it had any batch
-// to return. It returns the read's Pending or error.
+// stopped handles a read that has no batch to return, because it ran into uncached data or a
+// damaged batch. It returns either an error, or a Pending that the caller waits for before it
+// retries.
 func (r *Reader) stopped(rd *read, w *walk, start int64, cause error) (log.Pending, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -304,14 +307,16 @@ func (rd *read) rememberPlace(w *walk) {
 // holds mu.
 func (r *Reader) needRest(w *walk, run int64, now time.Time) (log.Pending, error) {
 	if w.segment.contents == nil {
-		return delay(0), nil // the segment was evicted during the walk, so retry immediately
+		// The segment was evicted from the cache during this read, so retry immediately.
+		return delay(0), nil
 	}
 	return r.needBytes(w.segment, w.position, w.needEnd, run, now)
 }
 
-// foundBadBatch drops all cached data of the walk's segment, including the indexes, which may be
-// the damaged part. It returns a Pending for a retry, or cause once the attempts for this offset
-// are used up. The caller holds mu.
+// foundBadBatch handles a corrupt batch in a remote segment. It drops all cached data of the
+// segment, including the indexes, which may be the damaged part. It returns a Pending so that the
+// caller retries. After too many attempts at this offset, it returns the given error instead. The
+// caller holds mu.
 func (r *Reader) foundBadBatch(w *walk, offset int64, cause error, now time.Time) (log.Pending, error) {
 	s := w.segment
 	r.segments.unload(s)

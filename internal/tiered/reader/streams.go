@@ -23,11 +23,11 @@ type place struct {
 	next     int64 // offset after the previous batch; -1 if the position comes from the index
 }
 
-// cursor caches a position in a segment, from which a search for offset or any higher offset can
-// start.
+// cursor caches a byte position in a remote segment. A read at or above cursor.offset can start
+// scanning there, without an index lookup.
 type cursor struct {
 	offset   int64
-	segment  segmentKey // the zero value if no place is known
+	segment  segmentKey // zero if no file position is cached
 	place    place
 	streamed int64 // bytes that the consumer has read in sequence, up to the offset
 }
@@ -46,9 +46,11 @@ type stream struct {
 type streams struct {
 	byPartition map[tiered.Partition][]*stream
 
-	period            int64 // the number of the current period, from 1
-	periodStart       time.Time
-	current, previous int // streams that have read in this period, and in the one before
+	period      int64 // the number of the current period, from 1
+	periodStart time.Time
+	// Time is divided into periods of about activePeriod. These fields count the consumers that
+	// have read in the current period and in the previous period.
+	current, previous int
 }
 
 // find returns the tracked consumer that is reading at offset, and its position in the segment. If

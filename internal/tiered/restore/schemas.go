@@ -29,8 +29,8 @@ const (
 func (r *restorer) planSchemas(ctx context.Context, plan *Plan, due []*candidate) []*candidate {
 	sources := r.schemasSources(plan, due)
 	readable, err := r.readSchemas(ctx, sources)
-	// Reserve ids even if no schemas were saved, because the registry may have been first used
-	// after the last backup.
+	// Reserve the schema ids that the old cluster may have used, even if the backup has no schemas.
+	// Its first schema may have been registered after the last backup.
 	r.usedSchemaIDs = usedIDs(readable, r.formerClusters())
 	if len(sources) == 0 {
 		return due
@@ -54,9 +54,11 @@ func (r *restorer) planSchemas(ctx context.Context, plan *Plan, due []*candidate
 	return slices.DeleteFunc(due, func(c *candidate) bool { return c.name == name && c.isLocal() })
 }
 
-// schemasSources returns the schema backups of other clusters, starting with the oldest backup that
-// one of the topics to restore (due) needs. If no topic needs a particular backup, the list starts
-// with the last backup up to Options.At.
+// schemasSources returns the schema backups of other clusters that the restore may use. The due
+// argument lists the topics to restore.
+//
+// The result starts with the oldest backup that one of these topics needs. If they need no
+// particular backup, it starts with the last backup up to the restore time, Options.At.
 func (r *restorer) schemasSources(plan *Plan, due []*candidate) []schemasSource {
 	var sources []schemasSource
 	for _, saved := range r.backup.Schemas {
@@ -105,8 +107,9 @@ func (r *restorer) readSchemas(ctx context.Context, sources []schemasSource) ([]
 	return readable, nil
 }
 
-// lackingSchemas plans the records to append to the schemas topic. It returns nil if the cluster
-// already has all saved records, and has reserved all old ids.
+// lackingSchemas determines which records the restore must append to the schemas topic. It returns
+// nil if the topic already has all records of the backup, and already reserves all schema ids of
+// the old cluster.
 func (r *restorer) lackingSchemas(ctx context.Context, plan *Plan, sources []schemasSource) (*Schemas, error) {
 	source, err := chooseSource(sources)
 	if err != nil {
@@ -127,10 +130,12 @@ func (r *restorer) lackingSchemas(ctx context.Context, plan *Plan, sources []sch
 	}
 	s.from = present.end
 	s.Records = s.history.countFrom(s.from)
-	// The CreateTopics requests of a restore also reserve the old schema ids, but older controllers
-	// ignore that field. So write records that reserve the ids to the schemas topic too. A
-	// read-only restore must not write them: the original cluster keeps adding schemas, and a later
-	// real restore needs the next offsets for those records.
+	// The schema ids of the original cluster must not be assigned again. A field in the restore's
+	// CreateTopics requests reserves them, but older controllers ignore that field. So also reserve
+	// them with records in the schemas topic.
+	//
+	// A read-only restore must not write these records. The original cluster is still adding
+	// schemas, and a later real restore needs the next offsets of the topic for them.
 	if !r.ReadOnly {
 		s.skips = present.state().SkipIDs(r.usedSchemaIDs)
 		s.SkippedTo = r.usedSchemaIDs[subjects.DefaultContext]

@@ -21,25 +21,31 @@ type Replica interface {
 	SettleStart(l *log.Log, examined, start int64, earlier []logfile.EpochStart) error
 }
 
-// Subject is the kind of comparison that a replica needs.
+// Subject is the reason why a replica's log must be compared with the remote store.
 type Subject int
 
 // These are the values of Subject.
 const (
 	End   Subject = iota // a new leader waits to learn whether the store has newer records
 	Start                // the replica's log start offset may be wrong
-	Gaps                 // the catalog may have lost entries for a leader's remote segments
+	// Gaps means that __remote_log_metadata may have lost the entries for some remote segments of a
+	// partition that this broker leads.
+	Gaps
 )
 
-// Question requests the comparison of a replica with the store. Questions are used as map keys, so
-// a change of any field restarts the comparison.
+// Question is a request to compare a replica's log with its segments in the remote store. Running
+// comparisons are keyed by their Question, so a change of any field restarts the comparison.
 type Question struct {
-	Replica     Replica
-	Log         *log.Log
-	About       Subject
-	CatalogLoss int32 // set for Gaps, so that each new loss restarts the comparison
+	Replica Replica
+	Log     *log.Log
+	About   Subject
+	// CatalogLoss is the last leader epoch in which __remote_log_metadata may have lost records
+	// about this partition. It is set only if About == Gaps, so that each new loss restarts the
+	// comparison.
+	CatalogLoss int32
 
-	// The remaining fields are set only if About is End.
+	// The remaining fields are set only for a new leader that waits to learn whether the remote
+	// store has newer records (About == End).
 	log.TierWait
 	Timeout     time.Duration // how long a leader waits for the store and the catalog; negative: without limit
 	SwitchedOff bool          // the topic no longer has tiered storage
@@ -62,7 +68,8 @@ type Options struct {
 	// StateAt returns the epochs and producer state at the end of the finished segment that
 	// contains offset in the given epoch.
 	StateAt func(ctx context.Context, l tiered.Log, offset int64, epoch int32) (log.RemoteState, error)
-	// AwaitMetadata returns when the replicas have the metadata that was committed before the call.
+	// AwaitMetadata waits until this broker's replicas have applied all cluster metadata that was
+	// committed before the call.
 	AwaitMetadata func(context.Context) error
 
 	Log   *slog.Logger

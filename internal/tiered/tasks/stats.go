@@ -32,11 +32,13 @@ type Counters struct {
 type PartitionStats struct {
 	Partition tiered.Partition
 
-	// CopyLagSegments and CopyLagBytes measure the sealed segments that are not copied, including
-	// segments that are not yet due. They are zero if copying is disabled.
+	// CopyLagSegments and CopyLagBytes measure the sealed segments that have not been uploaded,
+	// even if their upload is not due yet. They are zero if uploads are disabled.
 	CopyLagSegments int
 	CopyLagBytes    int64
-	CopyDueSince    time.Time // since when a copy has been continuously due, or zero
+	// CopyDueSince is the time since which there has always been a segment waiting for upload. It
+	// is zero if none is waiting.
+	CopyDueSince time.Time
 
 	DeleteLagSegments int
 	DeleteLagBytes    int64

@@ -15,7 +15,8 @@ type model struct {
 	cluster *Cluster
 	goal    Goal
 
-	exactReplicas int // exactReplicas is the replica limit of the exhaustive search.
+	// The exhaustive search is skipped if it would have to place more than exactReplicas replicas.
+	exactReplicas int
 	workLimit     int // the most steps that the search considers
 
 	// brokers starts with Cluster.Brokers, in order, followed by brokers that appear only in
@@ -24,8 +25,8 @@ type model struct {
 	byID    map[int32]*broker
 	open    []*broker   // open lists the brokers that may receive replicas.
 	racks   [][]*broker // racks lists, per rack, the brokers that may receive replicas, if any.
-	// hasFixedTotal is true for each rack whose replica count cannot change without spreading some
-	// partition less evenly over the racks.
+	// hasFixedTotal is true for each rack that must keep its total number of replicas. With any
+	// other number, some partition would be spread less evenly over the racks.
 	hasFixedTotal []bool
 	disks         []*disk
 	openDisks     []*disk
@@ -34,37 +35,47 @@ type model struct {
 	partitions    []partition
 	replicas      []replica // replicas is grouped by topic, and then by partition.
 
-	// negligibleBytes is the size below which an improvement in balance is ignored: 5 % of the
-	// average replica. Even if that much is ignored for every replica, a broker stays within its
-	// tolerance (byteMargin).
+	// negligibleBytes is 5 % of the average replica size. Smaller improvements in balance are
+	// ignored. These errors can add up over all replicas of a broker, but the sum stays within the
+	// allowed imbalance (byteMargin).
 	negligibleBytes float64
 
-	hasDemandedMoves bool   // hasDemandedMoves is set if this search round includes mandatory moves.
-	draws            uint64 // draws counts the pseudo-random numbers used in this round.
-	neededSteps      int    // neededSteps estimates the replica moves that this search round needs.
-	work             int    // work counts the candidate moves that the search has considered.
-	isCutShort       bool   // the search has ended at one of its limits
-	withheld         string // withheld is the reason for the first partition skipped under Goal.Partial.
+	// hasDemandedMoves is set if the current pass of the search includes replica moves that the
+	// goal requires, and that do not merely improve the balance.
+	hasDemandedMoves bool
+	// draws counts the pseudo-random numbers that the current pass of the search has used.
+	draws uint64
+	// neededSteps estimates how many replicas the current pass of the search has to move.
+	neededSteps int
+	work        int  // work counts the candidate moves that the search has considered.
+	isCutShort  bool // the search has ended at one of its limits
+	// With Goal.Partial, a partition stays in place if every possible target broker would harm it.
+	// The withheld field is the explanation for the first such partition.
+	withheld string
 }
 
-// bin is the load of a broker or a disk. It lets the same code even out both.
+// bin is a container of replicas: either a broker or a disk. It tracks their number and size, so
+// that the same code can balance both brokers and disks.
 type bin struct {
 	count  gauge
 	bytes  gauge
-	broker *broker // broker is the broker that this bin is, or belongs to.
+	broker *broker // the broker itself, or the broker that owns the disk
 	disks  []*disk // disks holds all disks of a broker, or just the one disk.
 }
 
 type broker struct {
 	bin
-	index   int32
-	id      int32
-	rack    int32 // rack is none for a down broker of unknown rack, if racks are in use.
+	index int32
+	id    int32
+	// rack is the index of the broker's rack. In a cluster with racks, it is -1 (none) if the
+	// broker is down and its rack is unknown.
+	rack    int32
 	down    bool
 	leaving bool // leaving is set if the broker must be emptied.
 	open    bool // open is set if at least one disk may receive replicas.
-	fill    bool // fill is set if the broker is in Goal.Fill.
-	tally   int  // tally is scratch space for sumTopicPenalties, and otherwise 0.
+	// fill is set if the user asked to give this broker its share of the replicas (Goal.Fill).
+	fill  bool
+	tally int // tally is scratch space for sumTopicPenalties, and otherwise 0.
 }
 
 // disk is a log directory. Each broker also has a placeholder disk for replicas whose directory is
@@ -88,25 +99,27 @@ type sized struct {
 }
 
 type partition struct {
-	bytes    float64
-	topic    int32
-	first    int32 // first is the index of the first replica in model.replicas.
-	slots    int16 // slots is the larger of the old and the new replication factor.
-	factor   int16 // factor is the replication factor after the plan.
-	leader   int16 // leader is the preferred leader's slot. It is valid after restoreOrder.
-	frozen   bool  // frozen is set if the plan must not change the partition.
-	isInSync bool  // isInSync is set if all replicas were in sync before the plan.
+	bytes  float64
+	topic  int32
+	first  int32 // first is the index of the first replica in model.replicas.
+	slots  int16 // slots is the larger of the old and the new replication factor.
+	factor int16 // factor is the replication factor after the plan.
+	// leader is the index of the preferred leader among this partition's replicas. It is valid only
+	// after restoreOrder has run.
+	leader   int16
+	frozen   bool // frozen is set if the plan must not change the partition.
+	isInSync bool // isInSync is set if all replicas were in sync before the plan.
 }
 
-// replica is a slot for one replica of a partition. The slots of a partition are interchangeable:
-// data must be copied only to a disk that held none of the partition's replicas at the start of the
-// round.
+// replica records where one replica of a partition is placed. The replicas of a partition are
+// interchangeable. So placing one on a disk copies no data if any of them was on that disk when the
+// current pass of the search began.
 type replica struct {
 	partition int32
 	disk      int32 // disk is none if the replica is dropped or not yet placed.
 	broker    int32 // broker is the index of the disk's broker.
-	// home is the replica's disk at the start of the current search round, or none for a new
-	// replica.
+	// home is the disk that held the replica when the current pass of the search began. It is -1
+	// (none) for a new replica.
 	home     int32
 	position int32 // position is the replica's index in disk.movable.
 	tie      tie
@@ -160,7 +173,8 @@ func (m *model) needsCopy(p int32, d *disk) bool {
 	return true
 }
 
-// isCopy reports whether r is on a disk that did not hold its partition at the start of the round.
+// isCopy reports whether the placement of replica r requires copying data. It does if r's disk had
+// no replica of the partition when the current pass of the search began.
 func (m *model) isCopy(r int32) bool { return m.needsCopy(m.replicas[r].partition, m.diskOf(r)) }
 
 // listReplicas fills each disk's list of movable replicas.

@@ -51,7 +51,9 @@ type Request struct {
 	Live         bool   // Live is set for a live update, as opposed to a full page load.
 	Download     []byte // Download, if set by the page, is sent instead of the HTML.
 	DownloadName string // DownloadName must be a constant, because it is not escaped.
-	Answer       string // Answer, if set by a dry-run action, is shown with the refilled form.
+	// Answer is the result of a dry run. If an action sets it, the page shows it together with the
+	// form and the user's input.
+	Answer string
 
 	path  string
 	state *cluster.State

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// filter is the words that a row must have, in lower case.
+// filter holds the user's search words, in lower case. A table row is shown only if it contains all
+// of them.
 type filter []string
 
 func filterOf(query url.Values) filter {
@@ -36,8 +37,9 @@ func (r Row) words() string {
 	return all.String()
 }
 
-// AddFilter inserts the filter form before the first paged table that has several rows, is live, or
-// is already filtered. If that table is long, AddFilter also adds links to the forms below it.
+// AddFilter adds a search box to the page. It goes above the first paged table that has several
+// rows, gets live updates, or is already filtered. If that table is long, AddFilter also adds links
+// that jump to the forms below the table.
 func (p *Page) AddFilter() {
 	i := slices.IndexFunc(p.Sections, func(s Section) bool {
 		return s.Table != nil && s.Table.query != nil && (s.Live != "" || s.Table.items > 1 || s.Table.query.Has("filter"))

@@ -17,14 +17,16 @@ type Group struct {
 	Members []Box
 }
 
-// Box is a producer, a broker or a member.
+// Box represents a producer, a broker or a group member in the cluster diagram.
 type Box struct {
 	ID     string // ID is the element id. Only brokers have one.
 	Name   Cell
 	Detail Cell
 	Down   bool
 	Lanes  []Lane
-	Wires  map[int32]bool // Wires maps a client's brokers to whether records are flowing.
+	// Wires are the lines from a client to its brokers, by broker id. A value is true while records
+	// flow along that line.
+	Wires map[int32]bool
 }
 
 // Lane is a row in a Box that shows the partitions of one topic.

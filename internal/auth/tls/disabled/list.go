@@ -12,7 +12,8 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// The usages that an entry can name. Others, such as SignedJAR, are valid and never apply.
+// These are the values of the "usage" constraint in a disabledAlgorithms entry. Other values, such
+// as SignedJAR, are accepted but never match.
 const (
 	TLSServer            = "TLSServer"
 	TLSClient            = "TLSClient"
@@ -34,7 +35,8 @@ type Use struct {
 // nothing.
 type List []entry
 
-// entry forbids an algorithm where all its conditions hold.
+// entry is one item of a disabledAlgorithms property. It forbids the named algorithm if all its
+// conditions are met.
 type entry struct {
 	property, text string
 	name           string

@@ -40,8 +40,9 @@ var (
 // errChanging refuses requests during a change between voter and observer.
 var errChanging = fmt.Errorf("%w: this node is changing between voter and observer; try again", kerr.BrokerNotAvailable)
 
-// OpenMember opens a controller's metadata log. If o has Bootstrap but no Voters, the voter set
-// comes from the log, and this node is an observer until that set includes it.
+// OpenMember opens a controller's metadata log. If the options list bootstrap servers but no static
+// voters, the voter set is read from the log. This node is then an observer until that set includes
+// it.
 func OpenMember(o ObserverOptions) (*Member, error) {
 	m := &Member{}
 	o.Follow = len(o.Voters) == 0 && len(o.Bootstrap) > 0
@@ -54,9 +55,9 @@ func OpenMember(o ObserverOptions) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A log that lacks the committed batch Options.Seen may conflict with the quorum's log. So
-	// start as an observer, which compares its log with the leader's before it votes again; see
-	// returnToVoters.
+	// o.Seen identifies the newest committed batch that this node remembers. If the local log lacks
+	// that batch, it may conflict with the quorum's log. In that case start as an observer, and
+	// vote again only after comparing the log with the leader's; see returnToVoters.
 	doubtful := l.EndOffset() > 0 && len(l.Voters().Others(o.NodeID)) > 0 && l.Lacks(o.Seen)
 	if opensAsVoter(&o.Options, l) && !doubtful {
 		m.engine, err = openOn(o.Options, l)
@@ -95,7 +96,8 @@ func (m *Member) change(vote bool) {
 		return
 	}
 	if m.observer != nil && (m.observer.lacksSeenRecords.Load() || m.observer.lacksRemoval()) {
-		return // The observer requests the change again when it has caught up.
+		// It is too early to become a voter. The observer asks again once it has caught up.
+		return
 	}
 	old := journal.Journal(m.observer)
 	if m.engine != nil {
@@ -131,8 +133,9 @@ func (m *Member) reopen(old journal.Journal, vote bool) (e *Engine, o *Observer,
 		return nil, o, err
 	}
 	options := m.o.Options
-	// Joining and NeverVoted describe the log at process start. The node has since filled the log
-	// as an observer, and quorum-state records whether it may vote yet.
+	// These two options explain why the log was empty when the process started, so they no longer
+	// apply. The node has since filled the log as an observer, and the quorum-state file records
+	// whether it may vote yet.
 	options.Joining, options.NeverVoted = false, false
 	if e, err = Open(options); err == nil {
 		err = e.Start(&m.relay)
@@ -263,7 +266,9 @@ func (m *Member) AnswerApache(ctx context.Context, req kmsg.Request) kmsg.Respon
 		return e.AnswerApache(ctx, req)
 	}
 	if q, err := parseApacheRequest(&m.o.Options, req); err == nil && q.toDirectory == m.o.DirectoryID {
-		m.change(true) // A request for this directory id shows that the node was added as a voter.
+		// The request is addressed to this node's directory id, so the node has been added to the
+		// quorum. Switch from observer to voter.
+		m.change(true)
 	}
 	return refusal(req, kerr.BrokerNotAvailable)
 }

@@ -106,8 +106,9 @@ func (e *Observer) reachedLeader() {
 	e.problems.Clear(health.MetadataLogDiffers, "")
 }
 
-// ErrOlderLog is wrapped by the error of Open if the only voter's log lacks the batch Options.Seen.
-// No other voter can supply the missing records.
+// ErrOlderLog means that the log of the only voter lacks a committed batch that the node has seen
+// before (Options.Seen). Open then fails with an error that wraps it, because no other voter can
+// supply the missing records.
 var ErrOlderLog = errors.New("the metadata log lacks records that this node has used")
 
 // otherHistoryAction advises the operator when the controllers lack batches that are known to be

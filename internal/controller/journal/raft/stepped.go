@@ -62,7 +62,8 @@ func (e *Stepped) WantedPart() (leader int32, id journal.SnapshotID, position in
 	return e.fetch.leader, e.fetch.c.ID(), e.fetch.pos, true
 }
 
-// TakePart delivers the leader's response to the request that WantedPart described.
+// TakePart passes one chunk of a snapshot download to the engine, or the error from fetching it.
+// WantedPart says which chunk to fetch from the leader.
 func (e *Stepped) TakePart(id journal.SnapshotID, position int64, data []byte, sizeBytes int64, err error) {
 	f := e.fetch
 	if f == nil || f.c.ID() != id || f.pos != position {

@@ -29,8 +29,8 @@ type Options struct {
 	// SessionTimeout.
 	ConnectionTimeout time.Duration
 	MaxInFlight       int // zookeeper.max.in.flight.requests
-	// OwnZnodes is zookeeper.set.acl. If it is set, a new cluster is created with protected znodes,
-	// and the znodes of an open cluster become protected.
+	// OwnZnodes is zookeeper.set.acl. If it is set, ACLs protect the cluster's znodes. They are
+	// also added to an existing cluster that had none.
 	OwnZnodes bool
 	// Identified is true if Dial authenticates, with a login or a certificate.
 	Identified bool
@@ -100,10 +100,11 @@ type Client struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	// creating guards owners. It is held for reading while a request that may create znodes is in
-	// flight.
+	// The creating mutex guards the owners field. It is held for reading while a request that may
+	// create znodes is in flight.
 	creating sync.RWMutex
-	// owners are the identities in the ACL of new znodes, or nil if new znodes are open.
+	// owners are the identities in the ACL of new znodes. It is nil if anybody may change new
+	// znodes.
 	owners []gozk.ACL
 
 	mu      sync.Mutex
@@ -125,7 +126,8 @@ func Connect(ctx context.Context, o Options) (*Client, error) {
 	return connect(ctx, o, (*Client).prepare)
 }
 
-// connect starts a session, and calls prepare within the connection timeout.
+// connect creates a client, waits for its ZooKeeper session, and then calls the prepare function.
+// The connection timeout covers both the wait and the call.
 func connect(ctx context.Context, o Options, prepare func(*Client, context.Context) error) (*Client, error) {
 	o.setDefaults()
 	addrs, chroot, err := transport.ParseConnect(o.Connect)

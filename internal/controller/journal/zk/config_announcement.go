@@ -18,13 +18,13 @@ type waitingChanges struct {
 	// zxids contains the zxid at which each change notification was created. gregor's kafka-configs
 	// writes the znode of the user or broker in the same transaction.
 	zxids map[int64]bool
-	// inherited is true if these are the first notifications to be applied after an election, so
-	// that this controller has not yet written to the znodes below /config.
+	// inherited is true for the first notifications that a newly elected controller applies. At
+	// that point it has not yet written any znode below /config.
 	inherited  bool
 	distrusted subtrees
 
-	// baselinesZxid is the zxid at which baselinesPath was created. No controller of an older
-	// release has been active since.
+	// baselinesZxid is the zxid at which the znode /gregor/baselines was created. Its use here is
+	// as a point in time: no controller of an older release has been active since then.
 	baselinesZxid int64
 }
 
@@ -40,10 +40,13 @@ func (m *Mirror) listChanges(f *fence, open []requestZnode) (w waitingChanges, e
 	return w, err
 }
 
-// overwritten reports whether a controller of an older release may have overwritten a pending
-// change in the znode of its user or broker. Such a controller ignores change notifications, so
-// values that it wrote after the notification are newer and must win. This release records newer
-// values below overtakenPath instead.
+// overwritten reports whether a pending change by kafka-configs --zookeeper may have been
+// superseded by a controller of an older release. Such a controller ignores change notifications,
+// but writes the config znodes of users and brokers. If it wrote the znode after the notification
+// was created, its values are newer and must win.
+//
+// Controllers of this release need no such check. They record below /gregor/overtaken which
+// settings have newer values.
 func (w waitingChanges) overwritten(entity znode, change configChange, announcement requestZnode) bool {
 	if !w.inherited || w.baselinesZxid < announcement.created {
 		return false
@@ -55,11 +58,12 @@ func (w waitingChanges) overwritten(entity znode, change configChange, announcem
 	return entity.stat == nil || entity.stat.Mzxid > announcement.created && !w.zxids[entity.stat.Mzxid]
 }
 
-// announcedChange is the change of settings that an announcement below /config/changes requests.
+// announcedChange is the change of settings that a notification znode below /config/changes
+// requests.
 type announcedChange struct {
 	configChange
-	// fromZnode is true if the announcement contains no values, so that they were read from the
-	// znode that it names.
+	// fromZnode is true if the values were read from the config znode, because the change
+	// notification only names that znode.
 	fromZnode bool
 	baseline  baselineUpdate
 }
@@ -74,15 +78,17 @@ func (m *Mirror) readChange(r requestZnode, waiting waitingChanges) (*announcedC
 		return nil, gozk.ErrNoAuth
 	}
 	if r.created < m.closingZxid {
-		// The announcement dates from a time when anybody could write it. closeConfigsAgain has
-		// reported it as dropped, but could not delete it.
+		// Ignore a notification that was created while no ACL protected /config, because anybody
+		// could have written it. closeConfigsAgain has already reported it as dropped, but could
+		// not delete it.
 		return nil, nil
 	}
 	s := r.under.s
 	var change configChange
 	if json.Unmarshal([]byte(r.data), &change) != nil || !config.IsZnodePath("/"+change.Entity) {
 		m.log.Warn("ignoring an invalid change in ZooKeeper: it is not the JSON that kafka-configs writes", "znode", s.c.path(r.path))
-		// Compare all znodes below /config again, because the author may have changed any of them.
+		// Whoever wrote the invalid notification may have changed any znode below /config. So
+		// compare all of them with the metadata again.
 		m.configsCopy.written = nil
 		return nil, nil
 	}
@@ -143,16 +149,18 @@ func (m *Mirror) withOwnValues(change configChange, entity znode, r requestZnode
 		return nil, err
 	}
 	if entity.stat == nil {
-		// The tool may not have written the znode.
+		// The config znode is missing, perhaps because kafka-configs wrote only the notification.
+		// Schedule an early comparison of that znode with the metadata.
 		m.entities.spared[b.path] = unexpectedData{since: time.Now(), urgent: true}
 	} else if entity.stat.Mzxid < r.created || entity.stat.Mzxid == b.zxid {
-		// The znode does not contain the change, so the record of its known values (the baseline)
-		// needs no update. Either the tool skipped the znode because of a wrong ACL, or a
-		// controller has overwritten the znode since.
+		// The change is only in the notification, and not in the config znode. Either kafka-configs
+		// skipped that znode because of a wrong ACL, or a controller has overwritten it since. So
+		// the controller's record of the znode's values needs no update.
 		return announced, nil
 	}
-	// Add only this change to the baseline, the record of the znode's known values. Other values in
-	// the znode may differ too, and Apache Kafka's kafka-configs may be about to announce them.
+	// The controller keeps a record of the znode's last known values (the baseline). Add only this
+	// change to that record. Other new values in the znode may come from Apache Kafka's
+	// kafka-configs, and must still count as changes when its notification arrives.
 	announced.baseline = b.updateWith(r.under.s, change, b.prints.after(change))
 	return announced, nil
 }
@@ -179,16 +187,17 @@ func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r requestZ
 	var next fingerprints
 	if entity.stat != nil {
 		next = fingerprintsOf(values)
-		// Skip the settings that a client's request has changed since the znode was written. The
-		// comparison with the baseline normally excludes them, but not if the baseline was rebuilt
-		// after a controller of an older release.
+		// Skip the settings that a client's request has changed since the znode was written.
+		// Normally the comparison above, with the znode's last known values, has already excluded
+		// them. It misses them if those values had to be rebuilt because a controller of an older
+		// release was active.
 		if change, err = m.withoutOvertaken(s, change, entity.stat.Mzxid); err != nil {
 			return nil, err
 		}
 	}
 	m.warnOfOutdated(change, values, r)
 	if entity.stat != nil && next.equal(b.prints) && b.zxid > max(r.created, entity.stat.Mzxid) {
-		// The change was already applied together with an earlier announcement for this znode.
+		// The change was already applied when an earlier notification for this znode was handled.
 		return nil, nil
 	}
 	announced := &announcedChange{configChange: m.entities.erased.removeFrom(change), fromZnode: true}
@@ -196,9 +205,9 @@ func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r requestZ
 	return announced, nil
 }
 
-// warnOfOutdated logs the settings in which a znode still differs from the metadata after a change.
-// These values are treated as stale and are not applied, but the user of the tool may have intended
-// them.
+// warnOfOutdated warns if kafka-configs --zookeeper has edited a znode that was out of date. The
+// tool then writes stale values back along with its change. These values are not applied. They are
+// listed in the warning, because the user may have intended them.
 func (m *Mirror) warnOfOutdated(change configChange, values map[string]string, r requestZnode) {
 	image := m.currentImage()
 	var actual map[string]string
@@ -229,10 +238,12 @@ func (m *Mirror) withoutZnode(change configChange) *announcedChange {
 	return nil
 }
 
-// withUnreadableZnode handles a change whose znode the controller may not read. It is like
-// withoutZnode, but keeps the announcement of a new user or broker pending, because Apache Kafka's
-// kafka-configs may have a ZooKeeper login before the brokers do. No other change may stay pending,
-// because it could undo a later change.
+// withUnreadableZnode handles a change notification if ACLs keep the controller from reading the
+// config znode. There are three cases:
+//   - The notification itself contains the values. They are applied.
+//   - The user or broker has no settings yet. The notification stays pending, because Apache
+//     Kafka's kafka-configs may have been given a ZooKeeper login before the brokers.
+//   - Any other change is refused. If it stayed pending, it could undo a later change.
 func (m *Mirror) withUnreadableZnode(change configChange, refusal error) (*announcedChange, error) {
 	if change.hasValues() || len(settingsOf(m.currentImage(), change.path())) > 0 {
 		return m.withoutZnode(change), nil

@@ -152,8 +152,8 @@ func (e *Engine) serve(s *session) error {
 	}
 }
 
-// wantsElection reports whether Campaign or PeerEnded has requested an election, and clears
-// Campaign's request.
+// wantsElection reports whether this node should try to become the controller, because Campaign was
+// called or another node's process has ended. Each call of Campaign counts only once.
 func (e *Engine) wantsElection() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -18,7 +18,8 @@ type Standby struct {
 	Incarnation metadata.UUID `json:"incarnation"`
 
 	// Released is 0 until Apache Kafka's broker has unlocked its log directories. It is then set to
-	// the current MigrationState.Step, which identifies the call of Freeze.
+	// the zxid at which the migration fenced Apache Kafka's controller (MigrationState.Step). That
+	// zxid tells this attempt to migrate from earlier attempts.
 	Released int64 `json:"released"`
 	// Clean is true if Apache Kafka's broker has flushed and closed all its logs.
 	Clean bool `json:"clean"`
@@ -29,8 +30,9 @@ type Standby struct {
 
 func (b Standby) path() string { return standbysPath + "/" + b.Incarnation.String() }
 
-// Announce stores the state of a standby in an ephemeral znode, and returns the state of the
-// migration. It writes nothing before Begin or after Import.
+// Announce publishes the state of b, a gregor broker that waits to take over from Apache Kafka, in
+// an ephemeral znode. It returns the state of the migration. It writes nothing if the migration has
+// not begun, or is already done.
 func (m *Migration) Announce(ctx context.Context, b Standby) (MigrationState, error) {
 	data, err := json.Marshal(b)
 	if err != nil {
@@ -97,7 +99,8 @@ func (m *Migration) HasStarted(ctx context.Context, b Standby) (started bool, er
 			return err
 		}
 		broker, err := s.exists(ctx, brokerPath(b.ID))
-		// A registration that is older than gregor's process znode belongs to Apache Kafka.
+		// A gregor broker creates a znode for its process before it registers. So a broker
+		// registration that is older than that znode is still Apache Kafka's.
 		started = broker != nil && broker.Czxid > process.Czxid
 		return err
 	})

@@ -9,13 +9,14 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// Move is the state of `gregor migrate to-controllers`. While the head contains a Move, the log is
-// closed: no broker reads it or is elected.
+// Move is the progress of `gregor migrate to-controllers`. It is stored in the znode /gregor/head.
+// As long as it is there, no broker reads the metadata log in ZooKeeper, or is elected controller
+// through ZooKeeper.
 type Move struct {
 	// Voters is the controller.quorum.voters with which the quorum began.
 	Voters string `json:"voters"`
-	// Seeded lists the voters that have received a copy of this log. A voter is listed before it
-	// can start.
+	// Seeded lists the voters that have received a copy of the metadata log from ZooKeeper. Each
+	// voter is added to the list before it is able to start.
 	Seeded []int32 `json:"seeded,omitempty"`
 
 	// Returning says that a rollback has begun.
@@ -23,8 +24,9 @@ type Move struct {
 	// Returned lists the voters that have been rolled back: they can no longer start, and their
 	// logs are no newer than the log in ZooKeeper.
 	Returned []int32 `json:"returned,omitempty"`
-	// Quorum lists the voters according to the newest controller log that a rollback has copied to
-	// ZooKeeper. It is empty before the first such copy.
+	// Quorum is the voter set that a rollback has found. A rollback copies the controllers'
+	// metadata logs back to ZooKeeper, and takes the voters from the newest of these logs. Quorum
+	// is empty until the first log is copied.
 	Quorum []int32 `json:"quorum,omitempty"`
 }
 
@@ -39,8 +41,9 @@ func (m *Move) Err() error {
 		"and a broker moves with gregor migrate to-controllers --execute --config FILE", m.Voters)
 }
 
-// refuseMoved returns an error if the cluster has moved to a quorum of controllers. It ignores a
-// missing, unreadable or invalid head, which the readers of the log report.
+// refuseMoved returns an error if the znode /gregor/head says that the cluster has migrated to a
+// controller quorum. A missing, unreadable or invalid znode is not an error here. The code that
+// reads the metadata log reports that.
 func (s *session) refuseMoved(ctx context.Context) error {
 	n, err := s.get(ctx, headPath)
 	if err != nil && !answered(err) {
@@ -54,17 +57,19 @@ func (s *session) refuseMoved(ctx context.Context) error {
 
 // MoveStep is one atomic change of the log by `gregor migrate to-controllers`.
 type MoveStep struct {
-	// Move is the new state of the migration. nil opens the log to the brokers again.
+	// Move is the new state of the migration. If it is nil, the brokers may use the metadata log in
+	// ZooKeeper again.
 	Move *Move
-	// Snapshot, if not nil, replaces the whole log.
+	// Snapshot, if not nil, replaces the whole metadata log in ZooKeeper.
 	Snapshot *journal.Snapshot
-	// Epoch is a lower bound: the next leader gets a higher epoch.
+	// Epoch raises the epoch of the metadata log to at least this value. The next controller gets a
+	// higher epoch.
 	Epoch int32
 }
 
-// WriteMove applies step atomically, and updates st. It returns ErrChanged if the head has changed
-// since st was read. Every election and every append changes the head, so neither can go unnoticed
-// between Read and the step that closes the log.
+// WriteMove atomically writes one step of the migration to ZooKeeper, and updates st. It returns
+// ErrChanged if the znode /gregor/head has changed since st was read. Every election and every
+// append to the metadata log changes that znode, so the migration cannot overlook either.
 func (r *Rebuilder) WriteMove(ctx context.Context, st *Stored, step MoveStep) error {
 	s, err := r.c.live(ctx)
 	if err != nil {

@@ -130,8 +130,8 @@ func (s *session) setConnected(connected bool, server string) {
 	c.notify()
 }
 
-// end marks the session as ended. When end returns, a leader in this session no longer leads, and
-// no more requests are sent.
+// end marks the ZooKeeper session as ended. Once it returns, the session sends no more requests. If
+// this node was elected controller in the session, it has also stopped leading.
 func (s *session) end(why error) {
 	s.dialer.Deny()
 	c := s.c

@@ -140,8 +140,8 @@ func (s Sizes) tasks(sets ...string) (all Tasks) {
 type Member struct {
 	ID       string
 	Instance string // "" unless the member is static
-	// Topics lists the subscribed topics, sorted and in the form of Task.Set. Assignors are faster
-	// if members with equal subscriptions share one slice.
+	// Topics lists the ids of the subscribed topics, sorted, each as a string of 16 bytes.
+	// Assignors are faster if members with equal subscriptions share one slice.
 	Topics []string
 	// Had lists the member's tasks in the previous assignment, sorted. Several members may list the
 	// same task.

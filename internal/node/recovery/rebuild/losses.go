@@ -52,7 +52,8 @@ func (b *builder) withoutACLs() string {
 	return "Only super.users may do anything until you add them again. That also holds for the nodes themselves."
 }
 
-// laterChanges describes the losses if the cluster had newer metadata than the chosen copy.
+// laterChanges warns about what is lost if the recovery starts from a copy of the metadata that
+// lacks the cluster's latest changes.
 func (b *builder) laterChanges() {
 	c := b.Chosen
 	evidence, isOlder := b.evidenceOfLater()
@@ -93,9 +94,11 @@ func (b *builder) warnOfCompaction() {
 	}
 }
 
-// evidenceOfLater describes the evidence that the cluster had newer metadata than the chosen copy,
-// or returns "". isOlder is false if the copy is a broker's snapshot file that probably lacks only
-// changes of leaders.
+// evidenceOfLater checks whether any node has seen newer metadata than the copy that the recovery
+// starts from. It returns a description of what the node has seen, or "".
+//
+// isOlder is true if important changes may be missing. It is false if the copy is a broker's
+// snapshot file that probably lacks only leader changes.
 func (b *builder) evidenceOfLater() (evidence string, isOlder bool) {
 	c := b.Chosen
 	isBrokersFile := slices.ContainsFunc(b.Directories, func(d *Directory) bool {
@@ -103,8 +106,9 @@ func (b *builder) evidenceOfLater() (evidence string, isOlder bool) {
 	})
 	for _, d := range b.Directories {
 		r := c.relationTo(d)
-		// A diverged metadata log counts only if a node with partitions has seen it. A dedicated
-		// controller may have seen records that no broker has acted on.
+		// If the node has seen a metadata log that diverges from the chosen copy, that matters only
+		// if the node has partitions. A dedicated controller may have seen records that no broker
+		// has acted on.
 		if r == behind || r == forked && b.hasPartitions(d.NodeID) {
 			evidence = fmt.Sprintf("node %d has seen offset %d (%s)", d.NodeID, d.Seen.Offset, timeOf(d.Seen.TimestampMs))
 			switch {
@@ -137,8 +141,9 @@ func (b *builder) evidenceOfLater() (evidence string, isOlder bool) {
 	return "", false
 }
 
-// otherCopies warns about content of the other copies of the metadata that the recovered metadata
-// lacks. It skips copies that are known to be earlier states of the chosen copy.
+// otherCopies looks at the copies of the metadata that the recovery did not choose, and warns about
+// anything in them that the result lacks. It skips a copy that is known to be just an earlier state
+// of the chosen copy.
 func (b *builder) otherCopies() {
 	for _, c := range b.ranked[1:] {
 		if c.Kind == SetAsideLog && !b.lent[c] || b.Chosen.includes(c) {
@@ -200,8 +205,8 @@ func (b *builder) onlyIn(other *metadata.Image) (lacking []string) {
 	return lacking
 }
 
-// missingSources lists the brokers and directories that are known to exist, but are not among the
-// sources.
+// missingSources warns about brokers and log directories that are known to exist, but were not
+// given to the recovery as input.
 func (b *builder) missingSources() {
 	const cost = "Topics and replicas that only they know are set aside when they start, and are not served. " +
 		"A topic whose deletion only they know comes back, and a transaction that was open in it may be aborted although it was committed."
@@ -228,8 +233,10 @@ func (b *builder) missingSources() {
 	}
 }
 
-// missingLogs lists the partitions for which no log was found, if all their brokers are among the
-// sources, or if the recovery has added the partition.
+// missingLogs warns about partitions for which the recovery found no log. It reports a partition in
+// two cases:
+//   - The recovery has read directories of all brokers that have a replica of it.
+//   - The partition was not in the surviving metadata, and the recovery has added it.
 func (b *builder) missingLogs() {
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		t := b.topics[name]

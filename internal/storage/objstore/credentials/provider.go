@@ -27,7 +27,8 @@ func unusable(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", ErrUnusable, fmt.Errorf(format, args...))
 }
 
-// Keys sign requests. They are empty only for the source Anonymous.
+// Keys holds the credentials for signing requests to the object store. They are empty only for
+// anonymous access.
 type Keys struct {
 	Access, Secret, Token string
 	Expires               time.Time // Expires is zero if the keys have no known expiry time.

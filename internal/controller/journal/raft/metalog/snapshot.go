@@ -199,8 +199,9 @@ func VerifyCheckpoint(fsys vfs.FS, path string) (index uint64, err error) {
 	return header.raftIndex, walkCheckpoint(fsys, path, func([]byte) bool { return true })
 }
 
-// LoadSnapshot passes the newest snapshot to the handler. It skips the snapshot at offset 0, whose
-// records are not part of the state; see FirstRecords.
+// LoadSnapshot passes the newest snapshot to the handler. It skips a snapshot at offset 0, which
+// holds the bootstrap records of kafka-storage. Those take effect only when the first leader
+// appends them to the log.
 func (l *Log) LoadSnapshot(h journal.Handler) error {
 	if l.snapshot.End == 0 {
 		return nil
