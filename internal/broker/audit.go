@@ -145,7 +145,9 @@ type commitSeries struct {
 
 const (
 	recordedCommits = 10
-	commitPause     = 10 * time.Minute // a longer pause between commits starts a new series
+	// commitPause is the time without offset commits after which a connection's commits are counted
+	// from zero, and so are audited again.
+	commitPause = 10 * time.Minute
 )
 
 func (s *commitSeries) isRoutine(group string, now time.Time) bool {

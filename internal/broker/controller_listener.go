@@ -18,8 +18,9 @@ import (
 	"gregor/internal/storage/log/logdirs"
 )
 
-// ControllerOptions configures a ControllerListener. All fields but AfterPublished, Private,
-// Loggers, Dial, Logins, Logger and Now are required.
+// ControllerOptions configures a ControllerListener. All fields are required, except
+// AfterPublished, Private, Loggers, Dial, Logins, Logger, Now, and those whose comments give a
+// default or a meaning for nil.
 type ControllerOptions struct {
 	NodeID    int32
 	ClusterID string
@@ -39,8 +40,8 @@ type ControllerOptions struct {
 	AskNodes AskNodes
 	Loggers  Loggers
 	Dial     peer.Dialer // connects to brokers to check whether they are alive; nil: TCP
-	// Logins is the login state that all servers of the node share. If it is nil, each listener
-	// loads its own keys when a login needs them.
+	// Logins is the SASL state that all servers of the node share, such as the keys for verifying
+	// OAuth tokens. If it is nil, each listener loads its own keys when a login needs them.
 	Logins *login.Shared
 	// Authorizer decides what clients may do. If it is nil, everything is allowed.
 	Authorizer *acl.Authorizer

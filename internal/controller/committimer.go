@@ -12,7 +12,7 @@ type commitTimer struct {
 	times  timing.Histogram
 	offset int64
 	epoch  int32
-	// began is the time of the sampled append, or zero if no append is being measured.
+	// began is when the append that is being timed started. It is zero if none is being timed.
 	began time.Time
 }
 

@@ -7,32 +7,34 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// A departure (metadata.Departure) describes a replica that has left the ISR. Elections rely on two
-// invariants, which this file maintains:
+// A metadata.Departure describes a replica that has left the ISR. Elections rely on two invariants,
+// which this file maintains.
 //
-//  1. While a replica is not marked as behind, no record was committed without it. The replica had
-//     all committed records when it left the ISR. A leader that has not yet seen the smaller ISR
-//     still waits for the replica. A leader that has seen it commits nothing new until the mark is
-//     in the metadata log. If the leader's broker does not follow this protocol, the mark is set at
-//     once.
-//  2. All records that were committed before a replica fell behind are below the end offset of its
-//     departure. That offset is reported by a leader that had already seen the smaller ISR, so no
-//     later commit relied on the replica.
+// First, while the Behind flag is false, no record was committed without the replica:
+//   - The replica had all committed records when it left the ISR.
+//   - A leader that has not yet seen the smaller ISR still waits for the replica.
+//   - A leader that has seen it commits nothing new until Behind is set in the metadata log.
+//   - If the leader's broker does not follow this protocol, Behind is set at once.
+//
+// Second, all records that were committed before the replica fell behind are below EndOffset. That
+// offset is reported by a leader that had already seen the smaller ISR, so no later commit relied
+// on the replica.
 
 // departureUpdate contains new information about the replicas outside the ISR, which a partition
 // change stores in their metadata.Departure entries. The zero value adds no information.
 type departureUpdate struct {
 	// progress is the end of the leader's log, as reported in its AlterPartition request.
 	progress *logreport.Progress
-	// planned is true if replicas leave the ISR in a controlled shutdown. They are marked as behind
-	// at once. Otherwise the leader would have to ask the controller before its next commit, and
-	// the controller may be the node that is stopping.
+	// planned is true if replicas leave the ISR in a controlled shutdown. The metadata then records
+	// at once that they may miss committed records (Departure.Behind). Otherwise the leader would
+	// have to ask the controller to record that before its next commit, and the controller may be
+	// the node that is stopping.
 	planned bool
 	// edit, if not nil, modifies the metadata.Departure of each replica outside the ISR.
 	// setDepartures calls edit before it makes its own updates.
 	edit func(*metadata.Departure)
-	// intact is true if the broker in partitionChange.unclean reports that its log has lost nothing
-	// despite the unclean shutdown.
+	// intact applies if the change is caused by a broker's unclean shutdown
+	// (partitionChange.unclean). It is true if that broker reports that its log has lost nothing.
 	intact bool
 }
 
@@ -48,9 +50,10 @@ func isKnownComplete(p *metadata.Partition, id int32) bool {
 	return p.InISR(id) && !hasDoubtfulISR(p) || slices.Contains(p.ELR, id)
 }
 
-// setDepartures stores in r a metadata.Departure for each replica outside the ISR, or for all
-// replicas if there is no leader. It reports whether any of these entries has changed. The caller
-// must have computed the new ISR and ELR.
+// setDepartures adds to r what is known about the log of each replica outside the ISR, such as its
+// end offset and whether it has missed commits (a metadata.Departure). If there is no leader, it
+// does so for all replicas. It reports whether any of these entries has changed. The caller must
+// have computed the new ISR and ELR.
 func (c *partitionChange) setDepartures(r *metadata.PartitionChangeRecord, leader int32, unclean bool) (changed bool) {
 	if len(c.replicas) == 1 && (leader != metadata.NoLeader || !c.old.IsComingBack()) {
 		return false
@@ -75,8 +78,9 @@ func (c *partitionChange) setDepartures(r *metadata.PartitionChangeRecord, leade
 			d.EndOffset = -1
 		}
 		if slices.Contains(c.elr, id) || slices.Contains(c.isr, id) && c.recovery == metadata.LeaderRecovered {
-			// The ISR or the ELR already guarantees that the replica is complete. Omit the
-			// incarnation, so that a clean restart needs no new record.
+			// Membership in the ISR or the ELR already guarantees that the replica has all
+			// committed records. So do not store the broker's incarnation id, which would need a
+			// new metadata record after every clean restart.
 			d.Incarnation, before.Incarnation = metadata.ZeroUUID, metadata.ZeroUUID
 		}
 		if stored, found := c.old.Departure(id); found {
@@ -98,9 +102,9 @@ func (c *partitionChange) departureOf(id int32) metadata.Departure {
 	case !c.old.IsReplica(id):
 		return neverInSync(id)
 	case !isKnownComplete(c.old, id):
-		// The replica left the ISR under a controller that records no departures, so assume that it
-		// is behind. The exception is a partition in recovery, where the replica may have left only
-		// because it restarted.
+		// The replica left the ISR under a controller that does not track such replicas, so assume
+		// that it has missed committed records. The exception is a partition in which no replica is
+		// known to be complete. There the replica may have left only because it restarted.
 		d.Behind = !inRecovery(c.old)
 	}
 	if b := c.image.Broker(id); b != nil && isKnownComplete(c.old, id) {
@@ -123,10 +127,11 @@ func (c *partitionChange) mayCommitWithout(id, leader int32) bool {
 	return c.news.planned && c.old.InISR(id) && len(c.isr) >= min(c.minISR, len(c.replicas))
 }
 
-// mayHaveCommittedWithout reports whether, since the partition's last metadata record, the leader
-// may have committed records that the replica of d lacks. In that time min.insync.replicas may have
-// been lowered, or a controller that does not track replicas outside the ISR may have allowed the
-// leader to commit.
+// mayHaveCommittedWithout reports whether the leader may have committed records without the
+// out-of-sync replica that d describes, although the partition's metadata does not say so. That can
+// happen in two ways:
+//   - min.insync.replicas was lowered, so that the remaining ISR could commit.
+//   - A controller that does not track replicas outside the ISR allowed the leader to commit.
 func (c *partitionChange) mayHaveCommittedWithout(d metadata.Departure) bool {
 	switch {
 	case c.old.Leader == metadata.NoLeader:
@@ -144,10 +149,12 @@ func (c *partitionChange) reportsProgress(broker int32) bool {
 	return b != nil && b.Features[logreport.Feature].Max >= logreport.ProgressLevel
 }
 
-// noteProgress sets the end offset of a departure to the log end that the leader has reported. A
-// replica that leaves the ISR in this very change gets no end offset, because the leader keeps
-// committing records with its help until the response arrives. An existing end offset is replaced
-// if a later leader has a shorter log, because the old offset then covered uncommitted records.
+// noteProgress stores the log end that the leader has reported in d, which describes a replica
+// outside the ISR. All records committed with that replica's help are below this offset.
+//
+// It skips a replica that leaves the ISR in this very change, because the leader keeps committing
+// records with its help until the response arrives. It replaces a stored offset if a later leader
+// has a shorter log, because the old offset then covered uncommitted records.
 func (c *partitionChange) noteProgress(d *metadata.Departure) {
 	p := c.news.progress
 	if p == nil || c.old.InISR(d.BrokerID) {
@@ -158,8 +165,9 @@ func (c *partitionChange) noteProgress(d *metadata.Departure) {
 	}
 }
 
-// editDeparture arranges for edit to be applied to the departure of a broker's replica, if the
-// replica has a departure after this change.
+// editDeparture registers a function that modifies what this change records about the given
+// broker's replica outside the ISR (its metadata.Departure). The function is not called if the
+// replica gets no such entry.
 func (c *partitionChange) editDeparture(broker int32, edit func(*metadata.Departure)) {
 	c.news.edit = func(d *metadata.Departure) {
 		if d.BrokerID == broker {
@@ -168,9 +176,12 @@ func (c *partitionChange) editDeparture(broker int32, edit func(*metadata.Depart
 	}
 }
 
-// isIntact reports whether a replica outside the ISR still has all committed records: none was
-// committed without it, and it has lost none. d must contain the broker's current incarnation id.
-// So the result is false after a restart under a controller that does not update d.
+// isIntact reports whether a replica outside the ISR still has all committed records. That requires
+// two things:
+//   - No record was committed without the replica.
+//   - Its log has lost nothing in a restart. The proof is that d contains the broker's current
+//     incarnation id. So the result is false if the broker restarted under a controller that does
+//     not update d.
 func (c *partitionChange) isIntact(d metadata.Departure) bool {
 	b := c.image.Broker(d.BrokerID)
 	return b != nil && !d.Behind && !d.Incarnation.IsZero() && d.Incarnation == b.Incarnation
@@ -190,13 +201,15 @@ func (c *partitionChange) noteRestart(start brokerStart) {
 	})
 }
 
-// reaches reports whether l contains all committed records below the end offset of the departure d.
+// reaches reports whether the log l contains all committed records below d.EndOffset. That offset
+// is the log end that a leader reported after a replica had left the ISR.
 //
-// Offsets are comparable only within the same history. l shares the history of the leader that
-// reported d if l ends in d.LastEpoch, the epoch of that leader's last record, or in d.LeaderEpoch,
-// that leader's own epoch. If l ends in a later epoch, it was copied from a later leader, which had
-// all committed records. But if l ends in an epoch between the two, it contains records that the
-// reporting leader never had, and its length proves nothing.
+// l may have diverged from that leader's log, so the answer depends on l's last leader epoch:
+//   - If it is the epoch of that leader's last record (d.LastEpoch), or that leader's own epoch
+//     (d.LeaderEpoch), the logs agree, and their end offsets can be compared.
+//   - If it is later, l was copied from a later leader, which had all committed records.
+//   - If it is between the two, l has records that the leader never had, and its length proves
+//     nothing.
 func (l replicaLog) reaches(d metadata.Departure) bool {
 	switch {
 	case l.state != logPresent || l.holeEnd > 0 || !d.HasEnd():
@@ -208,8 +221,9 @@ func (l replicaLog) reaches(d metadata.Departure) bool {
 	return sameLog && l.endOffset >= d.EndOffset
 }
 
-// isProvenComplete reports whether the log that a replica has reported is certain to contain all
-// committed records, judging by the partition's metadata.Departure entries.
+// isProvenComplete reports whether a replica's log, as its broker has described it, is certain to
+// contain all committed records. The proof uses what the metadata recorded when replicas left the
+// ISR (metadata.Departure).
 func (c *partitionChange) isProvenComplete(id int32) bool {
 	l := c.logOf(id)
 	if l.state != logPresent || l.holeEnd > 0 || id == c.unclean {

@@ -35,8 +35,9 @@ type env struct {
 	// mayPostpone is true if the request may still be delayed until brokers have reported the state
 	// of their logs. See decision.awaitsReports.
 	mayPostpone bool
-	// mayLackRecords is true if a voter that has not been heard from may have committed records
-	// that this controller lacks. See firstProducerID.
+	// mayLackRecords is true if this controller's metadata log may be missing committed records,
+	// which only a voter that has not answered yet still has. firstProducerID then avoids the
+	// producer ids that such records may have handed out.
 	mayLackRecords bool
 	// epoch is this controller's leader epoch in the metadata log.
 	epoch       int32
@@ -63,8 +64,8 @@ type decision struct {
 	// upgradeQuorum asks the journal to raise kraft.version to 1. The reply waits until the upgrade
 	// is committed.
 	upgradeQuorum bool
-	// awaitsReports means that nothing is decided yet. The request must be repeated when brokers
-	// have reported their logs.
+	// awaitsReports means that nothing is decided yet. The request must be handled again when the
+	// brokers have told the controller about the state of their logs.
 	awaitsReports bool
 	warnings      []warning
 	reply         kmsg.Response // nil if there was no request
@@ -111,13 +112,14 @@ func (m *machine) apply(records []metadata.Record, lastOffset int64, epoch int32
 	return nil
 }
 
-// shareTopics replaces the machine's topics with the topics of a committed image, if both reflect
-// exactly the same records. This saves memory: the loader and the machine each apply every record,
-// so the active controller would otherwise hold every partition twice.
+// shareTopics saves memory on the active controller, which builds two metadata images: one in this
+// state machine, and one from the committed records. If both reflect exactly the same records,
+// shareTopics makes the machine use the committed image's topics instead of its own copies. The
+// machine's indexes stay valid.
 //
-// An epoch has one writer, so the same offset in the same epoch means the same records, and the
-// indexes stay valid. If the journal drops records of this machine, it calls Follow before it
-// commits other records, so the machine is discarded first.
+// Comparing the offset and the epoch is enough, because each epoch has one writer. If the metadata
+// log drops records of this machine, the machine is discarded (by Follow) before other records are
+// committed.
 func (m *machine) shareTopics(committed *metadata.Image) {
 	if own := m.hard.image; committed.Offset() == own.Offset() && committed.Epoch() == own.Epoch() {
 		m.hard.image, m.sharedAt = own.WithTopicsOf(committed), own.Offset()

@@ -18,8 +18,8 @@ const (
 	// electUnclean elects the most complete live replica if none in the ISR can lead. This may lose
 	// records.
 	electUnclean
-	// electForced is like electUnclean, but is requested by the operator, and does not wait for
-	// missing log reports.
+	// electForced is like electUnclean, but is requested by the operator. It does not wait for
+	// brokers that have not yet reported where their logs end.
 	electForced
 )
 
@@ -72,7 +72,7 @@ type partitionChange struct {
 	hasDirs   bool
 	bumpEpoch bool // removing a replica from the ISR increases the leader epoch, as before metadata.version 3.6
 
-	// elr is the new ELR. The method record computes it.
+	// elr is the new ELR, as computed by [partitionChange.record].
 	elr []int32
 }
 
@@ -286,9 +286,10 @@ func (c *partitionChange) elect() (leader int32, unclean bool) {
 			return id, false
 		}
 	}
-	// No replica that is guaranteed to have all committed records can lead. Try the reported logs
-	// first, which gives up no committed record that still exists on a replica. Only the topic's
-	// setting or the operator may then trade records for availability.
+	// No replica that is guaranteed to have all committed records can lead. First try to choose a
+	// leader by comparing the log ends that the brokers have reported. That loses no committed
+	// record that still exists on some replica. If it fails, elect a live replica anyway only if
+	// the topic's setting or the operator allows an unclean election.
 	if id := c.electByReports(); id != none {
 		return id, true
 	}

@@ -31,8 +31,8 @@ func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRec
 				"release, which could remove the last copy of its records. Upgrade that broker, or unregister it if it is gone.", b.ID)
 	}
 	for c := range d.hard.image.Controllers() {
-		// A standby controller without support for the trash may become active, with a snapshot
-		// that lacks the deleted topics.
+		// Standby controllers must support the trash too. Otherwise one could become active with a
+		// metadata snapshot that lacks the topics in the trash.
 		if !metadata.HasTrash(c.Features) && d.isStandby(c.ID) {
 			return nil, refuse(kerr.PolicyViolation, "%s", metadata.TrashRefusal("controller", c.ID))
 		}
@@ -42,9 +42,10 @@ func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRec
 	return r, nil
 }
 
-// brokerWithoutTrash returns a running broker that does not support the trash, or nil. Such a
-// broker treats every deletion as final. It does harm even without a replica, because it removes
-// remote segments and the offsets of groups.
+// brokerWithoutTrash returns a running broker that cannot keep deleted topics for a later restore
+// (the trash), or nil. Such a broker treats every deletion as final. It does harm even if it hosts
+// no replica of the topic, because it removes the topic's remote segments and committed group
+// offsets.
 func (m *machine) brokerWithoutTrash() *metadata.Broker {
 	for b := range m.hard.image.Brokers() {
 		if !b.Fenced && !metadata.HasTrash(b.Features) {
@@ -73,8 +74,8 @@ func expiryOf(deletedMs, retentionMs int64) int64 {
 	return deletedMs + min(retentionMs, math.MaxInt64-max(deletedMs, 0))
 }
 
-// trashRules is the retention of deleted topics, derived from the registrations and settings of all
-// nodes.
+// trashRules says how long deleted topics are kept for a restore. It is derived from the
+// registrations and settings of all nodes.
 type trashRules struct {
 	retentionMs int64
 	// absentMs is the longest retention that an unregistered node may have configured. The
@@ -120,9 +121,9 @@ func changesTrashRules(record metadata.Record) bool {
 	return false
 }
 
-// purge removes a topic from the trash. It writes the record even if this controller does not know
-// the topic. The brokers may still keep it, while this node has loaded a snapshot without the
-// trash.
+// purge permanently removes a deleted topic from the trash. It writes the metadata record even if
+// this controller does not know the topic. The controller may have loaded a snapshot that omits the
+// trash, and the brokers may still have the topic's logs.
 func (d *topicDeletion) purge(id metadata.UUID) {
 	if topic := d.hard.image.TopicByID(id); topic != nil {
 		d.answer(nil, id, refuse(kerr.TopicAlreadyExists, "Topic '%s' is not in the trash. Somebody may have restored it.", topic.Name))

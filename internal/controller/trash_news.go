@@ -75,13 +75,16 @@ func (m *machine) noteTrashNews(b *metadata.Broker, news logreport.TrashNews) []
 	return records
 }
 
-// departureAfter returns the departure of a replica in the trash, updated with its broker's report
-// l. A reported log end is known to cover all committed records only if it comes from the same
-// process that was in sync at the deletion. Once stored, that end serves as proof across restarts.
+// departureAfter updates d, the controller's knowledge about one replica of a deleted topic in the
+// trash. l is what the replica's broker has reported about the log.
 //
-// A complete log that is reported missing may be put back later. So it keeps its end, and is tagged
-// with the leader epoch of the deleted partition. That tag distinguishes it from replicas that were
-// already behind at the deletion.
+// The reported end offset is stored only if the replica was in sync at the deletion, and the broker
+// has not restarted since. Only then is the offset known to cover all committed records. After a
+// restart, the stored offset shows whether the log is still complete.
+//
+// If a complete log is reported missing, it may be put back later. So d is marked as behind, but
+// keeps its end offset and gets the leader epoch of the deleted partition. That epoch distinguishes
+// it from a replica that was already behind at the deletion.
 func departureAfter(d metadata.Departure, b *metadata.Broker, l logreport.TrashedLog) metadata.Departure {
 	switch {
 	case l.Fate == logreport.GivenUp:

@@ -37,8 +37,8 @@ func (n *node) get(key string) any {
 	return n.value
 }
 
-// ownedBy returns a version of n that the delta with token o may modify: n itself if the delta owns
-// it, and otherwise a copy.
+// ownedBy implements copy-on-write. o identifies the metadata delta that wants to modify n. If that
+// delta created n, ownedBy returns n itself. Otherwise it returns a copy that belongs to o.
 func (n *node) ownedBy(o *owner) *node {
 	if o != nil && n.owner == o {
 		return n
@@ -112,7 +112,7 @@ func (n *node) walk(first string, visit func(*node) bool) bool {
 			return false
 		}
 	case !strings.HasPrefix(first, n.key):
-		return true // All keys in this subtree sort before first.
+		return true // All keys in this subtree are below the requested range.
 	}
 	for _, child := range n.children {
 		if !child.walk(first, visit) {
@@ -133,7 +133,9 @@ func compareNodes(a, b *node, visit func(a, b any) bool) bool {
 	case b == nil:
 		return a.walk("", func(n *node) bool { return visit(n.value, nil) })
 	}
-	a, b = a.above(nil, b.key), b.above(nil, a.key) // Now both roots have the same key.
+	// Give both roots the same key, the common prefix of their keys, by adding a parent where
+	// needed. Their children can then be compared pairwise.
+	a, b = a.above(nil, b.key), b.above(nil, a.key)
 	if a.value != b.value && !visit(a.value, b.value) {
 		return false
 	}

@@ -14,8 +14,8 @@ func judgeSettings(f *facts) findings {
 		cleanupDifferences(f), brokerDifferences(f), topicContradictions(f))
 }
 
-// above reports whether the setting first exceeds the setting second. A negative value means
-// unlimited, and gives false.
+// above takes the names of two settings, and reports whether the first has the larger value. It
+// returns false if either value is negative, which means unlimited.
 func (s settings) above(first, second string) bool {
 	a, _ := s.number(first)
 	b, known := s.number(second)

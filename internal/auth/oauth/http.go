@@ -53,9 +53,10 @@ func newHTTP(s Settings, options map[string]string) (client *http.Client, warnin
 	}, secure.Warnings(), nil
 }
 
-// tlsSettings returns the TLS settings for the identity provider. As in Kafka, ssl.* settings come
-// from the JAAS options, because the listeners' settings concern other peers. Java's properties
-// come from the process, so an option cannot lift their restrictions.
+// tlsSettings returns the TLS settings for connections to the identity provider. As in Kafka, the
+// ssl.* settings come from the JAAS options, and not from the listeners, which talk to other peers.
+// Java properties such as https.protocols apply to the whole process, so a JAAS option cannot allow
+// what they forbid.
 func tlsSettings(s Settings, options map[string]string) (tls.Settings, error) {
 	own := map[string]string{}
 	maps.Copy(own, options)

@@ -38,7 +38,8 @@ type verifier struct {
 	checksOwn        bool                // include offline revocation checks in a self-test
 }
 
-// newVerifier loads the trust store and the verification settings for the role in p.
+// newVerifier loads the trust store and the settings for verifying a peer's certificate. p.role
+// says whether this side is the server or the client.
 func newVerifier(s Settings, p *policy, h revocationHistory, w *warnings) (v *verifier, err error) {
 	v = &verifier{usage: x509.ExtKeyUsageServerAuth, policy: p}
 	if p.role == asServer {
@@ -134,7 +135,8 @@ func (v *verifier) verify(ctx context.Context, p peer) ([]*x509.Certificate, err
 	if p.selfTest {
 		return accepted[0], v.checkOwn(accepted)
 	}
-	// Mark the CA as needed, for expiry monitoring, only if the peer has no other valid chain.
+	// Tell the monitoring of certificate expiry that a peer depends on this chain's CA. A peer with
+	// several valid chains depends on no single CA.
 	if len(accepted) == 1 {
 		v.expiries.noteChain(accepted[0])
 	}

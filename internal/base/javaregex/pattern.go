@@ -30,7 +30,8 @@ type Pattern struct {
 	source string
 	// linear is the compiled form of source, or nil if source is empty.
 	linear *regexp.Regexp
-	// full is the pattern for the backtracking engine, or nil if linear can match every text.
+	// full is the pattern compiled for the backtracking engine regexp2. It is nil if package regexp
+	// gives the right result for every text.
 	full *regexp2.Regexp
 }
 

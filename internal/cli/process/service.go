@@ -54,9 +54,9 @@ func (s *Service) Ready() {
 
 // Close undoes StartService. Call it after the server has stopped.
 func (s *Service) Close() {
-	// The server may notice the end of its context and stop before the AfterFunc has started.
-	// Calling unwatch in that case could cancel the STOPPING notification, so wait for the
-	// notification instead.
+	// A context.AfterFunc sends STOPPING=1 to systemd when the server is asked to stop. A fast
+	// server may get here before that function has started, and s.unwatch would then cancel it. So
+	// if a stop was requested, wait until the message is sent.
 	select {
 	case <-s.asked:
 		<-s.stopping

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/config"
 )
 
-// StartCommand returns the command kafka-server-start. It calls serve before the broker starts.
+// StartCommand returns the command kafka-server-start. The serve argument is a hook that prepares
+// the process for running a server. It is called before the broker starts.
 func StartCommand(serve func()) tool.Command {
 	return tool.Command{
 		Name: "server-start", Script: "kafka-server-start", Summary: "Start a broker from a properties file.",

@@ -2,16 +2,19 @@ package group
 
 import "slices"
 
-// inputs identifies a version of the cluster's topics and of the set of topics that a group reads.
-// A cached result that depends on both is stored with its inputs, and validated with isCurrent
-// before each use. Each cache has its own inputs, so refreshing one cache cannot hide a change from
-// another. The zero value is never current.
+// inputs tells whether a result that is cached for a group is stale. It holds two version numbers
+// from when the result was computed: one for the cluster's topics, and one for the set of topics
+// that the group reads. Check it with isCurrent before each use of the result. The zero value
+// always counts as stale.
+//
+// Each cache has its own inputs value, so refreshing one cache cannot hide a change from another.
 type inputs struct {
-	topicsVersion int64 // Cluster.TopicsVersion
-	readsVersion  int64 // epochGroup.readsVersion
+	topicsVersion int64 // changes when the cluster's topics change
+	readsVersion  int64 // changes when the topics that the group reads change
 }
 
-// inputsOf returns the current inputs of a group.
+// inputsOf returns the current version numbers of the cluster's topics and of the group's set of
+// subscribed topics.
 func (m *Machine) inputsOf(g *epochGroup) inputs {
 	return inputs{topicsVersion: m.cluster.TopicsVersion, readsVersion: g.readsVersion}
 }

@@ -22,18 +22,19 @@ func (m *Machine) reconcile(g *epochGroup, mb *epochMember, owned assign.Tasks, 
 	}
 	target := m.targetOf(g, mb)
 	next := current{epoch: g.targetEpoch, previousEpoch: mb.epoch, since: mb.since}
-	// A standby or warm-up task is not revoked if the target only changes its role. The member
-	// keeps the task in the old role until the new role is free.
+	// The target assignment may turn a member's standby or warm-up task into another kind, for
+	// example an active task. Such a task is not revoked. The member keeps it as it is, until the
+	// member can take it over as the new kind.
 	lost, _ := mb.assigned.Without(target).Split(func(t assign.Task) bool { return t.Role == assign.Active || !target.HasInAnyRole(t) })
 	kept := mb.assigned.Without(lost)
 	switch {
 	case g.kind == Share:
 		next.assigned = target
 	case stillHas(lost):
-		// The member may still be processing the lost tasks. Listing them as revoking keeps the
-		// member in g.owners, so isFree denies the tasks to all other members until this member
-		// confirms the revocation or is removed. The list is stored in the member's record, so a
-		// task cannot get two owners after a failover either.
+		// The member may still be processing the tasks that it must give up. List them as being
+		// revoked, so that no other member gets them until this member confirms the revocation or
+		// is removed. The list is stored in the member's record, so a task cannot get two owners
+		// after a failover either.
 		next.epoch = mb.epoch
 		next.state = unrevoked
 		next.assigned = kept
@@ -56,8 +57,9 @@ func (m *Machine) reconcile(g *epochGroup, mb *epochMember, owned assign.Tasks, 
 	return moved
 }
 
-// reconcileInputs is a snapshot of the group's counters. A member that waits for other members'
-// tasks cannot make progress until one of these counters changes.
+// reconcileInputs is a snapshot of a group's epoch, its target assignment epoch, and a counter that
+// rises when tasks are released. A member that waits for other members' tasks cannot make progress
+// until one of them changes.
 type reconcileInputs struct {
 	epoch, targetEpoch int32
 	releases           int64
@@ -81,7 +83,9 @@ func (m *Machine) targetOf(g *epochGroup, mb *epochMember) assign.Tasks {
 		return target
 	}
 	if g.kind == Streams {
-		if plan := m.planOf(g); isReady(plan) { // checkTasks would refuse tasks that no longer exist
+		// Leave out the tasks whose partitions no longer exist. A heartbeat that reported such a
+		// task would be refused.
+		if plan := m.planOf(g); isReady(plan) {
 			target, _ = target.Split(func(t assign.Task) bool { return t.Partition < plan.Tasks[t.Set] })
 		}
 		return target

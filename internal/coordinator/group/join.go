@@ -119,7 +119,9 @@ func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRe
 	case !g.live.accepts(req.MemberID, m.config().MaxSize):
 		m.refuseJoin(t, "", kerr.GroupMaxSizeReached)
 		m.removeMemberOrPending(g, req.MemberID)
-		m.completeIfRebalanced(g) // no need to wait for this member (Kafka waits for the rebalance timeout)
+		// The rebalance may have been waiting only for the member just removed, so try to complete
+		// it now. Kafka waits for the rebalance timeout instead.
+		m.completeIfRebalanced(g)
 	case !g.live.supports(req.ProtocolType, j.protocols):
 		m.refuseJoin(t, req.MemberID, kerr.InconsistentGroupProtocol)
 	case req.MemberID == "":
@@ -296,7 +298,9 @@ func (m *Machine) answerJoin(g *group, mb *member, r *kmsg.JoinGroupResponse) {
 		if len(m.out.Records) > 0 {
 			m.out.Reply(mb.join, r)
 		} else {
-			m.out.ReplyNow(mb.join, r) // nothing to wait for: a generation is stored only with its assignment
+			// The response need not wait for a write to the log, because a new generation is stored
+			// only later, together with its assignment.
+			m.out.ReplyNow(mb.join, r)
 		}
 		mb.join = 0
 		g.live.awaitJoin--

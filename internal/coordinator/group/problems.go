@@ -32,8 +32,9 @@ func (m *Machine) noteOversized(key oversizedKey, detail string, matters func() 
 	m.oversized[key] = oversized{detail, matters}
 }
 
-// noteFits clears the problem that noteOversized recorded for the part kind+name, if any. The two
-// strings are passed separately to avoid concatenating them when there are no problems.
+// noteFits clears the health problem, if any, which says that a part of the group's state is too
+// large to store. kind+name identifies the part. The two strings are passed separately to avoid
+// concatenating them when there are no problems.
 func (m *Machine) noteFits(group, kind, name string) {
 	if len(m.oversized) > 0 {
 		delete(m.oversized, oversizedKey{group, kind + name})
@@ -57,8 +58,8 @@ func (m *Machine) Problems() (found []health.Problem) {
 	return found
 }
 
-// ReportProblems reports the partitions that cannot be loaded or written, and the groups that do
-// not fit into their records.
+// ReportProblems reports the partitions of __consumer_offsets that cannot be loaded or written, and
+// the groups whose state is too large to store in a record.
 func (s *Service) ReportProblems(report health.Report) {
 	s.runtime.ReportProblems(ident.OffsetsTopic, report)
 }

@@ -20,9 +20,11 @@ import (
 // restores or keeps a copy of. An unknown end offset is reported as math.MaxInt64; see
 // [Measurement].
 type progress struct {
-	offsets, ends map[assign.Task]int64          // for each task, the sums of its changelog offsets and end offsets
-	warmups       map[assign.Task]warmupProgress // the member's warm-up tasks; keys have the role Active
-	reports       bool                           // the client can report offsets, as Kafka Streams 4.4 and later do
+	offsets, ends map[assign.Task]int64 // for each task, the sums of its changelog offsets and end offsets
+	// warmups contains the progress of the member's warm-up tasks. In the keys, Task.Role is always
+	// set to Active.
+	warmups map[assign.Task]warmupProgress
+	reports bool // the client can report offsets, as Kafka Streams 4.4 and later do
 	// knowsEndpoints is set once this coordinator has sent the endpoint list to the member.
 	// Comparing epochs is not enough, because each coordinator counts the list's epochs from 0.
 	knowsEndpoints bool
@@ -39,9 +41,11 @@ const (
 	intervalsWithKnownLag   = 10
 )
 
-// warmupOffsetIntervalMs is how often a member with a warm-up task is asked to report its offsets,
-// at most once for each heartbeat. The interval is short because a client that does not know its
-// lag cannot notice that it has caught up, and reports only when the interval ends.
+// warmupOffsetIntervalMs is the interval at which a member with a warm-up task is asked to report
+// its offsets. The reports travel in heartbeats, so they are never more frequent than those.
+//
+// The interval is short for the sake of clients that do not know their own lag. They cannot tell
+// when they have caught up, so the coordinator learns it only from their next periodic report.
 const warmupOffsetIntervalMs = 500
 
 func warmupsIn(sorted assign.Tasks) assign.Tasks {
@@ -135,8 +139,8 @@ func knownOffset(reported map[assign.Task]int64, t assign.Task) (offset int64, k
 }
 
 // lacksLag reports whether the member cannot compute the lag of a warm-up task, because it does not
-// know the task's end offset. A task that the member has not mentioned at all counts only if its
-// warm-up began at or before the time graceMs.
+// know the task's end offset. The member may just not have reported on a new task yet. So a task
+// without any report is ignored if its warm-up began after graceMs, which is a timestamp.
 func (p *progress) lacksLag(graceMs int64) bool {
 	for t, s := range p.warmups {
 		_, knowsEnd := knownOffset(p.ends, t)
@@ -149,8 +153,8 @@ func (p *progress) lacksLag(graceMs int64) bool {
 	return false
 }
 
-// warmupSnapshot contains the data that isWarm needs about one member. It is immutable, so a job
-// may read it.
+// warmupSnapshot contains the data needed to decide whether a member's state for a task has caught
+// up with the changelog. It is immutable, so a background job may read it.
 type warmupSnapshot struct {
 	progress
 	heard       bool // the member has sent a heartbeat to this coordinator

@@ -34,7 +34,9 @@ func (m *Manager) StateChanged(ctx context.Context, group string, partitions []i
 	image := m.o.Image()
 	byLeader := map[int32][]ident.TopicIDPartition{}
 	for _, tp := range partitions {
-		m.revalidate(group, tp) // even if the image names another leader, since the image may be stale
+		// Always notify this broker too. It may be the leader even if the metadata image, which can
+		// be stale, names another broker.
+		m.revalidate(group, tp)
 		if !Exists(image, tp.TopicID, tp.Partition) {
 			continue
 		}

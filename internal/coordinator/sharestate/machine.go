@@ -118,8 +118,9 @@ func (m *Machine) Apply(_ int64, stored coordinator.Record) {
 	case *records.ShareSnapshot:
 		k := Key{r.Group, r.TopicID, r.Partition}
 		if e := m.entries[k]; isPartOf(r, e) {
-			// Merge the partial snapshot instead of ignoring it. If pruning has deleted the
-			// previous snapshot, e contains only the last updates.
+			// The state was too large for one record, so this snapshot holds only a part of it, and
+			// must not replace e. It cannot be ignored either: if the previous snapshot has been
+			// deleted from the log, e contains only the last updates. So merge the two.
 			e.Batches = mergeBatches(e.Batches, r.Batches, e.StartOffset)
 			return
 		}
@@ -142,8 +143,9 @@ func (m *Machine) applyUpdate(r *records.ShareUpdate) {
 	k := Key{r.Group, r.TopicID, r.Partition}
 	e := m.entries[k]
 	if e == nil {
-		// The update's snapshot is no longer in the log. If pruning deleted it, a newer snapshot or
-		// a tombstone follows. Otherwise the update still provides the start offset.
+		// The snapshot that this update builds on is no longer in the log. If it was deleted as
+		// obsolete, a newer snapshot or a tombstone follows and replaces this entry. Otherwise the
+		// update at least provides the start offset.
 		e = &entry{State: State{StartOffset: Unknown}, snapshotEpoch: r.SnapshotEpoch}
 		m.entries[k] = e
 	}
@@ -184,9 +186,10 @@ func (m *Machine) Decide(t coordinator.Token, ev Event, at clock.Time, out *effe
 		m.write(ev.Key, e, ev.State, now, out)
 	case ev.Op == Read:
 		r.State = e.read()
-		// Store the reader's leader epoch. The reply waits until that record is committed, so the
-		// previous leader cannot change the state after the new leader has received it, even across
-		// a failover of this coordinator.
+		// The Read comes from the partition's leader. Store its leader epoch, which fences the
+		// previous leader. The reply waits until that record is committed. So once the new leader
+		// has the state, the previous leader cannot change it, even across a failover of this
+		// coordinator.
 		m.write(ev.Key, e, State{LeaderEpoch: ev.LeaderEpoch, StartOffset: e.StartOffset, Completed: e.Completed}, now, out)
 	default:
 		r.State = e.read()
@@ -218,12 +221,13 @@ func (m *Machine) check(ev *Event, e *entry) Result {
 		return refuse(kerr.InvalidRequest, "The leader epoch cannot be a negative number.")
 	case ev.StateEpoch < 0:
 		return refuse(kerr.InvalidRequest, "The state epoch cannot be a negative number.")
-	// Fence former group coordinators. Suppose that the current coordinator deletes a group's
-	// state, and a delayed reset from its predecessor arrives afterwards: the next group with that
-	// id would inherit the position. The first case refuses the deletion until this broker's
-	// metadata has the new coordinator's epoch. So after the deletion, the second case always
-	// recognizes the reset as stale. A later leader of this partition has metadata that is at least
-	// as new.
+	// These two cases fence former group coordinators. Without them, a delayed offset reset from a
+	// former coordinator could arrive after its successor has deleted the group's state. The next
+	// group with that id would then inherit the offset.
+	//
+	// The first case makes the successor wait until this broker's metadata has its epoch. From then
+	// on, the second case refuses all requests of former coordinators. That also holds after a
+	// failover of this share coordinator, because the next one's metadata is at least as new.
 	case ev.CoordinatorEpoch != nil && *ev.CoordinatorEpoch > m.config().CoordinatorEpoch(ev.Group):
 		return refuse(kerr.CoordinatorLoadInProgress, "The share coordinator does not know the new coordinator of the group yet.")
 	case ev.CoordinatorEpoch != nil && *ev.CoordinatorEpoch < m.config().CoordinatorEpoch(ev.Group):

@@ -44,7 +44,8 @@ func (s *sender) retryBecause(p marker, cause string) {
 	s.retry(p)
 }
 
-// waitingPartitions returns the partitions in which a marker has failed, and is not written yet.
+// waitingPartitions returns the partitions that still wait for a transaction marker after a failed
+// attempt to write it.
 func (s *sender) waitingPartitions() map[ident.TopicPartition]markerWait {
 	s.mu.Lock()
 	defer s.mu.Unlock()

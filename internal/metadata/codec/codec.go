@@ -269,7 +269,7 @@ func (e *Encoder) ShortString(v string) { e.Int16(int16(len(v))); e.B = append(e
 func (d *Decoder) ShortString() string { return string(d.take(int(d.Uint16()))) }
 
 // NullStruct encodes a nullable structure as the byte 1 followed by the structure. If v is nil, it
-// writes only the marker byte in the argument null, which must be 0 in a tagged field, and -1
+// writes a single byte, whose value the null argument gives. Pass 0 in a tagged field, and -1
 // elsewhere.
 func NullStruct[T any](e *Encoder, v *T, null int8, item func(*Encoder, T)) {
 	if v == nil {

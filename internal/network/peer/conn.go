@@ -266,9 +266,9 @@ func (c *Conn) queue(b []byte, p pending) error {
 		c.mu.Unlock()
 		return nil
 	}
-	// Responses are matched to c.pending by position, so requests must reach the socket in the
-	// order of c.pending. That holds because a request takes its place in both orders under one
-	// hold of mu, and is written directly only if no earlier bytes are waiting.
+	// Responses are matched to c.pending by position, so requests must reach the socket in the same
+	// order. Two rules ensure that. A request is added to c.pending and queued for writing without
+	// releasing mu in between. And it bypasses the queue only if no earlier bytes are waiting.
 	c.expect(b, p)
 	if c.direct == nil || c.writing || len(c.out) > 0 {
 		c.out = append(c.out, b)

@@ -32,8 +32,8 @@ var errLoginBudget = errors.New("the clients that have not logged in have sent t
 type loginBudget struct {
 	mu   sync.Mutex
 	used int
-	// holders maps connections to their bytes. Each holds more than freeLoginBytes, so the map has
-	// at most 1,024 entries.
+	// holders maps each connection to the number of bytes charged to it. Only connections above
+	// freeLoginBytes are listed, and the budget has room for at most 1,024 of those.
 	holders map[*Conn]int
 }
 
@@ -50,7 +50,8 @@ func (b *loginBudget) hold(c *Conn, n int) (excess []*Conn) {
 	for b.used > loginBudgetBytes {
 		largest, most := c, b.holders[c]
 		for other, held := range b.holders {
-			// In a tie, close the other connection, because c is making progress.
+			// If another connection holds as many bytes as c, close that one, because c has just
+			// received data and so is making progress.
 			if held > most || held == most && largest == c {
 				largest, most = other, held
 			}
@@ -69,11 +70,12 @@ func (b *loginBudget) release(c *Conn) {
 	delete(b.holders, c)
 }
 
-// mustLogIn reports whether the client has yet to finish its first login with SASL. Only the reader
-// calls it.
+// mustLogIn reports whether the client has yet to finish its first login with SASL. Only the
+// connection's reader goroutine calls it.
 func (c *Conn) mustLogIn() bool { return c.login != nil && !c.login.done }
 
-// chargeLogin counts n more bytes of a client that has not logged in. Only the reader calls it.
+// chargeLogin charges n more received bytes to the memory budget for clients that have not logged
+// in. Only the connection's reader goroutine calls it.
 func (c *Conn) chargeLogin(n int) error {
 	c.loginBytes += n
 	if c.loginBytes <= freeLoginBytes {
@@ -88,8 +90,8 @@ func (c *Conn) chargeLogin(n int) error {
 	return nil
 }
 
-// endLoginCharge releases the connection's share of the login budget, after the client has
-// authenticated or disconnected. Only the reader calls it.
+// endLoginCharge releases the connection's share of the memory budget for logins, after the client
+// has authenticated or disconnected. Only the connection's reader goroutine calls it.
 func (c *Conn) endLoginCharge() {
 	if c.loginBytes > freeLoginBytes {
 		c.server.loginBudget.release(c)
@@ -112,8 +114,8 @@ func (r handshakeReader) Read(p []byte) (int, error) {
 	return n, r.conn.chargeLogin(n)
 }
 
-// chargeHandshake charges all bytes that a TLS connection receives to the login budget, until the
-// caller calls end.
+// chargeHandshake charges all bytes that a TLS connection receives to the memory budget for logins,
+// until the returned function is called.
 func (c *Conn) chargeHandshake() (end func()) {
 	secure, ok := c.net.(tlsConn)
 	if !ok {

@@ -6,8 +6,9 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// Schema is a schema that belongs to a Job, and is parsed only if a result is not cached. Each
-// method may return a parse error, schema.ErrTooCostly or ErrBusy.
+// Schema is a lazily parsed schema within a Job. A method parses the schema only if the method's
+// result is not in the cache. So each method may return a parse error, schema.ErrTooCostly or
+// ErrBusy.
 type Schema struct {
 	job        *Job
 	schemaType schema.Type
@@ -29,8 +30,8 @@ type comparisonKey struct {
 	how            schema.Comparison
 }
 
-// Use calls work with the parsed schema, while holding a processor of the pool. work must not call
-// methods of the job.
+// Use passes the parsed schema to the work function. The call occupies one of the pool's limited
+// slots for CPU-heavy tasks. The function must not call methods of the schema's Job.
 func (s *Schema) Use(work func(schema.Parsed) error) error {
 	return s.job.run(func() error {
 		parsed, err := s.parse()

@@ -53,16 +53,17 @@ func (m *message) nestedAt(index int) *message {
 	nested := itemAt(m.messages, index)
 	switch {
 	case nested != nil && nested.isMapEntry:
-		// A record is never a map entry, so the serializer must have skipped the map entry types
-		// when counting.
+		// The index points to a type that was generated for a map field. That is never the type of
+		// a Kafka record, so the serializer must have numbered the messages without such types. Do
+		// the same.
 		return itemAt(slices.DeleteFunc(slices.Clone(m.messages), func(n *message) bool { return n.isMapEntry }), index)
 	case nested != nil || index < 0:
 		return nested
 	}
-	// The index is beyond the declared messages, so the serializer has also counted the types that
-	// a compiler generates for maps and groups. The positions of these types are unknown, so accept
-	// the index only if the last declared message is the only declared message that it could refer
-	// to.
+	// The index is too large for the declared messages, so the serializer has also counted the
+	// types that a compiler generates for maps and groups. Each of these types may have raised the
+	// index by one, depending on its position, which is unknown. So subtract them all. If that
+	// gives the last declared message, no other message can be meant.
 	earliest := index
 	for _, f := range m.allFields() {
 		if f.keyType != "" || f.isGroup {

@@ -11,8 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The timeouts for requests to another broker. answerTimeout is short, because the store tries a
-// new leader only after its request to the old leader has timed out.
+// The timeouts for requests to another broker. answerTimeout is short to speed up a failover: the
+// registry turns to a new leader of the schemas topic only after its request to the old leader has
+// timed out.
 const (
 	answerTimeout = 2 * time.Second
 	readTimeout   = 10 * time.Second

@@ -34,8 +34,9 @@ func (v *Version) rank() rank {
 	return r
 }
 
-// idKey is the key of State.byID. It sorts by context, id, subject and rank. A key whose subject is
-// just a context sorts before all versions with that id in the context.
+// idKey is the key of State.byID, which finds the versions that use a schema id. Keys sort by
+// context, id and subject, then live before soft-deleted, and then newest first. To search a whole
+// context, use just the context as the subject: that key sorts before all versions with the id.
 type idKey struct {
 	subject string
 	id      int32
@@ -60,7 +61,8 @@ func (k idKey) less(other idKey) bool {
 // guidKey is the key of State.byGUID. It sorts by guid, context, subject and rank.
 type guidKey struct {
 	high, low uint64
-	use       idKey // the subject and rank; use.id is always 0
+	// use identifies the subject and the version that use the schema. use.id is always 0.
+	use idKey
 }
 
 func (g GUID) key(scope string, r rank) guidKey {

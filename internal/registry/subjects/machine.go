@@ -39,8 +39,8 @@ func (m *Machine) State() *State {
 	return m.snapshot
 }
 
-// ReserveIDsOf keeps the schema ids that old contains and m lacks from being assigned again. Call
-// it after reloading a log that may have lost records.
+// ReserveIDsOf reserves the schema ids of an earlier state, so that they are not assigned to other
+// schemas even if m no longer has them. Call it after reloading a log that may have lost records.
 func (m *Machine) ReserveIDsOf(old *State) {
 	m.snapshot = nil
 	for _, v := range old.byID.ascend(idKey{}) {
@@ -93,7 +93,8 @@ func (m *Machine) apply(r Record) error {
 	switch seq := m.key.Seq; {
 	case seq != nil && *seq > r.Offset:
 		return fmt.Errorf("it had offset %d in Redpanda; copy the topic with its offsets, or register the schemas in mode IMPORT", *seq)
-	// The Redpanda node lost a race with another writer, and has retried in a later record.
+	// The record landed at a later offset than its Redpanda writer expected, so it is void. The
+	// writer lost a race with another writer, and has retried in a later record.
 	case seq != nil && *seq < r.Offset:
 		m.reserveID(r)
 		return nil
@@ -108,9 +109,14 @@ func (m *Machine) apply(r Record) error {
 	return nil
 }
 
-// unsettle marks an entry for repair if a skipped record could change it through compaction.
-// Compaction could replace the entry's valid record with the skipped record, or make the skipped
-// record the first with its id. Harmless skipped records are left in the log.
+// unsettle is called when a record for e was skipped as invalid. It notes that e must be written to
+// the topic again if compaction could otherwise change the registry's state. That can happen in two
+// ways:
+//   - The skipped record has the same key as a valid record, which compaction then drops.
+//   - The record was skipped because its schema id was taken. It becomes valid if compaction drops
+//     the earlier records with that id.
+//
+// Other skipped records are harmless, and stay in the log.
 func (m *Machine) unsettle(e entry, why error) {
 	if m.state.has(e) || errors.Is(why, errIDInUse) {
 		m.state.unsettled.set(e, true)
@@ -120,9 +126,9 @@ func (m *Machine) unsettle(e entry, why error) {
 	}
 }
 
-// unsettleAbove marks for repair the versions above number that are deleted only by an earlier
-// DELETE_SUBJECT record. Compaction may now drop that record, which would bring these versions
-// back.
+// unsettleAbove notes that some soft-deleted versions of a subject must be written to the topic
+// again. These are the versions above the given number whose deletion is stored only in an earlier
+// DELETE_SUBJECT record. Compaction may now drop that record, which would bring them back.
 func (m *Machine) unsettleAbove(subject string, number int32) {
 	for v := range m.state.NewestFirst(subject, Deleted) {
 		if v.Number <= number {
@@ -142,8 +148,9 @@ func (m *Machine) decodeKey(key []byte) (entry, error) {
 	return m.key.entry()
 }
 
-// rememberKey updates State.keys for r, and reports whether the entry also has a value under a
-// different key.
+// rememberKey tracks under which record keys an entry is stored in the topic, since one entry's
+// JSON key can be spelled in several ways. It adds r's key, or removes it if r is a tombstone. It
+// reports whether the entry also has a value under a different key.
 func (m *Machine) rememberKey(e entry, r Record) (hasOtherKeys bool) {
 	m.standardKey = e.appendKey(m.standardKey[:0])
 	keys := m.state.keys.get(e)
@@ -251,9 +258,10 @@ func (m *Machine) retire(value *retiredValue) error {
 	return nil
 }
 
-// clearScope applies a CLEAR_SUBJECT record, which removes the soft-deleted versions of a scope. It
-// marks them for repair, because older registries wrote no tombstones for them: they would reappear
-// once compaction drops a DELETE_SUBJECT or CLEAR_SUBJECT record.
+// clearScope applies a CLEAR_SUBJECT record, which removes the soft-deleted versions of a subject
+// or context. Older registries wrote no tombstones for these versions, so they would reappear once
+// compaction drops a DELETE_SUBJECT or CLEAR_SUBJECT record. clearScope therefore notes that their
+// tombstones must still be written.
 func (m *Machine) clearScope(scope string, b []byte) error {
 	if err := decode(b, &struct{}{}); err != nil {
 		return err

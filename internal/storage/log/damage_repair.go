@@ -14,14 +14,14 @@ import (
 // should fill.
 var ErrNoFit = errors.New("the batches do not fit the damaged range")
 
-// Repair overwrites a damaged range with another replica's batches, which start at d.Offset. This
-// works because replicas store identical bytes unless they were compacted. The batches must fill
-// the range exactly, up to the end of the segment, or up to an intact batch that records also
-// contains.
+// Repair overwrites a damaged byte range with another replica's batches, which start at d.Offset.
+// This works because replicas store identical bytes unless they were compacted. The batches must
+// line up exactly: either with the end of the segment, or with an intact local batch that is
+// identical to one of them.
 //
-// If records ends inside the range, Repair writes nothing and returns more=true; the caller must
-// call again with a longer prefix. If it returns false and nil, the repair is durable, or the
-// damage no longer exists.
+// If the batches end before the damage does, Repair writes nothing and returns more=true. The
+// caller must then call again with more batches, starting at the same offset. If Repair returns
+// false and nil, the repair is durable, or the damage no longer exists.
 //
 // Errors: ErrNoFit, ErrNoSpace, ErrDirOffline, ErrClosed.
 func (l *Log) Repair(d Damage, records []byte) (more bool, err error) {
@@ -72,8 +72,9 @@ func (l *Log) Repair(d Damage, records []byte) (more bool, err error) {
 	return false, nil
 }
 
-// fill returns the length of the prefix of records that fills the damaged range at pos, or -1 if
-// records is too short. records may end with a partial batch.
+// fill takes another replica's batches, and returns how many of their leading bytes are needed to
+// overwrite the damage that starts at pos. It returns -1 if the batches end before the damage does.
+// The last batch may be incomplete.
 func (n *inspection) fill(pos int64, records []byte) (int64, error) {
 	at := pos
 	for rest := records; at < n.size; {
@@ -116,8 +117,9 @@ func writeRange(f vfs.File, b []byte, pos int64) error {
 	return f.Sync()
 }
 
-// repaired forgets the damage between two positions of a segment, and rebuilds indexes that had
-// skipped it.
+// repaired is called after the bytes [from, to) of a segment file were repaired. It removes that
+// range from the segment's list of damage. If no damage remains and the indexes were built without
+// the damaged batches, it rebuilds them.
 func (l *Log) repaired(s *segment, from, to int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -36,9 +36,9 @@ func (s *segment) syncInPieces(wanted func() bool) error {
 	return nil
 }
 
-// syncPiece writes the vfs.PieceBytes bytes at position from the page cache to the disk. It keeps
-// the segment's own descriptor open meanwhile, so that the kernel reports a write error to a
-// concurrent flush too.
+// syncPiece writes one piece of the segment file, vfs.PieceBytes long and starting at position,
+// from the page cache to the disk. It keeps the segment's own descriptor open meanwhile. The kernel
+// then reports a write error on that descriptor too, so a concurrent flush cannot miss the error.
 func (s *segment) syncPiece(position int64) (more bool, err error) {
 	s.inPieces.Lock()
 	defer s.inPieces.Unlock()
@@ -63,8 +63,9 @@ func (s *segment) removeInPieces(paths []string) {
 	}
 }
 
-// FlushRolled flushes the sealed segments below offset, which the log has requested through
-// Options.Flusher. If offset is onlyNames, it syncs only the directory of a new log.
+// FlushRolled performs a background flush that the log has requested through Options.Flusher. It
+// flushes the sealed segments below offset. The special offset onlyNames makes it sync only the
+// directory of a new log.
 func (l Maintenance) FlushRolled(ctx context.Context, offset int64) error {
 	if offset == onlyNames {
 		return l.syncFirstNameEarly()

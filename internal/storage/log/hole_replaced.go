@@ -10,21 +10,27 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A patch also replaces the compacted segments after a missing range; see rangeToFetch. These
-// segments may be the last copy of their records, because a follower cannot tell whether the leader
-// has compacted records or lost them. So the segments are set aside. A segment is deleted only when
-// the patch is durably installed, and contains all of the segment's offsets.
+// A follower fills a range of missing offsets by fetching it again from the leader. The fetched
+// records, called the patch, also replace the compacted segments after that range; rangeToFetch
+// explains why.
+//
+// If the patch lacks a record of these segments, the follower cannot tell whether the leader has
+// compacted the record away or lost it. So the segments are first only moved to another directory.
+// A segment is deleted only when the patch is durably installed, and contains all of the segment's
+// offsets.
 
 // replacedSegments describes the compacted segments that were moved out of the log, to be replaced
 // by records refetched from the leader (the patch).
 type replacedSegments struct {
-	aside  asideDir
-	count  int
-	copied []int64 // copied holds the base offsets of the segments that the patch fully covers.
+	aside asideDir
+	count int
+	// copied holds the base offsets of the segments whose records were all fetched again.
+	copied []int64
 }
 
-// setReplacedAside sets aside the segments from the end of the first missing range up to the offset
-// end. Log.structure is held.
+// setReplacedAside moves the segments that patch will replace into a separate directory. patch
+// holds records that were fetched again from the leader. The moved segments are those between the
+// log's first range of missing offsets and the end argument. The caller must hold Log.structure.
 func (l *Log) setReplacedAside(patch *Log, end int64) (r replacedSegments, err error) {
 	list := *l.segments.Load()
 	from, to := floor(list, l.refill.ranges[0].To), floor(list, end)
@@ -73,11 +79,11 @@ func (l *Log) copiesAmong(others []*segment) (bases []int64, err error) {
 	return bases, nil
 }
 
-// widenHole moves the segments [from:to] of the list into aside, and adds their offsets to the
-// first missing range.
+// widenHole moves the log's segments with the indexes [from:to] into the directory given by aside.
+// It then extends the log's first range of missing offsets to cover them.
 func (l *Log) widenHole(aside asideDir, from, to int) error {
-	// Hold mu throughout, so that the cleanup of set-aside data does not remove the directory while
-	// it is still empty; see AwaitTruncation.
+	// Hold mu throughout. The directory for the moved segments is empty at first, and a concurrent
+	// cleanup could otherwise remove it. That cleanup waits for mu in AwaitTruncation.
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	list := *l.segments.Load()
@@ -109,8 +115,9 @@ func (l *Log) widenHole(aside asideDir, from, to int) error {
 	return l.patchFailed(err)
 }
 
-// removeCopied deletes the set-aside segments that the installed patch fully covers. It ignores
-// errors, which merely leave the segments set aside.
+// removeCopied deletes the replaced segments whose records were all fetched again from the leader.
+// The others stay in the directory to which they were moved. It ignores errors, which merely leave
+// more segments there.
 func (r replacedSegments) removeCopied() {
 	if r.count == 0 {
 		return

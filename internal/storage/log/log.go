@@ -42,14 +42,15 @@ type Log struct {
 	start         atomic.Int64
 	end           atomic.Int64
 	highWatermark atomic.Int64
-	// unconfirmed is the offset below which records may be committed even if they are above the
-	// high watermark; see truncate_keep.go.
+	// unconfirmed matters after a crash, when the high watermark comes from a checkpoint that may
+	// be stale. Records below this offset may have been committed although they are above the high
+	// watermark, so TruncateAndKeep saves them instead of deleting them.
 	unconfirmed atomic.Int64
 	// unstable is the first offset of the oldest open or unreplicated transaction, or MaxInt64.
 	unstable atomic.Int64
-	// unreplicated is set while the marker of an ended transaction may be above the high watermark,
-	// and is otherwise nil. While it is set, LastStableOffset uses it instead of the field
-	// unstable.
+	// unreplicated is non-nil while the marker of an ended transaction may be above the high
+	// watermark. LastStableOffset then computes its result from these transactions, instead of
+	// reading l.unstable.
 	unreplicated atomic.Pointer[producer.UnstableTxns]
 	failed       atomic.Pointer[error]
 	onStartMoved atomic.Pointer[func()] // onStartMoved is the callback of OnStartMoved, or nil.
@@ -60,28 +61,34 @@ type Log struct {
 
 	// mu serializes appends, and is held for every change of the list of segments.
 	mu sync.Mutex
-	// next is the offset after the last written record. With flush.messages=1, end reaches it only
-	// after the fsync.
+	// next is the offset after the last written record. With flush.messages=1, the end offset that
+	// readers see (l.end) catches up with it only after the fsync.
 	next      int64
 	epochs    *epochs
 	producers producer.Table
 	snapshots []int64 // offsets of the snapshot files, ascending
 	closed    bool
 	// cut is true if Open removed records or found some missing; see Status.LostRecords.
-	cut       bool
-	recovered atomic.Bool // recovered is true while SyncRecovered has work to do.
+	cut bool
+	// recovered is true if the log was recovered after an unclean stop, and SyncRecovered has yet
+	// to make the result durable.
+	recovered atomic.Bool
 
 	unsyncedSnapshots []int64 // unsyncedSnapshots holds the offsets of the snapshots still named .tmp.
 	// truncations counts the truncations, so that work that runs without mu can detect one.
 	truncations  int
 	txnChecksums int // txnChecksums counts the entries in gregor-txn-checksums; -1 forces a rewrite.
 
-	oldestSnapshots []int64 // oldestSnapshots are the first two snapshots at Open; see mayBePlaceholder.
+	// oldestSnapshots are the offsets of the two oldest producer snapshots that Open found. Apache
+	// Kafka may have written these two as empty placeholders.
+	oldestSnapshots []int64
 
 	totals atomic.Pointer[sealedTotals]
 	hole   atomic.Pointer[Hole] // hole is nil unless an operator has removed segments.
-	gap    atomic.Pointer[gap]  // gap is the empty range that a truncation left at the log end; see beforeGap.
-	flush  flusher
+	// gap is the range of offsets between the last record and the log end offset. It arises when a
+	// compacted log is truncated at an offset whose preceding records were compacted away.
+	gap   atomic.Pointer[gap]
+	flush flusher
 	// compactedTo is the offset below which the log is compacted, or -1 if it never was.
 	compactedTo atomic.Int64
 
@@ -256,8 +263,9 @@ func (l *Log) SetHighWatermark(offset int64) (moved bool) {
 			break
 		}
 	}
-	// Drop the transactions that are now replicated. Readers do not depend on this, so skip it if
-	// mu is busy: its holder may be stuck on a hung disk, and the caller serves other disks too.
+	// Stop tracking the ended transactions whose markers are now below the high watermark. Readers
+	// do not depend on this cleanup, so skip it if mu is busy. The holder of mu may be stuck on a
+	// hung disk, and waiting would also stall the caller's work on other disks.
 	if l.unreplicated.Load() != nil && l.mu.TryLock() {
 		l.producers.MarkReplicated(l.highWatermark.Load())
 		l.publishTxns()
@@ -293,8 +301,8 @@ func (l *Log) Producers() []producer.State {
 	return l.producers.List()
 }
 
-// ExpireProducers forgets the producers idle for longer than producer.id.expiration.ms, unless the
-// configuration is provisional.
+// ExpireProducers forgets the producers idle for longer than producer.id.expiration.ms. It does
+// nothing while the topic's settings are not known for certain (see Config.Provisional).
 func (l Maintenance) ExpireProducers() {
 	if l.config.Load().provisional {
 		return
@@ -425,7 +433,7 @@ func (l *Log) afterDeleteDelay(remove func()) {
 }
 
 // SaveIndexes writes new index entries to their files, so that Kafka's tools see them while the log
-// is in use. It also records the sequence of the segments; see saveSuccessors.
+// is in use. It also records in logfile.SuccessorsFile which segment follows which.
 func (l Maintenance) SaveIndexes() error {
 	l.saveSuccessors()
 	l.mu.Lock()

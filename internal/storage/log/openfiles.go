@@ -111,7 +111,7 @@ type IdleFile struct {
 
 // Sweep releases the memory and descriptors of the sealed segments that were not used since the
 // previous sweep. It returns the file of the active segment if that is idle too, and otherwise nil.
-// The caller closes the file, and so can sync many such files at once.
+// Closing that file is left to the caller, which can first sync the files of many logs at once.
 func (l Maintenance) Sweep() *IdleFile {
 	list := *l.segments.Load()
 	for _, s := range list[:len(list)-1] {
@@ -126,10 +126,12 @@ func (l Maintenance) Sweep() *IdleFile {
 	return &IdleFile{l.Log, active, active.written}
 }
 
-// Close closes the file, unless it contains records that are not durable. Pass synced=true if the
-// whole disk has been synced since Sweep returned f. Otherwise Close flushes the log first, because
-// the kernel reliably reports a write error only to descriptors that were open at the time. Close
-// does nothing if f is nil.
+// Close closes the file, unless it contains records that are not durable. It does nothing if f is
+// nil.
+//
+// Pass synced=true if the whole disk has been synced since Sweep returned f. Otherwise Close
+// flushes the log first. A flush after closing could miss a write error, because the kernel
+// reliably reports one only to descriptors that were open when it happened.
 func (f *IdleFile) Close(synced bool) error {
 	if f == nil {
 		return nil

@@ -174,9 +174,9 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 	return c, nil
 }
 
-// noteBeforeCopy saves the log start offset in a logfile.RemoteNote before a segment is uploaded.
-// On a full disk an operator may remove uploaded segments, and the note then keeps the log start
-// offset from rising.
+// noteBeforeCopy saves the log start offset in a file (logfile.RemoteNote) before a segment is
+// uploaded. To free a full disk, an operator may delete the local files of uploaded segments.
+// Without the saved offset, the log would then start at the first remaining local segment.
 func (l *Log) noteBeforeCopy() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -186,10 +186,12 @@ func (l *Log) noteBeforeCopy() error {
 	return l.trySaveRemoteNote()
 }
 
-// snapshotAfter returns the encoded producer snapshot at the offset end, where the last segment of
-// list ends. If that snapshot is missing or damaged, it rebuilds the state from an earlier snapshot
-// and the batches. With errRemoteProducersLost, the result is still returned, but is based on the
-// local batches alone.
+// snapshotAfter returns the encoded producer snapshot for the end argument, which is the offset
+// after the last segment in list. If the snapshot file is missing or damaged, it rebuilds the state
+// from an earlier snapshot and the batches.
+//
+// If the producer state of the remote-only records is lost, it returns errRemoteProducersLost
+// together with a snapshot built from the local batches alone.
 func (l *Log) snapshotAfter(list []*segment, end int64, snapshots []int64) ([]byte, error) {
 	ps, from, err := l.producersAtOrBefore(end, list[0].base, snapshots)
 	if err != nil && !errors.Is(err, errRemoteProducersLost) {
@@ -301,8 +303,9 @@ func (r *checkedRecords) read(p []byte) (int, error) {
 	return 0, err
 }
 
-// checkAhead verifies the next chunk of batches. Before it returns an error, it records damage for
-// repair, or rebuilds a wrong index for the next upload attempt.
+// checkAhead verifies the next chunk of batches before it is uploaded. If a batch is damaged,
+// checkAhead notes the damage for a later repair. If an index is wrong, it rebuilds the index for
+// the next upload attempt. In both cases it returns an error.
 func (r *checkedRecords) checkAhead() error {
 	size := r.sealed.Size
 	n := r.l.inspect(r.s, r.file.file, size, r.sealed.End, r.next)
@@ -377,10 +380,12 @@ func (r *checkedRecords) Close() error {
 	return nil
 }
 
-// committedAfter returns the producers whose transactions are open in the snapshot at end, and have
-// committed since. Every transaction that began below the last stable offset has ended, so it has
-// committed unless it is listed as aborted. On any error committedAfter returns nil, because damage
-// in a later segment must not block the upload.
+// committedAfter takes a producer snapshot and its offset. It returns the producers whose
+// transactions were open at that offset, and have committed since.
+//
+// A transaction that began below the last stable offset has ended, so it has committed unless it is
+// listed as aborted. On any error committedAfter returns nil, because damage in a later segment
+// must not block the upload of this one.
 func (l *Log) committedAfter(end int64, snapshot []byte) []int64 {
 	producers, err := producer.ParseStates(l.o.Dir, snapshot)
 	open := slices.DeleteFunc(producers, func(p producer.State) bool { return p.CurrentTxnStartOffset < 0 })

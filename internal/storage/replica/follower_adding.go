@@ -20,17 +20,18 @@ const maxSlowSyncs = 2
 // Joining completes the reassignment, and the old replica is deleted. Without the sync, a power
 // failure of the new broker could lose records that had been on disk for months.
 //
-// If an old replica stays, one sync is enough, because that replica has the later records too.
-// Otherwise the follower syncs before each fetch until it has joined, because the leader's proposal
-// to add it may complete the reassignment even after the follower has lost power. The follower
-// still catches up, because the high watermark waits for a follower that has reached the log end of
-// its previous fetch.
+// If one of the old replicas stays, one sync is enough, because that replica has the later records
+// too. Otherwise the follower syncs before each fetch until it has joined. Any fetch may make the
+// leader ask the controller to add the follower to the ISR, and that request may succeed after the
+// follower has lost power.
 //
-// The high watermark waits for at most replica.lag.time.max.ms, which must cover two syncs. If the
-// disk is slower, the follower stops syncing.
+// The syncs slow the follower down, but it still catches up. The leader holds the high watermark
+// back for a follower that has reached the offset at which the log ended during its previous fetch.
+// It does so for at most replica.lag.time.max.ms. If two syncs take longer than that, the follower
+// stops syncing.
 type joinSync struct {
-	// hasSynced is set once the log was found synced after the leader's first response. Only the
-	// fetcher accesses it.
+	// hasSynced is set when the leader has answered a fetch, and the whole log has since been seen
+	// to be on disk. Only the fetcher goroutine accesses it.
 	hasSynced bool
 	running   atomic.Bool
 	slowSyncs atomic.Int32 // slowSyncs counts consecutive slow syncs.
@@ -44,9 +45,11 @@ func keepsOldReplica(mp *metadata.Partition) bool {
 }
 
 // awaitsDisk reports whether a fetch from offset must wait for a sync of the log, and starts that
-// sync in the background. leaderHW is the high watermark of the last response. A fetch below
-// leaderHW needs no sync: the leader's current high watermark is at least as high, so that fetch
-// cannot bring the replica into the ISR.
+// sync in the background. A replica that a reassignment adds should have its records on disk before
+// a fetch brings it into the ISR.
+//
+// leaderHW is the high watermark in the leader's last response. A fetch below it cannot bring the
+// replica into the ISR, and so needs no sync.
 func (f *follower) awaitsDisk(offset, leaderHW int64) bool {
 	if !f.p.adding.Load() {
 		return false

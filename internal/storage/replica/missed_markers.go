@@ -36,7 +36,9 @@ func openTransactions(l *log.Log, mp *metadata.Partition) (open []openTxn) {
 
 func (t openTxn) precedes(leaderEpoch int32) bool { return t.firstEpoch < leaderEpoch }
 
-// entry returns the transaction as the metadata lists it.
+// entry converts t to the form in which the cluster metadata stores the open transactions of a
+// deleted topic. If t may have missed its marker even before the deletion, the producer epoch is
+// replaced with metadata.EpochInDoubt.
 func (t openTxn) entry(c *metadata.PartitionComeback) metadata.OpenTxn {
 	if t.precedes(c.DoubtedEpoch) {
 		return metadata.OpenTxn{ProducerID: t.ProducerID, ProducerEpoch: metadata.EpochInDoubt}
@@ -44,9 +46,12 @@ func (t openTxn) entry(c *metadata.PartitionComeback) metadata.OpenTxn {
 	return metadata.OpenTxn{ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch}
 }
 
-// beginEpoch stores the start of a leader epoch, writes the markers that the log missed while it
-// was in the trash, and returns the transactions that remain in doubt. It must run before any
-// client appends, because a new record would become part of its producer's old transaction.
+// beginEpoch stores the start offset of a leader epoch. If the topic was deleted and restored, it
+// also writes the transaction markers that the log missed meanwhile. It returns the transactions
+// that may have missed a marker, but whose outcome is unknown.
+//
+// It must run before any client appends, because a new record would become part of its producer's
+// old transaction.
 func (p *Partition) beginEpoch(l *log.Log, mp *metadata.Partition) ([]*Doubt, error) {
 	// List the transactions before assigning the epoch, because a log without records keeps only
 	// its latest epoch.
@@ -55,17 +60,19 @@ func (p *Partition) beginEpoch(l *log.Log, mp *metadata.Partition) ([]*Doubt, er
 		return nil, err
 	}
 	if len(open) > 0 && p.waitFor(l, mp) != nil {
-		// The remote tier may already have records at the next offsets, so the markers are written
-		// when the leader resumes.
+		// The new leader must first compare its log with the remote store, which may already have
+		// records at the next offsets. The markers are written after that comparison.
 		return nil, nil
 	}
 	return p.appendMissedMarkers(l, mp, open, mp.LeaderEpoch)
 }
 
-// appendMissedMarkers writes markers for the open transactions whose results the metadata records.
-// It returns a Doubt for every other transaction that may have missed its marker. After a restore
-// from the trash, the controller elects a leader with an unknown result only if the operator has
-// accepted the loss.
+// appendMissedMarkers writes the commit or abort marker for each open transaction whose outcome is
+// stored in the cluster metadata. It returns the other transactions that may have missed their
+// markers, so that a coordinator can be asked about them.
+//
+// For a deleted topic that was restored, an outcome can be unknown here only if the operator has
+// accepted the loss. Otherwise the controller elects no leader.
 func (p *Partition) appendMissedMarkers(l *log.Log, mp *metadata.Partition, open []openTxn, leaderEpoch int32) (doubts []*Doubt, _ error) {
 	for _, t := range open {
 		result, writtenAs := metadata.TxnRunning, p.topic
@@ -73,8 +80,8 @@ func (p *Partition) appendMissedMarkers(l *log.Log, mp *metadata.Partition, open
 			result, writtenAs = c.Result(t.entry(c)), c.WrittenAs
 		}
 		fromTrash := result == metadata.TxnUnknown || writtenAs != p.topic
-		// If the transaction's first record was deleted, the transaction may be older than
-		// firstEpoch.
+		// t.firstEpoch comes from the records that are still in the log. If the transaction's first
+		// record was deleted, the transaction may have begun in an earlier leader epoch.
 		mayBeOlder := t.CurrentTxnStartOffset < l.StartOffset()
 		mayBeSkipped := fromTrash || t.precedes(mp.RecoveredEpoch) || mayBeOlder && mp.PresentSince() > 0
 		switch {

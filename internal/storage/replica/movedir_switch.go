@@ -7,11 +7,11 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// The switch is the last step of a move to another log directory. It closes the replica's log, and
-// opens the copy in its place. Clients notice only a pause. Requests that change the log or the
-// move wait for the switch. Reads hold no lock, so a read may find the log closed, and is then
-// repeated. Retention does not wait either: records that it deletes during the switch are deleted
-// from the copy later.
+// This file implements the last step of a move to another log directory: closing the replica's log,
+// and opening the future log in its place. Clients notice only a pause. During this switch:
+//   - Requests that would change the log or the move have to wait.
+//   - Reads hold no lock. A read that finds the log closed is repeated.
+//   - Retention does not wait. What it deletes from the old log is deleted from the new log later.
 
 // errLogLostInSwitch means that replacing a log with its copy in another directory has failed
 // halfway. The replica has neither log until the broker restarts.
@@ -39,8 +39,9 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	case moved == nil:
 		return false, err
 	}
-	// If this log replaces a lost log, the metadata must keep showing the loss until a leader has
-	// answered a fetch. In that case noteAnswer reports the directory later.
+	// Tell the controller the replica's new directory. The exception is a replica that lost its log
+	// and is fetching it again: the metadata must keep showing the loss until a leader has answered
+	// a fetch. noteAnswer reports the directory then.
 	if m.o.AssignDirs != nil && p.refill.Load() != refillUnanswered {
 		m.placements.report(p.key(), m.o.Dirs.DirOf(moved))
 	}
@@ -48,10 +49,10 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	return true, nil
 }
 
-// reportStuckSwitch handles a move whose target disk hangs while the copy replaces the log. It
-// reports the target directory to the controller early, so that the controller moves the
-// leadership. After a crash the broker still uses the old log, unless that was already renamed for
-// deletion.
+// reportStuckSwitch handles a disk that hangs in the last step of a move between log directories,
+// while the future log on that disk replaces the old log. It tells the controller that the replica
+// is already in the hung directory, so that the controller elects another leader. If the broker
+// then crashes, it still restarts with the old log, unless that was already renamed for deletion.
 func (m *Manager) reportStuckSwitch(p *Partition) {
 	target, mp := p.switchingTo.Load(), m.metadataOf(p)
 	if target == nil || !target.watchdog.Hung() || mp == nil || m.o.AssignDirs == nil {
@@ -78,11 +79,13 @@ func (m *Manager) loseLog(p *Partition, l *log.Log, why error) {
 // is not possible yet.
 func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	if !p.futureMu.TryLock() {
-		return nil, nil // The move is being changed, and the holder of futureMu may wait for a third disk.
+		// Another goroutine is changing the move. Try again later instead of waiting, because that
+		// goroutine may be stuck on a disk that this switch does not need.
+		return nil, nil
 	}
 	defer p.futureMu.Unlock()
-	// becomeLeader chooses its log and then works without roleMu. Hold epochMu, so that this
-	// function does not close that log meanwhile.
+	// A concurrent becomeLeader keeps using the log without holding roleMu. Take epochMu to wait
+	// for it, so that the log is not closed while in use.
 	p.epochMu.RLock()
 	defer p.epochMu.RUnlock()
 	p.lockRole() // blocks appends and changes of the role
@@ -94,10 +97,10 @@ func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	}
 	p.switchingTo.Store(m.diskWith(m.o.Dirs.DirOf(f)))
 	defer p.switchingTo.Store(nil)
-	// Repeat the comparison now that appends, truncations and DeleteRecords are blocked. The caller
-	// compared without a lock, and a record that was acknowledged since then would be lost with the
-	// old log. If the copy is behind, give up and let the next step copy the rest, so that clients
-	// never wait for copying.
+	// Compare the old log and the future log again, now that appends, truncations and DeleteRecords
+	// are blocked. The caller compared them without a lock, and a record that was acknowledged
+	// since then would be lost with the old log. If the future log is behind, give up for now. The
+	// rest is then copied without the lock, so that clients never wait for copying.
 	if err := alignFuture(l, f); err != nil || f.EndOffset() != l.EndOffset() {
 		return nil, err
 	}
@@ -135,9 +138,10 @@ func (m *Manager) restartFollower(p *Partition, old *role) {
 	m.startFetching(next.follower)
 }
 
-// switchTo makes the leader use the moved log. Followers keep fetching during the switch, so the
-// old log may have committed and acknowledged more records. The high watermark must not go back, so
-// the new log takes over the last value, which cannot change while ld.mu is held.
+// switchTo makes the leader use the log that was moved to another directory. Followers kept
+// fetching meanwhile, so the old log's high watermark may have advanced. The new log takes over
+// that value, because the high watermark must never go back. Holding ld.mu keeps it from advancing
+// again.
 func (ld *leader) switchTo(moved *log.Log) {
 	ld.mu.Lock()
 	defer ld.mu.Unlock()

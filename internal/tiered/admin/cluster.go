@@ -31,7 +31,9 @@ type Cluster struct {
 	Brokers []int32           // ids of the running brokers
 	Topics  map[string]*Topic // the requested topics that exist
 
-	kept map[metadata.UUID]bool // ids of the topics that FindKept has found
+	// kept contains the ids of topics that still exist, but in the trash or under a new name.
+	// FindKept fills it.
+	kept map[metadata.UUID]bool
 }
 
 // Topic contains the id and the partition leaders of a topic.
@@ -104,8 +106,9 @@ func (c *Cluster) leaderOf(p tiered.Partition) (int32, error) {
 	return leader, nil
 }
 
-// Identify returns the identity under which the cluster claims its prefix in the store, and the
-// number of partitions of __remote_log_metadata.
+// Identify returns the cluster id and the topic id of __remote_log_metadata. Together they identify
+// the cluster as the owner of its key prefix in the remote store. Identify also returns the
+// partition count of that topic.
 func (c Client) Identify(ctx context.Context) (who owner.Cluster, partitions int32, err error) {
 	// The first request is not retried, so that a wrong address or password fails immediately.
 	_, err = c.Describe(ctx)

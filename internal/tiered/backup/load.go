@@ -29,17 +29,22 @@ func fileName(broker int32) string { return fmt.Sprintf("%s%d%s", namePrefix, br
 // Cluster contains the backup objects of one cluster.
 type Cluster struct {
 	MetadataTopic metadata.UUID
-	Restored      bool    // the cluster took the prefix over from another cluster
-	Files         []*File // one file for each broker
-	Losses        []*Loss
+	// Restored is true if this cluster took over its key prefix in the remote store from another
+	// cluster.
+	Restored bool
+	Files    []*File // one file for each broker
+	Losses   []*Loss
 	// Unreadable has an error for each object that is damaged.
 	Unreadable []error
 
-	series map[int32]series               // generations and losses, keyed by broker
-	logs   map[ident.TopicIDPartition]Log // result of bestLogs(Files)
+	// series lists, for each broker, the versions of its backup file and its recorded data losses.
+	series map[int32]series
+	// logs has, for each partition, the entry in Files that its most recent leader saved.
+	logs map[ident.TopicIDPartition]Log
 }
 
-// Load reads the backups of all clusters that have owned a prefix.
+// Load reads the metadata backups under a key prefix of the remote store. It returns an entry for
+// each cluster that has used the prefix.
 func Load(ctx context.Context, store objstore.Store, prefix string) ([]*Cluster, error) {
 	var clusters []*Cluster
 	byID := map[metadata.UUID]*Cluster{}
@@ -64,9 +69,9 @@ func Load(ctx context.Context, store objstore.Store, prefix string) ([]*Cluster,
 			return nil, err
 		}
 	}
-	// List the generations after reading the latest backup files. A broker stores a Loss record
-	// before the first file that lacks the lost data, so this listing includes the Loss records for
-	// all files that were read.
+	// Only now list the older backup files and the Loss objects, each of which records a data loss.
+	// A broker stores a Loss before the first backup file that lacks the lost data. So this order
+	// finds every Loss that affects the files read above.
 	listed, err := listGenerations(ctx, store, prefix, "")
 	if err != nil {
 		return nil, err
@@ -87,8 +92,9 @@ func Load(ctx context.Context, store objstore.Store, prefix string) ([]*Cluster,
 	return clusters, nil
 }
 
-// addSeries reads the Loss records of a broker into c. If the broker's latest backup file is
-// damaged or missing, it falls back to the newest readable generation of that file.
+// addSeries reads into c the data losses that a broker has recorded in the remote store. If the
+// broker's latest backup file is damaged or missing, it also reads the newest readable older
+// version of that file.
 func (c *Cluster) addSeries(ctx context.Context, store objstore.Store, prefix string, broker int32) error {
 	for _, g := range c.series[broker].losses {
 		loss, err := readChecked(ctx, store, prefix, g, decodeLoss)
@@ -113,8 +119,8 @@ func (c *Cluster) addSeries(ctx context.Context, store objstore.Store, prefix st
 	return err
 }
 
-// readNewest returns the file of the newest readable generation, or nil. unreadable contains the
-// errors of the newer generations.
+// readNewest returns the newest readable version of a broker's backup file, or nil. unreadable has
+// an error for each newer version, all of which are missing or damaged.
 func (s series) readNewest(ctx context.Context, store objstore.Store, prefix string) (f *File, unreadable []error, err error) {
 	for _, g := range slices.Backward(s.files) {
 		f, err := g.Read(ctx, store, prefix)
@@ -196,7 +202,8 @@ func readOnce[T any](ctx context.Context, store objstore.Store, key string, deco
 	return decode(content)
 }
 
-// Read calls Load, with retries, and merges the result.
+// Read loads the metadata backups under a prefix of the remote store, with retries. It returns them
+// merged into one Backup, and also separately for each cluster that wrote them.
 func Read(ctx context.Context, store objstore.Store, prefix string) (b *Backup, clusters []*Cluster, err error) {
 	clusters, err = inventory.RetryValue(ctx, func() ([]*Cluster, error) { return Load(ctx, store, prefix) })
 	if err != nil {

@@ -42,7 +42,9 @@ type entry struct {
 type rareFields struct {
 	epochs []logfile.EpochStart // nil if the segment has one epoch, which starts at its first offset
 	custom []byte
-	topic  string // topic name in the object keys, if it differs from the view's
+	// topic is the topic name in the segment's object keys. It is set only if it differs from the
+	// topic name of the View that contains the segment.
+	topic string
 }
 
 func entryOf(s tiered.Segment, view tiered.Partition) entry {
@@ -127,12 +129,12 @@ func (e *entry) unfinished() int {
 // fills a size class of Go's allocator.
 const fanOut = 56
 
-// node is a node of a B+ tree whose versions share nodes. A node may be changed only in the
-// generation that made it. Taking a view begins a new generation, so the next change copies the
-// path to its leaf: about 5 KiB, however many segments there are.
+// node is a node of a copy-on-write B+ tree. Each snapshot of the tree (a View) increments a
+// generation number, and nodes from earlier generations are immutable. So the next change copies
+// the nodes from the root to its leaf: about 5 KiB, however many segments there are.
 //
-// A node is removed when it is empty, and is never merged with another. Segments are deleted from
-// the oldest on, so few stay sparse.
+// A node is removed when it is empty, and is never merged with another. Segments are deleted oldest
+// first, so few nodes stay partly filled.
 type node struct {
 	generation uint64
 	entries    []entry // set in leaves
@@ -144,7 +146,8 @@ type node struct {
 	digest     digest
 }
 
-// writable returns n, or a copy of it if a view may refer to it.
+// writable returns a node that may be modified: n itself, or a copy if a snapshot of the tree may
+// share n.
 func (n *node) writable(generation uint64) *node {
 	if n.generation == generation {
 		return n

@@ -44,7 +44,7 @@ type chunkBuffers struct {
 	stored, plain []byte
 }
 
-// bufferPool keeps the buffers of closed ranges.
+// bufferPool lets a new Range reuse the buffers of one that was closed.
 type bufferPool struct{ pool sync.Pool }
 
 func (p *bufferPool) get() *chunkBuffers {
@@ -80,9 +80,9 @@ func (o *Opened) isBlockBoundary(position int64) bool {
 	return position%BlockSize == 0 || position == o.Segment.Size
 }
 
-// Fill reads the next len(p) bytes, which must be whole blocks, and compares them with their
-// checksums if the segment has any. It returns the number of good bytes. After an error the range
-// can only be closed.
+// Fill reads the next len(p) bytes, which must end at a multiple of BlockSize or at the end of the
+// segment. It verifies the checksum of each block, if the segment has checksums. It returns how
+// many bytes it has read successfully. After an error, only Close may be called.
 func (r *Range) Fill(p []byte) (int, error) {
 	start := r.position
 	end := start + int64(len(p))

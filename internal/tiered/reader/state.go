@@ -14,14 +14,16 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// concurrentStates is how many calls of StateAt read from the store at once. They do not wait
-// behind the jobs of consumers.
+// concurrentStates limits how many calls of StateAt read from the remote store at once. The limit
+// is separate from that for consumers' reads, so StateAt never queues behind them.
 const concurrentStates = 16
 
 // StateAt returns the leader epochs and the producer state that a replica needs to continue after a
-// remote segment. It selects the finished segment that contains offset in the given epoch. The
-// caller must set the result's Start field. Only the result's LacksBelow field depends on the local
-// records of l.
+// remote segment. It uses the completely uploaded segment that contains offset in the given leader
+// epoch. The caller must set the result's Start field.
+//
+// The local records of l matter only for the result's LacksBelow field, which tells whether the
+// remote store lacks any of them.
 func (r *Reader) StateAt(ctx context.Context, l tiered.Log, offset int64, epoch int32) (log.RemoteState, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -39,8 +41,8 @@ func (r *Reader) StateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 }
 
 func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch int32) (log.RemoteState, error) {
-	// A stale view could list a segment that is being deleted, or lack the segment that the leader
-	// has just copied.
+	// Bring the list of remote segments up to date. A stale list could contain a segment that is
+	// being deleted, or lack the segment that the leader has just uploaded.
 	view, err := r.currentView(ctx, tiered.PartitionOf(l))
 	if err != nil {
 		return log.RemoteState{}, err
@@ -57,8 +59,9 @@ func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 	}
 	var state log.RemoteState
 	_, err = r.useAnyCopy(finished, offset, copiesWithState(view, finished, offset), func(s tiered.Segment) (log.Pending, error) {
-		// If this substitute ends later than the original segment, the replica will not store the
-		// additional records locally. So check now that the store can serve them.
+		// If the wanted segment is lost, s is another remote segment with the same record. s may
+		// end later. The replica continues after s, so it never stores the additional records
+		// locally. Check now that the remote store can serve them.
 		if s.Last > finished.Last {
 			if err := r.probe(ctx, s); err != nil {
 				return nil, err
@@ -73,9 +76,11 @@ func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 	return state, err
 }
 
-// copiesWithState yields the segments from which a replica can take its epochs and producer state
-// if the given finished segment is lost. Such a segment has the same record at offset. All its
-// later records must be in finished segments, because the replica will not store them locally.
+// copiesWithState yields substitutes for a remote segment that is lost. A replica can take its
+// leader epochs and producer state from a substitute instead. A substitute meets two conditions:
+//   - It has the same record at offset as the lost segment.
+//   - All its later records are in completely uploaded segments. The replica continues after the
+//     substitute, so it will not store them locally.
 func copiesWithState(view catalog.View, finished tiered.Segment, offset int64) iter.Seq[tiered.Segment] {
 	rest := func(s tiered.Segment) catalog.Lineage {
 		return catalog.Lineage{Epochs: s.Epochs, Start: offset, End: s.Last + 1}
@@ -89,8 +94,9 @@ func copiesWithState(view catalog.View, finished tiered.Segment, offset int64) i
 	}
 }
 
-// lastGapEnd returns the offset after the last local record that has no finished copy, or 0. It
-// ignores records whose copies were deleted on purpose.
+// lastGapEnd finds the last local record that is not in any completely uploaded segment, and
+// returns the offset after it. It returns 0 if there is none. It ignores records that were deleted
+// from the remote store on purpose.
 func lastGapEnd(view catalog.View, l tiered.Log) int64 {
 	lineage := catalog.LineageOf(l)
 	covered := max(l.LocalStartOffset(), view.DeletedEnd(lineage))
@@ -122,8 +128,8 @@ func (r *Reader) loadState(ctx context.Context, s tiered.Segment) (log.RemoteSta
 	}
 	end := s.Last + 1
 	epochs = slices.DeleteFunc(epochs, func(e logfile.EpochStart) bool { return e.Start >= end })
-	// The stored epochs must match the catalog's entry. Otherwise the replica would treat its
-	// remote segments as another lineage.
+	// The leader epochs in the downloaded checkpoint must match those in the segment's metadata.
+	// Otherwise the replica would conclude that its own remote segments belong to a diverged log.
 	if lineage := (catalog.Lineage{Epochs: epochs, End: end}); !lineage.Has(s) {
 		return log.RemoteState{}, opened.BadIndex(errors.New("its leader epochs are not those of the segment"))
 	}

@@ -31,8 +31,9 @@ func (r *restorer) validate(ctx context.Context, plan *Plan, t *Topic, saved *ba
 	}
 	var kept []string
 	for _, key := range slices.Sorted(maps.Keys(inherited)) {
-		// If validation failed, the new defaults are unknown and may be the cause, so set all old
-		// defaults.
+		// Keep the old cluster's default where the new cluster's differs. If validation failed, the
+		// new cluster's defaults are unknown and may have caused the failure, so keep all the old
+		// ones.
 		if now, isKnown := effective[key]; isKnown && now != inherited[key] || err != nil && inherited[key] != "" {
 			t.Settings[key] = inherited[key]
 			kept = append(kept, key+"="+inherited[key])
@@ -62,8 +63,8 @@ func inheritedBy(t *Topic, saved *backup.Saved) map[string]string {
 	if t.Replicas < saved.Replicas {
 		delete(inherited, minISRKey)
 	}
-	// Drop the inherited local retention if the user has changed the total retention, which it must
-	// not exceed.
+	// Local retention must not exceed total retention. So if the user has chosen a new total
+	// retention, drop the old cluster's default for the local retention.
 	for _, key := range []string{retentionKey, retentionBytesKey} {
 		if chosen := t.Settings[key]; chosen != saved.Settings[key] && chosen != "-1" {
 			delete(inherited, "local."+key)

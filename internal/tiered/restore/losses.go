@@ -11,8 +11,9 @@ import (
 	"gregor/internal/tiered/backup"
 )
 
-// settledAfter is how long the old cluster must have run after a loss before a restore assumes,
-// without asking, that the user wants the later history.
+// settledAfter concerns the restore of a cluster that once lost data and then kept running.
+// Normally the user must choose between the states before and after the loss. If the cluster kept
+// running for this long, the restore takes the later state without asking.
 const settledAfter = 30 * 24 * time.Hour
 
 // damage summarizes the data that the old cluster lost in one incident.
@@ -21,7 +22,8 @@ type damage struct {
 	schemas, shareState, settings bool
 }
 
-// damages is keyed by the last time before each loss, in Unix milliseconds.
+// damages has an entry for each incident in which the old cluster lost data. The key is the last
+// known time before the incident, in Unix milliseconds.
 type damages map[int64]*damage
 
 func (all damages) after(t time.Time) *damage {
@@ -89,7 +91,8 @@ func (r *restorer) addDamage(all damages, t *Topic, c *candidate) {
 	if t.Local {
 		return
 	}
-	// Segments of an abandoned history reveal a loss even if no broker has recorded that loss.
+	// The remote store may contain segments from a diverged branch of the log, which the partition
+	// later abandoned. They show that records were lost, even if no broker has recorded that loss.
 	var forked time.Time
 	for _, p := range t.Partitions {
 		if p.otherHistory.After(forked) {

@@ -22,12 +22,16 @@ const (
 	partitionsAtOnce = 16 // limit for comparisons that use the store concurrently
 	firstPause       = 50 * time.Millisecond
 	longestPause     = 2 * time.Second
-	longestGapsPause = time.Minute // longer, because a gap may persist and each attempt lists the store
-	// shortWait is the initial timeout for the catalog and for the store, after which an attempt
-	// tries to decide without that source.
+	// longestGapsPause replaces longestPause when searching the remote store for segments whose
+	// metadata is lost. It is longer because they may never be found, and each attempt lists the
+	// store.
+	longestGapsPause = time.Minute
+	// shortWait is the initial timeout for each of the two sources that list a partition's remote
+	// segments: __remote_log_metadata and the remote store itself. After the timeout, the
+	// comparison tries to do without the slow source.
 	shortWait = 3 * time.Second
-	// lastAttempt is the minimum time that an attempt gets, even after the leader's timeout has
-	// expired.
+	// lastAttempt is the minimum time that a new leader gets to compare its log with the remote
+	// store, even if remote.log.recovery.timeout.ms has already expired.
 	lastAttempt = 10 * time.Second
 	// requestTimeout limits a single request. A whole attempt has no fixed limit, because a
 	// partition may have any number of segments.
@@ -52,8 +56,8 @@ func New(o Options) *Resumer {
 	return r
 }
 
-// Wake notifies the Resumer that the result of Options.Questions or the set of restoring topics may
-// have changed. It does not block.
+// Wake makes the Resumer check again which replicas need a comparison with the remote store, and
+// which topics are being restored. Call it when either may have changed. It does not block.
 func (r *Resumer) Wake() { wake.Up(r.wake) }
 
 // Run compares replicas with the remote store, as Options.Questions requests, until ctx ends. Each
@@ -67,7 +71,8 @@ func (r *Resumer) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		jobs = r.updateJobs(ctx, &running, jobs)
 		restoring = r.reportRestores(restoring)
-		clock.Sleep(ctx, firstPause) // batch changes, which often come in bursts
+		// Wake-ups often come in bursts. Pause, so that one pass handles them all.
+		clock.Sleep(ctx, firstPause)
 		select {
 		case <-r.wake:
 		case <-ctx.Done():
@@ -75,8 +80,8 @@ func (r *Resumer) Run(ctx context.Context) {
 	}
 }
 
-// updateJobs starts a goroutine for each newly requested comparison with the store, and cancels the
-// comparisons that are no longer requested.
+// updateJobs starts a goroutine for each replica that newly needs a comparison of its log with the
+// remote store. It cancels the comparisons that are no longer needed.
 func (r *Resumer) updateJobs(
 	ctx context.Context, running *sync.WaitGroup, old map[Question]context.CancelFunc,
 ) map[Question]context.CancelFunc {
@@ -115,7 +120,8 @@ func (r *Resumer) reportRestores(before map[string]bool) map[string]bool {
 	return now
 }
 
-// attempt holds the state of one comparison, and is reused for its retries.
+// attempt holds the state for comparing one replica's log with the remote store. It is reused for
+// retries.
 type attempt struct {
 	*Resumer
 	Question
@@ -160,8 +166,9 @@ func (r *Resumer) answer(ctx context.Context, q Question) {
 	}
 }
 
-// report sets or clears the health problem for a failing comparison with the store. It reports
-// nothing for Gaps, because package tasks already reports missing segments.
+// report sets or clears the health problem which says that a replica's log cannot be compared with
+// the remote store. A failed search for remote segments that have lost their metadata (Gaps) is not
+// reported here, because package tasks already reports missing segments.
 func (a *attempt) report(err error) {
 	switch a.About {
 	case End:
@@ -198,7 +205,8 @@ func (a *attempt) run(ctx context.Context) error {
 
 func (a *attempt) isOverdue() bool { return a.Timeout >= 0 && time.Since(a.Since) >= a.Timeout }
 
-// currentView returns a view that includes all catalog records committed before the call.
+// currentView returns the partition's remote segments. The result reflects all records that were
+// committed to __remote_log_metadata before the call.
 func (a *attempt) currentView(ctx context.Context) (catalog.View, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.syncWait)
 	defer cancel()

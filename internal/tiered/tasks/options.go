@@ -46,8 +46,8 @@ type Catalog interface {
 	// View returns a partition's segments without blocking. It fails until this broker has loaded
 	// them.
 	View(tiered.Partition) (catalog.View, error)
-	// Reachable returns an error, without blocking, if Sync and writes for the partition are known
-	// to be unavailable.
+	// Reachable returns an error if it is already known that the partition's entries can be neither
+	// written nor brought up to date with Sync. It does not block.
 	Reachable(tiered.Partition) error
 	// Sync waits until View reflects all records that were committed before the call.
 	Sync(context.Context, tiered.Partition) error
@@ -81,41 +81,50 @@ type Options struct {
 	Catalog Catalog
 	Bucket  Bucket
 	Guard   Guard
-	// Replicas returns the local replicas whose topic has tiering enabled or just disabled, or
-	// whose log has a remote part.
+	// Replicas returns the local replicas that tiered storage must look after. Their topic has
+	// tiering enabled or had it until just now, or part of their log is in the remote store.
 	Replicas func() []Replica
 	// TopicExists reports whether the metadata of this broker has a topic.
 	TopicExists func(metadata.UUID) bool
 	// TopicDeleted reports whether the metadata remembers the deletion of a topic. It may be nil.
 	TopicDeleted func(metadata.UUID) bool
-	// OwnerSince returns when this cluster claimed the prefix, or an error if it is not the owner.
-	// It is required if TopicDeleted is set.
+	// OwnerSince returns when this cluster became the owner of its key prefix in the remote store,
+	// or an error if it is not the owner. It is required if TopicDeleted is set.
 	OwnerSince func(context.Context) (time.Time, error)
-	// LateDeletions reports whether a partition needs a grace period before local deletions (see
-	// grace.go). It may be nil.
+	// LateDeletions reports whether an earlier leader's deletion of the partition's remote segments
+	// may still arrive. If so, the local segments are kept for a grace period (see grace.go). It
+	// may be nil.
 	LateDeletions func(tiered.Partition) LateDeletions
-	// CommitPending is like Catalog.Sync, but also waits for uncommitted records, by appending a
-	// record behind them. It is required if LateDeletions is set.
+	// CommitPending waits until the catalog of remote segments reflects all records in
+	// __remote_log_metadata about the partition. Unlike Catalog.Sync, it includes records that are
+	// not committed yet, by appending one more record and waiting for that. It is required if
+	// LateDeletions is set.
 	CommitPending func(context.Context, tiered.Partition) error
-	// AwaitMetadata waits until the replicas have the roles and settings that were committed before
-	// the call. It fails if the broker is cut off from the controllers. It is called only before
-	// deletions, and may be nil. Decision 33 describes the limits of this check.
+	// AwaitMetadata waits until this broker's replicas reflect all changes of leaders and settings
+	// that were committed before the call. It fails if the broker is cut off from the controllers.
+	// It is called only before deletions, and may be nil. docs/decisions/0033-tiered-storage.md
+	// describes the limits of this check.
 	AwaitMetadata func(context.Context) error
 	// AbortUploads removes the parts of unfinished multipart uploads that began before a time. It
 	// may be nil.
 	AbortUploads func(ctx context.Context, before time.Time) (int, error)
 
 	Interval time.Duration // how often all partitions are examined, even without changes
-	// Backoff sets the pauses between the failed steps of a partition. Its Random is ignored.
+	// Backoff sets the pauses before failed work on a partition is retried. Its Random field is
+	// ignored.
 	Backoff        backoff.Backoff
 	MaxCustomBytes int // size limit for a segment's custom metadata
 
-	Copiers   func() int // number of concurrent uploads
-	Expirers  func() int // number of partitions with concurrent deletions
-	Followers func() int // number of replicas that are compared with the catalog concurrently
+	Copiers  func() int // number of concurrent uploads
+	Expirers func() int // how many partitions may delete remote segments at once
+	// Followers limits how many replicas at once compare their logs with the list of remote
+	// segments.
+	Followers func() int
 
 	CopyBytesPerSecond func() int64 // quota for the whole broker; 0 or less means no limit
-	// after an idle period, uploads may burst by the quota of this window minus one sample
+	// CopyWindow is the window over which CopyBytesPerSecond is measured. It sets the size of a
+	// burst after an idle period: with 11 samples of one second, uploads may use 10 seconds' worth
+	// of quota at once.
 	CopyWindow quota.Window
 	// UploadBytesPerSecond limits the combined transfer rate of all uploads, whereas
 	// CopyBytesPerSecond only delays their starts. 0 or less means no limit.

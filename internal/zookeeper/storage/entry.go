@@ -165,10 +165,10 @@ func (e *entryReader) findValidEntry(from int64) (at, zxid int64, ok bool, err e
 // sectorBytes is the minimum size that a disk writes atomically.
 const sectorBytes = 512
 
-// hasUnwrittenSector reports whether a sector between two positions still contains only the zeros
-// of its preallocation. In the first sector only the bytes at and after from count, because older
-// transactions may precede them. Up to four zero bytes prove nothing, since every entry starts with
-// four zeros.
+// hasUnwrittenSector reports whether a disk sector in the byte range [from, to) was never written,
+// and so still contains the zeros with which the file was preallocated. It ignores the bytes before
+// the range, which may belong to older transactions. A piece of at most four zero bytes does not
+// count, since every entry starts with four zeros.
 func (e *entryReader) hasUnwrittenSector(from, to int64) (bool, error) {
 	for from < to {
 		end := min((from/sectorBytes+1)*sectorBytes, e.size)

@@ -130,12 +130,12 @@ type worker struct {
 
 	survey   policy.Survey
 	surveyed time.Time
-	// checked maps each broker to the broker epoch in which it was found to support automatic
-	// balancing.
+	// checked contains the brokers that are known to support automatic balancing. The value is the
+	// broker epoch at the time of the check.
 	checked map[int32]int64
 
-	// leftovers describes the state that balancing runs had left in the cluster's settings at the
-	// last survey. See func leftovers.
+	// leftovers lists the cluster settings that balancing runs have left behind, followed by the
+	// ids of the running brokers. It dates from the last check of the cluster.
 	leftovers []string
 	// cleanedUp is the value of leftovers at the last successful cleanup. No further cleanup starts
 	// while the two are equal.
@@ -169,7 +169,7 @@ func (b *Balancer) work() {
 
 func (w *worker) settings() policy.Settings { return policySettings(w.o.Live.Load()) }
 
-// step makes one decision, and carries it out.
+// step decides whether the cluster needs a balancing action now, and if so carries it out.
 func (w *worker) step() {
 	var image *metadata.Image
 	responsible := int32(-1)
@@ -199,9 +199,9 @@ func (w *worker) step() {
 	w.setBlocked(d.Blocked)
 	if d.Action != policy.None {
 		w.act(d)
-		// Store how often each dead broker was replaced now, rather than in the next step. The
-		// replaced broker may be back and have taken over automatic balancing, in which case this
-		// worker would never store the counts.
+		// The action may have replaced the replicas of a dead broker, and such replacements are
+		// counted per broker. Store the counts right away. By the next step, that broker may be
+		// back and have taken over automatic balancing, and this worker would never store them.
 		w.storeReplacements()
 		w.surveyed = time.Time{}
 		return

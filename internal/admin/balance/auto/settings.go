@@ -29,8 +29,8 @@ func policySettings(v *config.Values) policy.Settings {
 	}
 }
 
-// tick returns the time between two decisions. Decisions are cheap, and an action starts at most
-// one tick after it becomes due.
+// tick returns the interval at which the balancer checks whether it should act. The check is cheap,
+// and an action starts at most one interval after it becomes due.
 func tick(s policy.Settings) time.Duration {
 	return time.Duration(min(s.IntervalMs, s.DeadBrokerMs, 20_000)) * time.Millisecond / 4
 }
@@ -43,8 +43,9 @@ func runOptions(v *config.Values) run.Options {
 		o.Throttle = throttle
 		o.RaiseThrottle = false
 	}
-	// Wait no longer for a broker than it takes to declare the broker dead. Stalled copies keep the
-	// default timeout, because a throttled copy pauses for seconds between bursts.
+	// WaitTimeout is shortened below, so that a run does not keep waiting for a broker that already
+	// counts as dead. A replica move that makes no progress still gets the default timeout, because
+	// a throttled move pauses for seconds between bursts.
 	o.StallTimeout = o.WaitTimeout
 	timeoutMs := min(o.WaitTimeout.Milliseconds(), max(policySettings(v).DeadBrokerMs, 10_000))
 	o.WaitTimeout = time.Duration(timeoutMs) * time.Millisecond

@@ -3,8 +3,8 @@ package plan
 const (
 	// maxRounds limits the rounds of a search. Nearly every search ends after one or two.
 	maxRounds = 8
-	// maxRepairs limits how often one round of the search alternates between model.repair and
-	// model.refine.
+	// maxRepairs limits the number of times that one round of the search adds moves for balancing
+	// rules that are still violated, and then optimizes the plan again.
 	maxRepairs = 4
 	// maxWork limits the steps that a search considers, and so its time, to a few seconds.
 	maxWork = 10_000_000
@@ -41,11 +41,12 @@ func (m *model) solve() (*Plan, error) {
 	return m.plan(), nil
 }
 
-// search improves the model in rounds, until a round gains too little to justify its copies.
+// search improves the placement of replicas in repeated rounds. It stops when a round gains too
+// little to justify the data that it would copy.
 //
-// Each round starts from the state that a new call of Make would see after the moves so far. The
-// final, fruitless round is therefore identical to the first round of the next plan. This
-// guarantees that planning again after the moves yields an empty plan.
+// Planning again after the moves must yield an empty plan. So each round starts from the state that
+// a new call of Make would see after the moves so far. The first round of the next plan then
+// repeats the last round of this one, and is discarded too.
 func (m *model) search() {
 	firstBands := m.byteBands()
 	for round := range maxRounds {
@@ -59,9 +60,10 @@ func (m *model) search() {
 			return
 		}
 		if round > 0 {
-			// Several rounds together may copy more than necessary, so look for a cheaper placement
-			// relative to the original cluster. Use the first round's acceptable size range for
-			// each broker, because each later round narrowed the ranges around its own result.
+			// Each round of this loop builds on the moves of the earlier rounds, so together they
+			// may copy more data than necessary. Look for a placement that is cheaper to reach from
+			// the original cluster. First restore each broker's original range of acceptable sizes,
+			// because the later rounds have narrowed it.
 			m.setByteBands(firstBands)
 			m.searchExactly(m.isNewToPlan)
 		}
@@ -69,7 +71,7 @@ func (m *model) search() {
 	}
 }
 
-// byteBands returns the acceptable size range of each open broker.
+// byteBands returns the acceptable range of stored bytes for each broker that may receive replicas.
 func (m *model) byteBands() []bounds {
 	bands := make([]bounds, len(m.open))
 	for i, b := range m.open {
@@ -85,7 +87,7 @@ func (m *model) setByteBands(bands []bounds) {
 	}
 }
 
-// improve is one round of the search.
+// improve runs one round of the search for a better placement of replicas.
 func (m *model) improve() {
 	if m.goal.Even {
 		m.spreadOverRacks()
@@ -136,7 +138,8 @@ func (m *model) wasWorthwhile(before score) bool {
 	return false
 }
 
-// beginRound starts a new round, in which copies are counted relative to the current placement.
+// beginRound starts a new iteration of the search. It treats the moves planned so far as done, so
+// that only further moves count as data to copy.
 func (m *model) beginRound() {
 	for p := range m.partitions {
 		replicas := m.replicasOf(int32(p))

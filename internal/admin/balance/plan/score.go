@@ -22,18 +22,20 @@ const (
 	// copyOverhead is added to the bytes of each copy, so that an empty partition is not moved
 	// without a reason.
 	copyOverhead = 4 << 10
-	// maxPricePerByte is the most bytes that are copied to bring a broker or disk one byte nearer
-	// to its share.
+	// maxPricePerByte limits the cost of balancing. At most this many bytes are copied to reduce
+	// the imbalance of a broker or disk by one byte.
 	maxPricePerByte = 10
 )
 
 // score measures how far a model is from being balanced, or how a replica move changes that
 // distance. Lower is better.
 type score struct {
-	broken     [rules]float64 // how badly each rule is broken
-	price      float64        // price is the bytes to copy, plus a small penalty for uneven topics.
-	copies     int
-	extraBytes float64 // extraBytes is the total distance of bins from their acceptable sizes.
+	broken [rules]float64 // how badly each rule is broken
+	price  float64        // price is the bytes to copy, plus a small penalty for uneven topics.
+	copies int
+	// extraBytes is the total number of bytes by which brokers and disks are outside their
+	// acceptable size ranges.
+	extraBytes float64
 }
 
 func (s *score) add(other *score) {
@@ -71,7 +73,7 @@ func (s *score) isGain() bool {
 // band, from low to high).
 type gauge struct {
 	value     float64
-	start     float64 // the value at the beginning of the round
+	start     float64 // the value when this iteration of the search began
 	share     float64
 	low, high float64
 }
@@ -107,17 +109,20 @@ func (g *gauge) distanceChange(change float64) float64 {
 
 func (g *gauge) surplus() float64 { return g.value - g.share }
 
-// gainedMuch reports whether the current search round has moved a size towards its acceptable range
-// by at least byteMargin, which exceeds the usual fluctuation of sizes.
+// gainedMuch reports whether this iteration of the search has brought the size of a broker or disk
+// significantly closer to its acceptable range. The threshold, byteMargin, exceeds the usual
+// fluctuation of sizes.
 func (g *gauge) gainedMuch() bool { return g.distanceChange(g.start-g.value) >= byteMargin(g.share) }
 
-// isNearEnough reports whether a size is inside its acceptable range, or has improved significantly
-// in the current search round and is now well within the tolerance.
+// isNearEnough reports whether a broker or disk stores nearly the right number of bytes. Either the
+// number is within the acceptable range, or this iteration of the search has improved it
+// significantly and brought it close to the fair share.
 func (g *gauge) isNearEnough() bool {
 	return g.outside(0) == 0 || g.gainedMuch() && math.Abs(g.surplus()) <= 1.6*byteMargin(g.share)
 }
 
-// imbalance returns how badly the model breaks each rule.
+// imbalance returns how far the current placement of replicas is from each balancing rule, such as
+// rack diversity or equal replica counts.
 func (m *model) imbalance() score {
 	var s score
 	if len(m.racks) > 1 {

@@ -10,8 +10,8 @@ import (
 const (
 	relieved     = 0.80 // Full disks are drained to this usage, and balancing never exceeds it.
 	nearlyFull   = 0.85 // Above this usage, Relieve and Even move replicas away.
-	demandedFull = 0.90 // Moves that the goal demands may reach this usage.
-	brieflyFull  = 0.95 // This usage is allowed while old and new copies coexist.
+	demandedFull = 0.90 // Mandatory moves, as off a broker to empty, may reach this usage.
+	brieflyFull  = 0.95 // The peak usage allowed until moved replicas are deleted.
 )
 
 // fileSystem tracks the space shared by one or more log directories.
@@ -20,16 +20,17 @@ type fileSystem struct {
 	free     float64 // free is the free space before the plan.
 	used     float64 // used is the used space after the plan.
 	incoming float64 // incoming is the number of bytes that the plan copies here.
-	limit    float64 // Usage above limit violates the space rule.
+	limit    float64 // limit is the used space above which the file system counts as too full.
 	disks    []*disk
 }
 
 // findFileSystems assigns a fileSystem to each disk of known size.
 //
-// Kafka does not report which directories share a file system, as they do when several brokers run
-// on one machine. Such directories report the same size and about the same free space. So do
-// separate disks of the same type in a balanced cluster, but their replicas add up to more than the
-// used space of a single disk.
+// Log directories may share a file system, for example when several brokers run on one machine.
+// Kafka does not report that, so it is inferred from two signs:
+//   - The directories report the same size and about the same free space.
+//   - All their replicas together fit into the used space that one of them reports. This rules out
+//     separate disks that merely look alike.
 func (m *model) findFileSystems() {
 	var known []*disk
 	for _, d := range m.disks {
@@ -98,7 +99,8 @@ func (f *fileSystem) setLimit(relieve bool) {
 
 func (f *fileSystem) isNearlyFull() bool { return f.total > 0 && f.used > nearlyFull*f.total }
 
-// excess returns the number of bytes above the limit if usage grew by more.
+// excess returns how many bytes the file system would be above its limit after storing the given
+// number of additional bytes.
 func (f *fileSystem) excess(more float64) float64 {
 	if f.total == 0 {
 		return 0
@@ -106,8 +108,8 @@ func (f *fileSystem) excess(more float64) float64 {
 	return max(f.used+more-f.limit, 0)
 }
 
-// canReceive reports whether there is room for a copy even if nothing has been deleted yet, so that
-// the moves of a plan are safe in any order.
+// canReceive reports whether there is room for another replica of the given size. It does not count
+// the space that the plan's other moves will free, so the moves are safe in any order.
 func (f *fileSystem) canReceive(bytes float64) bool {
 	if f.total == 0 {
 		return true
@@ -169,8 +171,9 @@ func (m *model) relieveDisks() {
 	}
 }
 
-// relieve moves one replica off a disk: to another disk of its broker, or else to the broker with
-// the fewest bytes for its share.
+// relieve moves one replica off an overfull disk. It first tries the other disks of the same
+// broker. Then it tries the other brokers, starting with the one that stores the least relative to
+// its fair share.
 func (m *model) relieve(from *disk, targets *ranking) bool {
 	if m.relieveTo(from, from.broker) {
 		return true
@@ -200,9 +203,9 @@ func (m *model) relieveTo(from *disk, b *broker) bool {
 	return false
 }
 
-// relievingStep picks a replica to move off an overfull disk. It takes the largest replica of a
-// sample if that is smaller than the excess, and otherwise the replica whose size is closest to the
-// excess.
+// relievingStep picks a replica to move off an overfull disk. It tries the largest replica of a
+// sample first, and takes it if it is smaller than the space to free and fits on the target disk.
+// Otherwise it takes the replica whose size is closest to the space to free.
 func (m *model) relievingStep(from, to *disk) (step, bool) {
 	excess := from.fileSystem.excess(0)
 	var best step

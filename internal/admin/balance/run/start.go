@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// marksAhead is the number of queued moves that are recorded in the cluster-wide settings in
-// advance. The writes are batched because every change makes all brokers reload their
-// configuration.
+// marksAhead is a batch size. Each replica move is recorded in a cluster-wide setting before it
+// starts, and every such write makes all brokers reload their configuration. So one write also
+// records this many queued moves in advance.
 const marksAhead = 100
 
 // start begins the next moves. It records them in the cluster-wide settings, then sets the
@@ -61,8 +61,8 @@ func (r *runner) start(ctx context.Context) error {
 	return r.reassign(ctx, next)
 }
 
-// isAllowed calls Options.Allow. After an error it discards the queue, so that the run only
-// finishes its running moves.
+// isAllowed asks the Options.Allow callback whether more replica moves may start. If not, it
+// discards the queued moves, so that the run only finishes those in progress.
 func (r *runner) isAllowed() bool {
 	if r.o.Allow == nil {
 		return true
@@ -79,9 +79,9 @@ func (r *runner) isAllowed() bool {
 	return r.stop == nil
 }
 
-// mark records moves in the cluster-wide settings, so that another run can resume or cancel them.
-// It covers the moves in next and the first moves in later, if they copy data. It also deletes the
-// records of finished moves.
+// mark records replica moves in the cluster-wide settings, so that another run can resume or cancel
+// them. It records the moves that are about to start (next), and up to marksAhead of the queued
+// moves (later). It skips moves that copy no data. It also deletes the settings of finished moves.
 func (r *runner) mark(ctx context.Context, next, later []*move) error {
 	needsMark := func(m *move) bool { return !m.marked && len(m.receivers()) > 0 }
 	if r.marker.off || !slices.ContainsFunc(next, needsMark) {
@@ -125,7 +125,8 @@ func (r *runner) mark(ctx context.Context, next, later []*move) error {
 	return nil
 }
 
-// obsoleteMarks returns the names of the settings that record moves other than the needed moves.
+// obsoleteMarks returns the names of the cluster-wide settings that can be deleted. Each such
+// setting records one replica move, and is obsolete unless that move is in the given list.
 func (r *runner) obsoleteMarks(needed []*move) []string {
 	isNeeded := map[*move]bool{}
 	for _, m := range needed {
@@ -141,8 +142,8 @@ func (r *runner) admit(moves []*move, f *facts) []*move {
 	var admitted []*move
 	for _, m := range moves {
 		if f.settings.harm(m.Topic, m.source(f), m.gainers()...) != "" {
-			// The next plan either reports the harmful setting, or repeats the move if the setting
-			// was corrected.
+			// A setting makes this move unsafe, so skip it and ask for a new plan. That plan
+			// reports the setting, or includes the move again if the setting has been corrected.
 			r.planner.disturbed = true
 			continue
 		}

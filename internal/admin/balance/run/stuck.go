@@ -68,9 +68,11 @@ func postponeAlike(queue, stuck []*move) {
 	slices.SortStableFunc(queue, func(a, b *move) int { return cmp.Compare(a.stuckSimilarity, b.stuckSimilarity) })
 }
 
-// giveUpStalled cancels stalled moves so that the rest of the plan can proceed, after which the run
-// fails with cause. It returns cause immediately if the queue is empty, or if no move has completed
-// since the previous stall.
+// giveUpStalled cancels replica moves that make no progress, so that the rest of the plan can
+// proceed. The run still fails at its end, with the error in the cause argument.
+//
+// If going on is pointless, giveUpStalled returns that error at once. That is the case if no moves
+// are queued, or if none has completed since the previous stall.
 func (r *runner) giveUpStalled(ctx context.Context, hopeless []*move, cause error) error {
 	if len(r.queue) == 0 || r.result.Moves == r.movesAtStall {
 		return cause

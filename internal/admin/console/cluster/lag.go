@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// maxTrends is the number of groups in the group list whose lag history is kept. The cache
-	// holds twice as many, to leave room for individually viewed and deleted groups.
+	// maxTrends limits how many groups of the console's group list get a lag history. The cache has
+	// room for twice as many histories, because it also contains deleted groups and groups that
+	// were viewed individually.
 	maxTrends   = 5000
 	trendPoints = 60
 )

@@ -124,9 +124,10 @@ func Frame(routes []Route, current Route, done string) *view.Page {
 	return p
 }
 
-// IsCostly reports whether a request reads records or makes a plan. action is empty for the page
-// itself. Progress updates and cancellations of a run are not costly, so they never wait behind
-// another user's search.
+// IsCostly reports whether a request scans a topic's records or computes a plan for moving
+// replicas. The action argument is empty if the request only views the page. Showing the progress
+// of running moves and cancelling them are not costly, so they never wait behind another user's
+// search.
 func (route Route) IsCostly(r *Request, action string) bool {
 	return route.scans || route.plans && !r.Live && action != cancelAction
 }

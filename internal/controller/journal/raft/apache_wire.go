@@ -89,7 +89,7 @@ type apacheResponse struct {
 	err           error
 	epoch, leader int32           // epoch and leader are -1 if the response lacks them.
 	granted       bool            // granted is the result of a Vote.
-	read          journal.LogRead // read is the result of a Fetch.
+	read          journal.LogRead // the result, if the request was a Fetch
 }
 
 // isUnexpected reports whether the other voter has refused the request with an error code that is

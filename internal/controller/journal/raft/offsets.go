@@ -19,7 +19,8 @@ type Offsets struct {
 	End int64
 	// Commit corresponds to the message's commit index.
 	Commit int64
-	// Report is nil in messages from older releases.
+	// Report describes the sender's log, so that the receiver can check that both have the same
+	// committed batches. It is nil in messages from older releases.
 	Report *Report
 }
 
@@ -28,8 +29,8 @@ type Offsets struct {
 // rejection, so that the leader gets back the index that it sent.
 const unmatched = 1 << 63
 
-// unsaved holds the batches that step is about to store, so that messages sent before the write can
-// refer to them.
+// unsaved holds the batches that the event loop is about to write to the log. Raft messages that
+// are sent before the write may already refer to them.
 type unsaved struct {
 	first   uint64 // first is the Raft index of batches[0].
 	batches []record.Batch
@@ -51,7 +52,9 @@ func (e *eventLoop) offsetsOf(m *pb.Message) (at Offsets, ok bool) {
 	switch m.GetType() {
 	case pb.MsgApp, pb.MsgVote, pb.MsgPreVote:
 		if m.GetIndex() == 0 && m.GetType() == pb.MsgPreVote {
-			return at, true // The log is empty, or a joining voter is asking for epochs.
+			// There is no index to translate. Either the log is empty, or this voter is joining the
+			// quorum and sends the PreVote only to learn the other voters' epochs.
+			return at, true
 		}
 		var epoch int32
 		at.End, epoch, ok = e.endOf(m.GetIndex())
@@ -99,15 +102,18 @@ func (e *eventLoop) matching(offset int64, epoch int32) (index uint64, ok bool) 
 	return index, ok && end == offset && has == epoch
 }
 
-// handleAt passes an incoming Raft message to handle, if admits allows it. It first replaces the
-// sender's Raft indexes with the local indexes for the given offsets.
+// handleAt processes an incoming Raft message that came with log offsets. If the message may be
+// passed to Raft, handleAt first replaces the sender's Raft indexes with the local indexes for
+// these offsets.
 func (e *eventLoop) handleAt(m *pb.Message, at Offsets) error {
 	if ok, err := e.admits(m, at); !ok || err != nil {
 		return err
 	}
 	claimed := func(offset int64) *uint64 {
 		if offset > e.log.EndOffset() {
-			return new(e.log.LastIndex() + 1) // Any index beyond the local log will do.
+			// This node has no Raft index for an offset beyond its log. Any index beyond the log
+			// can stand for it.
+			return new(e.log.LastIndex() + 1)
 		}
 		return new(e.log.IndexUpTo(offset))
 	}
@@ -122,8 +128,9 @@ func (e *eventLoop) handleAt(m *pb.Message, at Offsets) error {
 	case pb.MsgHeartbeat:
 		m.Commit = claimed(at.Commit)
 		if b := subject(m, at); b.End > e.log.Snapshot().End && e.log.IDAt(b.End).Excludes(b) {
-			// This voter once acknowledged a different batch than it has now. An index beyond the
-			// log makes handle treat that as lost records.
+			// This voter's log no longer contains a batch that it once acknowledged: another batch
+			// is in its place. Pass on a commit index beyond the log, from which e.handle concludes
+			// that the voter has lost records.
 			m.Commit = new(e.log.LastIndex() + 1)
 		}
 	case pb.MsgAppResp:

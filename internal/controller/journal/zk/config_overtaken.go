@@ -15,17 +15,20 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// A pending announcement must not undo a later request of a client, even days later and under
-// another controller. Two records in ZooKeeper prevent that:
+// Apache Kafka's kafka-configs changes a setting by writing a znode and a change notification. A
+// client may change the same setting through the admin API before the notification is processed.
+// The notification must not undo that later request, even days later and under another controller.
+// The controller stores two things in ZooKeeper to prevent that:
 //
-//   - Each setting that the request changes gets a stamp with the current zxid. Earlier
-//     announcements skip that setting.
-//   - Apache Kafka's kafka-configs writes the superseded value again whenever it changes another
-//     key, so that value is also added to the baseline. If the tool really changes the value after
-//     the request, it differs from the baseline again, and is applied.
+//   - The current zxid, for each setting that the request changes. Older notifications skip that
+//     setting.
+//   - The znode's outdated value, marked as already seen (the baseline). kafka-configs writes that
+//     value again whenever it changes another key, which must not count as a change. A really new
+//     value differs from the baseline, and is applied.
 
-// overtaking is the state of ZooKeeper just before client requests were handled ahead of pending
-// announcements. A change that a tool makes after this moment wins over the requests.
+// overtaking is a snapshot of config znodes. It is taken just before clients' config requests are
+// handled ahead of older change notifications that still wait in ZooKeeper. If a tool changes a
+// znode after the snapshot, its change wins over the requests.
 type overtaking struct {
 	f        *fence
 	zxid     int64
@@ -40,9 +43,10 @@ type overtakenEntity struct {
 	unreadable bool
 }
 
-// beginOvertaking prepares to handle client requests ahead of pending change notifications. It
-// reads the current zxid, and the state in ZooKeeper of the given users and brokers. The caller
-// must hold m.ordering until it has called record on the result.
+// beginOvertaking is called before clients' config requests are handled while older change
+// notifications still wait in ZooKeeper. It reads the current zxid and the znodes of the given
+// users and brokers. With these, overtaking.record later keeps the notifications from undoing the
+// requests. The caller must hold m.ordering until after that call.
 func (m *Mirror) beginOvertaking(f *fence, entities subtrees) (*overtaking, error) {
 	before, err := m.newestImage(f)
 	if err != nil {
@@ -77,9 +81,11 @@ func (m *Mirror) beginOvertaking(f *fence, entities subtrees) (*overtaking, erro
 	return o, err
 }
 
-// readOvertaken reads the znode p of a user or broker, and the record of its known values (the
-// baseline). It reads the baseline first. If the mirror rewrites the znode after it was read, the
-// baseline's version therefore reveals that.
+// readOvertaken reads two znodes: the config znode p of a user or broker, and its baseline, which
+// records the values in p that the controller already knows.
+//
+// It reads the baseline first. The controller updates the baseline when it rewrites p. So if that
+// happens after p was read, a later conditional write of the baseline is sure to fail.
 func (s *session) readOvertaken(ctx context.Context, p string) (e overtakenEntity, err error) {
 	var n znode
 	e.baseline, err = s.readBaseline(ctx, p)
@@ -95,9 +101,10 @@ func (s *session) readOvertaken(ctx context.Context, p string) (e overtakenEntit
 	return e, err
 }
 
-// keysOfBrokers returns the keys of the settings that each broker had before the requests. It
-// includes the keys in the baseline, because an earlier attempt of a request may already have
-// deleted them from the metadata.
+// keysOfBrokers returns the names of the settings that each broker had before the clients' config
+// requests. An earlier attempt of a request may already have deleted a setting from the metadata.
+// So the result also includes the settings that the controller last knew to be in the broker's
+// znode.
 func (o *overtaking) keysOfBrokers() entityKeys {
 	known := entityKeys{}
 	for _, e := range o.entities {
@@ -128,8 +135,9 @@ func (o *overtaking) record(ctx context.Context, changed entityKeys) error {
 	writeBaseline := func(write mirrorOp) error {
 		err := o.f.writeBaseline(ctx, write.path, write.ops)
 		if isConflict(err) && !isDeposed(err) {
-			// The mirror has rewritten the znode meanwhile, so it no longer contains the superseded
-			// values.
+			// The controller has meanwhile copied the current settings from the metadata into the
+			// znode. The values that the client's request replaced are gone from it, so there is
+			// nothing to record.
 			return nil
 		}
 		return err

@@ -9,18 +9,20 @@ import (
 	"gregor/internal/controller/journal/zk/zkdata"
 )
 
-// withheld is a placeholder in the znode of a user or a broker. It stands for the value that the
-// metadata has for the same key.
+// withheld is a placeholder in the config znode of a user or a broker. It stands for the value that
+// the cluster metadata has for the same key.
 //
-// After such a znode was open, its values may come from an unauthorized client, and the next run of
-// Apache Kafka's kafka-configs would announce them all. Only a controller can restore the right
-// values, but all brokers may be stopped. Deleting the values is no solution, because the next
-// announcement would delete them from the metadata too.
+// If anyone could write such a znode for a while, its values may come from an unauthorized client.
+// They would all take effect with the next change notification from Apache Kafka's kafka-configs.
+// The placeholder is used because the alternatives do not work:
+//   - Only a controller can restore the right values, but all brokers may be stopped.
+//   - If the values were deleted, the next notification would delete them from the metadata too.
 const withheld = "unknown until a broker runs"
 
-// numericSetting is a numeric broker setting that gets the placeholder text (see withheld) in each
-// broker's znode. Older releases cannot parse that text as a number, so they refuse the whole znode
-// instead of applying its placeholders as real values.
+// numericSetting protects older releases from the placeholder text that replaces untrusted values
+// in a broker's config znode. This setting is always added to such a znode, with the placeholder as
+// its value. An older release fails to parse that as a number. It then refuses the whole znode,
+// instead of applying the placeholders as real values.
 const numericSetting = "log.index.interval.bytes"
 
 // listEntities returns the paths of the znodes of users and brokers, as far as their parents are
@@ -36,9 +38,9 @@ func (s *session) listEntities(ctx context.Context) (paths []string, err error) 
 	return paths, nil
 }
 
-// withholdValues replaces the credentials of all users and the settings of all brokers below
-// /config with a placeholder; see withheld. check is a precondition that is sent in the same multi
-// as each write.
+// withholdValues overwrites all user credentials and broker settings below /config with a
+// placeholder text, because an unauthorized client may have written them. The check argument is a
+// precondition, which is sent in the same ZooKeeper multi as each write.
 func (s *session) withholdValues(ctx context.Context, check any) error {
 	for _, parent := range entityParents {
 		if err := s.ensure(ctx, parent, nil); err != nil {
@@ -85,7 +87,8 @@ func withheldData(p string, data []byte) []byte {
 		values[numericSetting] = withheld
 	}
 	for key, value := range found {
-		// Quotas can stay, because the controller never accepts them from a znode.
+		// A user's quotas need no placeholder, because the controller never accepts quotas from a
+		// znode.
 		if path.Dir(p) != usersPath || zkdata.IsCredential(key) {
 			value = withheld
 		}

@@ -13,8 +13,9 @@ type point struct{ ms, end int64 }
 
 const maxPoints = 32
 
-// with returns the history with p appended. A full history drops the point whose neighbors are
-// closest together relative to its age, so older points become sparser.
+// with returns the history with the sample p appended. If the history is full, it drops one sample:
+// the one whose removal leaves the smallest time gap, divided by the sample's age. So the samples
+// become sparser as they get older.
 func (h history) with(p point) history {
 	switch n := len(h); {
 	case n > 0 && p.end < h[n-1].end: // the log was truncated

@@ -26,10 +26,12 @@ type Settings struct {
 	Authorizer    bool // authorizer.class.name is set
 	AllowEveryone bool // allow.everyone.if.no.acl.found
 
-	Prefer         string // the path of the copy to use; "" selects the best copy
-	WithStrays     bool   // treat stray logs as ordinary replicas
-	StopRetention  bool   // turn off retention for all user topics
-	StopCompaction bool   // turn off compaction for all user topics
+	// Prefer is the path of the copy of the cluster metadata to start from. If it is "", the best
+	// copy is chosen.
+	Prefer         string
+	WithStrays     bool // treat stray logs as ordinary replicas
+	StopRetention  bool // turn off retention for all user topics
+	StopCompaction bool // turn off compaction for all user topics
 }
 
 // InternalTopic contains the settings with which brokers create an internal topic.
@@ -40,10 +42,10 @@ type InternalTopic struct {
 	Config     map[string]string
 }
 
-// Result is the metadata after a recovery, and the sentences that describe it.
+// Result contains the recovered metadata, and a report for the operator.
 type Result struct {
 	Image  *metadata.Image
-	Chosen *Copy // nil if there was no copy
+	Chosen *Copy // the surviving metadata that the recovery started from, or nil
 	// Differs is false if the existing metadata is intact, and no source adds anything to it.
 	Differs bool
 	Unseen  []int32 // the brokers that have no directory among the sources
@@ -57,10 +59,15 @@ type builder struct {
 	Settings
 	Result
 	ranked []*Copy
-	base   *metadata.Image // the image of the chosen copy, or of a new cluster
-	lent   map[*Copy]bool  // other copies from which a topic was taken
+	// base is the metadata that the recovery starts from: the chosen surviving copy, or that of a
+	// new cluster.
+	base *metadata.Image
+	// lent contains the copies of the cluster metadata, other than the chosen one, from which a
+	// topic was taken.
+	lent   map[*Copy]bool
 	topics map[string]*topic
-	seen   map[int32]bool // the nodes that have a directory among the sources
+	// seen contains the nodes for which the recovery was given at least one directory to read.
+	seen map[int32]bool
 }
 
 // Metadata computes the metadata with which a cluster can continue. In the result no broker is
@@ -127,8 +134,8 @@ func ContentOf(image *metadata.Image) string {
 	}, ", ")
 }
 
-// findUnseen finds the brokers that the metadata names, but that have no directory among the
-// sources.
+// findUnseen finds the brokers that appear in the metadata, but for which the recovery was given no
+// directory to read.
 func (b *builder) findUnseen() {
 	b.seen = map[int32]bool{b.NodeID: true}
 	for _, d := range b.Directories {
@@ -157,7 +164,8 @@ func (b *builder) findUnseen() {
 	b.Unseen = slices.DeleteFunc(slices.Sorted(maps.Keys(known)), func(id int32) bool { return b.seen[id] })
 }
 
-// Describe returns a summary of each source.
+// Describe returns a summary of each directory and each copy of the metadata that a recovery would
+// use.
 func Describe(e Evidence) []string {
 	b := &builder{Evidence: e}
 	b.describeSources()
@@ -228,9 +236,11 @@ func (b *builder) nodesWith(c *Copy, r relation) (ids []int32) {
 
 // makeImage builds the new image, with raised offsets, epochs and producer ids.
 func (b *builder) makeImage() error {
-	// Raise the numbers above all sources, not only above the chosen copy. Every node must see the
-	// result as newer than its own log, or it would refuse to follow. A reused leader epoch would
-	// hide diverged replicas, and a reused producer id would make new records look like duplicates.
+	// Choose offsets, epochs and producer ids above all that were found anywhere, not only above
+	// those in the metadata that the recovery starts from. There are three reasons:
+	//   - A node would refuse the rebuilt metadata unless it is newer than the node's own log.
+	//   - A reused leader epoch would hide diverged replicas.
+	//   - A reused producer id would make new records look like duplicates.
 	h := b.highest()
 	end, err := offsets.above(h.offset, b.NowMs)
 	if err != nil {
@@ -303,16 +313,17 @@ func (b *builder) topicRecords(t *topic, h highest) ([]metadata.Record, error) {
 		made.Restored, made.Comeback = old.Restored, &metadata.Comeback{FormerName: old.Name, EarlierNames: old.EarlierNames}
 	}
 	if made.Comeback == nil && slices.ContainsFunc(t.partitions, (*metadata.Partition).IsComingBack) {
-		// Mark the topic itself as being restored too, or `gregor trash` would not list its waiting
-		// partitions.
+		// Some partitions still wait to be restored from the trash. Mark the topic itself as being
+		// restored too, or `gregor trash` would not list them.
 		made.Comeback = &metadata.Comeback{FormerName: t.name}
 	}
 	records := []metadata.Record{made.Record()}
 	for i, p := range t.partitions {
 		if p.IsComingBack() {
 			p = withEndsLost(p)
-			// Discard the lists of open transactions. In the lost metadata the partition may have
-			// had a leader, which has written markers since.
+			// The partition was being restored from the trash. Discard the lists of its open
+			// transactions, which may be out of date. The lost part of the metadata may have given
+			// the partition a leader, which may have ended them.
 			p.Comeback.TxnLists = nil
 			p.Comeback.Unlisted = p.Replicas
 		}
@@ -347,8 +358,8 @@ func (b *builder) topicRecords(t *topic, h highest) ([]metadata.Record, error) {
 
 type partitionEpochs struct{ leader, partition int32 }
 
-// highest contains the highest offsets, epochs and producer ids of all sources, including the
-// copies that were not chosen.
+// highest contains the highest offsets, epochs and producer ids that the recovery has found
+// anywhere, even in copies of the metadata that it does not otherwise use.
 type highest struct {
 	offset     int64
 	epoch      int32

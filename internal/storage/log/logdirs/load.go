@@ -43,21 +43,23 @@ func (d *Dirs) loadDir(dir *logDir, places map[ident.TopicPartition]int) error {
 		err = d.syncRecoveredLogs(dir)
 	}
 	if err == nil {
-		// Drop the entries of logs that are gone, which a later partition of the same name would
-		// inherit. This also lowers the recovery point of a log that has become shorter, before new
-		// records could count as flushed.
+		// Rewrite the checkpoint files now, for two reasons. They may list logs that are gone,
+		// whose offsets a later partition of the same name would inherit. And a log that has become
+		// shorter needs a lower recovery point, or its new records would wrongly count as flushed.
 		err = d.checkpoint(dir)
 	}
 	if err == nil {
-		// After a reboot, recovery has flushed every log with records, including its topic id.
-		// After a mere kill, an id may still be only in the page cache, so its durable copy in
-		// .gregor_new_ids must stay.
+		// The file .gregor_new_ids is a durable backup of the topic ids of new logs. After a reboot
+		// it is no longer needed, because recovery has flushed every log with records, including
+		// its topic id. If only the process was killed, a log's own id file may still be only in
+		// the page cache, so the backup must stay.
 		if !dir.sameBoot {
 			d.forgetNewIDs(dir)
 		}
-		// The boot id comes last. It tells the next start that no log has traces of a power
-		// failure, so that an invalid batch before intact batches is damage. If this process is
-		// killed earlier, the old id remains, and the next start repeats the recovery.
+		// Store the kernel's boot id last, when all logs are recovered. If the next start finds the
+		// same id, there was no power failure in between. It then treats an invalid batch before
+		// intact batches as corruption, not as a torn write. If this process is killed before this
+		// point, the old id remains, and the next start repeats the recovery.
 		err = d.writeBoot(dir)
 	}
 	if logio.IsShortage(err) {
@@ -176,8 +178,8 @@ func (d *Dirs) openWith(key ident.TopicPartition, b brokenLog) (*log.Log, error)
 	o.EpochsShowStart = b.dir.epochsShowStart && !b.writtenByThisProcess
 	o.MovedIn = b.dir.isMovedIn(b)
 	o.MustExist = true
-	// A high watermark does not prove that a segment exists after a power failure, which can lose
-	// files that were never flushed.
+	// A checkpointed high watermark above 0 normally proves that the log must have a segment. That
+	// does not hold after a power failure, which can lose files that were never flushed.
 	o.HadRecords = o.RecoveryPoint > 0 || o.HighWatermark > 0 && (o.CleanShutdown || o.SameBoot)
 	if err := d.restoreLostID(b); err != nil {
 		return nil, fmt.Errorf("restoring the topic id of %s: %w", b.path, err)

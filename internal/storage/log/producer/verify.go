@@ -25,8 +25,9 @@ type verification struct {
 	epoch int16
 	adds  bool // adds is true for transaction version 2, where the coordinator also adds the partition.
 
-	// lowestSequence is the lowest sequence number of a waiting batch. Later batches must not be
-	// written before it, or it would be out of order for ever.
+	// lowestSequence is the lowest sequence number among the producer's batches that wait for the
+	// coordinator's verification. If a later batch were written first, that batch would be refused
+	// as out of order forever.
 	lowestSequence int32
 }
 
@@ -59,9 +60,11 @@ func (ps *Table) StartVerification(id int64, epoch int16, sequence int32, adds b
 	return v.guard, nil
 }
 
-// TakeVerifications continues the verifications of a closed log with the same records. Each table
-// numbers its own guards, so the numbering continues too. Otherwise a late append with a guard of
-// the old log could open a later transaction.
+// TakeVerifications is called when a log replaces a closed log with the same records. It takes over
+// the transaction verifications (KIP-890) that are pending in the old log's table.
+//
+// It also takes over the counter from which Guard values are drawn. If a value were reused, a
+// delayed append with an old Guard could open a later transaction.
 func (ps *Table) TakeVerifications(old *Table) {
 	ps.verifying, ps.lastGuard = old.verifying, old.lastGuard
 	old.verifying = nil
@@ -114,9 +117,11 @@ func (ps *Table) checkNotOvertaking(p *entry, b record.Batch, offset int64) erro
 	return nil
 }
 
-// endsVerification reports whether a marker ends the transaction that a waiting batch belongs to.
-// In transaction version 2 the marker has a later epoch than its transaction; a waiting batch with
-// the marker's epoch belongs to the next transaction, which waits for this marker.
+// endsVerification reports whether the producer has a batch that waits for the coordinator's
+// verification, and the marker ends that batch's transaction.
+//
+// In transaction version 2, a marker has a higher producer epoch than the transaction that it ends.
+// So a batch with the same epoch as the marker belongs to the next transaction, and keeps waiting.
 func (ps *Table) endsVerification(marker record.Batch, t AppendOptions) bool {
 	v := ps.verifying[marker.ProducerID()]
 	return v != nil && (t.TransactionVersion < 2 || v.epoch < marker.ProducerEpoch())
