@@ -12,8 +12,8 @@ import (
 )
 
 // OffsetFetch: versions 1-10 (KIP-447 require stable in 7, KIP-709 several groups in 8, KIP-848
-// member epochs in 9, KIP-516 topic ids in 10). The member epoch is ignored, because only groups of
-// the KIP-848 protocol use it.
+// member epochs in 9, KIP-516 topic ids in 10). The coordinator checks the member epoch only for
+// streams groups and KIP-848 consumer groups.
 func (b *Broker) offsetFetch(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.OffsetFetchRequest)
 	switch {

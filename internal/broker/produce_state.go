@@ -13,10 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// produceState is a Produce request with the state of its processing. It contains the
-// [server.Request] whose Body it is, so both share one allocation. If the response is sent before
-// the handler returns, which is usual for partitions with one replica, the struct is reused, and
-// the next request allocates nothing.
+// produceState is a Produce request with the state of its processing. The decoded request and its
+// [server.Request] are both fields, so they need only one allocation.
+//
+// The struct is reused for the next request if the response is sent before the handler returns.
+// That is usual for partitions with one replica.
 type produceState struct {
 	kmsg.ProduceRequest
 	memory  int // size of the decoded request in bytes
@@ -25,12 +26,13 @@ type produceState struct {
 	b       *Broker
 
 	timeout time.Duration
-	// unwritten counts the batches whose append is postponed or waits for the transaction
-	// coordinator. The handler holds one extra count until it has visited all partitions.
+	// unwritten counts the batches that are not yet in their logs, because their append is
+	// postponed or waits for the transaction coordinator. The handler adds 1 until it has visited
+	// all partitions, so that the counter cannot reach zero too early.
 	unwritten atomic.Int32
 	openings  []replica.Opening // batches whose transaction must be verified
-	// uncommitted counts the partitions that wait for their commit. It includes one extra count
-	// until all batches are written.
+	// uncommitted counts the partitions that wait for their batch to be replicated. It is 1 higher
+	// until all batches are written, so that it cannot reach zero too early.
 	uncommitted atomic.Int32
 	counted     time.Time // when the request was charged to the produce quota
 	room        float64   // bytes that the quota allows after this request

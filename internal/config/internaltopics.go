@@ -13,8 +13,9 @@ type InternalTopic struct {
 	Config        map[string]string
 }
 
-// CoordinatorTopics lists the topics of the coordinators. ReplicasKey is the broker setting with a
-// topic's replication factor. Stores is a singular noun for the topic's content, for messages.
+// CoordinatorTopics lists the internal topics of the coordinators.
+//   - ReplicasKey is the broker setting with the topic's replication factor.
+//   - The Stores field names the topic's content in messages, for example "group".
 var CoordinatorTopics = []struct{ Name, ReplicasKey, Stores string }{
 	{ident.OffsetsTopic, "offsets.topic.replication.factor", "group"},
 	{ident.TransactionsTopic, "transaction.state.log.replication.factor", "transaction"},

@@ -43,8 +43,8 @@ type Listeners struct {
 	// ControllerIsGiven is set if advertised.listeners contains the first controller listener.
 	// Otherwise its address is derived from other settings.
 	ControllerIsGiven bool
-	// Unused names the broker listeners in advertised.listeners that this node ignores, because it
-	// is only a controller.
+	// Unused is for a node that is only a controller. It lists the broker listeners in
+	// advertised.listeners, which such a node ignores.
 	Unused string
 }
 
@@ -300,8 +300,8 @@ func (v *Values) advertised(ls *Listeners, protocols map[string]string, isContro
 	return nil
 }
 
-// advertise validates the advertised listeners in given, and fills in missing hosts and ports. text
-// is the value of advertised.listeners, or "" if it is not set.
+// advertise validates the given advertised listeners, and fills in missing hosts and ports. The
+// text argument is the value of advertised.listeners, or "" if that is not set.
 func advertise(key, text string, given, listeners []Listener) (list []Listener, err error) {
 	for _, l := range given {
 		i := slices.IndexFunc(listeners, func(b Listener) bool { return b.Name == l.Name })

@@ -47,7 +47,8 @@ func CheckImplementation(name, text string) error {
 		name, trim(text))
 }
 
-// checkProtection refuses settings that ask for protection and would have no effect.
+// checkProtection refuses security settings that would be silently ignored, such as a custom TLS
+// implementation or a key with a wrong listener prefix.
 func checkProtection(v *Values) error {
 	texts := v.texts()
 	for _, name := range sortedKeys(texts) {
@@ -86,8 +87,8 @@ func (v *Values) overlooked(name string) (meant string) {
 	return meant
 }
 
-// prefixWarnings returns warnings for settings that are ignored because of their listener prefix,
-// but that checkProtection does not refuse.
+// prefixWarnings warns about settings that have no effect because their listener.name prefix is
+// wrong or incomplete. The dangerous cases are errors instead; see checkProtection.
 func prefixWarnings(v *Values) []Warning {
 	var list []Warning
 	for _, name := range sortedKeys(v.extra) {

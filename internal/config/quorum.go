@@ -66,8 +66,9 @@ func (v *Values) IsAlone() bool {
 	if len(q.Voters) > 0 {
 		return len(q.Voters) == 1
 	}
-	// A single bootstrap server may be this node, or a member of a quorum that this node should
-	// join. Without process.roles it can only be this node.
+	// If controller.quorum.bootstrap.servers has one entry, that may be this node's own address, or
+	// a member of a quorum that this node should join. Assume that it is this node only if
+	// process.roles is not set.
 	return len(q.Bootstrap) == 0 || !v.Has("process.roles")
 }
 

@@ -27,9 +27,11 @@ func IsTiered(overrides map[string]string) bool { return isTrue(overrides[Tiered
 
 func isTrue(text string) bool { return strings.EqualFold(trim(text), "true") }
 
-// LocalRetention returns how much of a topic's records stays on the local disks; -1 is no limit.
-// unit is "ms" or "bytes". It is never more than the total retention, which a default of the broker
-// may have lowered since the topic's settings were checked.
+// LocalRetention returns a topic's effective local.retention.ms or local.retention.bytes, for the
+// unit "ms" or "bytes". -1 means no limit.
+//
+// The result is capped at the total retention. That is needed because the broker's default
+// retention may have been lowered since the topic's settings were validated.
 func (v *Values) LocalRetention(unit string) int64 {
 	local := v.Int64("local.retention." + unit)
 	total := v.Int64("retention." + unit)

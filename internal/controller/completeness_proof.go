@@ -6,16 +6,17 @@ import (
 	"gregor/internal/metadata"
 )
 
-// isProvenCompleteLeader reports whether an election may be marked with LeaderComplete, which
-// asserts that the new leader has all committed records. Followers then delete the records that
-// this leader lacks, instead of setting them aside (see metadata/history.go).
+// isProvenCompleteLeader reports whether a newly elected leader is certain to have all committed
+// records. The election is then marked with LeaderComplete. This lets followers delete the records
+// that the leader lacks, instead of saving them for the operator (see metadata/history.go).
 //
-// Nothing can be asserted for a sole replica, or if a replica's broker sends no log reports. In
-// these cases Kafka's rules keep a replica in the ISR, or as the last leader, although it may have
-// lost records (see markPossiblyIncomplete).
+// There is no certainty if the partition has only one replica, or if the broker of some replica
+// never reports its log ends to the controller. In these cases Kafka's rules keep a replica in the
+// ISR, or as the last leader, although it may have lost records (see markPossiblyIncomplete).
 func (c *partitionChange) isProvenCompleteLeader(leader int32, unclean bool) bool {
 	if leader == metadata.NoLeader || c.old.Leader != metadata.NoLeader && c.old.InISR(leader) {
-		// LeaderComplete is not needed without a leader, or for a direct handover within the ISR.
+		// No proof is needed if no leader is elected, or if the current leader hands over to a
+		// member of the ISR.
 		return false
 	}
 	sendsNoReports := func(id int32) bool { return c.logOf(id).state == logNeverReported }
@@ -25,9 +26,9 @@ func (c *partitionChange) isProvenCompleteLeader(leader int32, unclean bool) boo
 	if !unclean {
 		return isKnownComplete(c.old, leader)
 	}
-	// The last leader continued without this replica, and may have accepted records with acks=1 for
-	// hours. Without the ELR feature, Apache Kafka would wait for that leader, so users do not
-	// expect these records to be deleted.
+	// After the elected replica left the ISR, the last leader may have accepted records with acks=1
+	// for hours. Without the ELR feature, Apache Kafka would wait for that leader to return. So
+	// users do not expect these records to be deleted.
 	if d, _ := c.old.Departure(leader); !c.hasELR && d.HasEnd() && !c.old.InISR(leader) {
 		return false
 	}

@@ -29,8 +29,8 @@ func stateOf(b *metadata.Broker) brokerState {
 	return stateActive
 }
 
-// brokerHeartbeat handles BrokerHeartbeat. It renews the session of the broker, which may also ask
-// for another state.
+// brokerHeartbeat handles BrokerHeartbeat. It renews the broker's session. It also fences or
+// unfences the broker, or advances its controlled shutdown, as the request asks.
 func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decision {
 	resp := req.ResponseKind().(*kmsg.BrokerHeartbeatResponse)
 	// A delayed heartbeat of an earlier process must neither renew the session of its successor nor
@@ -68,9 +68,9 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 		}
 	}
 	records = append(records, m.dirsOffline(e, b, req.OfflineLogDirs)...)
-	// All records of a decision are computed from the same state, so a second change of a partition
-	// would overwrite the first. These two steps therefore run only if there are no records yet.
-	// Otherwise they wait for the next heartbeat.
+	// The next two steps may change partitions, but do not see the metadata records collected so
+	// far. So they could overwrite an earlier change of the same partition. Each step therefore
+	// runs only if there are no records yet, and otherwise waits for the next heartbeat.
 	if hungDirs && len(records) == 0 {
 		records = m.handleDiskFaults(e, b.ID)
 	}
@@ -84,15 +84,17 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 	resp.IsFenced = next == stateFenced || next == stateMayStop
 	resp.ShouldShutdown = next == stateMayStop
 	d := decision{records: records, splittable: true, reply: resp}
-	// With ZooKeeper, brokers ask ZooKeeper itself where the metadata log ends. The records that
-	// proveMetadataEnd appends would pile up during a ZooKeeper outage.
+	// Tell the broker where the metadata log ends, if it asks. That may append a no-op record, to
+	// prove that this controller is still active. Skip this with ZooKeeper, where such records
+	// would pile up during an outage. There, brokers ask ZooKeeper directly.
 	if !resp.IsFenced && logreport.AsksForMetadataEnd(&req.UnknownTags) && !e.config.OnZooKeeper() {
 		logreport.SetMetadataEnd(&resp.UnknownTags, m.proveMetadataEnd(e, &d))
 	}
 	return d
 }
 
-// lost fences a broker whose process has ended, unless another process has registered since.
+// lost is called when a broker's process is known to have ended. It fences the broker, unless a new
+// process has registered since.
 func (m *machine) lost(e env, id int32, epoch int64) decision {
 	b := m.hard.image.Broker(id)
 	if b == nil || b.Epoch != epoch || b.Fenced {
@@ -109,9 +111,11 @@ func (m *machine) nextState(b *metadata.Broker, now brokerState, req *kmsg.Broke
 		if req.WantShutdown {
 			return stateMayStop
 		}
-		// The broker epoch is the offset of the registration. A broker that has applied this offset
-		// also knows that its previous process was removed from the ISRs, so it cannot act on an
-		// old leadership. A broker that was shutting down must register again before it can lead.
+		// Unfence the broker only once it has applied the metadata up to its own registration,
+		// whose offset is the broker epoch. By then it knows that its previous process was removed
+		// from the ISRs, so it cannot act on an old leadership.
+		//
+		// A broker that was shutting down stays fenced until it registers again.
 		if !req.WantFence && !b.ShuttingDown && req.CurrentMetadataOffset >= b.Epoch {
 			return stateActive
 		}
@@ -166,8 +170,9 @@ func (m *machine) unfence(e env, b *metadata.Broker, failed []metadata.UUID) []m
 	m.soft.reports.unfencedMs[b.ID] = e.nowMs
 	isLive := func(id int32) bool { return id == b.ID || m.hard.isActive(id) }
 	for at := range m.partitions(e, m.hard.leaderless.intersection(m.hard.replicasOn[b.ID])) {
-		// The image still lists a newly failed directory as online. A replica elected there would
-		// stay leader, because dirsOffline sees the state before this election, and acts only once.
+		// Do not elect a replica in a directory that this same heartbeat reports as failed. The
+		// image still lists that directory as online. The failure is handled only once, by code
+		// that does not see this election, so the replica would stay leader.
 		if slices.Contains(failed, at.p.Dir(b.ID)) {
 			continue
 		}

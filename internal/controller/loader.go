@@ -13,9 +13,12 @@ import (
 	"gregor/internal/metadata"
 )
 
-// loader turns committed batches into images, in one goroutine that touches no disk. If it falls
-// behind, it applies all waiting batches in one step. It is the journal's handler. It passes
-// changes of leadership to the controller, but only after the images up to that point.
+// loader receives the committed batches of the metadata log as a journal.Handler, and turns them
+// into images. It runs in one goroutine that does no disk I/O. If it falls behind, it applies all
+// waiting batches in one step.
+//
+// It also tells the controller when the log's leader changes, but first delivers the images that
+// precede the change.
 type loader struct {
 	log       *slog.Logger
 	clusterID string
@@ -35,9 +38,11 @@ type loader struct {
 	wake   chan struct{} // wakes the goroutine; see wake.Up
 	done   chan struct{}
 
-	image      atomic.Pointer[metadata.Image] // the newest committed image
-	publishers []metadata.Publisher           // see AddControllerPublisher; used only by the loader's goroutine
-	delta      *metadata.Delta                // changes since image; nil if there are none
+	image atomic.Pointer[metadata.Image] // the newest committed image
+	// publishers receive each new image directly from the loader's goroutine. No other goroutine
+	// uses this field.
+	publishers []metadata.Publisher
+	delta      *metadata.Delta // changes since image; nil if there are none
 	// inTxn is true while a metadata transaction is open (KIP-868). No image is published during a
 	// transaction.
 	inTxn bool
@@ -181,8 +186,8 @@ func (l *loader) work(queue []any) error {
 				}
 			}
 		case func() error:
-			// Publish the earlier batches first. A new leader's machine must start from an image
-			// with all committed records.
+			// Publish the earlier batches first. This item may make the node the active controller,
+			// which must start from an image with all committed records.
 			l.publish()
 			if err := item(); err != nil {
 				return err

@@ -64,12 +64,13 @@ func (b *Broker) Endpoint(listener string) (Endpoint, bool) {
 	return Endpoint{}, false
 }
 
-// HasLost reports whether dir, the directory id that the metadata stores for a replica on b, marks
-// that replica as lost. b may be nil.
+// HasLost reports whether the metadata marks a replica on broker b as lost. dir is the directory id
+// that the metadata stores for the replica. b may be nil.
 //
-// Older gregor releases mark a lost replica with dirLostInFormat1, which means UNASSIGNED in Apache
-// Kafka. A Kafka broker with several directories keeps that id for a newly reassigned replica until
-// it restarts. So with several directories, that id counts as a loss only if b runs gregor.
+// One id is ambiguous: dirLostInFormat1 means "lost" in older gregor releases, but UNASSIGNED in
+// Apache Kafka. A Kafka broker with several directories keeps that id for a newly reassigned
+// replica until it restarts. So if b has several directories, that id means "lost" only if b runs
+// gregor.
 func (b *Broker) HasLost(dir UUID) bool {
 	if dir == dirLostInFormat1 && b != nil && len(b.Dirs) > 1 {
 		return b.Features[logreport.Feature].Max >= 1

@@ -5,13 +5,14 @@ import (
 	"sync"
 )
 
-// Extend merges the following delta into the finished delta d, as if the records of both had been
-// applied to d. The cost is proportional to the size of later. The caller must have exclusive
-// access to d.
+// Extend merges two consecutive deltas: afterwards d also contains the changes of the second delta,
+// which is the argument. d must be finished, and the caller must have exclusive access to it. The
+// cost is proportional to the size of the second delta.
 //
-// Extend returns false and changes nothing if either delta comes from a snapshot, where a missing
-// topic does not prove a deletion. It also returns false if later reuses the id of a topic that d
-// deletes, because a delta holds only one change for each id.
+// Extend returns false and changes nothing in two cases:
+//   - Either delta comes from a snapshot, where a missing topic does not prove a deletion.
+//   - The second delta reuses the id of a topic that d deletes. A delta can hold only one change
+//     for each id.
 func (d *Delta) Extend(later *Delta) bool {
 	if d.snapshot || later.snapshot || d.allTopicsNew || later.allTopicsNew {
 		return false

@@ -30,9 +30,9 @@ func (n *Node) hangChanged(hung bool) {
 		return
 	}
 	n.broker.replicas.DiskHangs()
-	// Close the connections that are blocked on the disk. New requests no longer reach the disk, so
-	// after this pause every blocked connection has been silent for at least the length of the
-	// pause.
+	// Close the connections that are blocked on the disk, which are recognized by their lack of
+	// progress. Wait first, so that those that have only just blocked are recognized too. No
+	// further connections can block meanwhile, because new requests no longer reach the disk.
 	silence := n.diskTimeout() / 2
 	time.Sleep(silence)
 	if closed := n.broker.server.Server().CloseStuck(silence); closed > 0 {
@@ -79,8 +79,8 @@ func (s *stopper) diskHangs() bool {
 	return s.metadata.Hung() || dirs != nil && len(dirs.Hung()) > 0
 }
 
-// try runs a step and returns its error. If the step is slow and a disk hangs, try leaves the step
-// running, renews the deadline for the later steps, and returns nil.
+// try runs one step of the node's shutdown, and returns its error. If the step is slow and a disk
+// hangs, try stops waiting for it and returns nil. The remaining steps then get a new deadline.
 func (s *stopper) try(step func(context.Context) error) error {
 	ctx := s.ctx
 	result := make(chan error, 1)
@@ -107,7 +107,7 @@ func (s *stopper) do(steps ...func()) {
 	}
 }
 
-// within is like try, but the step cannot fail.
+// within runs a shutdown step that cannot fail. It stops waiting for the step if a disk hangs.
 func (s *stopper) within(step func(context.Context)) {
 	_ = s.try(func(ctx context.Context) error {
 		step(ctx)

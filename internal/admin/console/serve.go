@@ -76,8 +76,9 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 	}
 }
 
-// runLimited runs f in a work slot, with a timeout. f is not cancelled if the browser disconnects,
-// because cancelling a Kafka request would close a connection that the session's other pages share.
+// runLimited runs f with a timeout, and limits how many such calls run at once. f is not cancelled
+// if the browser disconnects, because cancelling a Kafka request would close a connection that the
+// session's other pages share.
 func (c *Console) runLimited(r *http.Request, costly bool, f func(context.Context) error) error {
 	limit := c.work
 	if costly {

@@ -14,8 +14,8 @@ func judgeProblems(f *facts) (found findings) {
 	byKind := map[health.Kind]*affected{}
 	add := func(node string, problems []health.Tally) {
 		for _, t := range problems {
-			// Prefer the balance check, which also considers sizes, to a broker's report based on
-			// counts.
+			// Skip a broker's report of an imbalance if the doctor has checked the balance itself.
+			// The broker only counts partitions, while the doctor also considers their sizes.
 			if t.Kind == health.Imbalance && f.balance != nil {
 				continue
 			}

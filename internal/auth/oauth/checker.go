@@ -87,8 +87,8 @@ func (c *Checker) Start() {
 	}
 }
 
-// Close stops the background refresh, unless next, the checker that replaces c, has taken it over.
-// next may be nil.
+// Close stops the background refresh of the keys, unless a new checker has taken them over. The
+// argument is the checker that replaces c, or nil.
 func (c *Checker) Close(next *Checker) {
 	if k := c.keys(); k != nil && k != next.keys() {
 		k.close()

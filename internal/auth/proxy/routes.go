@@ -98,8 +98,9 @@ func (s settings) socksProxy() (*url.URL, error) {
 	return proxy, nil
 }
 
-// address builds a proxy URL from the Host property of the first prefix, and the first Port
-// property that is set.
+// address builds a proxy URL from Java properties such as http.proxyHost and http.proxyPort, whose
+// prefix is "http.proxy". The host comes from the first of the prefixes. The port comes from the
+// first prefix for which a port is set.
 func (s settings) address(scheme string, defaultPort int, prefixes ...string) (*url.URL, error) {
 	host := strings.Trim(s.text(prefixes[0]+"Host"), "[]")
 	if strings.ContainsAny(host, "/@ ") || strings.Contains(host, ":") && net.ParseIP(host) == nil {

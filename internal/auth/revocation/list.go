@@ -45,7 +45,7 @@ var (
 type list struct {
 	header *x509.RevocationList // the CRL without its entries
 	source string               // the file path or URL
-	issuer string               // the issuer's name in the form of nameKey
+	issuer string               // the issuer's distinguished name, in lower case
 	signed []byte
 	scope  scope
 	delta  bool
@@ -161,9 +161,11 @@ func splitPEM(text []byte) (encoded [][]byte, err error) {
 	return encoded, nil
 }
 
-// parseList parses a DER-encoded CRL. It indexes the entries itself, and gives crypto/x509 a copy
-// without entries, relabelled as version 2. That package would need several hundred bytes per
-// entry, and rejects version 1, which openssl writes by default.
+// parseList parses a DER-encoded CRL. It passes a modified copy to crypto/x509:
+//   - The copy has no entries, because crypto/x509 needs several hundred bytes for each. parseList
+//     indexes the entries itself.
+//   - The copy is labelled as version 2, because crypto/x509 rejects version 1, which openssl
+//     writes by default.
 func parseList(encoded cryptobyte.String) (*list, error) {
 	var outer, signed, fields, algorithm, issuer cryptobyte.String
 	if !encoded.ReadASN1(&outer, der.SEQUENCE) || !outer.ReadASN1Element(&signed, der.SEQUENCE) {

@@ -31,7 +31,7 @@ func attributes(message, names string) (values []string, more string, err error)
 // saslName escapes commas and equals signs in a user name.
 func saslName(user string) string { return strings.NewReplacer("=", "=3D", ",", "=2C").Replace(user) }
 
-// userName is the inverse of saslName.
+// userName unescapes a user name from a SCRAM message: =2C becomes a comma, and =3D an equals sign.
 func userName(name string) (string, error) {
 	var b strings.Builder
 	for rest := name; rest != ""; {

@@ -43,8 +43,8 @@ type Matcher struct {
 
 	// The remaining fields are scratch space for building a state.
 
-	// visited marks the instructions that the current call of expand has reached: their entries
-	// equal round, which each call increments.
+	// visited[i] == m.round means that the current call of expand has reached instruction i. Each
+	// call increments m.round, so the slice need not be cleared.
 	visited []uint32
 	round   uint32
 	stack   []uint32
@@ -67,8 +67,9 @@ type state struct {
 	accepts bool
 }
 
-// The kinds of the previous character in state.key. Except for atStart, each value is an example of
-// its kind, so it can be passed to syntax.EmptyOpContext.
+// A DFA state records what kind of character came before, because assertions such as ^ and \b
+// depend on it. Each kind except atStart is represented by a sample character, which can be passed
+// to syntax.EmptyOpContext.
 const (
 	atStart      = 0
 	afterNewline = '\n'

@@ -33,7 +33,8 @@ func (f *Freezer) Thaw() {
 	f.thawed, f.blocked = nil, nil
 }
 
-// Blocks reports whether an operation is currently blocked on a path that contains part.
+// Blocks reports whether an operation is currently blocked on a path that contains the given
+// substring.
 func (f *Freezer) Blocks(part string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -7,14 +7,15 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// minFromBacklog is the minimum number of partitions that a read takes from the backlog, which
-// holds the partitions whose records did not fit into earlier responses. A read takes two more for
-// each partition that had records in the last response.
+// minFromBacklog helps to size the reads of a fetch session. Partitions whose records did not fit
+// into earlier responses wait in a backlog. A fetch first tries minFromBacklog + 2*n of them, where
+// n is the number of partitions that had records in the last response.
 const minFromBacklog = 16
 
-// readSession reads the changed partitions of the session, and the first partitions of the backlog.
-// If these do not satisfy the request, it reads the whole backlog, so that a request never waits
-// while unread records exist.
+// readSession reads the partitions of a fetch session that have changed. It also reads part of the
+// backlog: the partitions whose records did not fit into earlier responses. If that does not
+// satisfy the request, it reads the whole backlog, so that a request never waits while unread
+// records exist.
 func (c *Call) readSession() readResult {
 	for wholeBacklog := false; ; wholeBacklog = true {
 		unread := c.gatherChanged(wholeBacklog)
@@ -32,11 +33,11 @@ func (c *Call) readSession() readResult {
 	}
 }
 
-// gatherChanged fills c.parts with the session partitions to read, and returns how many partitions
-// remain in the backlog.
+// gatherChanged fills c.parts with the partitions of the fetch session to read. It returns how many
+// other partitions still have records that did not fit into earlier responses.
 //
-// It selects no partitions if a newer request has arrived. The changes are left to the newer
-// request, which may have other positions or another view.
+// It selects no partitions if the session has received a newer request. That request must read
+// them, because it may have other fetch offsets or parameters.
 func (c *Call) gatherChanged(wholeBacklog bool) (unread int) {
 	s := c.session
 	s.mu.Lock()
@@ -82,12 +83,13 @@ func (c *Call) addFromSession(p *sessionPartition) {
 		added.refuse(p.refusal)
 	}
 	p.watch.role = added.role
-	// Watch the replica before it is read. A change is then either visible to the read or marks the
-	// partition again.
+	// Start watching the replica before reading it, so that no change is missed. Either this read
+	// sees a change, or the watch schedules another read.
 	p.watchReplica(added.replica)
 }
 
-// keepChanged decides which of the partitions that were read must be read again.
+// keepChanged runs after a fetch has read partitions of its session. It decides which of them the
+// session's next fetch must read again.
 func (c *Call) keepChanged(found *readResult) {
 	s := c.session
 	s.mu.Lock()
@@ -100,13 +102,14 @@ func (c *Call) keepChanged(found *readResult) {
 	}
 }
 
-// keep decides when a partition that was just read is read again. A partition that is marked as
-// changed is part of the next read. A partition whose records did not fit waits in the backlog. Any
-// other partition is idle until it changes.
+// keep decides when a fetch session next reads a partition that it has just read:
+//   - A partition that is marked as changed is part of the next read.
+//   - A partition whose records did not fit into the response waits in a queue, the backlog.
+//   - Any other partition is not read until it changes.
 //
-// mayBeFull is true if the response contains records of earlier partitions. Only then can an empty
-// answer be due to a full response. A partition whose answer is empty for another reason must stay
-// out of the backlog, because it would block the partitions behind it.
+// mayBeFull is true if the response contains records of earlier partitions. Only then can lack of
+// space explain why this partition returned no records. If there is another reason, the partition
+// must stay out of the backlog, where it would block the partitions behind it.
 func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 	s := c.session
 	p := in.inSession
@@ -117,8 +120,9 @@ func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 	switch {
 	case p.removed:
 	case s.isFollower() && answer.ErrorCode != 0:
-		// After an error the leader may not have recorded the position, and an Apache Kafka
-		// follower need not resend it. So report the stored position again.
+		// After an error, the leader may not have recorded the follower's fetch offset. An Apache
+		// Kafka follower need not send that offset again. So treat the offset stored in the session
+		// as new on the next fetch.
 		p.newPosition = true
 		s.markChanged(p)
 	case p.hasChanges(answer) || in.awaitsTier:
@@ -131,7 +135,8 @@ func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 	}
 }
 
-// noteRead remembers a denial, or a pending or failed remote read, for the later reads of the same
+// noteRead remembers that the client may not read this partition, or that a read from the remote
+// tier is pending or has failed. A long poll reuses that result when it reads again for the same
 // request. The caller holds the session's mutex.
 func (p *sessionPartition) noteRead(in *part, requestNo int) {
 	p.watch.awaitsTier = in.awaitsTier

@@ -89,8 +89,8 @@ func isSpecific(t kmsg.ACLResourcePatternType) bool {
 	return t == kmsg.ACLResourcePatternTypeLiteral || t == kmsg.ACLResourcePatternTypePrefixed
 }
 
-// patternType parses --resource-pattern-type. It returns UNKNOWN for an invalid value, which the
-// method patterns rejects.
+// patternType parses --resource-pattern-type. It returns UNKNOWN for an invalid value;
+// options.patterns reports the error.
 func (f *options) patternType() kmsg.ACLResourcePatternType {
 	t, _ := kmsg.ParseACLResourcePatternType(f.pattern.Value())
 	return t

@@ -14,8 +14,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// A table with more than maxRows rows is cut to the brokers that change most, with about shortRows
-// rows.
+// If the table of brokers has more than maxRows rows, it is shortened to about shortRows rows.
+// These show the brokers that the plan affects most.
 const (
 	maxRows   = 60
 	shortRows = 20
@@ -36,8 +36,8 @@ func (s *session) showPlan(cluster *plan.Cluster, p *plan.Plan, goal plan.Goal) 
 	s.printNotes(p.Notes)
 }
 
-// printWarnings prints the warnings about a plan in a preview. With --execute, package run reports
-// them instead.
+// printWarnings prints the warnings about a plan that is only previewed. With --execute, the code
+// that executes the plan reports them instead.
 func (s *session) printWarnings(cluster *plan.Cluster, p *plan.Plan) {
 	for _, warning := range run.Warnings(cluster, p) {
 		s.say("Warning: " + warning)

@@ -25,7 +25,8 @@ const CloseTimeout = 3 * time.Second
 // abortKey is the context key for the function that cancels a client's context.
 type abortKey struct{}
 
-// abortable returns the client option that abort requires: a cancellable context.
+// abortable returns an option that gives a client a cancellable context, so that [abort] can
+// interrupt all of the client's calls.
 func abortable() kgo.Opt {
 	ctx, cancel := context.WithCancel(context.Background())
 	return kgo.WithContext(context.WithValue(ctx, abortKey{}, cancel))
@@ -38,9 +39,9 @@ func abort(cl *kgo.Client) {
 	}
 }
 
-// WithGrace returns a context for a tool's final requests, which ends CloseTimeout after ctx ends.
-// At that time all calls of the client fail, whatever their context. Calling stop detaches the
-// client from ctx.
+// WithGrace returns a context for a tool's final requests. It outlives ctx by CloseTimeout. When it
+// ends, all calls of the client fail, whatever their context. Calling stop detaches the client from
+// ctx.
 func WithGrace(ctx context.Context, cl *kgo.Client) (_ context.Context, stop func()) {
 	return abortAfter(ctx, cl, CloseTimeout)
 }

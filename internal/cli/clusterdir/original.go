@@ -13,19 +13,22 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// FollowsComment is written into each properties file whose data paths gregor corrects after its
-// directory is copied. Earlier releases wrote no such comment and made no correction, so a node
-// started from a copy kept using the original's data. The data in a copy without this comment may
-// therefore be years out of date.
+// FollowsComment is a comment that gregor writes into a node's properties file. It tells the user
+// that the data paths are corrected if the directory is copied.
+//
+// A file without it comes from an earlier release, which made no such correction. A node that was
+// started from a copied directory kept using the original's data. So the data in that copied
+// directory may be years out of date.
 const FollowsComment = "If this folder is copied or renamed, gregor corrects the paths in this file."
 
 func (n *Node) isOfEarlierRelease() bool {
 	return !strings.Contains(n.text, FollowsComment) && !strings.Contains(n.text, startBegins)
 }
 
-// RelocateUnasked is like Relocate, but for automatic use when a node starts. It returns an error
-// and leaves n unchanged if the node would switch to data that may be stale, or would share data
-// with the original cluster.
+// RelocateUnasked corrects the data paths of a starting node whose cluster directory was copied or
+// renamed. The user has not asked for this, so it is more careful than Relocate. It returns an
+// error and leaves n unchanged if the node would switch to data that may be stale, or would share
+// data with the original cluster.
 func (c *Cluster) RelocateUnasked(n *Node) (former string, err error) {
 	next := *n
 	former = c.Relocate(&next)
@@ -47,23 +50,25 @@ func (c *Cluster) RelocateUnasked(n *Node) (former string, err error) {
 	return former, nil
 }
 
-// isUsedByOriginal reports whether a node of the original cluster, whose files are in former, uses
-// the data directory dir.
+// isUsedByOriginal is for a cluster directory that was copied. It reports whether a node of the
+// original cluster stores its data in dir. The first argument is the original cluster's directory.
 func (c *Cluster) isUsedByOriginal(former, dir string) bool {
 	original, err := Open(former, c.Kind)
 	if err != nil { // The directory may belong to another user.
 		return false
 	}
 	return slices.ContainsFunc(original.Nodes, func(other *Node) bool {
-		// The original cluster's files may have moved too, for example if two directories swapped
-		// names.
+		// The original cluster's directory may have been renamed too, for example if two
+		// directories swapped names. So correct the paths in its node's config before comparing
+		// them.
 		original.Relocate(other)
 		return slices.ContainsFunc(other.Dirs(), func(taken string) bool { return tool.SameFile(taken, dir) })
 	})
 }
 
-// canReplace reports whether a node can switch from the data directory old to dir without losing
-// data. That holds if old is gone, belongs to another cluster, or has the same content as dir.
+// canReplace reports whether a node can switch from its old data directory to a new one, dir,
+// without losing data. It can if the old directory is gone, belongs to another cluster, or has the
+// same content as the new one.
 func canReplace(dir, old string) bool {
 	was, is := clusterID(old), clusterID(dir)
 	if !exists(old) || tool.SameFile(dir, old) || was != "" && is != "" && was != is {

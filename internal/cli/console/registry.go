@@ -14,7 +14,7 @@ type Format struct {
 	title      string // the name in help texts
 	word       string // the name in kafka-NAME-console-producer
 	subpackage string // the Java subpackage of Confluent's classes
-	class      string // the name within Confluent's class names
+	class      string // the format's part of Confluent's class names, such as "JsonSchema"
 	extension  string
 }
 

@@ -14,8 +14,9 @@ import (
 // on this node.
 type Direct struct {
 	Local Controller
-	// AfterPublished is [controller.Controller.AfterPublished]. If it is nil, the response is sent
-	// as soon as the change is committed.
+	// AfterPublished delays a response until this node has applied the committed metadata; see
+	// [controller.Controller.AfterPublished]. If it is nil, the response is sent as soon as the
+	// change is committed.
 	AfterPublished func(limit time.Duration, then func())
 }
 

@@ -63,9 +63,9 @@ func (m *Machine) find(id string, kind Kind) (*epochGroup, *failure) {
 	return nil, fail(kerr.GroupIDNotFound, "Group %s not found.", id)
 }
 
-// groupFor returns the group of a heartbeat. For a joining member, the result may be a new group,
-// or the converted form of a classic group. groupFor does not add such a group to the machine,
-// because the heartbeat may still be refused. Machine.admit adds it.
+// groupFor returns the group that a heartbeat addresses. For a joining member, that may be a new
+// group, or one converted from a classic group. Such a group is not stored yet, because the
+// heartbeat may still be refused. Machine.admit stores it.
 func (m *Machine) groupFor(b *memberHeartbeat) (*epochGroup, *failure) {
 	g, f := m.find(b.group, b.kind)
 	classic := m.groups[b.group]
@@ -196,14 +196,15 @@ func (m *Machine) admit(g *epochGroup, b *memberHeartbeat) (mb *epochMember, cha
 	return g.members[b.member], mb == nil || p.differsForAssignor(&old), nil
 }
 
-// differsForAssignor reports whether two profiles differ in a field that assignors use.
+// differsForAssignor reports whether two versions of a member's metadata differ in a field that
+// affects the assignment, such as the subscribed topics.
 func (p *profile) differsForAssignor(q *profile) bool {
 	return !slices.Equal(p.topics, q.topics) || p.regex != q.regex || orEmpty(p.assignor) != orEmpty(q.assignor) ||
 		p.process != q.process || !slices.Equal(p.tags, q.tags)
 }
 
-// handOver replaces the static member old with a new member of the given id, which inherits its
-// target and current assignment.
+// handOver replaces a static member with a new member that has the given id. The new member
+// inherits the target assignment and the current assignment.
 func (m *Machine) handOver(g *epochGroup, old *epochMember, id string, profile records.Record) {
 	target, c := g.target[old.id], current{assigned: old.assigned}
 	m.eraseMember(g, old)
@@ -225,10 +226,12 @@ func (m *Machine) advance(g *epochGroup, mb *epochMember, b *memberHeartbeat, ch
 	return moved
 }
 
-// nextHeartbeat returns the interval until a member's next heartbeat. Moving a partition takes up
-// to three heartbeats, so the interval is short during a rebalance. Each member returns to the
-// normal interval at a different time. That spreads the heartbeats evenly, so some member is always
-// due soon when a partition becomes free.
+// nextHeartbeat returns the interval until a member's next heartbeat. The interval is short during
+// a rebalance, because moving a partition to another member takes up to three heartbeats.
+//
+// After the rebalance, each member returns to the normal interval at a different time, which
+// staggers their heartbeats. So whenever a partition loses its owner, some member is about to send
+// a heartbeat.
 func (m *Machine) nextHeartbeat(g *epochGroup, mb *epochMember) int32 {
 	interval := m.limits(g).HeartbeatIntervalMs
 	if short := m.cluster.RebalanceHeartbeatMs; short > 0 && short < interval {

@@ -43,10 +43,12 @@ func (m *Machine) prepareRebalance(g *group, reason string) {
 	}
 }
 
-// minInitialDelayMs is the minimum time that a new group waits after the last member has joined,
-// even without an initial rebalance delay. Clients that start together join a few moments apart. A
-// member that joins after the first rebalance makes the others wait until their next heartbeat: 3 s
-// with default settings. Apache Kafka does not wait if the delay is 0.
+// minInitialDelayMs is the minimum time that a new group waits for more members, even if
+// group.initial.rebalance.delay.ms is 0. Apache Kafka does not wait in that case.
+//
+// Clients that start together join a few moments apart. A member that misses the first rebalance
+// causes a second one. That cannot complete until the others send their next heartbeat, which takes
+// 3 s by default.
 const minInitialDelayMs = 2
 
 func (m *Machine) initialDelayMs() int64 {

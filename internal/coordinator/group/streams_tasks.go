@@ -11,14 +11,17 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// These are estimates of the sticky assignor's work, in units of coordinator.Job.Cost.
+// These constants estimate the running time of the sticky assignor, in units of 10 to 100 ns (see
+// coordinator.Job.Cost).
 const (
 	taskCost      = 40 // cost of each active or standby copy of a task
 	tagCost       = 10 // additional cost of each rack tag
 	knownTaskCost = 10 // cost of each task that a member had before, or has state for
 )
 
-// taskAssignor is like partitionAssignor, but takes the snapshot of a streams group.
+// taskAssignor returns a function that computes the tasks of each member of a streams group, and an
+// estimate of that function's cost. The function works on a snapshot of the group, so it may run in
+// the background.
 func (m *Machine) taskAssignor(g *epochGroup, members []*epochMember) (cost int64, run func() []assign.Tasks) {
 	plan := m.planOf(g)
 	if !isReady(plan) {

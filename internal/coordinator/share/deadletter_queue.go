@@ -113,8 +113,9 @@ func (p *partition) createQueue(s *Settings) error {
 	return err
 }
 
-// timestampAheadMs returns how far to move a letter's timestamp into the future, so that a topic
-// with a small message.timestamp.before.max.ms still accepts the letter on arrival.
+// timestampAheadMs returns how much to add to the timestamp of a record for the dead-letter topic.
+// Without it, a topic with a small message.timestamp.before.max.ms could reject the record as too
+// old by the time it arrives.
 func timestampAheadMs(v *config.Values) int64 {
 	const travelMs = 1000
 	missingMs := travelMs - v.Int64("message.timestamp.before.max.ms")

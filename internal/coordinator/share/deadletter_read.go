@@ -19,7 +19,7 @@ var errRecordGone = errors.New("the record cannot be read")
 // batch once, however many of these records it contains, and keeps only one batch in memory.
 type deadReader struct {
 	p      *partition
-	left   []flight.Dead // the ranges still to read; left[0] contains the next offset
+	left   []flight.Dead // the offset ranges still to read; left[0] contains the next offset
 	next   int64
 	found  func(letter) error // receives each letter, and must copy the key and value to keep them
 	passed int64              // bytes read or skipped so far, as a measure of the work done
@@ -29,17 +29,18 @@ func newDeadReader(p *partition, dead []flight.Dead, found func(letter) error) *
 	return &deadReader{p: p, left: dead, next: dead[0].First, found: found}
 }
 
-// cooldown returns how long to pause before the next delivery of dead letters. A consumer can
-// reject the records of a large batch one by one, and each delivery decodes that batch from its
-// start, which would take quadratic time. The pause is several times the decoding time, so that
-// many rejections accumulate and share the next read.
+// cooldown returns how long to pause before the next write to the dead-letter queue.
+//
+// A consumer can reject the records of a large batch one by one. Decoding the batch from its start
+// for each rejection would take quadratic time. So the pause is several times the decoding time,
+// which lets many rejections accumulate and share the next read.
 func (r *deadReader) cooldown() time.Duration {
 	const perByte = 20 * time.Nanosecond
 	return min(time.Duration(r.passed)*perByte, 5*time.Second)
 }
 
-// readAll calls found for each dead record, in order. A record that cannot be read any more has no
-// key and no value.
+// readAll reads the records that are due for the dead-letter queue, and passes them to r.found in
+// order. A record that can no longer be read is passed without key and value.
 func (r *deadReader) readAll() error {
 	for len(r.left) > 0 {
 		b, err := r.p.batchAt(r.next)
@@ -84,10 +85,11 @@ func (r *deadReader) readBatch(b record.Batch) error {
 	return r.gap(b.NextOffset())
 }
 
-// isBefore reports whether the next dead record exists and has an offset below end.
+// isBefore reports whether a record below the given offset remains to be read for the dead-letter
+// queue.
 func (r *deadReader) isBefore(end int64) bool { return len(r.left) > 0 && r.next < end }
 
-// moveTo advances to the first dead record at or after offset.
+// moveTo advances to the first record at or after offset that is due for the dead-letter queue.
 func (r *deadReader) moveTo(offset int64) {
 	for len(r.left) > 0 && r.left[0].Last < offset {
 		r.left = r.left[1:]
@@ -103,8 +105,8 @@ func (r *deadReader) emit(key, value []byte) error {
 	return r.found(l)
 }
 
-// unreadable emits dead letters without key and value for the remaining records before end, which
-// cannot be read from the log.
+// unreadable handles records that are due for the dead-letter queue, but cannot be read from the
+// log. It emits a dead letter without key and value for each of them below the given offset.
 func (r *deadReader) unreadable(end int64) error {
 	for r.isBefore(end) {
 		if err := r.emit(nil, nil); err != nil {
@@ -114,9 +116,12 @@ func (r *deadReader) unreadable(end int64) error {
 	return nil
 }
 
-// gap handles the remaining offsets before end, whose records compaction has removed. An offset
-// that a consumer rejected did have a record, so it gets a dead letter. Other offsets get none:
-// they were acquired as part of a batch, and may already have been gaps at that time.
+// gap handles offsets that are due for the dead-letter queue, but whose records compaction has
+// removed. It stops at the end argument.
+//
+// If a consumer rejected an offset, there was a record, so gap produces a dead letter without
+// content. It skips the other offsets: they were acquired as part of a batch, and their records may
+// have been gone even then.
 func (r *deadReader) gap(end int64) error {
 	for r.isBefore(end) {
 		until := min(end, r.left[0].Last+1)

@@ -200,8 +200,8 @@ func (k *kind) tagged() []field {
 	return tags
 }
 
-// guarded prints a statement inside an if with two tests: cond, and that the version includes the
-// field. It omits tests that are not needed.
+// guarded generates code of the form "if version >= N && cond { statement }", where N is the first
+// version that has the field. It omits the tests that are not needed.
 func (f *field) guarded(p printer, cond, statement string) {
 	if f.since > 0 {
 		version := fmt.Sprintf("version >= %d", f.since)

@@ -15,8 +15,8 @@ import (
 func (t *Transactions) SettleDoubts(all []*replica.Doubt, done func()) {
 	t.goCall(func() {
 		defer done()
-		// Skip transactions whose marker has arrived meanwhile. An inquiry about such a transaction
-		// could abort the producer's next transaction.
+		// Skip transactions whose marker has arrived meanwhile. Asking the coordinator about such a
+		// transaction could abort the producer's next transaction.
 		doubts := slices.DeleteFunc(slices.Clone(all), func(d *replica.Doubt) bool { return !d.Review() })
 		if len(doubts) == 0 {
 			return
@@ -38,18 +38,19 @@ func (t *Transactions) SettleDoubts(all []*replica.Doubt, done func()) {
 	})
 }
 
-// writeMarker writes a marker through the local WriteTxnMarkers handler, which also notifies the
-// group coordinator. It ignores the result, because the next SettleDoubts sees whether the marker
-// was written. Nor does it wait for replication: when it returns, the marker precedes all later
-// records of the producer.
+// writeMarker writes a transaction marker through the local WriteTxnMarkers handler, which also
+// notifies the group coordinator. It ignores the result, because the next call of SettleDoubts
+// notices a missing marker. It does not wait for replication either: the local append already puts
+// the marker before the producer's later records.
 func (t *Transactions) writeMarker(marker kmsg.WriteTxnMarkersRequestMarker) {
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
 	req.Markers = append(req.Markers, marker)
 	t.broker().WriteTxnMarkers(req, func(*kmsg.WriteTxnMarkersResponse) {})
 }
 
-// presentStint implements txn.Options.Stint. It identifies the period, lasting until now, in which
-// the partition has been in the metadata without interruption.
+// presentStint returns a value that changes whenever the partition disappears from the metadata and
+// comes back. Transaction markers are skipped while a partition is missing, so an unchanged value
+// shows that none was skipped. It implements txn.Options.Stint.
 func (t *Transactions) presentStint(name ident.TopicPartition) txn.Stint {
 	image := t.image.Load()
 	p := image.Partition(name.Topic, name.Partition)
@@ -71,8 +72,9 @@ func questionAbout(d *replica.Doubt) txn.Doubt {
 	}
 }
 
-// markerFor returns the commit or abort marker for the open transaction d, according to the
-// coordinators' decision in ruling. It also prepares d for that outcome.
+// markerFor returns the commit or abort marker for an open transaction whose marker was missed, as
+// the coordinators have decided. For an abort it also logs a warning. For a commit under
+// transaction version 1 it tells the leader to accept the marker.
 func markerFor(d *replica.Doubt, ruling txn.Ruling) kmsg.WriteTxnMarkersRequestMarker {
 	topic := kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: d.Partition.Topic(), Partitions: []int32{d.Partition.Index()}}
 	txn.MarkTopicID(&topic, d.Partition.TopicID())

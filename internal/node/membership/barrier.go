@@ -15,12 +15,13 @@ import (
 // a synced write, and may use up a block of producer ids.
 const barrierPause = 250 * time.Millisecond
 
-// Barrier reports whether an image contains all metadata records that were committed before the
-// call of [WriteBarrier] that returned it.
+// Barrier is the result of a call of [WriteBarrier]. It reports whether an image contains all
+// metadata records that were committed before that call.
 type Barrier func(*metadata.Image) bool
 
-// WriteBarrier commits a write that changes no topic, and returns the Barrier for it. A deposed
-// leader cannot commit, so the write proves where the metadata log ends.
+// WriteBarrier finds out where the metadata log ends, by committing a write that changes no topic.
+// A read would not be enough: a deposed leader can still answer reads, but cannot commit. The
+// result tests whether an image has caught up to that point.
 type WriteBarrier func(ctx context.Context, brokerEpoch int64) (Barrier, error)
 
 // barriers batches calls of a [WriteBarrier], so that concurrent callers share one write to the
@@ -31,19 +32,20 @@ type barriers struct {
 
 	mu     turn.Mutex // guards the following fields
 	last   Barrier
-	served int64     // the value of calls when the last barrier's write began
+	served int64     // b.calls at the start of the last successful write
 	due    time.Time // the earliest time for the next write
 }
 
-// next returns a barrier whose write began after the call.
+// next returns a function that tests whether an image contains all metadata committed before this
+// call. It finds the end of the metadata log by committing a write, which concurrent callers share.
 func (b *barriers) next(ctx context.Context, brokerEpoch int64) (Barrier, error) {
 	call := b.calls.Add(1)
 	if err := b.mu.Lock(ctx); err != nil {
 		return nil, fmt.Errorf("the controller or ZooKeeper has not said where the metadata log ends: %w", err)
 	}
 	defer b.mu.Unlock()
-	// The last barrier can be shared only if its write began after this call. A barrier that was
-	// already in flight may precede a record that was committed before the call.
+	// Reuse the result of the last write to the metadata log only if that write began after this
+	// call. An earlier write could miss a record that was committed just before the call.
 	if b.served >= call {
 		return b.last, nil
 	}

@@ -60,9 +60,9 @@ func (f *Finding) orJoinEmpty(s *situation) *Finding {
 // other packages. Only the goroutine that starts the node may call it.
 func (m *Member) BeginAnew() string { return newSituation(m.facts).beginAnew() }
 
-// begunBesideOlderCluster matches a node that has stopped because it had created a second cluster
-// by mistake. The node must not serve that cluster when a service manager restarts it.
-// NodeState.SecondCluster is ignored once a recovery has replaced the metadata log.
+// begunBesideOlderCluster is the startup check for a node that stopped earlier because it had
+// created a second cluster by mistake. The node must not serve that cluster when a service manager
+// restarts it. The check no longer applies once a recovery has replaced the metadata log.
 func begunBesideOlderCluster(s *situation) *Finding {
 	if s.own.State == nil || !s.own.State.SecondCluster || s.own.MetadataLog.LastEpoch >= metalog.RecoveryEpochGap {
 		return nil
@@ -85,7 +85,9 @@ func (s *situation) secondCluster() *Finding {
 func (s *situation) mostControllersAreEmpty() bool {
 	all, empty := len(s.controllers()), 0
 	for _, who := range s.matchingControllers() {
-		isApache := who.NodeID == noNodeID // Apache Kafka reports neither HasPast nor Quorum.
+		// A controller that runs Apache Kafka does not report whether it has metadata, so it never
+		// counts as empty.
+		isApache := who.NodeID == noNodeID
 		if !isApache && (!who.HasLog || !who.HasPast || len(who.Quorum) == 0) {
 			empty++
 		}

@@ -8,19 +8,21 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// A sole voter cannot tell a lost disk from a first start, and waits only briefly for requests from
-// an old cluster. The nodes of that cluster may connect later, because they have not noticed the
-// loss yet, or are waiting for a connection to time out. So a process that has created a cluster
-// keeps watching for such late callers.
+// The only voter of a quorum cannot tell a lost disk from a first start. Before it creates a new
+// cluster, it waits briefly for requests from nodes of an old cluster. These nodes may connect
+// later, because they have not noticed the loss yet, or are waiting for a connection to time out.
+// So the voter keeps watching for them.
 //
-// The node stops if the caller is running and has lost its leader, and the new cluster is young or
-// has no topics. Clients would otherwise write to both clusters. In all other cases the node only
-// reports a problem. A caller that is still starting is refused anyway, and may just be
-// misconfigured, and one wrong node must not stop a cluster that is in use.
+// When such a node connects, the voter stops, so that clients do not write to both clusters. But it
+// does so only under two conditions, and otherwise just reports a problem:
+//   - The other node is running and has lost its leader. A node that is still starting is refused
+//     anyway, and may just be misconfigured.
+//   - The new cluster was created very recently, or has no topics. One wrong node must not stop a
+//     cluster that is in use.
 
-// youngCluster is the age up to which a newly created cluster stops, even if it has topics, when a
-// node of an older cluster connects. Every running node of the older cluster connects within this
-// time, even over a slow network.
+// youngCluster is how long a newly created cluster is provisional. If a running node of an older
+// cluster connects during this time, the new cluster stops even if it has topics. The time is long
+// enough for all such nodes to connect, even over a slow network.
 const youngCluster = time.Minute
 
 // founding is the state of a process that has created a new cluster as its only voter.
@@ -47,9 +49,11 @@ func (f *founding) note(c lateCaller) {
 	}
 }
 
-// noteLateCaller checks whether the sender of a Hello belongs to an older cluster. With the same
-// cluster id, that is the case if the sender has seen more of the metadata log than this node, the
-// only voter, has written.
+// noteLateCaller is called when another node connects and sends its identity. If this process has
+// created a new cluster, and the sender belongs to a previous one, it notifies watchFounding.
+//
+// Both clusters may have the same cluster id. The sender then belongs to the previous cluster if it
+// has seen more of the metadata log than this node, the only voter, has written.
 func (m *Member) noteLateCaller(from peer.Identity) {
 	f, j := m.founding.Load(), m.journal.Load()
 	if f == nil || j == nil || !from.HasPast || from.ClusterID == "" || from.Process == m.who.Load().Process {
@@ -65,9 +69,11 @@ func (m *Member) noteLateCaller(from peer.Identity) {
 	}
 }
 
-// CalledByVoter checks whether the sender of Raft messages belongs to an older cluster. With the
-// same cluster id, that is the case if the sender knows this node under another directory id, which
-// is impossible in a cluster that this process has created.
+// CalledByVoter is called when Raft messages arrive. If this process has created a new cluster, and
+// the sender belongs to a previous one, it notifies watchFounding.
+//
+// Both clusters may have the same cluster id. The sender then belongs to the previous cluster if it
+// knows this node under another directory id, because the new cluster knows only the current id.
 func (m *Member) CalledByVoter(r *raft.MessageRequest) {
 	f, self := m.founding.Load(), m.who.Load()
 	if f == nil || r.To != self.NodeID {
@@ -82,8 +88,9 @@ func (m *Member) CalledByVoter(r *raft.MessageRequest) {
 	}
 }
 
-// watchFounding starts a goroutine that stops the node or reports a problem when a node of an older
-// cluster connects. The state writer must have been started.
+// watchFounding detects that this process has created a new cluster by mistake, for example because
+// a disk was not mounted. It starts a goroutine that waits for a node of the previous cluster to
+// connect, and then stops this node or reports a problem. m.stateWriter must have been started.
 func (m *Member) watchFounding() {
 	f := m.founding.Load()
 	if f == nil {
@@ -99,8 +106,9 @@ func (m *Member) watchFounding() {
 			select {
 			case c := <-f.callers:
 				if c.running && m.mayGiveUp(f) {
-					// Store the flag before failing. The node now has a metadata log, so after a
-					// restart nothing else would keep it from serving the second cluster.
+					// Before stopping, record on disk that this cluster was created by mistake. The
+					// node now has a valid metadata log, so after a restart it would otherwise
+					// serve that cluster.
 					m.stateWriter.change(func(state *NodeState) { state.SecondCluster = true })
 					m.stateWriter.write()
 					m.o.Fail(s.secondCluster().err())

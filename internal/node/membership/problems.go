@@ -21,16 +21,17 @@ const (
 	forUnfencing     = "unfencing"
 )
 
-// doctorAfter is how long a start must be stuck before the broker's listeners answer gregor doctor.
-// An ordinary start is faster, so the connections of early clients stay in the backlog until the
-// broker serves them.
+// doctorAfter is how long a broker's start must be stuck before a temporary server accepts
+// connections on its listeners, so that gregor doctor can ask what is wrong. A normal start takes
+// less time. Clients that connect early then wait in the listen backlog until the broker serves
+// them.
 const doctorAfter = 5 * time.Second
 
-// waiting reports on the health board what a starting node is waiting for. begin and end do nothing
-// on a nil *waiting.
+// The waiting type reports, as a health problem, what a starting node is waiting for. Its methods
+// begin and end do nothing on a nil receiver.
 type waiting struct {
 	problems         *health.Board
-	newStartupServer func() *startupServer // starts a startup server on the broker's listeners
+	newStartupServer func() *startupServer // starts a temporary server that answers gregor doctor
 
 	mu            sync.Mutex
 	subject       string // what the node is waiting for, or ""
@@ -79,9 +80,10 @@ func (w *waiting) answerDoctor() {
 	}
 }
 
-// LeaveBrokerListeners stops the startup server on the broker's listeners. It must be called before
-// the broker's own server accepts connections. It returns the client connections that were accepted
-// in the meantime, which the caller must serve or close.
+// LeaveBrokerListeners stops the temporary server that answers gregor doctor on the broker's
+// listeners during a slow start. It must be called before the broker's own server accepts
+// connections. It returns the client connections that were accepted in the meantime, which the
+// caller must serve or close.
 func (m *Member) LeaveBrokerListeners() listeners.Early {
 	w := m.waits
 	w.mu.Lock()
@@ -94,7 +96,8 @@ func (m *Member) LeaveBrokerListeners() listeners.Early {
 	return g.stop()
 }
 
-// serveDoctor starts a startup server on the broker's listeners that answers only gregor doctor.
+// serveDoctor runs a temporary server on the listeners of a broker that is still starting. That
+// server answers only gregor doctor.
 func (m *Member) serveDoctor() *startupServer {
 	var ports []*listeners.Bound
 	for _, b := range m.o.Listeners.Broker() {
@@ -108,8 +111,8 @@ func (m *Member) serveDoctor() *startupServer {
 	return newStartupServer(ports, m.Hello, nil, newStartupLogins(m.o.Audit, m.o.Logger), d)
 }
 
-// awaited returns what a start with these facts is waiting for, as a subject of
-// [health.NodeWaiting].
+// awaited returns what a starting node is waiting for: the controllers, the metadata, or newer
+// metadata. The result appears in the health problem [health.NodeWaiting].
 func awaited(f Facts) string {
 	switch {
 	case f.Joined == "":
@@ -120,9 +123,9 @@ func awaited(f Facts) string {
 	return forNewerMetadata
 }
 
-// lastingCases maps the names of startup warnings to the health problems that report them. It
-// contains only the warnings about lasting conditions. The others concern faults that the start
-// repairs, or that the storage layer reports.
+// lastingCases lists the startup warnings that remain true while the node runs, each with the kind
+// of health problem that reports it. The other warnings concern faults that are repaired during the
+// start, or that the storage layer reports.
 func lastingCases() map[string]health.Kind {
 	return map[string]health.Kind{
 		"a metadata log that is not used":                    health.DoubtfulSetting,
@@ -132,8 +135,8 @@ func lastingCases() map[string]health.Kind {
 	}
 }
 
-// noteWarnings puts the lasting warnings of a decision on the health board, and clears the warnings
-// that no longer apply.
+// noteWarnings reports the warnings of the startup checks as health problems, if they describe a
+// lasting condition. It clears the problems that no longer apply.
 func (m *Member) noteWarnings(table []startCase, warnings []Finding) {
 	lasting := lastingCases()
 	for _, c := range table {
@@ -158,7 +161,7 @@ type contact struct {
 	unfenced bool      // the broker has been unfenced at least once
 
 	confirmed time.Time // the start time of the last heartbeat that found the broker unfenced
-	fenced    bool      // the last value passed to Standing.SetFenced
+	fenced    bool      // whether the broker was last told to act as fenced
 }
 
 func (c *contact) beginHeartbeat() {
@@ -228,8 +231,8 @@ func (g *Registration) noteFencing(fenced bool) {
 	}
 }
 
-// awaitRecheck waits until a controller with a wrong clock or identity should be polled again. It
-// returns early if this node has no leader.
+// awaitRecheck pauses between two polls of a controller whose clock or identity was wrong. It
+// returns early if this node knows no leader of the metadata log.
 func (m *Member) awaitRecheck(ctx context.Context) {
 	limit, cancel := context.WithTimeout(ctx, warnInterval)
 	defer cancel()

@@ -23,17 +23,20 @@ import (
 const (
 	// writeDelay is how long changes are collected before they are written to the directories.
 	writeDelay = time.Second
-	// urgentPause is the minimum time between two background writes of the node state.
+	// urgentPause is the minimum time between two background writes of gregor-node.json.
 	urgentPause = 50 * time.Millisecond
-	// maxKnownDirectories limits how many former directories the node state lists.
+	// maxKnownDirectories limits how many directories gregor-node.json lists after the node has
+	// stopped using them.
 	maxKnownDirectories = 256
-	// maxUnanswered limits how many unanswered registration attempts the node state lists.
+	// maxUnanswered limits how many unanswered registration attempts gregor-node.json lists.
 	maxUnanswered = 32
 )
 
-// stateWriter writes the [NodeState] of a running node to its directories. Changes of the metadata
-// never wait for it. If a write fails, the node continues: an older state is still a valid lower
-// bound, and a node must be able to start on a full disk.
+// stateWriter keeps gregor-node.json ([NodeState]) up to date in each directory of a running node.
+// Metadata changes never wait for these writes.
+//
+// If a write fails, the node continues, because it must be able to start on a full disk. That is
+// safe: an outdated file only understates how much metadata the node has seen.
 type stateWriter struct {
 	m *Member
 
@@ -46,7 +49,7 @@ type stateWriter struct {
 
 	urgent  chan struct{} // makes the goroutine skip the delay of writeDelay
 	writing turn.Mutex    // held during a write, which may wait for a disk
-	written NodeState     // the state of the last write; guarded by writing
+	written NodeState     // the content last written to disk; guarded by w.writing
 	failing map[string]bool
 	writers dirWriters
 
@@ -62,9 +65,9 @@ func newStateWriter(m *Member) *stateWriter {
 	return w
 }
 
-// keepOldVoters saves the voters that wrote the metadata log in the node state file. It must run
-// before Raft overwrites them in quorum-state with a new list, which may never elect a leader. The
-// rest of the node state stays unchanged, because the start may still be refused.
+// keepOldVoters records in gregor-node.json which voters wrote the existing metadata log. It must
+// run before Raft replaces them in quorum-state with a new list, because that list may never elect
+// a leader. The rest of the file stays unchanged, because the node may still refuse to start.
 func (w *stateWriter) keepOldVoters(own *Directory, ids []int32) {
 	voters := w.votersOf(ids)
 	w.change(func(m *NodeState) { m.Voters, m.VotersEpoch = voters, own.MetadataLog.LastEpoch })
@@ -79,8 +82,8 @@ func (w *stateWriter) keepOldVoters(own *Directory, ids []int32) {
 	w.report(own.Path, WriteNodeState(w.m.o.Disk, own.Path, &kept))
 }
 
-// accept updates the node state from the current metadata, after the start has accepted that
-// metadata.
+// accept is called once the startup checks have accepted the cluster's metadata. It updates the
+// content of gregor-node.json to agree with that metadata.
 func (w *stateWriter) accept(s *situation, plan Plan) {
 	w.change(func(m *NodeState) {
 		if plan.ForgetHistory {
@@ -89,9 +92,10 @@ func (w *stateWriter) accept(s *situation, plan Plan) {
 				m.Directories[i].KnownRegistration = KnownRegistration{}
 			}
 		}
-		// Adopt the registration from the metadata. The previous process may have died before it
-		// got the response, and NextIncarnation, which identifies that registration, is about to be
-		// replaced.
+		// Copy this broker's registration from the metadata into gregor-node.json. The file lacks
+		// it if the previous process died before the controller responded. In that case only
+		// NextIncarnation shows that the registration is this node's own, and that field is about
+		// to be overwritten.
 		if b := s.registration(); b != nil && !plan.ForgetHistory {
 			m.Registration = KnownRegistration{b.Epoch, ID(b.Incarnation)}
 			for _, id := range b.Dirs {
@@ -103,7 +107,7 @@ func (w *stateWriter) accept(s *situation, plan Plan) {
 	})
 }
 
-// start starts the goroutine that writes the node state after each change.
+// start starts the goroutine that rewrites gregor-node.json after each change of the metadata.
 func (w *stateWriter) start() {
 	w.started = true
 	ctx := w.m.ctx
@@ -131,13 +135,13 @@ func (w *stateWriter) start() {
 	})
 }
 
-// registering stores the incarnation with which the broker is about to register, and waits for the
-// writes to all directories.
+// registering records the incarnation id with which the broker is about to register. It writes
+// gregor-node.json in all directories, and waits for these writes.
 //
-// If a write fails, the next start must not conclude from the outdated state file that the
-// directory was restored from a backup. Normally the lock file prevents that, because its process
-// id differs from the id in the state file. But in a container every run may have the same process
-// id. So registering erases the process id from the outdated state file.
+// A failed write leaves an outdated file, which the next start could mistake for a directory
+// restored from a backup. The start draws that conclusion only if the file has the same process id
+// as the lock file. But in a container every run may have the same process id. So after a failed
+// write, the process id is erased from the outdated file.
 func (w *stateWriter) registering(incarnation ID) {
 	w.change(func(m *NodeState) {
 		if last := m.NextIncarnation; !last.IsZero() && last != m.Registration.Incarnation {
@@ -164,9 +168,12 @@ func (w *stateWriter) registered(r KnownRegistration) {
 	w.writeSoon()
 }
 
-// NodeStatePublisher returns a publisher that writes the node state immediately when a topic is
-// created. Otherwise a node that is killed within the usual delay could not distinguish metadata
-// from before the topic's creation from metadata in which the topic was deleted.
+// NodeStatePublisher returns a publisher that writes gregor-node.json without the usual delay when
+// a topic is created.
+//
+// The file records how much metadata the node has seen. Suppose that the node is killed before the
+// write, and the metadata at its next start lacks the topic. The node could not tell whether that
+// metadata is outdated or the topic was deleted.
 func (m *Member) NodeStatePublisher() metadata.Publisher { return m.stateWriter }
 
 // Publish implements metadata.Publisher.
@@ -184,9 +191,11 @@ func (w *stateWriter) writeSoon() {
 	wake.Up(w.m.history.changed)
 }
 
-// close writes the node state for the last time. If the start failed before the logs were opened,
-// close instead restores the previous process id in the lock files. Otherwise the next start would
-// conclude that another program has used the directories. See unusedSince.
+// close writes gregor-node.json for the last time.
+//
+// If the start failed before the logs were opened, that file still has the id of the previous
+// process. close then puts the same id back into the lock files. If the ids differed, the next
+// start would conclude that another program has used the directories (see unusedSince).
 func (w *stateWriter) close() {
 	if w.started {
 		w.change(func(m *NodeState) { m.Stopped = w.logDirs != nil })
@@ -196,8 +205,9 @@ func (w *stateWriter) close() {
 	}
 	for _, d := range w.m.facts.Disks {
 		if d.ForLogs && d.LockedBy > 0 {
-			// Ignore the error. At worst, the next start fails to detect that the directory was
-			// restored from a backup.
+			// The start was aborted, so put the previous process id back into the lock file. Ignore
+			// the error: at worst, the next start fails to detect that the directory was restored
+			// from a backup.
 			_ = vfs.RestoreOwner(w.m.o.Disk, logfile.LockPath(d.Path), d.LockedBy)
 		}
 	}
@@ -226,8 +236,8 @@ func (w *stateWriter) dirs() []logdirs.Dir {
 	return dirs
 }
 
-// write stores the node state in each directory, if the state has changed or an earlier write has
-// failed. It returns the directories in which the write failed.
+// write writes gregor-node.json to each directory, if its content has changed or an earlier write
+// has failed. It returns the directories in which the write failed.
 func (w *stateWriter) write() (failed []string) {
 	ctx, cancel := context.WithTimeout(context.Background(), dirTimeout)
 	defer cancel()
@@ -260,8 +270,8 @@ func (w *stateWriter) writeUntil(ctx context.Context) (failed []string) {
 	return failed
 }
 
-// report records the result of a write on the health board, and logs the first of a series of
-// failures.
+// report sets or clears the health problem for a failed write of gregor-node.json. Of consecutive
+// failures, it logs only the first.
 func (w *stateWriter) report(dir string, err error) {
 	w.m.o.Problems.Track(health.NodeStateNotStored, filepath.Join(dir, NodeStateFile), err)
 	if err == nil {
@@ -275,7 +285,8 @@ func (w *stateWriter) report(dir string, err error) {
 	w.failing[dir] = true
 }
 
-// refresh updates the node state from the metadata log and the directories, and returns a copy.
+// refresh updates the in-memory content of gregor-node.json from the metadata log and the given
+// directories, and returns a copy of it.
 func (w *stateWriter) refresh(dirs []logdirs.Dir) NodeState {
 	status, latest, image := (*w.m.journal.Load()).Status(), w.m.history.latest(), w.image()
 	voters := w.votersOf(status.Voters)
@@ -286,8 +297,8 @@ func (w *stateWriter) refresh(dirs []logdirs.Dir) NodeState {
 		m.Seen = latest
 	}
 	m.NextProducerID = max(m.NextProducerID, image.NextProducerID())
-	// Record the voters only after a leader has committed with them. A mistaken list that elects no
-	// leader must not replace the last list that worked.
+	// Record the list of voters only once it has elected a leader that has committed a record. A
+	// mistaken list that elects no leader must not replace the last list that worked.
 	if !m.ZooKeeper && status.LeaderCommitted >= 0 && len(voters) > 0 {
 		m.Voters, m.VotersEpoch = voters, status.Epoch
 		m.Voter = w.m.facts.Settings.Roles.Controller && slices.Contains(status.Voters, m.NodeID)
@@ -310,7 +321,7 @@ func (w *stateWriter) refresh(dirs []logdirs.Dir) NodeState {
 }
 
 // votersOf returns the given voters with their addresses. An address comes from the metadata log,
-// the node state or the settings, in this order of preference.
+// gregor-node.json or the settings, in this order of preference.
 func (w *stateWriter) votersOf(ids []int32) (voters []KnownVoter) {
 	addresses := map[int32]string{}
 	for _, v := range w.m.facts.Settings.Quorum.Voters {

@@ -31,8 +31,8 @@ func (h *Listener) openMetrics(ctx context.Context) error {
 }
 
 func (h *Listener) scrape(ctx context.Context, page *metrics.Page) {
-	// Collect the problems first, because that also rescans the disks for the metrics about
-	// set-aside data.
+	// Collect the problems first. Doing so also scans the disks for data that the broker has set
+	// aside instead of deleting it, and later metrics use the result of that scan.
 	collect.Problems(page, h.o.Problems)
 	collect.Certificates(page, h.o.Listeners.Security.Certificates.Certificates())
 	if h.running.Load() {

@@ -23,8 +23,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// sources reads directories and files, and accumulates their content as evidence. It changes
-// nothing on disk.
+// sources reads the directories and files from which lost metadata can be rebuilt, and collects
+// what they contain. It changes nothing on disk.
 type sources struct {
 	rebuild.Evidence
 	fs     vfs.FS
@@ -33,7 +33,8 @@ type sources struct {
 	read   map[string]bool      // the paths that have been read
 	notes  []string
 
-	// The following fields come from the settings of this node and of the nodes that wrote exports.
+	// The following fields come from this node's settings, and from the settings in the files that
+	// other nodes have exported for the recovery.
 	internal                  map[string]rebuild.InternalTopic
 	authorizer, allowEveryone bool
 }
@@ -206,7 +207,8 @@ func (s *sources) readLogDir(path string, logKind rebuild.Kind) (*rebuild.Direct
 	return d, nil
 }
 
-// identify reads meta.properties and the node state of a directory.
+// identify finds out which cluster and node a directory belongs to, from its meta.properties and
+// gregor-node.json.
 func (s *sources) identify(path string) (*rebuild.Directory, error) {
 	d := &rebuild.Directory{Path: path, NodeID: noNodeID}
 	meta, err := logfile.ReadMetaProperties(s.fs, path)
@@ -232,8 +234,8 @@ func (s *sources) identify(path string) (*rebuild.Directory, error) {
 	}
 	d.ClusterID, d.NodeID, d.ZooKeeper = cmp.Or(meta.ClusterID, d.ClusterID), max(meta.NodeID, d.NodeID), meta.Version == 0
 	d.ID = cmp.Or(meta.DirectoryID, d.ID)
-	// A directory without an id comes from Apache Kafka on ZooKeeper, whose broker epochs are not
-	// offsets.
+	// A directory without an id comes from Apache Kafka in ZooKeeper mode. Do not read its broker
+	// epoch, because in that mode the epoch is not an offset in the metadata log.
 	if d.ID.IsZero() {
 		return d, nil
 	}
@@ -296,8 +298,8 @@ func (s *sources) readReplica(d *rebuild.Directory, path string, r rebuild.Repli
 	return nil
 }
 
-// readSetAside reads the stray logs of a directory, and the metadata logs that were set aside
-// there.
+// readSetAside reads the logs that a node has kept in a directory but no longer uses: stray
+// partitions and old metadata logs.
 func (s *sources) readSetAside(d *rebuild.Directory) error {
 	list, err := logfile.ListSetAside(s.fs, d.Path)
 	for _, a := range list {
@@ -315,8 +317,8 @@ func (s *sources) readSetAside(d *rebuild.Directory) error {
 	return err
 }
 
-// readMetadataLog reads a metadata log that is in the log directory d. A set-aside log may have its
-// own meta.properties, which then determines its cluster.
+// readMetadataLog reads a metadata log in the log directory d. An old log that was kept as a backup
+// may have its own meta.properties. The cluster id is then taken from that file instead of from d.
 func (s *sources) readMetadataLog(path string, kind rebuild.Kind, d *rebuild.Directory) error {
 	if s.read[path] {
 		return nil
@@ -331,8 +333,8 @@ func (s *sources) readMetadataLog(path string, kind rebuild.Kind, d *rebuild.Dir
 		return err
 	}
 	c.Directory = d.ID
-	// Older releases write no node state file, so d.Seen is unknown. Use the last batch of this log
-	// instead, which is committed and which the node has applied.
+	// Older releases write no gregor-node.json, so it is unknown how much metadata the node has
+	// seen. Use the last batch of this log instead: it is committed, and the node has applied it.
 	if d.Seen.IsZero() && c.IsCommitted && kind != rebuild.SetAsideLog {
 		d.Seen = c.LastData()
 	}
@@ -357,8 +359,8 @@ func loadMetadataLog(fsys vfs.FS, path string, kind rebuild.Kind, clusterID stri
 	return c, nil
 }
 
-// errNotUnderstood returns the error for a copy with intact records that this version cannot apply.
-// Continuing would drop these records and all later records.
+// errNotUnderstood returns the error for a metadata log or snapshot with intact records that this
+// release cannot apply. Continuing the recovery would drop these records and all later ones.
 func errNotUnderstood(path string, cause error) error {
 	return fmt.Errorf(
 		"%s has records that this version cannot apply: %w. Use the version that wrote them; or, to go on without this copy, move it to another place",

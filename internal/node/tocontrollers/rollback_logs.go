@@ -79,10 +79,10 @@ func (s *survey) readLog(n *node) (nodeLog, error) {
 	return nodeLog{node: n}, nil
 }
 
-// metadataDirs returns the directories that may contain the node's metadata log: the directory that
-// the node state file names, and the directory to which the migration has copied the log.
+// metadataDirs returns the directories that may contain the node's metadata log: the one named in
+// gregor-node.json, and the one to which the migration has copied the log.
 func (s *survey) metadataDirs(n *node) (dirs []string) {
-	// readDirectories has reported errors
+	// Ignore the error, because readDirectories has already reported it.
 	if state, _ := membership.ReadNodeState(s.o.FS, n.dirs[0].Path); state != nil {
 		for _, known := range state.Directories {
 			if known.MetadataLog {
@@ -96,8 +96,9 @@ func (s *survey) metadataDirs(n *node) (dirs []string) {
 	})
 }
 
-// handOver returns the write to ZooKeeper that records this node's rollback. The write includes the
-// node's metadata if that is more recent than the copy in newest.
+// handOver prepares the write to ZooKeeper which records that this node has rolled back the
+// migration to controllers. The write includes this node's metadata if that is more recent than the
+// best version known so far, which is the last argument.
 func (l nodeLog) handOver(move zk.Move, newest *rebuild.Copy) zk.MoveStep {
 	step := zk.MoveStep{Move: &move, Epoch: l.stored.Epoch}
 	// Only a full voter counts toward the majority. An observer does not vote, and a voter that is
@@ -114,9 +115,11 @@ func (l nodeLog) handOver(move zk.Move, newest *rebuild.Copy) zk.MoveStep {
 	return step
 }
 
-// voters returns the ids of the last voters of the log, or known if they cannot be determined. The
-// log of a static quorum does not name its voters; the file quorum-state does. On an observer that
-// file is empty or outdated, so the node state is used instead.
+// voters returns the ids of the most recent voters of the metadata log. It returns its argument if
+// they cannot be determined.
+//
+// The voters of a static quorum are not in the log, but in the file quorum-state. On an observer
+// that file is empty or outdated, so gregor-node.json is used instead.
 func (l nodeLog) voters(known []int32) (ids []int32) {
 	named := l.stored.Voters
 	isStatic := len(named) == 0 || len(named[0].Endpoints) == 0

@@ -133,13 +133,15 @@ type OpenMessage struct {
 	Message Message
 }
 
-// Messages returns the message itself or, for a wrapper, the records of the compressed set with
-// absolute offsets, each with the message around it. A wrapper of format 0 contains absolute
-// offsets. In format 1 they are relative, and the last record has the offset of the wrapper. If the
-// broker set the timestamp of the wrapper, all records have that timestamp. Messages checks the
-// checksum of each inner message.
+// Messages returns the records in m, each with its absolute offset and its encoded message. An
+// uncompressed message has one record. A compressed message is a wrapper around several inner
+// messages:
+//   - In format 0, the inner messages store absolute offsets.
+//   - In format 1, they store relative offsets, and the wrapper has the absolute offset of the last
+//     one.
+//   - If the broker set the timestamp of the wrapper, all records get that timestamp.
 //
-// The errors are those of Batch.Records.
+// Messages checks the checksum of each inner message. The errors are those of Batch.Records.
 func (m Message) Messages() iter.Seq2[OpenMessage, error] {
 	return func(yield func(OpenMessage, error) bool) {
 		if m.Codec() == None {

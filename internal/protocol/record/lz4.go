@@ -32,9 +32,12 @@ const (
 	lz4DefaultLevel = 9
 )
 
-// appendLZ4 writes one frame like Kafka's Java client: independent blocks of 64 KB, no content
-// checksum. The levels are 1 to 17. As in Kafka, 9 is the default and means the fast compressor.
-// The library has nine levels of its high compressor, so higher levels count as the ninth.
+// appendLZ4 writes one frame like Kafka's Java client: independent blocks of 64 KB, and no content
+// checksum.
+//
+// The levels are 1 to 17. As in Kafka, 9 is the default and selects the fast compressor. All other
+// levels select the high-compression mode. The library has only nine levels in that mode, so 10 to
+// 17 all use its highest.
 func appendLZ4(dst []byte, level int, src []byte) ([]byte, error) {
 	if level < 0 || level > lz4MaxLevel {
 		return dst, fmt.Errorf("invalid lz4 level %d, must be 1 to %d", level, lz4MaxLevel)

@@ -5,10 +5,11 @@ import (
 	"iter"
 )
 
-// Records returns the records of the batch in order. An error ends the iteration: ErrCorrupt or
-// ErrUnsupportedCodec if the payload cannot be decompressed, ErrInvalidRecord if a record or the
-// record count is invalid, ErrTooLarge if the payload has more than MaxDecompressedBytes. Records
-// does not check the checksum. If the caller stops early, all resources are released.
+// Records returns the records of the batch in order. It does not check the checksum. If the caller
+// stops early, all resources are released. These errors end the iteration:
+//   - ErrCorrupt or ErrUnsupportedCodec: the payload cannot be decompressed.
+//   - ErrInvalidRecord: a record or the record count is invalid.
+//   - ErrTooLarge: the payload has more than MaxDecompressedBytes.
 func (b Batch) Records() iter.Seq2[Record, error] { return b.RecordsWithin(MaxDecompressedBytes) }
 
 // RecordsWithin is like Records, with a given limit for the decompressed size in bytes.
@@ -136,7 +137,8 @@ func walkOutline(s *source) (outline, error) {
 // walker skips over the fields of one record; left is the number of unread bytes in that record.
 // After the first error it does nothing.
 type walker struct {
-	// s is a copy of the source. A pointer would make the source of every batch escape to the heap.
+	// s provides the batch's bytes. It is held by value, because a pointer would cause a heap
+	// allocation for every batch.
 	s    source
 	left int64
 	err  error

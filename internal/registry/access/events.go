@@ -16,8 +16,11 @@ import (
 // name of a Kafka API.
 const requestName = "SchemaRegistry"
 
-// reportPolicy logs and reports a health problem if the new policy, next, is invalid, admits
-// anonymous clients to a secured cluster, or lets credentials cross the network unencrypted.
+// reportPolicy checks the schema registry's new authentication settings. It logs a message and
+// reports a health problem in these cases:
+//   - The settings are invalid.
+//   - They admit anonymous clients to a secured cluster.
+//   - They let credentials cross the network unencrypted.
 func (g *Guard) reportPolicy(old, next *policy) {
 	g.o.Problems.Track(health.ListenerUnavailable, "schema registry", next.err)
 	if next.err != nil && old.err == nil {

@@ -47,9 +47,9 @@ func checkSubject(subject string) error {
 	return checkScope(subject)
 }
 
-// checkTextSize refuses a text above schema.MaxBytes, unless the subject already contains it. The
-// parser cannot make this check, because imports and lookups also set Source.Stored, which disables
-// its size limit.
+// checkTextSize refuses a schema whose text exceeds schema.MaxBytes, unless the subject already
+// contains that text. The parser's own size limit is not enough: it is disabled for stored schemas,
+// and imports and lookups are parsed as if they were stored.
 func (d Decider) checkTextSize(subject string, s subjects.Schema) error {
 	if len(s.Text) <= schema.MaxBytes {
 		return nil

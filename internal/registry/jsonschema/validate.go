@@ -56,8 +56,9 @@ func (v *validator) giveUp(at *jsontree.Value, format string, args ...any) *mism
 	return v.undecided
 }
 
-// proceed charges one step, and reports whether the validation may continue. check calls it before
-// and after each node, so other methods can spend steps without testing the result.
+// proceed deducts one step from the work budget, and reports whether the validation may continue.
+// It is called before and after each subschema, so other code can spend the budget without checking
+// whether it is exhausted.
 func (v *validator) proceed(at *jsontree.Value) bool {
 	if !v.budget.Spend(1) {
 		v.giveUp(at, "takes too much work; make the document smaller, or the alternatives and patterns of the schema simpler")
@@ -135,9 +136,11 @@ func (v *validator) checkKind(n *node, value *jsontree.Value) *mismatch {
 	return nil
 }
 
-// checkAlternatives validates an anyOf or oneOf. It tries all branches, because every matching
-// branch marks properties as evaluated. If none matches and only one branch has the value's type,
-// as in a nullable property, it returns that branch's more specific mismatch.
+// checkAlternatives validates an anyOf or oneOf. It does not stop at the first matching branch,
+// because unevaluatedProperties depends on all of them.
+//
+// Often only one branch has the value's type, as in a nullable property. If that branch fails, its
+// error is returned, because it says more than "no branch matches".
 func (v *validator) checkAlternatives(n *node, value *jsontree.Value) *mismatch {
 	var nearest *mismatch
 	fitting, near := 0, 0

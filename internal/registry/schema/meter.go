@@ -24,8 +24,8 @@ type Meter struct {
 	otherSteps int
 }
 
-// Add counts parts, and reports whether the total is still within MaxParts. A nil Meter has no
-// limit.
+// Add counts parsed values, tokens or nodes, and reports whether the total is still within
+// MaxParts. A nil Meter has no limit.
 func (m *Meter) Add(parts int) bool {
 	if m == nil {
 		return true
@@ -43,15 +43,17 @@ func (m *Meter) AddIfSlow(number string) {
 	}
 }
 
-// AddSpent adds a quarter of the steps spent from b, a separate budget that the parser used. Such a
-// budget charges for the worst case, which is about four times the usual cost.
+// AddSpent adds the work that the parser has charged to a separate budget, b. It counts only a
+// quarter, because a budget charges for the worst case, which is about four times the usual cost.
 func (m *Meter) AddSpent(b *Budget) { m.otherSteps += (MaxSteps - max(0, b.left)) / 4 }
 
-// Reset sets the meter to zero. A parser calls it when it discards its tree to parse the stored
-// form of the text instead, so that a schema costs the same before and after it is stored.
+// Reset sets the meter to zero. A parser may print a schema in the form in which it will be stored,
+// and parse that text again. It calls Reset before the second parse, so that a schema costs the
+// same before and after it is stored.
 func (m *Meter) Reset() { *m = Meter{} }
 
-// Steps returns the measured cost, converted to the steps of a Budget.
+// Steps returns the measured cost of parsing, in the unit in which a [Budget] limits the work of a
+// request.
 func (m *Meter) Steps() int { return m.parts*stepsPerPart + m.otherSteps }
 
 // MemoryBytes estimates the memory that the schema parsed from s retains. s.Meter must have been

@@ -21,7 +21,7 @@ type Leadership struct {
 	Leader  int32
 	Epoch   int32
 
-	uncleanEpoch int32 // see [metadata.Partition.UncleanEpoch]
+	uncleanEpoch int32 // the last leader epoch known to have begun with an unclean election, or 0
 }
 
 // Position is how far a log has been read.
@@ -37,8 +37,8 @@ type Broker interface {
 	// new leader returns kerr.OffsetNotAvailable until its high watermark covers everything that
 	// earlier leaders committed (KIP-207).
 	ListOffset(ctx context.Context, of Leadership, timestamp int64) (int64, error)
-	// Read returns committed batches starting at from, without waiting for new records. The last
-	// batch may be truncated. Possible errors include request.ErrDiverged and
+	// Read returns committed batches starting at the given position, without waiting for new
+	// records. The last batch may be truncated. Possible errors include request.ErrDiverged and
 	// kerr.OffsetOutOfRange.
 	Read(ctx context.Context, of Leadership, from Position) ([]byte, error)
 	Sequence(ctx context.Context, req *sequencer.Request) (*sequencer.Response, error)

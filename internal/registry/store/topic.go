@@ -111,13 +111,14 @@ func (s *Store) checkTopic() error {
 }
 
 // checkAlone returns an error if another registry, such as Confluent's or Karapace, has members in
-// the configured group.
+// the configured group. A writer must call it between its last read of the schemas topic and its
+// append.
 //
-// The check must run after the round that a decision is based on, and before the append. Such a
+// Then no id is assigned twice, even if another registry joins just after the check. Such a
 // registry joins the group, writes a NOOP record, reads up to that record, and only then assigns
-// ids. Suppose that it joins just after this check. If its NOOP lands after our batch, it reads our
-// batch before it decides. If its NOOP lands first, the log has grown, and the leader refuses our
-// batch. In neither case is an id assigned twice.
+// ids:
+//   - If its NOOP lands after our batch, it sees our ids before it assigns any.
+//   - If its NOOP lands first, the leader refuses our batch, because the log has grown.
 func (s *Store) checkAlone(ctx context.Context) error {
 	members, err := s.groupMembers(ctx)
 	if err != nil {

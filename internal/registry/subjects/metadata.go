@@ -56,7 +56,7 @@ func (m *Metadata) propertiesAreIn(other *Metadata, except string) bool {
 	return true
 }
 
-// Merge returns the union of m and over. If both contain a key, the value from over is used.
+// Merge returns the union of m and the argument. If both contain a key, the argument's value wins.
 func (m *Metadata) Merge(over *Metadata) *Metadata {
 	if m == nil || over == nil {
 		return cmp.Or(m, over)

@@ -50,9 +50,12 @@ func (r *recovery) tornTail(f io.ReaderAt, pos, size int64, cause error) error {
 // multiple of it. Real sectors have at least 512 bytes.
 const sectorBytes = 64
 
-// lostHead reports whether a power failure explains a batch with a valid checksum and too low a
-// base offset. A batch can begin a few bytes before the end of a page. If only the following page
-// reached the disk, these bytes read as zeros, and the checksum does not cover them.
+// lostHead is called for a batch whose checksum is valid, but whose base offset is too low. It
+// reports whether a power failure can be the cause.
+//
+// A batch can begin a few bytes before the end of a page. If only the following page reached the
+// disk, these first bytes read as zeros. They contain the base offset, which the checksum does not
+// cover.
 func (r *recovery) lostHead(b record.Batch, pos int64) bool {
 	lost := sectorBytes - pos%sectorBytes
 	return !r.l.o.keptAllWrites() && r.next >= r.l.o.RecoveryPoint &&
@@ -60,7 +63,7 @@ func (r *recovery) lostHead(b record.Batch, pos int64) bool {
 }
 
 // intactAfter searches this and all later segments for an intact batch after the invalid batch at
-// pos. what describes the finding for messages.
+// pos. The string result says where the batch was found, for use in messages.
 func (r *recovery) intactAfter(f io.ReaderAt, pos, size int64) (what string, found bool, err error) {
 	at, offset, found, err := logfile.FindBatch(f, pos+1, size, r.next, r.s.base)
 	if found || err != nil {

@@ -16,10 +16,13 @@ const (
 	lastReportsPoll    = 2 * time.Millisecond
 )
 
-// AwaitLastReports waits briefly until the controller knows the log ends of the partitions that a
-// controlled shutdown has left without a leader. If this broker's disk never returns, the reports
-// show whether another replica has all records. A missing report loses no data, and only makes the
-// partition wait for the operator.
+// AwaitLastReports is called after a controlled shutdown, which may have left some partitions
+// without a leader. It waits briefly until this broker has reported its log end offsets for them to
+// the controller.
+//
+// If this broker's disk is then lost, the controller can tell from these offsets whether another
+// replica has all records. Without a report no data is lost, but the partition waits for the
+// operator.
 func (m *Manager) AwaitLastReports(ctx context.Context) {
 	if m.o.ReportLogs == nil {
 		return
@@ -35,8 +38,9 @@ func (m *Manager) AwaitLastReports(ctx context.Context) {
 	})
 }
 
-// owesLastReport reports whether a partition has lost its leader, or may be about to, and the
-// controller lacks this replica's report.
+// owesLastReport reports whether this stopping broker still has to tell the controller where its
+// log of p ends. That is needed for a replicated partition that has no leader, or that this broker
+// still leads.
 func (m *Manager) owesLastReport(p *Partition) bool {
 	mp := m.current.Load().Partition(p.topic, p.index)
 	if mp == nil || len(mp.Replicas) == 1 {
@@ -45,8 +49,9 @@ func (m *Manager) owesLastReport(p *Partition) bool {
 	return mp.Leader == m.o.NodeID || mp.Leader == metadata.NoLeader && m.reports.isOwed(p)
 }
 
-// isOwed reports whether the controller supports reports, and has not yet acknowledged a report for
-// the replica.
+// isOwed reports whether this broker still has to tell the controller where the replica's log ends.
+// It is false once the controller has acknowledged that information, or if the controller does not
+// support it.
 func (r *reports) isOwed(p *Partition) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -10,14 +10,14 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// The remote tier counts as a replica (decision 42). A leader whose log may lack records that the
-// tier contains serves no requests until package resume has compared the two. Otherwise producers
-// would be assigned offsets that remote records already have, and followers would truncate those
-// records.
+// A new leader may lack records that are already in the remote tier, for example after an unclean
+// election. Such a leader serves no requests until it has compared its log with the tier (see
+// package resume and decision 42). Otherwise new records would get offsets that remote records
+// already have, and followers would truncate the older records.
 //
-// The wait survives crashes, because the metadata marks the leader as RECOVERING (KIP-704) until
-// its first ISR proposal, and a waiting leader makes no proposal. For the same reason no follower
-// joins the ISR, so no clean election can bypass the wait.
+// The wait survives crashes. The metadata marks the leader as RECOVERING (KIP-704) until it first
+// sends AlterPartition, and it sends none while it waits. So no follower joins the ISR either, and
+// no clean election can bypass the wait.
 
 // hasTier reports whether the topic and this broker have tiered storage.
 func (p *Partition) hasTier() bool {
@@ -41,8 +41,9 @@ func (p *Partition) waitFor(l *log.Log, mp *metadata.Partition) *log.TierWait {
 	if mayLack && !restoring {
 		return w
 	}
-	// Check topic.Restored too, because an operator can remove the restore setting from the topic
-	// too early.
+	// Also wait if the topic is being restored from the remote store. The setting
+	// remote.log.restore shows that, but an operator can remove it too early, so check
+	// topic.Restored as well.
 	image := p.manager.current.Load()
 	topic := image.TopicByID(p.id)
 	if (restoring || topic != nil && topic.Restored) && (isEmpty || lacksMarkers(l)) {
@@ -87,8 +88,9 @@ func (p *Partition) Resume(how log.Resumption, leaderEpoch int32) error {
 	return err
 }
 
-// resume does the disk work of Resume, and returns the leader if it has ended the wait. After a
-// crash at any step the log is valid, and the next leader waits again.
+// resume updates a new leader's log after its comparison with the remote tier. It returns the
+// leader's state if the leader may now serve requests, and nil if it was not waiting. After a crash
+// at any step the log is valid, and the next leader repeats the comparison.
 func (p *Partition) resume(how log.Resumption, leaderEpoch int32) (*leader, error) {
 	p.lockRole()
 	defer p.roleMu.Unlock()
@@ -126,8 +128,9 @@ func (p *Partition) resume(how log.Resumption, leaderEpoch int32) (*leader, erro
 	return ld, nil
 }
 
-// Continuation returns the result of the comparison with the remote tier, or nil unless this broker
-// leads and was resumed in this leader epoch.
+// Continuation returns what this leader found when it compared its log with the remote tier. It
+// returns nil if this broker is not the leader, or has not completed a wait for that comparison in
+// this leader epoch.
 func (p *Partition) Continuation() *log.Continuation {
 	if ld := p.role.Load().leader; ld != nil {
 		return ld.continued.Load()
@@ -135,8 +138,8 @@ func (p *Partition) Continuation() *log.Continuation {
 	return nil
 }
 
-// replaceLog makes the log continue after the remote records. Its local records from keepFrom
-// onwards are set aside.
+// replaceLog makes the log continue after the last record in the remote tier. Local records from
+// offset keepFrom onwards are removed from the log, but saved on disk for the operator.
 func (ld *leader) replaceLog(l *log.Log, state log.RemoteState, keepFrom int64) error {
 	if n := len(state.Epochs); n > 0 && state.Epochs[n-1].Epoch >= ld.epoch {
 		return fmt.Errorf("the remote records of %s have leader epoch %d, and the partition is only at %d",
@@ -156,9 +159,12 @@ func (ld *leader) replaceLog(l *log.Log, state log.RemoteState, keepFrom int64) 
 	return l.AssignEpoch(ld.epoch, state.End)
 }
 
-// endTransactions writes the markers that were lost with the end of the log. A segment is copied
-// only after all its transactions have ended, so no coordinator will send these markers again. A
-// transaction with an unknown outcome is aborted, because a commit could expose aborted records.
+// endTransactions ends the transactions whose records are in the remote tier, but whose markers
+// were lost with the local log. No coordinator will send these markers again, because a segment is
+// uploaded only after all its transactions have ended.
+//
+// If the outcome of a transaction is unknown, it is aborted, because a commit could expose aborted
+// records.
 func (ld *leader) endTransactions(l *log.Log, how log.Resumption) (cut []producer.CutTransaction, err error) {
 	end := l.EndOffset()
 	for _, producer := range l.OpenTransactionsBelow(how.DecidedBelow) {
@@ -168,8 +174,8 @@ func (ld *leader) endTransactions(l *log.Log, how log.Resumption) (cut []produce
 			CoordinatorEpoch: max(producer.CoordinatorEpoch, 0),
 			Commit:           slices.Contains(how.Committed, producer.ProducerID),
 		}
-		// Log before writing the marker. After a crash between the two steps, the transaction would
-		// otherwise be cut without any warning.
+		// Warn before writing the marker. In the other order, a crash between the two steps would
+		// end an incomplete transaction without any warning.
 		ld.p.manager.logger.Warn(
 			"a transaction was cut, because the end of its log is lost; if it is committed, consumers may get only a part of it",
 			"topic", ld.p.topic, "partition", ld.p.index, "producer_id", producer.ProducerID, "producer_epoch", producer.ProducerEpoch,
@@ -182,11 +188,13 @@ func (ld *leader) endTransactions(l *log.Log, how log.Resumption) (cut []produce
 	return cut, nil
 }
 
-// ReportRemoteEpoch reports to the controller that the remote tier has records whose leader epoch
-// is not below the waiting leader's epoch. The controller then raises the leader epoch and the
-// producer ids, as it does for a log that is newer than the metadata.
+// ReportRemoteEpoch is called when a new leader finds records in the remote tier with its own
+// leader epoch or a higher one. That means that the metadata is older than the data.
+// ReportRemoteEpoch tells the controller, which then raises the leader epoch and the next producer
+// id.
 func (p *Partition) ReportRemoteEpoch(remote, leaderEpoch int32) {
-	// The lock keeps this report from overwriting the report of the next role.
+	// Keep the leadership from changing meanwhile. Otherwise this report to the controller could
+	// overwrite a newer one, made after the change.
 	p.roleMu.RLock()
 	defer p.roleMu.RUnlock()
 	m := p.manager
@@ -200,7 +208,8 @@ func (p *Partition) ReportRemoteEpoch(remote, leaderEpoch int32) {
 	}
 }
 
-// SettleStart calls [log.Log.SettleStart] on l. It returns ErrStorage if l is no longer the
+// SettleStart sets the start offset of l after the caller has checked it against the remote tier.
+// See [log.Log.SettleStart] for the arguments. It returns ErrStorage if l is no longer the
 // replica's log.
 func (p *Partition) SettleStart(l *log.Log, examined, start int64, earlier []logfile.EpochStart) error {
 	_, err := OnDisk(p, func() (none struct{}, err error) {
@@ -222,9 +231,9 @@ func (p *Partition) startInDoubt() error {
 	return fmt.Errorf("%w: %s: the start of the log has not been compared with the remote tier yet", ErrTierUnavailable, p.subject())
 }
 
-// NewestCopy returns the newest record in the remote tier, as far as this broker knows. The replica
-// need have neither a log nor a leader. The error is ErrNotLeader without tiered storage, as in
-// Apache Kafka.
+// NewestCopy returns the offset of the newest record in the remote tier, as far as this broker
+// knows. It works even if the replica has no log or the partition has no leader. Without tiered
+// storage it returns ErrNotLeader, as Apache Kafka does.
 func (p *Partition) NewestCopy() (OffsetInfo, error) {
 	if !p.hasTier() {
 		return noOffset, p.errorf(ErrNotLeader)

@@ -15,7 +15,8 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// NewToken appends a new ownership token to the catalog, and returns once the token is committed.
+// NewToken appends a record with a random id to __remote_log_metadata, and waits until it is
+// committed. This token distinguishes the cluster from clones made earlier, which lack the record.
 func (c *Catalog) NewToken(ctx context.Context) (catalog.Token, error) {
 	token := catalog.Token{ID: ident.NewUUID()}
 	home := c.partitions[token.Partition]
@@ -33,11 +34,13 @@ func (c *Catalog) NewToken(ctx context.Context) (catalog.Token, error) {
 	return token, nil
 }
 
-// CheckClaim verifies that this cluster owns the store's prefix. It returns nil if claim, the
-// ownership object in the store, names this cluster, and the catalog is at least as new as the
-// claim. A very recent clone of the owner also passes, unless [owner.Challenge] has replaced the
-// ownership token since the cloning. [owner.IsRefusal] distinguishes a refusal from a failed
-// request.
+// CheckClaim verifies that this cluster owns its prefix in the remote store. The claim argument is
+// the content of gregor/owner.json. It must name this cluster, and the record that it refers to
+// must be in this cluster's __remote_log_metadata.
+//
+// A very recent clone of the owner has that record too, and so passes. To rule that out, first call
+// [owner.Challenge], after which the object refers to a new record. Use [owner.IsRefusal] to tell a
+// refusal from a failed request.
 func (c *Catalog) CheckClaim(ctx context.Context, bucket *layout.Bucket, claim owner.Claim) error {
 	switch {
 	case claim.Free():
@@ -56,8 +59,8 @@ func (c *Catalog) CheckClaim(ctx context.Context, bucket *layout.Bucket, claim o
 	return owner.BehindError(bucket.Store(), bucket.Prefix(), claim)
 }
 
-// CheckNewestSegments returns [owner.ErrBehind] if the store contains segments that follow the last
-// segments in the catalog.
+// CheckNewestSegments returns [owner.ErrBehind] if the remote store has segments that come after
+// the last ones recorded in __remote_log_metadata.
 func (c *Catalog) CheckNewestSegments(ctx context.Context, bucket *layout.Bucket) error {
 	return owner.CheckNewestSegments(ctx, bucket, c.Views(), func(ctx context.Context, p tiered.Partition) (catalog.View, error) {
 		err := c.Sync(ctx)
@@ -65,9 +68,9 @@ func (c *Catalog) CheckNewestSegments(ctx context.Context, bucket *layout.Bucket
 	})
 }
 
-// AreOlder reports whether all the given brokers run a release that predates ownership tokens (see
-// [catalog.Token]). It tests whether they support the trash for deleted topics, which was added in
-// the same release.
+// AreOlder reports whether all the given brokers run a release too old to write the records that
+// prove ownership of the remote store ([catalog.Token]). It finds out by asking them to list their
+// trash of deleted topics, because both features came in the same release.
 func (c Client) AreOlder(ctx context.Context, brokers []int32) bool {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

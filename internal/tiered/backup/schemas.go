@@ -36,17 +36,21 @@ type SchemasCopy struct {
 	At      time.Time `json:"at"` // when the copy was last known to be up to date
 }
 
-// schemasFolders returns the two folders that hold a broker's copies of the schemas, relative to
-// the prefix and without the trailing topic id. Each copy is written to both. Release 0.3.0 reads
-// only the first folder, but after a downgrade it also deletes all earlier copies in that folder.
+// schemasFolders returns the two folders in the remote store to which a broker uploads its backups
+// of the schemas topic. The paths are relative to the store's prefix, and lack the trailing topic
+// id.
+//
+// Each backup is written to both folders, to allow a downgrade to release 0.3.0. That release reads
+// only the first folder, and deletes the earlier backups in it. They survive in the second folder.
 func schemasFolders(cluster metadata.UUID, broker int32) []string {
 	c := owner.Cluster{MetadataTopic: cluster}
 	return []string{c.Key("", fmt.Sprint("schemas-", broker)), c.Key("", fmt.Sprint("kept-schemas-", broker))}
 }
 
-// segmentIn describes the copy as a remote segment, so that it gets the same checksums, compression
-// and encryption as other records. The folder is used as the topic name. This places the objects
-// below gregor/, where listings do not mistake them for segments of a topic.
+// segmentIn describes a backup of the schemas topic as a remote segment, so that it gets the same
+// checksums, compression and encryption as other records. The folder is used as the topic name.
+// This places the objects below gregor/, where they cannot be mistaken for segments of a real
+// topic.
 func (c *SchemasCopy) segmentIn(folder string) tiered.Segment {
 	return tiered.Segment{
 		Partition: tiered.Partition{Topic: folder, TopicID: metadata.UUID(c.Topic)},
@@ -58,9 +62,11 @@ func (c *SchemasCopy) segmentIn(folder string) tiered.Segment {
 // SavedSchemas is the backup of one cluster's schema registry topic.
 type SavedSchemas struct {
 	Topic
-	Cluster metadata.UUID // the MetadataTopic of the cluster that saved the schemas
-	Copy    *SchemasCopy  // nil if no leader has uploaded a copy
-	Losses  []*Loss       // the data losses recorded in that cluster's backup
+	// Cluster identifies the cluster that saved the schemas, by the topic id of its
+	// __remote_log_metadata.
+	Cluster metadata.UUID
+	Copy    *SchemasCopy // nil if no leader has uploaded a copy
+	Losses  []*Loss      // the data losses recorded in that cluster's backup
 
 	broker int32 // the broker that uploaded Copy
 }
@@ -81,8 +87,8 @@ func (c *Cluster) schemas(current *File) *SavedSchemas {
 	return saved
 }
 
-// lastSchemasLeader returns the file that refers to the most recent copy of a schemas topic, or
-// nil.
+// lastSchemasLeader finds the broker that uploaded the most recent backup of a schemas topic. It
+// returns that broker's backup file, or nil if there is none.
 func lastSchemasLeader(files []*File, topic ID) *File {
 	leaders := slices.DeleteFunc(slices.Clone(files), func(f *File) bool { return f.Schemas == nil || f.Schemas.Topic != topic })
 	if len(leaders) == 0 {

@@ -10,9 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// findKept finds the topics that are in the trash, or whose name differs from their name in the
-// store. A user who may not list the trash can still run the check, unless Options.UnknownTopics
-// would allow deleting such topics.
+// findKept finds the topics that look deleted, but whose remote segments are still needed: they are
+// in the trash, or now have another name than in the store.
+//
+// If the user may not list the trash, the check normally continues. With Options.UnknownTopics it
+// fails instead, because it could then delete the segments of such topics.
 func (c *Check) findKept(ctx context.Context, cluster *admin.Cluster) error {
 	partitions := c.partitions()
 	for _, stored := range c.listed.Segments {
@@ -30,8 +32,9 @@ func (c *Check) findKept(ctx context.Context, cluster *admin.Cluster) error {
 	return err
 }
 
-// offsets sends ListOffsets for partitions, after translating their topic names in the store to the
-// current names. The result is keyed by [tiered.Partition.Unnamed].
+// offsets sends ListOffsets for partitions found in the remote store. It uses the current topic
+// names, which differ from those in the store if a deleted topic was restored under a new name. The
+// keys of the result have only the topic id and partition number.
 func (c *Check) offsets(ctx context.Context, partitions []tiered.Partition, timestamp int64) (map[tiered.Partition]int64, error) {
 	served := make([]tiered.Partition, len(partitions))
 	for i, p := range partitions {

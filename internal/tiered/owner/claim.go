@@ -17,7 +17,8 @@ import (
 // collide with a topic's folder, whose name ends with the topic id.
 const Folder = "gregor/"
 
-// ClaimName is the key of the claim, relative to the prefix.
+// ClaimName is the key of the object that names the cluster which owns a prefix of the store. It is
+// relative to that prefix.
 const ClaimName = Folder + "owner.json"
 
 // ClustersFolder has one subfolder for each cluster, with the cluster's backup and marker objects.
@@ -26,30 +27,36 @@ const ClustersFolder = Folder + "clusters/"
 
 // A restore writes these marker objects into the folder of the new cluster.
 const (
-	// RestoredName marks a cluster that took the prefix over. A topic that is missing from its
-	// backup was not necessarily deleted.
+	// RestoredName is the object that marks a cluster which took over another cluster's remote
+	// store in a restore. If a topic is missing from the new cluster's backup, it was not
+	// necessarily deleted: it may never have been restored.
 	RestoredName = "restored"
-	// ReadOnlyName marks a cluster that must not claim the prefix.
+	// ReadOnlyName is the object that marks a cluster restored with --read-only. Such a cluster
+	// must not become the owner of the remote store.
 	ReadOnlyName = "read-only"
 )
 
 const (
-	// maxApplicants limits the size of the claim if brokers keep crashing before they are admitted.
+	// maxApplicants limits the pending requests for write access in gregor/owner.json. They pile up
+	// if brokers keep crashing before their request is granted.
 	maxApplicants = 1000
-	// maxLease is the longest lease that a claim may have, and so the longest that a restore waits.
+	// maxLease limits how long a broker may rely on gregor/owner.json without reading it again. So
+	// a restore waits at most this long for the former owner to notice the takeover.
 	maxLease = time.Minute
 )
 
-// These errors explain why the claim does not allow a process to write.
+// These errors explain why gregor/owner.json does not allow a process to write to the store.
 var (
 	ErrNotOwner   = errors.New("another cluster owns this place in the store")
 	ErrUnreadable = errors.New("the object that names the owner cannot be read")
-	// ErrBehind is a case of ErrNotOwner: the cluster has the owner's ids, but is a clone or has
-	// lost recent state.
+	// ErrBehind means that this cluster has the same ids as the cluster that owns the store, but is
+	// a clone of it or has lost its recent state. It wraps ErrNotOwner.
 	ErrBehind error = &specialError{
 		ErrNotOwner, "the store has gone on without this cluster, which is a copy, or has lost its newest state",
 	}
-	// ErrWaiting is a case of ErrNotYet that resolves without an operator.
+	// ErrWaiting means that the broker may not write yet, because it is still checking whether
+	// other brokers with its cluster's ids use the store. The wait ends without an operator. It
+	// wraps ErrNotYet.
 	ErrWaiting error = &specialError{ErrNotYet, "this broker waits to see whether other brokers with the ids of its cluster use the store"}
 
 	errNotAdmitted error = &specialError{ErrBehind, "the brokers that write to the store do not know this one, which may be a copy"}
@@ -85,17 +92,20 @@ func (c Cluster) Key(prefix, name string) string {
 type Claim struct {
 	Cluster Cluster
 	Since   time.Time
-	// Lease is the longest time for which a broker acts on the claim without reading it again.
+	// Lease is how long a broker may rely on gregor/owner.json before it must read it again.
 	Lease time.Duration
-	// Version is the store's version of the claim object. It is empty if the prefix is unclaimed.
+	// Version is the store's version of gregor/owner.json, for conditional writes. It is empty if
+	// that object does not exist.
 	Version string
-	// Token identifies a record in the owner's catalog. It is zero if an older release wrote the
-	// claim.
+	// Token identifies a recent record in the owner's __remote_log_metadata. A clone of the cluster
+	// that was made earlier lacks this record. Token is zero if an older release wrote the object.
 	Token catalog.Token
 
-	moved      time.Time // when Token was last replaced
-	revision   int64     // makes each write unique, because Version may be a hash of the content
-	writers    []Process // the most recently admitted process of each broker
+	moved time.Time // when Token was last replaced
+	// revision grows with each write. The store may compute Version as a hash of the content, so
+	// two writes must never have the same content.
+	revision   int64
+	writers    []Process // for each broker, the last process that was given write access
 	applicants []Process
 }
 
@@ -107,16 +117,18 @@ type Process struct {
 	Files       Files
 	Places      Places
 
-	stopped bool // the process was a writer, but may no longer write
+	stopped bool // the process had write access to the store, but no longer has
 }
 
-// HasWriters reports whether the claim lists a writer that is not marked as stopped.
+// HasWriters reports whether gregor/owner.json lists a broker process that may still write to the
+// store.
 func (c Claim) HasWriters() bool {
 	return slices.ContainsFunc(c.writers, func(p Process) bool { return !p.stopped })
 }
 
-// HadWriters reports whether the claim lists any writer, running or stopped. It is false for a
-// claim that a tool or an older release wrote, until the first broker adds itself.
+// HadWriters reports whether gregor/owner.json lists any broker process that has or had write
+// access. If a tool or an older release wrote the object, that is false until the first broker adds
+// itself.
 func (c Claim) HadWriters() bool { return len(c.writers) > 0 }
 
 // HasApplicants reports whether a process has requested write access, and is waiting to be admitted
@@ -133,8 +145,8 @@ func (c Claim) describeWriters() string {
 	return strings.Join(names, ", ")
 }
 
-// HasAllBrokersOf reports whether the claim lists the registered process of every broker as a
-// running or stopped writer.
+// HasAllBrokersOf reports whether gregor/owner.json lists every broker in the image, with its
+// current incarnation id, as having or having had write access.
 func (c Claim) HasAllBrokersOf(image *metadata.Image) bool {
 	for b := range image.Brokers() {
 		if !slices.ContainsFunc(c.writers, func(p Process) bool { return p.Incarnation == b.Incarnation }) {
@@ -163,8 +175,9 @@ func (c Claim) withStopped(which func(Process) bool) Claim {
 	return c
 }
 
-// answered returns the claim with all pending requests for write access decided: applicants that
-// are registered in the cluster become writers, and the other applicants are removed.
+// answered decides the pending requests of broker processes for write access to the store, and
+// returns the updated content of gregor/owner.json. A process gets access if it is registered in
+// the cluster. The other requests are dropped.
 func (c Claim) answered(registered func(Process) bool) Claim {
 	for _, p := range c.applicants {
 		if registered(p) {
@@ -175,11 +188,12 @@ func (c Claim) answered(registered func(Process) bool) Claim {
 	return c
 }
 
-// Free reports whether nobody has claimed the prefix.
+// Free reports whether gregor/owner.json is missing, so that no cluster owns the prefix.
 func (c Claim) Free() bool { return c.Version == "" }
 
-// Read returns the claim of a prefix. If the error is ErrUnreadable, the returned claim can still
-// be passed to Replace.
+// Read reads gregor/owner.json, which names the cluster that owns a prefix of the store. If that
+// object is malformed, the error is ErrUnreadable, and the result can still be passed to Replace to
+// overwrite it.
 func Read(ctx context.Context, store objstore.Store, prefix string) (Claim, error) {
 	text, version, err := store.Load(ctx, prefix+ClaimName)
 	if errors.Is(err, objstore.ErrNotFound) {
@@ -196,8 +210,8 @@ func Read(ctx context.Context, store objstore.Store, prefix string) (Claim, erro
 	return claim, nil
 }
 
-// write stores a claim if the stored object still has claim.Version. Otherwise it returns
-// objstore.ErrChanged.
+// write replaces gregor/owner.json if the object's version in the store is still claim.Version.
+// Otherwise it returns objstore.ErrChanged.
 func write(ctx context.Context, store objstore.Store, prefix string, claim Claim) error {
 	claim.revision++
 	err := store.Swap(ctx, prefix+ClaimName, claim.encode(), claim.Version)
@@ -207,9 +221,13 @@ func write(ctx context.Context, store objstore.Store, prefix string, claim Claim
 	return nil
 }
 
-// Replace makes cluster the owner, if old is still the current claim. token must be in that
-// cluster's catalog. Replace returns the resulting claim, even with ErrNotOwner. The former owner's
-// brokers may begin writes and deletions for another old.Lease, so the new claim keeps that lease.
+// Replace makes the given cluster the owner of a prefix of the store. It overwrites
+// gregor/owner.json, unless that has changed since the old argument was read. The token must
+// identify a record in the new owner's __remote_log_metadata. Replace returns the object's
+// resulting content, even with ErrNotOwner.
+//
+// The former owner's brokers may not notice the change until old.Lease has passed, and may begin
+// writes and deletions until then. So the new object keeps the same Lease.
 func Replace(ctx context.Context, store objstore.Store, prefix string, old Claim, cluster Cluster, token catalog.Token) (Claim, error) {
 	wanted := Claim{Cluster: cluster, Since: time.Now(), Lease: old.Lease, Version: old.Version, Token: token, revision: old.revision}
 	wanted.moved = wanted.Since
@@ -218,8 +236,9 @@ func Replace(ctx context.Context, store objstore.Store, prefix string, old Claim
 	}
 	writeErr := write(ctx, store, prefix, wanted)
 
-	// The response may have been lost, so read the claim to learn the outcome. Compare Since,
-	// because the new owner may already have replaced the token.
+	// The write may have succeeded although its response was lost, so read the object back.
+	// Recognize this write by its timestamp, because the new owner's brokers may already have
+	// changed the Token field.
 	claim, err := Read(ctx, store, prefix)
 	if err == nil && claim.Cluster == cluster && claim.Since.Equal(wanted.Since) {
 		return claim, nil
@@ -236,13 +255,15 @@ func Replace(ctx context.Context, store objstore.Store, prefix string, old Claim
 	return claim, NotOwnedError(store, prefix, claim)
 }
 
-// NotOwnedError returns the ErrNotOwner for a claim of another cluster.
+// NotOwnedError returns an error that wraps ErrNotOwner, and says which other cluster owns the
+// prefix according to gregor/owner.json.
 func NotOwnedError(store objstore.Store, prefix string, claim Claim) error {
 	return fmt.Errorf("%w: %s in %s names %s, since %s",
 		ErrNotOwner, prefix+ClaimName, store, claim.Cluster, claim.Since.UTC().Format(time.RFC3339))
 }
 
-// BehindError returns the ErrBehind for a claim whose token the cluster lacks.
+// BehindError returns an error that wraps ErrBehind. It says that gregor/owner.json refers to a
+// record in __remote_log_metadata that this cluster does not have.
 func BehindError(store objstore.Store, prefix string, claim Claim) error {
 	return fmt.Errorf("%w: %s in %s names %s, which this cluster does not have", ErrBehind, prefix+ClaimName, store, claim.Token)
 }

@@ -20,14 +20,16 @@ type partitionSource struct {
 	segments []tiered.Segment // the complete segments with a valid manifest
 	unusable []error
 	saved    *backup.Log  // nil if the partition is in no backup
-	recorded catalog.View // segments that an earlier run has added to the catalog
+	recorded catalog.View // segments that an earlier run added to __remote_log_metadata
 	losses   []*backup.Loss
 	// latest is the partition's entry in the latest backup, regardless of Options.At.
 	latest backup.Log
-	// restoredEpoch separates the leader epochs before and after a previous restore of the topic,
-	// or is 0. That restore has already chosen among the histories with lower epochs.
+	// restoredEpoch is 0 unless the topic has been restored before. Leader epochs below it predate
+	// that restore. If segments from these epochs diverge, that restore has already chosen which of
+	// them belong to the log.
 	restoredEpoch int32
-	// isChosen is true if an earlier run has created the topic, which fixes its segments.
+	// isChosen is true if an earlier run of this restore has already created the topic. The choice
+	// of segments can then no longer change.
 	isChosen bool
 }
 
@@ -36,15 +38,16 @@ func (s partitionSource) isRecorded(segment tiered.Segment) bool {
 	return found
 }
 
-// wasShorterAfter reports whether, according to the backup, a later leader's log lacked the end of
-// the given segment after that segment had been uploaded.
+// wasShorterAfter reports whether the cluster lost the end of a segment after uploading it. That is
+// so if a later backup, made under a later leader, shows a log that ends before the segment does.
 func (s partitionSource) wasShorterAfter(last tiered.Segment) bool {
 	return s.saved != nil && s.saved.LeaderEpoch > resume.LastEpoch(last) &&
 		s.saved.At.UnixMilli() > last.EventMs && s.saved.End <= last.Last
 }
 
-// replacingIn returns how many offsets at the end of the restored history may contain other records
-// than at the time of the backup. It counts from the first offset that a later leader overwrote.
+// replacingIn detects that a leader elected after the backup has overwritten offsets that the
+// backup covers. It returns the number of offsets from the first overwritten one to the end of the
+// restored log, or 0 if none were overwritten.
 func (s partitionSource) replacingIn(lineage catalog.Lineage) int64 {
 	for _, e := range lineage.Epochs {
 		if s.saved != nil && e.Epoch > s.saved.LeaderEpoch && e.Start < s.saved.End {
@@ -54,25 +57,25 @@ func (s partitionSource) replacingIn(lineage catalog.Lineage) int64 {
 	return 0
 }
 
-// knownEnd returns the offset below which saved group offsets refer to the same records in the
-// restored log.
+// knownEnd returns the offset up to which the restored log has the same records as at the time of
+// the backup. Committed offsets from the backup are valid only up to there.
 func (p *Partition) knownEnd() int64 { return max(p.End-p.replacing, p.Start) }
 
-// isGivenUp reports whether a segment belongs to a history that the old cluster had abandoned, even
-// if its leader epoch makes it look newest.
+// isGivenUp reports whether the old cluster had discarded a segment's records, for example in an
+// unclean election. Such a segment must not be restored, even if it has the highest leader epoch.
 func (s partitionSource) isGivenUp(segment tiered.Segment) bool {
 	isDisowned := slices.ContainsFunc(s.losses, func(l *backup.Loss) bool { return l.Disowns(segment) })
 	if isDisowned || s.saved == nil || len(segment.Epochs) == 0 {
 		return isDisowned
 	}
-	// Test only the first record, because a segment's beginning may belong to the log even if its
-	// end does not.
+	// Check whether an earlier restore omitted the whole segment. Test its first record, because
+	// the beginning of a segment may belong to the log even if its end does not.
 	wasLeftOut := resume.LastEpoch(segment) < s.restoredEpoch && s.saved.HasGoneOnWithout(segment, segment.First)
 	return wasLeftOut || s.saved.HasSkipped(segment.Epochs[0].Epoch)
 }
 
-// planHistory is like planPartition, but first removes the segments that do not belong to the
-// selected history.
+// planHistory chooses the segments to restore, and passes them to planPartition. A choice is needed
+// because an unclean election can leave diverging versions of a log in the store.
 func (r *restorer) planHistory(ctx context.Context, source partitionSource) (p *Partition, notes []string, err error) {
 	if source.isChosen {
 		return planPartition(ctx, r.bucket, source, r.WithGaps)
@@ -94,8 +97,9 @@ func (r *restorer) planHistory(ctx context.Context, source partitionSource) (p *
 			"They stay in the store, and a restore with another --at into another cluster reads them.",
 			p.name, words.Count(leftOut, "segment")))
 	}
-	// The new leader epochs must exceed the epochs of all histories, including omitted segments.
-	// Otherwise an omitted segment could later be mistaken for part of the new log.
+	// The restored partition must continue with a leader epoch above that of every segment in the
+	// store, including the segments that the restore omits. Otherwise an omitted segment could
+	// later be mistaken for part of the new log.
 	p.lastEpoch = max(p.lastEpoch, source.latest.LeaderEpoch)
 	for _, s := range all {
 		p.lastEpoch = max(p.lastEpoch, resume.LastEpoch(s))
@@ -103,8 +107,9 @@ func (r *restorer) planHistory(ctx context.Context, source partitionSource) (p *
 	return p, notes, nil
 }
 
-// isOverruled reports whether the catalog already contains a newer segment than the plan's last
-// segment. The leader would continue after that segment, contrary to the plan.
+// isOverruled reports whether __remote_log_metadata already lists a newer segment than the last one
+// that this restore plans to use. The plan cannot work then, because the leader would continue the
+// log after the newer segment.
 func (p *Partition) isOverruled(source partitionSource) bool {
 	return !source.isChosen && slices.ContainsFunc(source.segments, func(s tiered.Segment) bool {
 		isNewer := len(p.segments) == 0 || resume.CompareNewest(s, p.segments[len(p.segments)-1]) > 0
@@ -123,8 +128,8 @@ func planPartition(ctx context.Context, bucket *layout.Bucket, source partitionS
 	p.End = p.Start
 
 	var notes []string
-	// Restore the history that contains the record with the highest leader epoch, because the
-	// leader that wrote it was elected last.
+	// After an unclean election, the store may hold diverging versions of the log. Restore the
+	// version with the highest leader epoch, because its leader was elected last.
 	slices.SortStableFunc(source.segments, resume.CompareNewest)
 	for len(source.segments) > 0 {
 		last := source.segments[len(source.segments)-1]
@@ -159,14 +164,15 @@ func planPartition(ctx context.Context, bucket *layout.Bucket, source partitionS
 	return p, notes, nil
 }
 
-// fill sets the segments, offsets and transactions of p from the lineage that ends with e.
+// fill sets the segments, offsets and transactions that p restores. e describes the last segment.
+// Its leader epoch history determines which earlier segments belong to the same log.
 func (p *Partition) fill(source partitionSource, e ending, withGaps bool) (notes []string) {
 	lineage := catalog.Lineage{Epochs: e.epochs, Start: max(p.Start, e.epochs[0].Start), End: e.last.Last + 1}
 	c := chainOf(source.segments, e.last, lineage)
 	if rest, before := c.afterLastGap(); len(before) > 0 {
-		// If an earlier run has added segments before the gap to the catalog, they must be
-		// restored. Otherwise they would lie below the log start, and the brokers would delete
-		// them.
+		// Segments before a gap in the offsets are normally left out. But they must be restored if
+		// an earlier run has added them to __remote_log_metadata. Otherwise they would lie below
+		// the log start offset, and the brokers would delete them.
 		if withGaps || slices.ContainsFunc(before, source.isRecorded) {
 			notes = append(notes, fmt.Sprintf("%s lacks the offsets %s. A consumer waits at a gap until its offset is moved past it.",
 				p.name, words.Some(c.gaps, 5)))

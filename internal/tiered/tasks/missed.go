@@ -10,13 +10,13 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// noteMissedDeletions finds topics whose deletion is in the metadata but not in the catalog, and
-// marks them for deletion.
+// noteMissedDeletions finds topics that are deleted in the cluster's metadata, but not in
+// __remote_log_metadata. It schedules their remote segments for deletion.
 //
-// If the cluster only read the prefix when it deleted a topic, the objects belonged to the owner,
-// and must survive a later takeover. The metadata does not record when a topic was deleted. But if
-// a broker has copied a segment of the topic since this cluster's claim, the deletion must have
-// happened after that claim.
+// That is safe only if this cluster already owned the remote store when it deleted the topic. If it
+// had only read access then, the segments belonged to another cluster, and must be kept. The
+// metadata does not record when a topic was deleted. So the proof is that a broker uploaded a
+// segment of the topic after this cluster became the owner.
 func (t *Tasks) noteMissedDeletions(ctx context.Context, views []catalog.View, marked map[metadata.UUID]bool) {
 	if t.o.TopicDeleted == nil {
 		return
@@ -44,9 +44,13 @@ func (t *Tasks) noteMissedDeletions(ctx context.Context, views []catalog.View, m
 	}
 }
 
-// hasCopySince reports whether a broker has copied a segment at or after since. Segments recorded
-// by a restore (broker id -1) do not count. A restore records them before it creates the topic,
-// while the metadata may still list the topic id as deleted after an earlier read-only restore.
+// hasCopySince reports whether a broker has uploaded a segment of the partition at or after the
+// given time.
+//
+// Segments that a restore has recorded (broker id -1) do not count, so that they are not mistaken
+// for the leftovers of a deleted topic. A restore records its segments before it creates the topic.
+// Until then, the metadata may list the topic id as deleted, if an earlier read-only restore had
+// created the same topic.
 func hasCopySince(view catalog.View, since time.Time) bool {
 	for s := range view.All() {
 		if s.Broker >= 0 && s.State != tiered.DeleteStarted && s.EventMs >= since.UnixMilli() {

@@ -53,7 +53,8 @@ func (c *children) add(n *node) {
 	case len(chunk) < maxChunk:
 		c.chunks[i] = slices.Insert(chunk, j, n)
 	case j == len(chunk) && i == len(c.chunks)-1:
-		// append without splitting, so that sequential names leave full chunks
+		// The name sorts last, so start a new chunk instead of splitting the full one. Otherwise
+		// sequential znodes would leave every chunk half empty.
 		c.chunks = append(c.chunks, []*node{n})
 	default:
 		right := slices.Clone(chunk[maxChunk/2:])

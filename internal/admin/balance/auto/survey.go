@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// requestTimeout is how long a broker may take to answer a survey.
+// requestTimeout is how long a broker may take to report its settings and its disk space.
 const requestTimeout = 10 * time.Second
 
 // takeSurvey asks each running broker for the space on its disks.
@@ -45,10 +45,12 @@ func (w *worker) takeSurvey(image *metadata.Image) {
 	w.surveyed = time.Now()
 }
 
-// leftovers returns the names of the settings in which balancing runs have stored their state,
-// followed by the ids of the running brokers. It returns nil if there are no such settings. The ids
-// make the result change when a broker returns, which triggers another cleanup of the state that
-// had to be kept while the broker was down.
+// leftovers detects state that balancing runs have left behind in the cluster-wide broker config.
+// It returns the names of these settings, followed by the ids of the running brokers. It returns
+// nil if there are no such settings.
+//
+// The ids are included because some state cannot be removed while a broker is down. When the broker
+// returns, the result changes, which triggers another cleanup.
 func leftovers(image *metadata.Image) (found []string) {
 	for name := range image.Config(metadata.BrokerConfig, "") {
 		if run.IsMark(name) {
@@ -67,8 +69,8 @@ func leftovers(image *metadata.Image) (found []string) {
 	return found
 }
 
-// errOtherProgram blocks automatic balancing during a migration or upgrade, when brokers are empty
-// or stopped on purpose.
+// errOtherProgram means that a broker runs Apache Kafka or an older gregor. Automatic balancing
+// waits then, because during a migration or upgrade brokers may be empty or stopped on purpose.
 var errOtherProgram = errors.New(
 	"it runs Apache Kafka or an older gregor; automatic balancing begins when the migration or upgrade is complete")
 
@@ -94,7 +96,8 @@ func (w *worker) surveyBroker(b *metadata.Broker, s *policy.Survey) error {
 	for _, dir := range resp.Dirs {
 		if dir.ErrorCode == 0 && (plan.Dir{Total: dir.TotalBytes, Free: dir.UsableBytes}).NearlyFull() {
 			s.FullDirs = append(s.FullDirs, fmt.Sprintf("%s of broker %d", dir.Dir, b.ID))
-			// The doctor and the disk alert use the same threshold.
+			// Less than 10% of free space is urgent. gregor doctor and the disk alert use the same
+			// threshold.
 			s.Urgent = s.Urgent || dir.UsableBytes < dir.TotalBytes/10
 		}
 	}
@@ -125,9 +128,9 @@ func (w *worker) isEnabledAt(ctx context.Context, id int32) (bool, error) {
 var errTurnedOffThere = errors.New("it does not have " + EnableKey +
 	"=true; set that for the whole cluster with kafka-configs --entity-default")
 
-// checkResponsible reports a health problem if broker id, which should run automatic balancing for
-// the cluster, has it turned off or does not support it. Otherwise enabling it on only some brokers
-// would silently have no effect.
+// checkResponsible checks the given broker, whose job it is to run automatic balancing for the
+// cluster. It reports a health problem if that broker has the feature turned off or does not
+// support it. Otherwise enabling it on only some brokers would silently have no effect.
 func (w *worker) checkResponsible(id int32) {
 	if id < 0 {
 		w.setBlocked(nil)
@@ -140,8 +143,8 @@ func (w *worker) checkResponsible(id int32) {
 	if err == nil && !enabled {
 		err = errTurnedOffThere
 	}
-	// A broker that does not respond is not reported here. Either it is about to be fenced, or its
-	// own survey reports the connection problem.
+	// Report no problem if the broker does not respond. Either it is about to be fenced, or it
+	// reports the connection problem itself when it next inspects the cluster.
 	if !errors.Is(err, errTurnedOffThere) && !errors.Is(err, errOtherProgram) {
 		w.setBlocked(nil)
 		return

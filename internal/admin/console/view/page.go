@@ -141,8 +141,8 @@ func Act(action, title, note string, fields ...Field) Section {
 	return Section{Title: title, Note: note, Form: &Form{Action: action, Button: title, Fields: fields}}
 }
 
-// Confirmed makes the section's form require the user to type name. The action must verify the
-// input.
+// Confirmed makes the user type the given name to confirm the section's form. The form's handler
+// must verify the input.
 func (s Section) Confirmed(name string) Section {
 	s.Form.Confirm = Confirmation(name)
 	return s

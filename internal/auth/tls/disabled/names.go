@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Suite returns the Use for a cipher suite's standard name. A list entry can match the suite, its
-// key exchange, its cipher or its hash.
+// Suite returns all names by which a list of disabled algorithms can refer to a cipher suite: its
+// standard name, and the names of its key exchange, its cipher and its hash.
 func Suite(name string) Use {
 	names := []string{name}
 	exchange, rest, before13 := strings.Cut(strings.TrimPrefix(name, "TLS_"), "_WITH_")
@@ -38,7 +38,7 @@ func Suite(name string) Use {
 // hashNames returns both spellings of a hash, such as SHA256 and SHA-256.
 func hashNames(hash string) []string { return []string{hash, strings.Replace(hash, "SHA", "SHA-", 1)} }
 
-// Curve returns the Use for the NIST prime curve of the given size.
+// Curve returns the algorithm names and the key size of a NIST prime curve, such as P-256.
 func Curve(bits int) Use {
 	size := strconv.Itoa(bits)
 	names := []string{"EC", "secp" + size + "r1", "NIST P-" + size}
@@ -53,10 +53,10 @@ func Curve(bits int) Use {
 	return Use{Names: names, KeyBits: bits}
 }
 
-// X25519 returns the Use for the X25519 key exchange.
+// X25519 returns the algorithm names and the key size of the X25519 key exchange.
 func X25519() Use { return Use{Names: []string{"XDH", "x25519"}, KeyBits: 255} }
 
-// Key returns the Use for a public key.
+// Key returns the algorithm names and the size of a public key.
 func Key(public any) Use {
 	switch key := public.(type) {
 	case *rsa.PublicKey:

@@ -36,7 +36,8 @@ type Mem struct {
 type memNode struct {
 	dir bool
 	mod time.Time
-	// id is the basis of vfs.Identity. It is assigned on first use, and changes with each crash.
+	// id distinguishes the file from its copies, for vfs.Identity. It is assigned on first use, and
+	// changes with each simulated crash.
 	id memID
 
 	// firstID is the inode number for vfs.Origin. It survives crashes.
@@ -46,8 +47,8 @@ type memNode struct {
 	// as zeros. The synced fields hold the state at the last Sync.
 	data, syncedData []byte
 	size, syncedSize int64
-	// lost lists the ranges that a failed sync has marked as clean without writing them; see
-	// vfs.LostSync.
+	// lost lists the byte ranges that a failed sync did not write, and that later syncs will skip
+	// because they are marked as clean. See vfs.LostSync.
 	lost []span
 	// opened counts the open files that refer to the node.
 	opened int
@@ -65,8 +66,8 @@ type memNode struct {
 	renamed map[string]string
 }
 
-// linked returns the representative of the group of names that unsynced renames have connected with
-// name.
+// linked is the find operation of the union-find structure n.renamed. Two file names give the same
+// result if renames since the last SyncDir connect them.
 func (n *memNode) linked(name string) string {
 	for {
 		to, ok := n.renamed[name]
@@ -349,7 +350,9 @@ func (m *Mem) write(n *memNode, p []byte, off int64) {
 func (m *Mem) truncate(n *memNode, size int64) {
 	if size < int64(len(n.data)) {
 		m.count(n, size-int64(len(n.data)))
-		n.data = n.data[:size:size] // capped: syncedData may share the array
+		// Limit the capacity too. syncedData may share the array, and a later append must not
+		// overwrite it.
+		n.data = n.data[:size:size]
 	}
 	n.size = size
 	n.clean(size, 1<<62)
@@ -692,10 +695,11 @@ func (i fileInfo) Mode() fs.FileMode {
 	return 0o644
 }
 
-// Identity returns the result of vfs.Identity.
+// Identity returns a string that distinguishes this file from its copies. vfs.Identity calls it.
 func (i fileInfo) Identity() string { return fmt.Sprintf("%016x", uint64(i.id)) }
 
-// Origin returns the result of vfs.OriginOf.
+// Origin returns the simulated inode number and, for a directory, the creation time. vfs.OriginOf
+// calls it.
 func (i fileInfo) Origin() vfs.Origin {
 	origin := vfs.Origin{Inode: uint64(i.firstID)}
 	if i.dir {

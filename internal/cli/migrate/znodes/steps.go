@@ -86,8 +86,8 @@ func (r *run) takeOver(ctx context.Context, frozen zk.MigrationState, brokers []
 		return nil, err
 	}
 	r.say("Step 4 of 5: import the metadata. After this there is no way back.")
-	// Read the znodes again. Until they stopped, the brokers could change configurations and ACLs
-	// without a controller.
+	// Read the znodes again. Although their controller was fenced, Kafka's brokers could still
+	// write configs and ACLs to ZooKeeper until they stopped.
 	if znodes, err = r.m.Read(ctx, znodes); err != nil {
 		return nil, err
 	}
@@ -117,8 +117,8 @@ func (r *run) awaitStops(ctx context.Context, frozen zk.MigrationState, brokers 
 			return nil, fmt.Errorf("gregor no longer stands by for broker %s; start it again", tool.Join(gone, ", "))
 		}
 		maps.DeleteFunc(ready, func(_ int32, b zk.Standby) bool { return b.Released != frozen.Step })
-		// Once Kafka has released all directories, also wait until each gregor process has bound
-		// its ports.
+		// Once all Kafka brokers have unlocked their log directories, also wait until the gregor
+		// processes that replace them have bound their ports.
 		if len(without(brokers, ready)) == 0 {
 			maps.DeleteFunc(ready, func(_ int32, b zk.Standby) bool { return len(b.Endpoints) == 0 })
 		}

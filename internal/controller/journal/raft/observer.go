@@ -26,10 +26,11 @@ type ObserverOptions struct {
 	Bootstrap []string
 	// FetchWait is how long the leader may hold a fetch that has no records. The default is 500 ms.
 	FetchWait time.Duration
-	// committed is the high watermark that a Member had when it changed from voter to observer.
+	// committed is set if this node was a voter and has just become an observer. It is the high
+	// watermark that the node had as a voter.
 	committed int64
-	// removalEnd is the offset after the change that removed a Member from the voters, or 0 if it
-	// is unknown.
+	// removalEnd is set if this node was a voter and has just become an observer. It is the offset
+	// after the change that removed the node from the voters, or 0 if that is unknown.
 	removalEnd int64
 	// added, if not nil, is called when the fetched log shows that this node is a voter.
 	added func()
@@ -70,8 +71,9 @@ type Observer struct {
 	finished     bool      // finished is true once Close was called.
 	stalledSince time.Time // stalledSince is zero unless the event loop is blocked on the disk.
 
-	// lacksSeenRecords is true if the log lacked the batch Options.Seen at startup, and has not
-	// caught up since. The node must not become a voter meanwhile.
+	// lacksSeenRecords is true while the log lacks a batch that the node remembers as committed
+	// from before its restart (Options.Seen). The node must not become a voter until it has caught
+	// up.
 	lacksSeenRecords atomic.Bool
 
 	// Only the event loop uses the remaining fields, once OpenObserver has initialized them.
@@ -133,8 +135,9 @@ func (e *Observer) configured() metalog.VoterSet {
 	return metalog.VoterSet{Voters: metalog.SortVoters(slices.Clone(e.o.Voters))}
 }
 
-// Start implements journal.Journal. It replays the local log to the handler before the first fetch,
-// unless the log lacks the batch Options.Seen.
+// Start implements journal.Journal. It replays the local log to the handler before the first fetch.
+// It skips this replay if the log lacks the newest batch that the node remembers as committed
+// (Options.Seen).
 func (e *Observer) Start(h journal.Handler) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()

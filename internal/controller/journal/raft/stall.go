@@ -35,8 +35,9 @@ const (
 // leadership changes.
 type stallWatch struct {
 	period time.Duration
-	// report is called once per period during a stall, with the stall's start time, and with the
-	// zero time when the stall ends. The calls do not overlap.
+	// report is called periodically while the event loop is blocked, with the time at which it
+	// became blocked. It is called with the zero time when the loop runs again. The calls do not
+	// overlap.
 	report func(since time.Time)
 
 	mu      sync.Mutex
@@ -105,8 +106,8 @@ func (s *voterStall) noteLeader(from int32, messages []*pb.Message) {
 	}
 }
 
-// adjust amends the last published status to reflect a stall. Without a stall it returns the status
-// unchanged.
+// adjust corrects a voter's last published status while its event loop is blocked on the disk and
+// cannot publish a new one. At other times it returns the status unchanged.
 func (s *voterStall) adjust(status journal.Status) journal.Status {
 	if s.since.IsZero() {
 		return status
@@ -123,9 +124,12 @@ func (s *voterStall) adjust(status journal.Status) journal.Status {
 	return status
 }
 
-// noteStall is the callback of a voter's stallWatch. A stalled leader steps down when it hears from
-// a newer leader, or after stepDownTimeouts. It does not step down at once, because if all voters
-// have slow disks, no other leader is elected and its changes eventually commit.
+// noteStall is called while a voter's event loop is blocked on the disk, and with a zero time when
+// that ends.
+//
+// A blocked leader steps down when it hears from a newer leader, or after several election
+// timeouts. It does not step down at once, because all voters may have slow disks. In that case no
+// other leader is elected, and this leader's changes eventually commit.
 func (e *Engine) noteStall(since time.Time) {
 	e.shared.mu.Lock()
 	status, s := e.shared.status, &e.shared.stall
@@ -140,9 +144,12 @@ func (e *Engine) noteStall(since time.Time) {
 	}
 	e.o.Logger.Info("this node gives up the leadership of the metadata log, because it waits for its disk",
 		"directory", e.dir, "epoch", status.Epoch)
-	// This call may race with the event loop's own calls of the handler. Any order is safe, because
-	// Follow only withdraws the right to append. The revokeLead queued below runs afterwards, so
-	// the handler's last notification comes from the loop; if this node still leads, Lead follows.
+	// Tell the handler directly, because the event loop is blocked. The loop may resume and call
+	// the handler at the same time. Any order is safe, because Follow only withdraws the right to
+	// append.
+	//
+	// The task queued below makes the loop send the last notification. If this node is still the
+	// leader then, the loop calls Lead again.
 	e.handler.Follow(status.Epoch, -1)
 	e.enqueue(func(loop *eventLoop) error {
 		loop.revokeLead()
@@ -150,7 +157,8 @@ func (e *Engine) noteStall(since time.Time) {
 	})
 }
 
-// noteStall is the callback of an observer's stallWatch.
+// noteStall records since when the observer's event loop has been blocked on the disk. A zero time
+// means that it is running again.
 func (e *Observer) noteStall(since time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

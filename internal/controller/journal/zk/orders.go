@@ -36,14 +36,15 @@ type Ask func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 // which refuses a request that needs too many records.
 const maxPerRequest = 1000
 
-// orders executes one kind of request below /admin during one leadership of this node.
+// The orders type executes one kind of the admin requests that tools write below /admin, such as
+// topic deletions. A value is used for one term of this node as active controller.
 type orders struct {
 	m          *Mirror
 	controller Ask
 	f          *fence
 	root       ownedRoot
-	// trusted is true if only authorized clients can have written the requests, or if
-	// zookeeper.set.acl is off.
+	// trusted is true if the admin requests below /admin may be executed. Either only authorized
+	// clients can have written them, or zookeeper.set.acl is off.
 	trusted bool
 	// ignored lists the requests that must never be executed, because an unauthorized client may
 	// have written them. See protection.leftOrders.
@@ -61,11 +62,13 @@ type orderKind interface {
 	// carryOut reads and executes the pending requests. It must be idempotent, because it may be
 	// called again at any time.
 	carryOut() error
-	// isDue reports whether carryOut must run although the watch has not fired.
+	// isDue reports whether the pending requests need more work now, although their znodes have not
+	// changed.
 	isDue() bool
 }
 
-// isDue is the default implementation, for requests that finish within one call of carryOut.
+// isDue reports whether admin requests need more work although their znodes have not changed. This
+// default implementation is for the kinds of requests that are executed in one step.
 func (o *orders) isDue() bool { return false }
 
 // RunOrders starts executing the requests that tools write below /admin, until the mirror is
@@ -137,8 +140,9 @@ func (o *orders) serve(p string, kind orderKind) {
 	}
 }
 
-// step executes the pending requests once, and returns the watch to wait on. It reuses a watch that
-// has not fired, because the library cannot remove watches.
+// step executes the pending admin requests of one kind, which tools have written below /admin. It
+// returns a ZooKeeper watch for further requests. It reuses a watch that has not fired, because the
+// client library cannot remove watches.
 func (o *orders) step(kind orderKind, watch <-chan gozk.Event) (_ <-chan gozk.Event, err error) {
 	o.root, err = o.f.s.ownRoot(o.m.ctx, adminPath)
 	if err != nil {
@@ -161,8 +165,8 @@ func (o *orders) step(kind orderKind, watch <-chan gozk.Event) (_ <-chan gozk.Ev
 	return watch, err
 }
 
-// ask sends req to the controller, after verifying that /admin was not replaced while the requests
-// were read from it.
+// ask sends req to the controller, on behalf of a tool that wrote a znode below /admin. It first
+// verifies that /admin itself was not replaced while its children were being read.
 func (o *orders) ask(req kmsg.Request) (kmsg.Response, error) {
 	if err := o.root.verify(o.m.ctx, o.f.s); err != nil {
 		return nil, err
@@ -170,8 +174,8 @@ func (o *orders) ask(req kmsg.Request) (kmsg.Response, error) {
 	return o.controller(o.m.ctx, req)
 }
 
-// checkTrust determines whether the requests that are read below /admin from now on come from
-// authorized clients.
+// checkTrust checks whether only authorized clients can write admin requests below /admin, and
+// stores the result in o.trusted. The result applies to the requests that are read afterwards.
 func (o *orders) checkTrust() error {
 	st, err := o.f.s.readProtection(o.m.ctx)
 	o.trusted = err == nil && !st.ordersOpen
@@ -182,9 +186,9 @@ func (o *orders) checkTrust() error {
 	return err
 }
 
-// dropLeft removes the requests that remain from the time when everybody could write below /admin.
-// It is needed if the cluster uses ACLs but this controller lacks zookeeper.set.acl, so that
-// ProtectZnodes does not remove them.
+// dropLeft removes the admin requests that were written below /admin before it was protected by
+// ACLs, because anybody could have written them. Normally ProtectZnodes does that. dropLeft is for
+// a controller without zookeeper.set.acl in a cluster that uses ACLs.
 func (o *orders) dropLeft() error {
 	c := &aclChange{s: o.f.s, ctx: o.m.ctx, hasLog: true, replace: true}
 	st, err := c.resumeClosing()

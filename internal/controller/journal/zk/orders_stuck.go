@@ -9,26 +9,31 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// bindingsPath stores which topic a deletion request refers to, if the controller can neither write
-// nor replace the request's own znode. Such a request may stay for days. When its ACL is finally
-// repaired, perhaps under another controller, it must not delete a newer topic with the same name.
+// bindingsPath has a child for each request in /admin/delete_topics that the controller can neither
+// modify nor replace because of an ACL. The child records which topic the request refers to.
+//
+// Such a request may stay for days, and outlast the controller. When the ACL is finally repaired,
+// the request must not delete a newer topic with the same name.
 const bindingsPath = ownPath + "/bindings"
 
-// storedBinding is the data of a znode below bindingsPath.
+// storedBinding records which topic a pending deletion request refers to, so that the request
+// cannot delete a newer topic with the same name. It is stored below /gregor/bindings.
 type storedBinding struct {
 	// Zxid identifies the last write to the request's znode. It is 0 if that znode was unreadable.
 	Zxid    int64  `json:"zxid"`
 	Binding string `json:"binding"`
 }
 
-// mayBelongTo reports whether the binding may have been stored for the request r. In case of doubt
-// it returns true, which is safe: a wrong binding can only prevent a deletion.
+// mayBelongTo reports whether b may have been stored for the deletion request r, rather than for an
+// earlier request with the same topic name. In case of doubt it returns true. That is safe, because
+// a wrong match can only prevent a deletion.
 func (b storedBinding) mayBelongTo(r requestZnode) bool {
 	return b.Zxid == r.zxid || b.Zxid == 0 || !r.isReadable()
 }
 
-// readStoredBindings returns the topic bindings that are stored below bindingsPath for the given
-// pending deletions, by the path of the request. It deletes all other stored bindings.
+// readStoredBindings reads from /gregor/bindings which topic each of the given deletion requests
+// refers to. The result is keyed by the request's path. It also deletes the entries of requests
+// that are no longer pending.
 func (o *deleteOrders) readStoredBindings(open []requestZnode) (map[string]string, error) {
 	names, err := o.f.s.list(o.m.ctx, bindingsPath)
 	if err != nil || len(names) == 0 {
@@ -58,8 +63,9 @@ func (o *deleteOrders) readStoredBindings(open []requestZnode) (map[string]strin
 	return bindings, o.f.deleteAll(o.m.ctx, obsolete)
 }
 
-// storeBinding records below bindingsPath which topic a deletion request refers to. It is used if
-// the request's own znode cannot be written.
+// storeBinding records which topic a deletion request refers to, so that the request cannot later
+// delete a new topic with the same name. It writes below /gregor/bindings, and is used if the
+// request's own znode is not writable.
 func (o *deleteOrders) storeBinding(r requestZnode, binding string) error {
 	data, _ := json.Marshal(storedBinding{r.zxid, binding}) // numbers and strings always encode
 	s := o.f.s

@@ -40,15 +40,18 @@ type Stored struct {
 	Epoch  int32
 	// Damage describes the data that could not be read.
 	Damage []string
-	Move   *Move // nil if brokers may use the log
+	// Move is the state of gregor migrate to-controllers. Unless it is nil, brokers must not use
+	// the log in ZooKeeper.
+	Move *Move
 
 	head head
-	// headZxid identifies the last write of the head. It is 0 if there is no head.
+	// headZxid is the zxid of the last write to /gregor/head, or 0 if that znode does not exist.
 	headZxid    int64
 	headVersion int32
 }
 
-// Read passes the snapshot to load and the batches after it to commit, as far as they can be read.
+// Read reads as much of the metadata log in ZooKeeper as is intact. It calls the load function with
+// the snapshot, and then the commit function with each later batch.
 func (r *Rebuilder) Read(ctx context.Context, load func(journal.Snapshot) error, commit func(journal.Batch)) (Stored, error) {
 	s, err := r.c.live(ctx)
 	if err != nil {
@@ -142,14 +145,17 @@ type Rebuilt struct {
 	ClusterID string
 	// Snapshot must have a higher offset and epoch than any record of the old log.
 	Snapshot journal.Snapshot
-	// GeneratedIDs is the number of broker ids that have been generated, and must not be generated
-	// again.
+	// GeneratedIDs is how many broker ids the cluster has generated so far. The rebuilt cluster
+	// must not hand out these ids again.
 	GeneratedIDs int32
 }
 
-// Replace replaces the whole log with a snapshot. before is the result of Read, and ZooKeeper must
-// not have changed since. The replacement takes effect in one multi, which writes the head, the
-// epoch and the cluster id. The controller deletes the old znodes after its next snapshot.
+// Replace replaces the whole metadata log with a snapshot. The before argument is the result of
+// Read, and ZooKeeper must not have changed since.
+//
+// The replacement takes effect in one ZooKeeper transaction. It writes the controller epoch, the
+// cluster id, and /gregor/head, which points to the snapshot. The controller deletes the old znodes
+// after its next snapshot.
 func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) error {
 	s, err := r.c.live(ctx)
 	if err != nil {
@@ -159,8 +165,9 @@ func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) er
 	if err != nil {
 		return err
 	}
-	// The version of the epoch was read before this check. So an election either shows up here, or
-	// makes the final multi fail.
+	// Check that no controller has been elected meanwhile. An election after this check makes the
+	// final ZooKeeper transaction fail, because that requires the version of /controller_epoch that
+	// was read above.
 	now, err := r.look(ctx, s)
 	if err != nil {
 		return err
@@ -172,7 +179,7 @@ func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) er
 	if err != nil {
 		return err
 	}
-	// A znode with a wrong ACL must not stop a recovery.
+	// Ignore an error that is caused by a znode's ACL, because it must not stop the recovery.
 	if err := f.startEmptyBaselines(ctx, &h, now.ClusterID == next.ClusterID); err != nil && !isStuck(err) {
 		return fmt.Errorf("znode %s: %w", s.c.path(baselinesPath), err)
 	}
@@ -201,8 +208,9 @@ func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) er
 	return err
 }
 
-// writeWholeLog stores the chunks of a snapshot, and returns a head whose log consists only of that
-// snapshot. The caller must still write the head.
+// writeWholeLog writes a snapshot to ZooKeeper in chunks. It returns new content for /gregor/head,
+// which describes a metadata log that consists only of that snapshot. Nothing takes effect until
+// the caller writes that znode.
 func (f *fence) writeWholeLog(ctx context.Context, old head, snap journal.Snapshot) (head, error) {
 	end := snap.LastOffset + 1
 	ref := &snapshotRef{
@@ -214,8 +222,8 @@ func (f *fence) writeWholeLog(ctx context.Context, old head, snap journal.Snapsh
 	if err := f.writeChunks(ctx, ref, snap); err != nil {
 		return head{}, fmt.Errorf("znode %s: %w", f.s.c.path(snapshotPath(ref.Name)), err)
 	}
-	// Number the new znodes from the end offset on, so that they also lie above the znodes of an
-	// older log whose head is lost.
+	// Give the new log's znodes higher numbers than those of the old log. The old numbers are
+	// unknown if /gregor/head is lost, so also start above the end offset.
 	last := max(end, old.Last)
 	return head{
 		Epoch:          snap.Epoch,
@@ -228,8 +236,8 @@ func (f *fence) writeWholeLog(ctx context.Context, old head, snap journal.Snapsh
 	}, nil
 }
 
-// prepareReplace creates the missing parent znodes. It returns a fence whose writes fail once a
-// controller has been elected.
+// prepareReplace creates the missing parent znodes. It returns a handle for further writes to
+// ZooKeeper, which fail if a controller is elected in the meantime.
 func (r *Rebuilder) prepareReplace(ctx context.Context, s *session, generatedIDs int32) (*fence, error) {
 	data := map[string][]byte{ownPath: aboutJSON(PhaseDone), controllerEpochPath: []byte("0")}
 	paths := []string{ownPath, logPath, snapshotsPath, processesPath, "/cluster", seqIDPath, controllerEpochPath}

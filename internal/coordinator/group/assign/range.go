@@ -6,9 +6,9 @@ import (
 )
 
 // Range gives each subscriber of a topic one contiguous range of its partitions. Topics with the
-// same size and subscribers get the same ranges, so that a member can join their records. Static
-// members come first, ordered by instance id, so they keep their ranges when their member id
-// changes.
+// same partition count and subscribers are split in the same way, as joins across topics require.
+// Static members come first, ordered by instance id, so they keep their partitions when their
+// member id changes.
 func Range(members []Member, sizes Sizes) []Tasks {
 	rank := make([]string, len(members))
 	for i, m := range members {

@@ -5,9 +5,10 @@ import (
 	"slices"
 )
 
-// spread distributes the partitions of the sorted topics. copies is the number of different members
-// that get each partition, and had contains each member's previous tasks. All members get about the
-// same number of partitions, and keep as many of their previous partitions as possible.
+// spread assigns the partitions of the given topics, which must be sorted. All members get about
+// the same number of partitions, and keep as many of their previous partitions as possible.
+//   - had[i] is the previous assignment of member i.
+//   - The copies argument is the number of different members that get each partition.
 func spread(had []Tasks, topics []string, sizes Sizes, copies int) []Tasks {
 	numbers := newNumbering(topics, sizes)
 	result := make([]Tasks, len(had))
@@ -59,8 +60,8 @@ func byPartition(ts Tasks) Tasks {
 	return slices.SortedStableFunc(slices.Values(ts), func(a, b Task) int { return cmp.Compare(a.Partition, b.Partition) })
 }
 
-// quota divides tasks evenly. The field each is the number of tasks that every member may have. The
-// field extra is the remainder, which goes to the first members that ask for one more task.
+// quota divides tasks evenly among members. For example, 10 tasks and 4 members give {each: 2,
+// extra: 2}: every member may have 2 tasks, and the first 2 members that ask get a third.
 type quota struct{ each, extra int }
 
 func newQuota(tasks, members int) quota { return quota{tasks / members, tasks % members} }

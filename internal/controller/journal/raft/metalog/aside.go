@@ -31,9 +31,9 @@ func AsideName(dir string) string {
 	return fmt.Sprintf("%s.%x", dir, id)
 }
 
-// CopyAside durably copies the directory of a log, and returns the path of the copy. The copy has
-// the suffix of a deleted partition until it is complete, so a crash cannot leave an incomplete
-// copy under the final name.
+// CopyAside makes a durable backup of a log's directory, and returns the path of the backup. It
+// copies the files into a directory named like a deleted partition, and renames that at the end. So
+// a crash cannot leave an incomplete backup under the final name.
 func CopyAside(fsys vfs.FS, dir string) (string, error) {
 	removeIncompleteCopies(fsys, filepath.Dir(dir))
 	name := AsideName(dir)

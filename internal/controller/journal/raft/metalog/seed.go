@@ -11,10 +11,12 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Seed atomically creates a log that contains only the snapshot s, for a voter of a static quorum.
-// All voters must be seeded with the same snapshot. Their first leader will have an epoch above the
-// given epoch. dir is metadata.log.dir, and must not be in use. A different log in dir is set
-// aside.
+// Seed atomically creates a metadata log that contains only the snapshot s, for a voter of a static
+// quorum. All voters must get the same snapshot. Their first leader will have an epoch above the
+// given epoch.
+//
+// dir is metadata.log.dir, and must not be in use. If it already has a different log, that log is
+// renamed and kept.
 func Seed(fsys vfs.FS, dir string, s journal.Snapshot, epoch int32, voters []int32) error {
 	c := Checkpoint{End: s.LastOffset + 1, Epoch: s.Epoch, Index: uint64(s.LastOffset + 1)}
 	voters = slices.Sorted(slices.Values(voters))

@@ -80,7 +80,8 @@ func (s *segment) cut(pos int64) error {
 	return s.log.Sync()
 }
 
-// cutTail is like cut, but keeps the indexes, which must have no entries from pos on.
+// cutTail truncates the segment at a file position, and syncs it. It leaves the indexes unchanged,
+// so they must have no entries at or after pos.
 func (s *segment) cutTail(pos int64) error {
 	if err := s.log.Truncate(pos); err != nil {
 		return err
