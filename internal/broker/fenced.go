@@ -29,8 +29,8 @@ func (b *Broker) SetFenced(fenced bool) {
 	}
 }
 
-// image returns the metadata that clients see. While this broker is fenced, that is the prediction
-// of afterFencing.
+// image returns the metadata that clients see. While this broker is fenced, it returns a modified
+// copy, in which other in-sync replicas lead this broker's partitions.
 func (f *fencing) image() *metadata.Image {
 	image := f.published()
 	if !f.fenced.Load() {

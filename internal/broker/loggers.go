@@ -14,8 +14,9 @@ import (
 // are log4j's: TRACE, DEBUG, INFO, WARN, ERROR, FATAL.
 type Loggers interface {
 	Levels() map[string]string
-	// Set sets the level of a part; "" removes it. It returns false and changes nothing if the part
-	// or level is unknown, or if the level of root would be removed.
+	// Set sets the log level of one part of the program. An empty level makes that part inherit the
+	// level of the logger "root". Set returns false and changes nothing if the part or level is
+	// unknown, or if the level is empty for "root" itself.
 	Set(part, level string) bool
 }
 

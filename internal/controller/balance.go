@@ -31,9 +31,9 @@ func (m *machine) balance(e env) decision {
 	return d
 }
 
-// uncleanElectionsNow starts the next round of unclean elections at once if a configuration change
-// now allows them, because the partition is unavailable until then. Apache Kafka waits for the next
-// regular round.
+// uncleanElectionsNow schedules unclean elections immediately if one of the changes turns on
+// unclean.leader.election.enable. Apache Kafka waits for the next periodic check, which leaves the
+// partitions unavailable for longer.
 func (m *machine) uncleanElectionsNow(e env, changes []metadata.Record) {
 	for _, r := range changes {
 		if c, ok := r.(*metadata.ConfigRecord); ok && c.Name == keyUnclean && c.Value != nil && isTrue(*c.Value) {

@@ -138,9 +138,12 @@ func (m *machine) alterResource(
 	return m.changeConfig(e, pending, resource, next, slices.Collect(maps.Keys(named)))
 }
 
-// changeConfig returns the records that change the configuration of a resource to next. named lists
-// the keys in the request. For a broker, these keys are written even if their values are unchanged,
-// so that the broker reloads the files that they point to (KAFKA-14136).
+// changeConfig returns the records that replace a resource's configuration with the settings in the
+// next argument.
+//
+// The named argument lists the keys that the request mentions. For a broker, these keys are written
+// even if their values are unchanged. That makes the broker reload files such as key stores
+// (KAFKA-14136).
 func (m *machine) changeConfig(
 	e env, pending pendingSettings, resource metadata.ConfigResource, next map[string]string, named []string,
 ) ([]metadata.Record, *apiError) {

@@ -93,8 +93,9 @@ type topicBatch struct {
 
 	// restored contains, by id, the topics of this request that are restored from tiered storage.
 	restored map[metadata.UUID]string
-	// nextProducerID is the cluster's next producer id, as raised by the topics that this request
-	// restores from tiered storage.
+	// nextProducerID is the cluster's next producer id, if this request has raised it. Restoring a
+	// topic from tiered storage raises it, so that the ids in the restored records are not given
+	// out again.
 	nextProducerID int64
 }
 

@@ -5,11 +5,13 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// maxProofAgeMs is how long proveMetadataEnd reuses one record as proof that this controller is
-// still active. With this reuse, the log grows no faster than in an idle Apache Kafka, however many
-// brokers ask. The price is that a broker could miss records that a successor commits within this
-// time. Voters elect a successor only after their election timeout, so the reuse is also limited to
-// half of that timeout.
+// maxProofAgeMs limits how often the controller writes a NoOpRecord to prove to a broker that it is
+// still active. Brokers that ask within this time share one record. So the metadata log grows no
+// faster than in an idle Apache Kafka cluster.
+//
+// The risk is that a new controller commits records within this time, and the broker misses them. A
+// new controller is elected only after the election timeout, so a record is never shared for more
+// than half of that timeout.
 const maxProofAgeMs = 500
 
 // proveMetadataEnd returns the offset that a broker must apply before it may consider its metadata

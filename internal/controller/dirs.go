@@ -34,8 +34,8 @@ func (m *machine) dirsOffline(e env, b *metadata.Broker, offline [][16]byte) []m
 	return append(records, &metadata.BrokerRegistrationChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, LogDirs: online})
 }
 
-// withDir restricts canLead to brokers on which the log directory of this replica is online, and
-// does not hang.
+// withDir returns a stricter version of the canLead predicate. It also requires that the broker's
+// log directory for p is online and not hung.
 func (m *machine) withDir(p *metadata.Partition, canLead func(broker int32) bool) func(broker int32) bool {
 	return func(id int32) bool {
 		return canLead(id) && m.hard.image.Broker(id).IsOnlineDir(p.Dir(id)) && !m.isHung(p, id)
@@ -104,8 +104,8 @@ func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUI
 	}
 	c := m.changeOf(e, at)
 	wasLost := metadata.IsLostDir(at.p.Dir(b.ID))
-	// A broker sends the id UNASSIGNED only to report a lost replica, so that id counts as lost
-	// too.
+	// The directory id UNASSIGNED is treated like LOST, because a broker sends it only to report a
+	// lost replica.
 	online := b.IsOnlineDir(dir) && !metadata.IsLostDir(dir)
 	switch {
 	case !online && at.p.InISR(b.ID): // directory offline or lost: remove the replica from the ISR
@@ -116,8 +116,9 @@ func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUI
 		c.canLead = func(id int32) bool { return canLead(id) || id == b.ID && m.hard.isActive(id) }
 	}
 	if old := at.p.Dir(b.ID); neverReports(b) && old != dir && !old.IsReserved() && !b.IsOnlineDir(old) {
-		// The directory is gone, and the broker has created the replica again. It sends no report
-		// that would show how many records are missing.
+		// The replica's old directory is gone, and the broker has created the replica anew. This
+		// broker never tells the controller how long its logs are, so any number of records may be
+		// missing. It must therefore not count as the last known leader.
 		c.notLast = b.ID
 	}
 	c.dir = func(id int32) metadata.UUID {
@@ -128,8 +129,8 @@ func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUI
 	}
 	c.logReplaced = metadata.IsLostDir(dir) && !wasLost
 	if c.logReplaced && len(c.isr) > 0 {
-		// Remove the lost replica from the ELR too. As an eligible leader, it could not be replaced
-		// by a new copy.
+		// The replica's log is lost, so remove the replica from the eligible leader replicas (ELR)
+		// too. It must not be electable when its broker starts over with an empty log.
 		c.unclean = b.ID
 	}
 	if r := c.record(); r != nil {

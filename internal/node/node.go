@@ -31,8 +31,9 @@ type Options struct {
 	// sessions and timers use Go's monotonic clock. The logs of partitions always use the clock of
 	// the machine.
 	Now func() time.Time
-	// NoOlderCluster promises that no earlier cluster has used this node's addresses. The first
-	// start then skips the wait for requests from the nodes of such a cluster.
+	// NoOlderCluster promises that no earlier cluster has used this node's addresses. Normally, a
+	// node that starts for the first time waits to see whether members of such a cluster contact
+	// it. This option skips that wait.
 	NoOlderCluster bool
 	// ProcessProblems contains the problems of the enclosing process, which the node reports along
 	// with its own. It may be nil.

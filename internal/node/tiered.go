@@ -33,15 +33,16 @@ var ErrTieringOff = errors.New(
 	"you have to delete all topics with the property remote.storage.enable=true before disabling tiered storage cluster-wide")
 
 // tiering is the tiered storage of a broker. It is created early during startup, so that the
-// replicas and the metadata publishers can refer to it. Its parts start last, because they are
-// clients of the brokers.
+// replicas and the metadata publishers can refer to it. Its components start last, because they
+// send Kafka requests to the brokers.
 type tiering struct {
 	setup.Storage
 	identity *setup.Identity
 	bucket   *layout.Bucket
 	parts    atomic.Pointer[tieredParts] // nil until startTiering
-	// image is the last image that Publish has received. The parts must read this image, because
-	// Node.Image still returns the previous image while Publish wakes them.
+	// image is the last metadata image that Publish has received. The components of tiered storage
+	// must read it instead of Node.Image, which still returns the previous image when Publish wakes
+	// them.
 	image atomic.Pointer[metadata.Image]
 }
 
@@ -128,8 +129,8 @@ func (n *Node) startTiering() error {
 	p.backup = backup.NewWriter(n.backupOptions(p))
 	p.resumer = resume.New(n.resumeOptions(p))
 	t.parts.Store(p)
-	// Publish ignored metadata changes while t.parts was nil, so make the parts reread the
-	// metadata.
+	// Metadata changes were not passed to these components until t.parts was set, so make them read
+	// the metadata again.
 	p.feed.MetadataChanged()
 	p.tasks.Wake()
 	p.background.Go(func() { p.guard.Run(ctx) })

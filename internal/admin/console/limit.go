@@ -35,9 +35,11 @@ func (s slots) try() bool {
 
 func (s slots) free() { <-s }
 
-// run calls f once a slot is free. It returns false if ctx ends or the wait times out. Afterwards
-// the slot stays occupied for as long as f took, at least minCooldown and at most a second. So a
-// flood of requests leaves CPU time for the broker, while a single request is not delayed.
+// run calls f once a slot is free. It returns false if ctx ends or the wait times out.
+//
+// After f returns, the slot stays occupied for a cooldown. The cooldown is as long as f took, but
+// at least minCooldown and at most a second. So a flood of requests leaves CPU time for the broker,
+// while a single request is not delayed.
 func (s slots) run(ctx context.Context, minCooldown time.Duration, f func()) bool {
 	select {
 	case s <- struct{}{}:

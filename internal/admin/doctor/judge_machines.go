@@ -9,14 +9,18 @@ import (
 )
 
 const (
-	diskErrorShare   = 0.02 // The disk thresholds are fractions of free space.
+	// A disk is reported if its free space is below one of these two fractions of its size.
+	diskErrorShare   = 0.02
 	diskWarningShare = 0.10
-	diskWarningTime  = 24 * time.Hour // The disk times are forecasts of when the disk is full.
-	diskNoteTime     = 7 * 24 * time.Hour
+	// A disk is also reported if it is forecast to be full within one of these two periods.
+	diskWarningTime = 24 * time.Hour
+	diskNoteTime    = 7 * 24 * time.Hour
 
 	maxClockDifference = 2 * time.Second
 
-	filesErrorShare   = 0.95 // The file thresholds are fractions of the descriptor limit.
+	// A node is reported if its open files exceed one of these two fractions of its file descriptor
+	// limit.
+	filesErrorShare   = 0.95
 	filesWarningShare = 0.80
 	lowFileLimit      = 4096
 )

@@ -23,7 +23,8 @@ type Options struct {
 	// Explain says in one line, without a full stop, why a request failed.
 	Explain func(error) string
 
-	Interval          time.Duration // Interval is the time between the two samples.
+	// Interval is the time between the doctor's two readings of the cluster's state.
+	Interval          time.Duration
 	Timeout           time.Duration // Timeout limits each request.
 	CheckCertificates bool          // CheckCertificates checks broker and client certificates. It needs TLS.
 	ForBundle         bool          // ForBundle also collects logs and profiles for Report.Bundle.
@@ -59,7 +60,7 @@ type Bundle struct {
 	// Files maps each path to the file's bytes, or to a value to encode as JSON. Paths consist only
 	// of constants and numbers, so they are safe to use in an archive.
 	Files   map[string]any
-	Missing []string // why parts are missing
+	Missing []string // explains each piece of data that could not be collected
 }
 
 func bundleOf(f *facts) *Bundle {

@@ -51,10 +51,12 @@ func (u *scramUsers) checkPassword(name, password string) (user string, terms sa
 	return user, sasl.Terms{ExpiresMs: expiresMs, Token: isToken}
 }
 
-// PasswordVersion identifies the credentials that CheckPassword uses for one name. A caller may
-// cache a result while the version stays equal and the result's Terms have not expired. Versions
-// from different Listeners of a broker are comparable, because metadata records are immutable and
-// the token secret is static.
+// PasswordVersion identifies the credentials that CheckPassword uses for one user name. A caller
+// may cache a result of CheckPassword until the version changes or the result's Terms expire.
+//
+// Versions from different Listeners of a broker may be compared with each other. That is safe
+// because metadata records are immutable, and the secret of delegation tokens cannot change at
+// runtime.
 type PasswordVersion struct {
 	plain string
 	scram [2]*metadata.UserScramCredentialRecord

@@ -204,7 +204,7 @@ func (c *Checker) checkChain(ctx context.Context, chain []*x509.Certificate, sta
 // question contains the inputs for checking the revocation status of one certificate.
 type question struct {
 	cert, issuer   *x509.Certificate
-	issuerName     string // the issuer's name in the form of nameKey
+	issuerName     string // the issuer's name, normalized for comparison
 	issuerIsAnchor bool
 	staple         []byte
 	maxAge         time.Duration // how old a cached CRL or OCSP response may be
@@ -240,9 +240,9 @@ func (c *Checker) find(ctx context.Context, q *question) finding {
 	if c.policy.points && !f.settled() {
 		c.askPoints(ctx, q, &f)
 	}
-	// Accept a "good" from a file, a staple or an earlier fetch only after the remote sources were
-	// asked. These sources may know of a later revocation, and the peer chooses which staple to
-	// send.
+	// A CRL file, a stapled OCSP response or a cached response may say that the certificate is
+	// good. Count that only if the servers were asked first. They may know of a later revocation,
+	// and the peer can staple an old response on purpose.
 	if ctx.Err() == nil {
 		f.covered |= f.coveredBefore | local.covered
 	}

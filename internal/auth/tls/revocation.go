@@ -48,10 +48,11 @@ func (s *Server) revocationHistory() revocationHistory {
 	return h
 }
 
-// checkOwnRevocation returns an error if new settings for an inter-broker or controller listener
-// would make this node's own certificate count as revoked or impossible to check. It applies only
-// to requests that alter settings. Refusing settings that are already stored would leave their
-// revocation checks off.
+// checkOwnRevocation checks new settings for an inter-broker or controller listener. It returns an
+// error if they would make this node's own certificate count as revoked or impossible to check.
+//
+// It is used only to validate requests that alter settings. Settings that are already stored must
+// be applied regardless, or the revocation checks that they enable would stay off.
 func checkOwnRevocation(old, next *serverConfig) error {
 	err := tryRevocation(next)
 	if err == nil || tryRevocation(old) != nil {
@@ -60,7 +61,8 @@ func checkOwnRevocation(old, next *serverConfig) error {
 	return fmt.Errorf("nodes connect to each other at this listener, and with the new settings they could not: %w", err)
 }
 
-// tryRevocation is like tryHandshake, but includes the revocation checks that need no network.
+// tryRevocation tests a TLS configuration with an in-memory handshake. It includes the revocation
+// checks that need no network.
 func tryRevocation(c *serverConfig) error {
 	checking := func(v verifier) *verifier {
 		v.checksOwn = true

@@ -66,13 +66,15 @@ type sessionPartition struct {
 	highWatermark  int64
 	logStartOffset int64
 
-	replica   *replica.Partition // the replica at the last read; nil if the partition is unknown or denied
-	watch     watch
-	refusal   error // a denial or remote tier failure, reused for the rest of one request
-	refusedIn int   // the number of the request to which refusal applies
-	inBacklog int   // the index in session.backlog plus one, or 0 if not in the backlog
-	isChanged bool  // the partition is in session.changed
-	removed   bool  // the partition was removed from the session
+	replica *replica.Partition // the replica at the last read; nil if the partition is unknown or denied
+	watch   watch
+	// refusal is an authorization or tiered storage error. Further reads for the same request
+	// return it without trying again.
+	refusal   error
+	refusedIn int  // the number of the request to which refusal applies
+	inBacklog int  // the index in session.backlog plus one, or 0 if not in the backlog
+	isChanged bool // the partition is in session.changed
+	removed   bool // the partition was removed from the session
 
 	followerPartition
 }
@@ -152,10 +154,10 @@ func (s *session) isCurrent(c *Call) bool { return !s.closed && c.requestNo == s
 // setView stores the request-wide parameters of a new request. If they differ from the previous
 // parameters, it marks all partitions as changed. The caller holds s.mu.
 //
-// A follower's parameters change if its broker has registered again while the session stayed open.
-// Positions with the old broker epoch cannot add the follower to an ISR (KIP-903), and the follower
-// sends no new positions for idle partitions. So all positions must be reported to the leader
-// again.
+// This matters if a follower gets a new broker epoch while its session stays open. Fetch offsets
+// that were recorded with the old epoch cannot add the follower to an ISR (KIP-903). The follower
+// does not resend the offsets of idle partitions, so the session must pass its stored offsets to
+// the leader again.
 func (s *session) setView(v view) {
 	if s.view == v {
 		return

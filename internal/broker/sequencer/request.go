@@ -16,7 +16,7 @@ type Step int8
 const (
 	// AwaitTurn waits until it is the sending broker's turn to write.
 	AwaitTurn Step = 0
-	// Append writes a batch, waits for its commit, and ends the broker's turn.
+	// Append writes a batch and waits until it is committed. Then the next broker may write.
 	Append Step = 1
 	// Pass ends the broker's turn without writing.
 	Pass Step = 2

@@ -45,8 +45,8 @@ func (o *options) open(ctx context.Context, streams tool.IO, settings run.Option
 		text = streams.Err
 		s.json = streams.Out
 	}
-	// The screen draws the bar with control characters, so it needs the unfiltered stream.
-	// session.say escapes control characters in the messages instead.
+	// The tool's output normally has its control characters escaped, but the progress bar is drawn
+	// with them. So use the raw stream. Messages are still escaped, by session.say.
 	text = tool.AsIs(text)
 	s.screen = &screen.Screen{Out: text, Terminal: tool.IsTerminal(text), Width: func() int { return tool.Columns(text) }}
 	s.progress.screen = s.screen

@@ -17,10 +17,14 @@ type kafkaClient struct {
 	props     map[string]string
 }
 
-// registrySettings merges the properties of a reader or formatter (own) over the Kafka client's
-// properties, which often include the registry's settings. It does not inherit the login of a
-// different registry, and uses the brokers' login by default only for an HTTPS registry on a
-// bootstrap host.
+// registrySettings returns the settings for the connection to the schema registry. The own argument
+// holds the properties of a message reader or formatter. They override the Kafka client's
+// properties, which often include registry settings too. Two rules keep credentials from reaching
+// the wrong server:
+//
+//   - If the client's properties name a different registry, their registry login is not used.
+//   - The login for the brokers is used by default only if the registry uses HTTPS, and runs on a
+//     bootstrap host.
 func (k kafkaClient) registrySettings(own map[string]string) map[string]string {
 	theirURL, ownURL := k.props[client.RegistryURLKey], own[client.RegistryURLKey]
 	prefixes := []string{"sasl.", "config.providers"}

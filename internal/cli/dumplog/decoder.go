@@ -103,7 +103,7 @@ func remoteMetadataDecoder(r record.Record) (key, payload *dumpedText, err error
 
 // coordinatorDecoder decodes the records of a group, transaction or share coordinator.
 type coordinatorDecoder struct {
-	topic string // for the message about a missing key
+	topic string // named in the error message for a record without a key
 	types recordjson.Types
 }
 

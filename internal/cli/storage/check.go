@@ -62,7 +62,9 @@ func (f *checkFlags) dirs() ([]string, error) {
 
 // checkFinding is the JSON form of a logdirs.Finding.
 type checkFinding struct {
-	Severity  string `json:"severity"` // damaged, torn, remade
+	// Severity is "damaged", "torn" for an incomplete write that the next start removes, or
+	// "remade" for a file that the broker can rebuild from the records.
+	Severity  string `json:"severity"`
 	Topic     string `json:"topic,omitempty"`
 	Partition int32  `json:"partition"`
 	File      string `json:"file"`

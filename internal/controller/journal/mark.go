@@ -14,7 +14,7 @@ type Mark struct {
 // IsZero reports whether m names no batch.
 func (m Mark) IsZero() bool { return m == Mark{} }
 
-// Mark returns the mark of a batch.
+// Mark returns the last offset, the epoch and the timestamp of b, which together identify it.
 func (b Batch) Mark() Mark {
 	return Mark{Offset: b.LastOffset, Epoch: b.Epoch, TimestampMs: b.TimestampMs}
 }

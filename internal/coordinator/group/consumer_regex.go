@@ -14,20 +14,21 @@ import (
 
 // A regular expression becomes a subscription in three steps:
 //
-//  1. The group's expression lists all matching topics, as of a TopicsVersion.
-//  2. Each member's regexView lists the matching topics that the member may not describe, as of an
-//     AccessVersion. These topics are hidden from the member.
+//  1. All topics that match it are listed (type expression). The list is valid until the cluster's
+//     TopicsVersion changes.
+//  2. For each member, the matching topics that it has no permission to describe are listed (type
+//     regexView). These topics are hidden from the member. The list is valid until AccessVersion
+//     changes.
 //  3. The group stores the topics that at least one member may describe. Each member subscribes to
 //     the stored topics that are not hidden from it.
 //
-// Jobs compute the first two steps. Each result records the versions of its inputs, and each
-// heartbeat compares them with the current versions. So no change is missed, even if it happens
-// during a job, a result is dropped, or a failover loses both results: the next heartbeat finds the
-// results stale.
+// Background jobs compute the first two steps. Each result records the versions of its inputs, and
+// each heartbeat compares them with the current versions. So no change is missed. If a change
+// happens during a job, or a result is dropped or lost in a failover, the next heartbeat notices.
 //
-// A topic that was stored for member A can enter the target of member B before B's permission is
-// checked. It still cannot enter B's assignment. Only B's own heartbeat changes that assignment,
-// and the heartbeat is held until B's view covers all stored topics.
+// A topic that was stored for member A can enter the target assignment of member B before B's
+// permission is checked. B still does not receive it. Only B's own heartbeat changes its current
+// assignment, and that heartbeat waits until B's permission is checked for all stored topics.
 
 // expression is the in-memory state of a regular expression that members of a group subscribe to.
 // It is rebuilt after a failover.
@@ -79,8 +80,9 @@ func (m *Machine) useResolution(g *epochGroup, mb *epochMember, r *resolution) b
 
 	hiddenBefore := mb.hiddenTopics()
 	mb.view = r.view
-	// A topic that this member may not describe stays stored, unless it is hidden from all other
-	// members too.
+	// The group stores the topics that match the regular expression. If this member has no
+	// permission to describe one of them, keep it in that list as long as another member may
+	// describe it.
 	hidden := commonNames(r.view.hidden, g.topicsOfRegex(mb.regex))
 	forOthers := namesWithout(hidden, g.hiddenFromAll(mb.regex, hidden))
 	changed := m.storeRegex(g, e, unitedNames(namesWithout(r.view.checked.names, r.view.hidden), forOthers))
@@ -126,8 +128,9 @@ func (m *Machine) storeRegex(g *epochGroup, e *expression, topics []string) bool
 	return true
 }
 
-// scanLater queues a long job that continues matching e in the background. The expressions of a
-// shard take turns, one job each.
+// scanLater queues a background job that continues to match topic names against the regular
+// expression e. The expressions of all groups in this coordinator partition take turns, one job
+// each.
 func (m *Machine) scanLater(g *epochGroup, e *expression) {
 	m.regexWork.scans.add(func() bool {
 		if m.epochGroups[g.id] != g || g.soft.expressions[e.regex] != e {
@@ -143,8 +146,8 @@ func (m *Machine) scanLater(g *epochGroup, e *expression) {
 	})
 }
 
-// scanned is the outcome of a job of scanLater. The topics that it found are stored by the members'
-// next heartbeats.
+// scanned is the result of a background job that has matched topic names against a regular
+// expression. The group stores the matching topics at the members' next heartbeats.
 type scanned struct {
 	group      *epochGroup
 	expression *expression

@@ -49,8 +49,8 @@ const (
 )
 
 // partitionAssignor takes a snapshot of a consumer or share group, in time linear in the number of
-// members. The returned function computes each member's partitions from the snapshot alone, so it
-// may run as a job with the returned cost.
+// members. It returns a function that computes each member's partitions, and an estimate of that
+// function's cost. The function uses only the snapshot, so it may run in the background.
 func (m *Machine) partitionAssignor(g *epochGroup, members []*epochMember) (cost int64, run func() []assign.Tasks) {
 	in := make([]assign.Member, len(members))
 	subscriptions := make([]subscribedTopics, len(members))
@@ -101,8 +101,8 @@ func newSetLookup(topics Topics, assignable func(*metadata.Topic) int32) *setLoo
 	}
 }
 
-// setsOf returns the sorted ids of the existing topics of a subscription, in the form of
-// assign.Task.Set.
+// setsOf returns the sorted ids of the subscribed topics that exist. Each id is a string of 16 raw
+// bytes, as the assignors expect.
 func (l *setLookup) setsOf(s subscribedTopics) []string {
 	key := appendText(nil, s.regex)
 	key = binary.AppendUvarint(key, uint64(len(s.named)))

@@ -97,9 +97,10 @@ func (s *Service) DescribeGroups(c Caller, req *kmsg.DescribeGroupsRequest, done
 	})
 }
 
-// DeleteGroups deletes empty groups and their offsets. A share group that still has state gets an
-// error, and done receives the work that deletes the state. The caller must finish that work, and
-// then call DeleteGroups again.
+// DeleteGroups deletes empty groups and their offsets. A share group gets an error if the share
+// coordinators still have state for it. The done callback then also receives a [Work] that
+// describes the requests to delete that state. The caller must carry out that Work, and then call
+// DeleteGroups again.
 func (s *Service) DeleteGroups(c Caller, req *kmsg.DeleteGroupsRequest, done func(*kmsg.DeleteGroupsResponse, []Work)) {
 	type result = kmsg.DeleteGroupsResponseGroup
 	var work []Work

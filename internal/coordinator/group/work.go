@@ -6,10 +6,12 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// Work lists requests to other nodes, which a machine cannot send itself. The broker receives it
-// with a reply, once the decision is committed. The broker sends the requests, and reports the
-// parts that succeeded to [Service.Finished]. Work that is lost is handed out again with a later
-// heartbeat.
+// Work lists requests that must be sent to other nodes on behalf of a group. The coordinator's
+// state machine cannot send them itself. It passes the Work to the broker together with the reply
+// to a client, once its records are committed.
+//
+// The broker sends the requests, and reports those that succeeded to [Service.Finished]. If a Work
+// is lost, it is handed out again with a later heartbeat.
 type Work struct {
 	Group string
 
@@ -17,9 +19,13 @@ type Work struct {
 	StateEpoch int32
 	Delete     []SharePartition
 	Initialize []SharePartition
-	Reset      bool             // Initialize overwrites existing start offsets instead of keeping them
-	Check      []SharePartition // partitions whose state must be verified; never combined with other work
-	checker    *epochGroup      // the group that asked for Check; only its identity is used
+	// Reset is true if the partitions in Initialize get new start offsets even if they already have
+	// some.
+	Reset bool
+	Check []SharePartition // partitions whose state must be verified; never combined with other work
+	// checker is the group that asked for Check. The pointer is only compared, to detect that the
+	// group has been deleted and created again.
+	checker *epochGroup
 
 	// Create lists the internal topics of a streams group that the controller must create.
 	Create []records.InternalTopic

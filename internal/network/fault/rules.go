@@ -19,7 +19,7 @@ type Rule struct {
 	Node     int32  // 0 matches every node
 	ClientID string // "" matches every client
 	Response bool
-	Count    int // how often the rule applies; 0 means no limit
+	Count    int // how many times the rule applies; 0 means no limit
 	Delay    time.Duration
 	Drop     bool
 
@@ -27,7 +27,7 @@ type Rule struct {
 	removed chan struct{}
 }
 
-// Hits returns how often the rule was applied.
+// Hits returns how many times the rule was applied.
 func (r *Rule) Hits() int { return int(r.hits.Load()) }
 
 // Add puts a rule into effect. The caller must not change it afterwards.

@@ -11,10 +11,9 @@ import (
 // budget limits the memory that the requests of all connections use (queued.max.request.bytes). A
 // caller that wants more than is left waits in a queue.
 //
-// A request that already holds memory and needs more goes first, and may exceed the limit, one such
-// request at a time. Otherwise requests that each hold a part could wait for each other for ever:
-// four requests of 150 kB that hold 64 kB each of a budget of 200 kB. So at most limit +
-// socket.request.max.bytes are in use.
+// Partly read requests could deadlock: with a budget of 200 kB, three requests of 150 kB could each
+// hold 64 kB and wait for the rest. So a request that already holds memory goes first, and one such
+// request at a time may exceed the limit. At most limit + socket.request.max.bytes are in use.
 type budget struct {
 	mu       sync.Mutex
 	limit    int64 // <= 0: no limit
@@ -30,8 +29,8 @@ type budgetWait struct {
 
 func newBudget(limit int64) *budget { return &budget{limit: limit} }
 
-// acquire takes n bytes from the budget. It waits until they are available or ctx ends. begun must
-// be true if the request already holds memory, which gives it priority.
+// acquire takes n bytes from the budget. It waits until they are available or ctx ends. The begun
+// argument must be true if the request already holds memory. Such requests are served first.
 func (b *budget) acquire(ctx context.Context, n int64, begun bool) error {
 	w := &budgetWait{n: n}
 	b.mu.Lock()
@@ -116,8 +115,8 @@ func (c *connBudget) Acquire(n int, begun bool) (held int, err error) {
 	if c.conn.server.limits.Load().queuedMaxBytes <= 0 {
 		return 0, nil
 	}
-	// Finish postponed requests before waiting. They hold memory that only this goroutine can
-	// release, so waiting for it would deadlock.
+	// Before waiting for memory, finish the earlier requests that this connection has postponed.
+	// Only this goroutine can release their memory, so waiting first could deadlock.
 	c.conn.RunPostponed()
 	if err := c.conn.server.budget.acquire(c.conn.ctx, int64(n), begun); err != nil {
 		return 0, errConnClosing
@@ -145,7 +144,8 @@ func (c *connBudget) Charge(n int) {
 	c.held.Add(int64(n))
 }
 
-// Release returns n bytes to the budget, except for bytes that writeOff has already returned.
+// Release returns n bytes to the budget, but never more than the connection still holds. A
+// connection that is stuck on a hung disk may already have returned all its bytes.
 func (c *connBudget) Release(n int) {
 	for {
 		held := c.held.Load()

@@ -35,11 +35,13 @@ type Conn struct {
 	listener  string
 	principal string         // the authenticated user; set by the reader during authentication
 	quota     *listenerQuota // the listener's quota that counts this connection
-	shed      bool           // selected to be closed by selectExcess; guarded by Server.mu
-	ctx       context.Context
-	cancel    context.CancelFunc
-	replies   replyQueue
-	out       *progressConn // used only by the goroutine that is currently writing responses
+	// shed is set once the connection is chosen to be closed because max.connections is exceeded.
+	// Server.mu guards it.
+	shed    bool
+	ctx     context.Context
+	cancel  context.CancelFunc
+	replies replyQueue
+	out     *progressConn // used only by the goroutine that is currently writing responses
 
 	// Only the goroutine that reads the connection's requests, called the reader, uses the
 	// following fields.
@@ -205,8 +207,9 @@ func (c *Conn) serveRequests() error {
 			return errConnClosing
 		}
 		l := c.server.limits.Load()
-		// The memory for reading far ahead is not charged to a budget. So allow it only if neither
-		// queued.max.request.bytes nor the budget for unauthenticated clients applies.
+		// Far enables large read-ahead buffers, which count against no memory limit. So enable it
+		// only if queued.max.request.bytes is not set, and the client does not still have to log
+		// in.
 		frames.Far = l.queuedMaxBytes <= 0 && !c.mustLogIn()
 		if !frames.Whole() {
 			// A frame must be complete in reasonable time. Otherwise a client could hold memory for
@@ -255,8 +258,8 @@ func (c *Conn) unlessDraining(err error) error {
 	return err
 }
 
-// flush writes the finished responses before the reader waits. full reports that the reader must
-// not read on, because too many responses are pending.
+// flush writes the finished responses before the reader waits. It returns true if so many responses
+// are pending that no further request may be read for now.
 func (c *Conn) flush() (full bool) {
 	c.RunPostponed()
 	write, full := c.replies.uncork()
@@ -301,8 +304,9 @@ func (c *Conn) Refuse(err error) {
 	c.close(err.Error())
 }
 
-// dispatch decodes one request and calls its handler. An error closes the connection, as in Kafka:
-// the client could not read a response in a version that it did not ask for.
+// dispatch decodes one request and calls its handler. If it returns an error, the connection is
+// closed, as in Kafka. That includes an unsupported request version, for which the server cannot
+// encode a response that the client could read.
 func (c *Conn) dispatch(frame *wire.Frame) error {
 	if c.login != nil && c.login.raw {
 		return c.loginMessage(frame)
@@ -397,8 +401,8 @@ func (c *Conn) serve(api *API, r *Request) (err error) {
 		}
 	}()
 	if c.server.authorize == nil || c.server.authorize(r) {
-		// Mark the connection only after authorization. Otherwise any client could escape its
-		// quotas by sending one inter-node request.
+		// Connections from other nodes are exempt from quotas. Set that flag only after
+		// authorization, or any client could get the exemption by sending one inter-node request.
 		if api.Internode {
 			c.fromNode.Store(true)
 		}
@@ -437,8 +441,9 @@ func (c *Conn) decode(api *API, h wire.RequestHeader, body []byte, frame *wire.F
 	if err != nil {
 		return nil, err
 	}
-	// The raw bytes are already charged to the login budget. Also charge the growth from decoding,
-	// which is thirtyfold for unknown tagged fields.
+	// Unauthenticated clients have a memory limit, against which the raw bytes are already counted.
+	// Also count the extra memory of the decoded request. Unknown tagged fields take thirty times
+	// as much memory once decoded.
 	if c.mustLogIn() {
 		if err := c.chargeLogin(max(size-len(body), 0)); err != nil {
 			return nil, err

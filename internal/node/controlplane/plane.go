@@ -29,8 +29,8 @@ import (
 // the methods from Join to BrokerReady in the order listed. A stopping node calls all methods from
 // BrokerStopping to Leave, even if its start has failed.
 type Plane interface {
-	// Join finds out which cluster the node belongs to, and may wait for other nodes. It completes
-	// [membership.Member.ID].
+	// Join finds out which cluster the node belongs to, and may wait for other nodes. Afterwards
+	// [membership.Member.ID] returns the cluster id and the node id.
 	Join(ctx context.Context) error
 	// Open opens the metadata log, the controller and the forwarder. When it returns, a voter takes
 	// part in elections. It does not wait for a leader, except in a quorum of this node alone.
@@ -70,7 +70,9 @@ type Plane interface {
 	// Disconnected reports whether the broker has lost its source of metadata, although it may
 	// still reach the controller. Such a broker must be fenced.
 	Disconnected() bool
-	// WriteBarrier implements [membership.WriteBarrier]. The broker must be registered.
+	// WriteBarrier commits a harmless write to the metadata log. The returned function reports
+	// whether an image contains all records that were committed before this call. The broker must
+	// be registered.
 	WriteBarrier(ctx context.Context, brokerEpoch int64) (membership.Barrier, error)
 	// Stall returns why this node cannot store or apply changes of the metadata, or nil. It does
 	// not block. The Plane must be open.
@@ -82,9 +84,11 @@ type Plane interface {
 // Probes expose the state of a Plane to monitoring. A field is nil if it does not apply to this
 // node.
 type Probes struct {
-	ControllerServer *server.Server       // serves the controller listeners
-	ZooKeeperContact func() time.Duration // see [zk.Client.Contact]
-	SilentVoter      func() error         // returns an error if a controller is behind or does not vote
+	ControllerServer *server.Server // serves the controller listeners
+	// ZooKeeperContact returns how long this node has been connected to ZooKeeper. During an outage
+	// it returns the length of the outage as a negative number.
+	ZooKeeperContact func() time.Duration
+	SilentVoter      func() error // returns an error if a controller is behind or does not vote
 }
 
 // Options are the arguments of New. Only Dial and Audit may be nil.

@@ -6,10 +6,12 @@ const (
 	// maxLanes is the number of dedicated connections to each broker, and so the number of requests
 	// that may wait there.
 	maxLanes = 16
-	// firstTryLanes is how many dedicated connections are available to the first attempt to verify
-	// a transactional write. On such a connection the coordinator may delay its response instead of
-	// asking for a retry, which saves a round trip. The number is small because the shared
-	// connection is more efficient for many producers.
+	// firstTryLanes limits the dedicated connections that are used for first attempts to verify a
+	// transactional write with its coordinator. Retries may use all of them.
+	//
+	// On a dedicated connection the coordinator may delay its response instead of asking for a
+	// retry, which saves a round trip. The limit is low because one shared connection is more
+	// efficient if there are many producers.
 	firstTryLanes = 2
 )
 

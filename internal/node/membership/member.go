@@ -26,11 +26,12 @@ type Options struct {
 	Dial      peer.Dialer      // connects without TLS and SASL; nil means plain TCP
 	Now       func() time.Time // the wall clock
 	Fail      func(error)      // called if the node cannot stay in the cluster
-	Audit     *audit.Log       // records the logins at the startup server
+	Audit     *audit.Log       // records the logins on the controller listeners during startup
 	Problems  *health.Board
 	Logger    *slog.Logger
-	// NoOlderCluster promises that no earlier cluster has used this node's address. The first start
-	// then skips the wait for requests from the nodes of such a cluster.
+	// NoOlderCluster promises that no earlier cluster has used this node's address. Normally, a
+	// node that starts for the first time waits to see whether members of such a cluster contact
+	// it. This option skips that wait.
 	NoOlderCluster bool
 }
 
@@ -58,10 +59,14 @@ type Member struct {
 	relay         relay
 
 	witnesses witnesses
-	founding  atomic.Pointer[founding] // nil unless this process has begun a cluster by itself
+	// founding is nil unless this process has created a new cluster as its only voter.
+	founding atomic.Pointer[founding]
 
-	news          chan struct{} // wakes decide when another node has responded or connected
-	imported      metadata.UUID // the incarnation that a migration has registered for this process, or zero
+	// news triggers the startup checks again when another node has responded or connected.
+	news chan struct{}
+	// imported is the incarnation id under which a migration from Apache Kafka has registered this
+	// broker. It is zero if there was no such migration.
+	imported      metadata.UUID
 	heartbeatSoon chan struct{} // wakes the heartbeat goroutine
 
 	ctx        context.Context // canceled to stop the background goroutines
@@ -101,14 +106,16 @@ func New(id Identity, o Options) *Member {
 // ID returns the identity of this node. It is complete after JoinQuorum or JoinZooKeeper.
 func (m *Member) ID() Identity { return m.id }
 
-// Plan returns the parameters for the next steps of the start, as far as [Decide] has determined
-// them.
+// Plan returns the instructions that the startup checks ([Decide]) have produced so far for the
+// rest of the startup.
 func (m *Member) Plan() Plan { return m.plan }
 
-// Seen returns the newest metadata batch that the node state recorded before this start.
+// Seen returns the newest metadata batch that this node recorded in gregor-node.json during an
+// earlier run.
 func (m *Member) Seen() journal.Mark { return m.facts.Disks.state().Seen }
 
-// SeenNextProducerID returns the next producer id that the node state recorded before this start.
+// SeenNextProducerID returns the cluster's next producer id, as this node recorded it in
+// gregor-node.json during an earlier run.
 func (m *Member) SeenNextProducerID() int64 { return m.facts.Disks.state().NextProducerID }
 
 // Quorum returns the configured controllers.
@@ -147,8 +154,8 @@ func (m *Member) updateIdentity(change func(*peer.Identity)) {
 	m.who.Store(&next)
 }
 
-// reportDisks updates the identity that this node reports to others with what was last read from
-// its directories.
+// reportDisks copies facts from this node's data directories, such as the cluster id and the newest
+// metadata offset seen, into the identity that it sends to other nodes.
 func (m *Member) reportDisks() {
 	s := newSituation(m.facts)
 	m.updateIdentity(func(who *peer.Identity) {
@@ -158,8 +165,9 @@ func (m *Member) reportDisks() {
 	})
 }
 
-// OpenStartupServer answers Hello on the controller listeners until CloseStartupServer. The
-// listeners must be open.
+// OpenStartupServer starts a temporary server on the controller listeners, which must be open. It
+// answers Hello, the request with which nodes exchange their identities, until CloseStartupServer
+// is called.
 func (m *Member) OpenStartupServer() {
 	m.facts.Settings.BrokerAddr = m.o.Listeners.Addr(m.facts.Settings.BrokerListener)
 	m.startupServer = newStartupServer(m.o.Listeners.Controller(), m.Hello,
@@ -174,12 +182,13 @@ func (m *Member) CloseStartupServer() {
 	}
 }
 
-// Imported is called after the wait for a migration from Apache Kafka. incarnation is the
-// incarnation that the migration has registered for this process, or zero if there is none.
+// Imported is called after the node has waited for a migration from Apache Kafka. The argument is
+// the incarnation id under which the migration has registered this broker, or zero if there is
+// none.
 //
-// Imported surveys the directories again, because Apache Kafka may have changed them. A migration
-// begins a new metadata log, so after one the node state and the broker epochs in the directories
-// are ignored.
+// Imported reads the data directories again, because Apache Kafka may have changed them. If there
+// was a migration, it ignores gregor-node.json and the stored broker epochs, because they refer to
+// an earlier metadata log.
 func (m *Member) Imported(incarnation metadata.UUID) {
 	m.imported = incarnation
 	m.facts.Disks = SurveyDisks(m.o.Disk, m.o.Live.Load())

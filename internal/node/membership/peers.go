@@ -17,11 +17,12 @@ import (
 // single node is enough to show that a cluster already exists.
 const maxCallers = 64
 
-// peers sends Hello to other nodes, and stores their last responses.
+// peers asks other nodes for their identities with Hello requests, and stores their last responses.
 //
-// During the start it polls each address. Afterwards it polls a controller until the controller has
-// reported its cluster id, and again whenever this node has no leader. From these requests a
-// controller that has lost its disk learns that its cluster exists.
+// While this node starts, it polls every address. Afterwards it polls a controller only until that
+// controller has reported its cluster id, and whenever this node knows no leader of the metadata
+// log. The requests also inform the receiver: a controller that has lost its disk learns from them
+// that its cluster already exists.
 type peers struct {
 	m        *Member
 	answered chan struct{} // wakes watchControllers after each response
@@ -37,16 +38,17 @@ func newPeers(m *Member) *peers {
 	return &peers{m: m, answered: make(chan struct{}, 1), asking: map[Peer]context.CancelFunc{}, answers: map[string]Answer{}}
 }
 
-// known returns copies of the last responses and of the list of callers.
+// known returns copies of the other nodes' last Hello responses, and of the list of nodes that have
+// contacted this node during its startup.
 func (p *peers) known() (map[string]Answer, []Caller) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return maps.Clone(p.answers), slices.Clone(p.callers)
 }
 
-// called records a node that has contacted the startup server. If the node reports that it is new,
-// its directories were emptied, and its earlier calls no longer count as evidence of an old
-// cluster.
+// called records that another node has contacted this node during startup, which can show that a
+// cluster already exists. If that node now reports that it is new, its directories have been
+// emptied. Its earlier requests then no longer count as such evidence.
 func (p *peers) called(c Caller) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -141,8 +143,9 @@ func (p *peers) isExpected(other Peer, who peer.Identity) bool {
 	return sameID && who.Controller && who.ClusterID == p.m.who.Load().ClusterID
 }
 
-// compareClocks reports whether the clock of another node differs from the local clock, and updates
-// the health board. It logs a warning unless differed, the previous result, is true.
+// compareClocks reports whether the clock of another node differs from the local clock, and sets or
+// clears the health problem ClockSkew. The differed argument is the result of the previous call. If
+// it is true, the warning is not logged again.
 func (p *peers) compareClocks(other Peer, who peer.Identity, asked time.Time, differed bool) bool {
 	skew := clockSkew(who, asked, p.m.o.Now())
 	if skew == 0 {

@@ -47,14 +47,15 @@ func (m *Member) self() health.Node {
 	return health.Node{ID: who.NodeID, Role: m.role, Problems: m.o.Problems.Found()}
 }
 
-// helloWhileStarting is like Hello, but adds the node's problems during the start, and afterwards
-// whether the node has lost its leader.
+// helloWhileStarting returns the identity that this node sends in its Hello requests. During
+// startup, the identity includes the node's health problems. After startup, it says instead whether
+// the node has lost the leader of the metadata log.
 func (m *Member) helloWhileStarting() peer.Identity {
 	who := m.Hello()
 	if m.peers.hasStarted() {
-		// A controller that has just created a new cluster may shut down when it receives
-		// LostLeader. So do not set it while this node has a leader, and has merely contacted a
-		// wrong or stale address.
+		// LostLeader can make a controller that has just created a new cluster shut down. So set it
+		// only if this node had a leader and now has none. A node that still has a leader may
+		// merely have contacted a wrong or stale address.
 		s := (*m.journal.Load()).Status()
 		who.LostLeader = s.LeaderCommitted >= 0 && s.Leader < 0
 		return who

@@ -21,17 +21,19 @@ import (
 // asks to be fenced. Its metadata cannot show the fencing either, so it learns of that from
 // heartbeat responses or other brokers, and then redirects its clients.
 
-// readableTimeout is how long a broker waits before it asks to be fenced, if a full disk stalls its
-// metadata while it is the only in-sync replica of a partition. Consumers can read that partition
-// meanwhile.
+// readableTimeout applies to a broker that cannot store new metadata because its disk is full. If
+// it is the only in-sync replica of a partition, it waits this long before it asks to be fenced.
+// Consumers can keep reading that partition meanwhile.
 const readableTimeout = time.Minute
 
 // Stall describes why a node cannot store or apply changes of the metadata.
 type Stall struct {
-	Since      time.Time
-	Cause      string
-	Readable   bool // the disk answers, so consumers can be served
-	Everywhere bool // the node is the only voter, so there is no newer metadata
+	Since    time.Time
+	Cause    string
+	Readable bool // the disk is full but still readable, so consumers can be served
+	// Everywhere is true if this node is the only voter. The stall then affects the whole cluster,
+	// so no other node has newer metadata.
+	Everywhere bool
 }
 
 // Standing contains the callbacks with which a broker detects that its metadata is stalled, or that
@@ -49,8 +51,8 @@ type Standing struct {
 }
 
 // lag measures how long this broker's metadata has been stalled while a controller answered its
-// heartbeats. Time without responses does not count, because the controllers may be stalled too,
-// and all brokers would ask to be fenced as soon as the controllers returned.
+// heartbeats. Time without responses does not count, because the controllers may be stalled too. If
+// it counted, all brokers would ask to be fenced as soon as the controllers recovered.
 type lag struct {
 	since   time.Time // when the lag began; zero if there is no lag
 	offset  int64     // the metadata offset when the lag began
@@ -169,12 +171,15 @@ func (g *Registration) askOtherBroker(ctx context.Context, turn int) (fenced, kn
 	return !listed, resp.ErrorCode == 0 && resp.ClusterID == image.ClusterID() && wire.MetadataOffset(&resp.UnknownTags) > image.Offset()
 }
 
-// setFenced passes a change of the fencing state to Standing.SetFenced, and reports whether there
-// was a change.
+// setFenced records whether this broker is fenced. If that is a change, it calls Standing.SetFenced
+// and returns true.
 //
-// unansweredSince is zero if the state comes from a heartbeat response. If it comes from another
-// broker, unansweredSince is the start of the heartbeat outage. The state is ignored if that outage
-// has ended, so another broker's report never overrides a later response of the controller.
+// The information has one of two sources:
+//
+//   - A heartbeat response. Then unansweredSince is zero.
+//   - Another broker, which was asked because the controller has not answered since
+//     unansweredSince. If the controller has answered in the meantime, its answer wins and the call
+//     is ignored.
 func (g *Registration) setFenced(fenced bool, unansweredSince time.Time) bool {
 	c := &g.contact
 	c.mu.Lock()

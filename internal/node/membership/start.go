@@ -17,7 +17,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// This file gathers the facts of a start, and acts on the verdicts of Decide.
+// This file collects what a starting node can learn from its disks, other nodes and the metadata.
+// It passes these facts to Decide, and then continues, waits or refuses to start.
 
 const (
 	// listenForCallers is how long a sole voter waits for requests from an existing cluster before
@@ -32,8 +33,9 @@ const (
 	firstPoll, slowestPoll = 200 * time.Microsecond, 250 * time.Millisecond
 )
 
-// decide evaluates the decision table until the node may take its next step. It returns an error if
-// the start is refused or ctx ends. refresh updates the facts before each evaluation.
+// decide repeats the startup checks of [Decide] until they allow the node to continue. It returns
+// an error if they refuse the start, or if ctx ends. Before each attempt it calls the refresh
+// function, which must update m.facts.
 func (m *Member) decide(ctx context.Context, refresh func()) error {
 	nextWarning, lastCase := time.Now().Add(warnAfter), ""
 	defer m.waits.end()
@@ -129,7 +131,8 @@ func (m *Member) joined(clusterID string) {
 // directory if that is new.
 func (m *Member) DirsLocked() error {
 	m.stateWriter = newStateWriter(m)
-	// The decision has allowed this start, so any conflict with an older cluster is resolved.
+	// SecondCluster records that this node once created a new cluster although an older one
+	// existed. The startup checks have passed, so that conflict is resolved.
 	m.stateWriter.change(func(state *NodeState) { state.SecondCluster = false })
 	if m.facts.Settings.ZooKeeper != nil {
 		m.updateIdentity(func(who *peer.Identity) { who.ClusterID = m.id.ClusterID })
@@ -196,14 +199,16 @@ func (m *Member) formatUnusedDirs() {
 	}
 }
 
-// AwaitMetadata waits until a broker has the current metadata, and compares that metadata with the
-// node state. If it returns nil, the broker may open its logs according to Plan. A dedicated
-// controller does not wait. image returns the metadata that the node has applied.
+// AwaitMetadata waits until a broker has the current metadata. It then checks that metadata against
+// what the broker recorded in gregor-node.json during earlier runs. If it returns nil, the broker
+// may open its logs as [Member.Plan] describes. A dedicated controller does not wait.
+//
+// The image function must return the metadata that the node has applied so far.
 func (m *Member) AwaitMetadata(ctx context.Context, image func() *metadata.Image) error {
 	m.stateWriter.image = image
-	// target is the lowest high watermark that a leader has reported. The node's own copy of the
-	// log proves nothing, because it may be arbitrarily old. The target never rises, because the
-	// node might never catch up with a busy log.
+	// target is the metadata offset that this node must reach to count as up to date. It is the
+	// lowest high watermark that a leader has reported; the local log is no guide, because it may
+	// be arbitrarily old. If the target could rise, the node might never catch up with a busy log.
 	target := int64(-1)
 	err := m.decide(ctx, func() {
 		if committed := (*m.journal.Load()).Status().LeaderCommitted; committed < target || target < 0 {
@@ -223,15 +228,15 @@ func (m *Member) AwaitMetadata(ctx context.Context, image func() *metadata.Image
 	if m.plan.ForgetHistory {
 		m.history.forget()
 	}
-	// Update the node state file from the metadata only now that the metadata is accepted. A
-	// refused start must leave the file unchanged, so that the next start finds the same mismatch.
+	// Update gregor-node.json only now that the metadata has passed the startup checks. A refused
+	// start must leave the file unchanged, so that the next start finds the same mismatch.
 	m.stateWriter.accept(newSituation(m.facts), m.plan)
 	m.facts.Metadata, m.facts.MetadataCopy = nil, nil
 	if !m.facts.Settings.Roles.Broker {
 		m.stateWriter.start()
 		m.watchFounding()
-		// Record at once that this controller has joined a cluster. A broker does so before it
-		// registers.
+		// Record in gregor-node.json right away that this controller has joined a cluster. A broker
+		// writes that file later, just before it registers.
 		if m.facts.HadLeader && !m.facts.Disks.state().hasPast() {
 			m.stateWriter.write()
 		}
@@ -240,9 +245,10 @@ func (m *Member) AwaitMetadata(ctx context.Context, image func() *metadata.Image
 	return nil
 }
 
-// readMetadataCopyIfNeeded reads the broker's copy of the metadata if the metadata in ZooKeeper is
-// stale. It uses only directories with the newest node state, because the others have missed writes
-// before the last stop.
+// readMetadataCopyIfNeeded reads the broker's local snapshot of the metadata, if ZooKeeper has
+// older metadata than the broker has already seen. Each log directory has such a snapshot.
+// Directories with an outdated gregor-node.json are skipped, because they have missed writes before
+// the last shutdown.
 func (m *Member) readMetadataCopyIfNeeded() {
 	s := newSituation(m.facts)
 	if s.Settings.ZooKeeper == nil || s.MetadataCopy != nil || s.whyOlder() == "" {
@@ -284,16 +290,16 @@ func (m *Member) watchControllers() {
 	})
 }
 
-// LogsOpened must be called after a broker has opened its log directories. It starts to write the
-// node state to them.
+// LogsOpened must be called after a broker has opened its log directories. From then on, the Member
+// keeps gregor-node.json in these directories up to date.
 func (m *Member) LogsOpened(dirs *logdirs.Dirs) {
 	m.stateWriter.logDirs = dirs.Dirs
 	m.stateWriter.start()
 	m.watchFounding()
 }
 
-// LeaveDirs writes the final node state. The caller must have closed the Member and the metadata
-// log, and must still hold the locks of the directories.
+// LeaveDirs writes gregor-node.json for the last time before the node stops. The caller must have
+// closed the Member and the metadata log, and must still hold the locks of the directories.
 func (m *Member) LeaveDirs() {
 	if m.stateWriter != nil {
 		m.stateWriter.close()

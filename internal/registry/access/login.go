@@ -142,7 +142,8 @@ func (a *attempt) checkPassword(name, password string) (proof, error) {
 func passwordProof(name, user string, terms sasl.Terms) proof {
 	p := proof{principal: "User:" + user}
 	if terms.Token {
-		// name shares its memory with the password, which must not stay in the cache.
+		// The name and the password are substrings of one string. Clone the name, so that caching
+		// it does not keep the password in memory.
 		p.token = strings.Clone(name)
 		p.until = time.UnixMilli(terms.ExpiresMs)
 	}

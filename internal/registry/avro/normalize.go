@@ -9,8 +9,9 @@ import (
 	"gregor/internal/registry/jsontree"
 )
 
-// comparable returns a copy of n for the format "comparable": its aliases are sorted, and "error"
-// becomes "record". The printer sorts the properties.
+// comparable returns a copy of n for printing in the schema format "comparable". In the copy, the
+// aliases are sorted, and the Avro type "error" becomes "record". The properties are sorted later,
+// during printing.
 func (n *node) comparable() *node {
 	same := *n
 	same.isError = false

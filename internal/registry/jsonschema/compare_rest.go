@@ -35,9 +35,12 @@ func (k *check) rests(noun string, r, w rest, mayNarrow bool) {
 	}
 }
 
-// limitOfUnlisted returns a schema that the writer's unlisted properties or items are guaranteed to
-// match, or nil. unevaluatedProperties and unevaluatedItems give no such guarantee if another
-// subschema for the same value may evaluate the property or item.
+// limitOfUnlisted returns the schema that properties or items must match if the writer schema does
+// not list them, such as the value of additionalProperties. It returns nil if nothing is guaranteed
+// about them.
+//
+// unevaluatedProperties and unevaluatedItems guarantee nothing if another subschema, such as a part
+// of an allOf, may evaluate the property or item.
 func (k *check) limitOfUnlisted(w rest, mayEvaluate func(*node) bool) *node {
 	if w.unevaluated == nil {
 		return w.limit()
@@ -62,9 +65,10 @@ func (k *check) limitOfUnlisted(w rest, mayEvaluate func(*node) bool) *node {
 	return w.limit()
 }
 
-// evaluation makes an extra check for a reader with unevaluatedProperties or unevaluatedItems.
-// Usually, removing a constraint makes a schema accept more. With these keywords it can accept
-// less: a property that is removed from a part of an allOf becomes unevaluated.
+// evaluation is an extra compatibility check for a reader schema with unevaluatedProperties or
+// unevaluatedItems. Usually, removing a constraint makes a schema accept more, but with these
+// keywords it can accept less. For example, a property that is removed from a subschema of allOf
+// counts as unevaluated, so "unevaluatedProperties": false now rejects it.
 func (k *check) evaluation(keyword string, r, w rest, mayNarrow bool) {
 	if mayNarrow || r.unevaluated == nil || w.unevaluated == nil || r.limit() == nil {
 		return
@@ -76,9 +80,12 @@ func (k *check) evaluation(keyword string, r, w rest, mayNarrow bool) {
 }
 
 // evaluatesAsMuch reports whether the reader's subschemas evaluate every property and item that the
-// writer's subschemas do. It walks, in parallel, the subschemas that apply to the same value. Each
-// reader subschema must apply whenever its counterpart does, and list at least the same properties
-// or items. Other rules check what the two top schemas list directly.
+// writer's subschemas do. "Evaluate" has the same meaning as in unevaluatedProperties.
+//
+// It pairs up the subschemas that apply to the same JSON value, such as the parts of an allOf. In
+// each pair, the reader's subschema must apply whenever the writer's does, and must list at least
+// the same properties or items. The properties and items of the two outermost schemas are checked
+// elsewhere.
 func (k *check) evaluatesAsMuch(reader, writer *node) bool {
 	seen := map[[2]*node]bool{}
 	for queue := [][2]*node{{reader, writer}}; len(queue) > 0; queue = queue[1:] {
@@ -104,8 +111,9 @@ func canEvaluate(n *node) bool {
 	return n.kind.isCombined() || n.kind == kindConditional || n.kind == kindArray || n.kind == kindObject
 }
 
-// counterparts pairs each subschema of w with the corresponding subschema of r. ok is false if a
-// needed counterpart is missing or does not cover the writer's subschema.
+// counterparts pairs each subschema of the writer schema w with the corresponding subschema of the
+// reader schema r. It returns false if the reader lacks a needed subschema, or if that subschema
+// may reject a value that the writer's accepts.
 func (k *check) counterparts(r, w *node, own bool) (pairs [][2]*node, ok bool) {
 	if w.kind == kindConditional && !k.equivalent(r.parts[0], w.parts[0]) {
 		return nil, false

@@ -82,10 +82,12 @@ type entityWalk struct {
 }
 
 func visitEntities(tree *jsontree.Value, short bool, visit func(path string, isField bool, source *jsontree.Value)) {
-	// The compiler needs no meter: Parse has already limited the size of the schema, and no $ref is
-	// followed.
+	// The compiler's work need not be counted against a limit: Parse has already limited the size
+	// of the schema, and no $ref is followed.
 	w := entityWalk{newCompiler(true, nil), draftOf(tree, draft7), short, visit}
-	exhaust(w.budget) // an empty budget skips compiling the patterns, which are not needed
+	// The schema's regular expressions are not needed here. Use up the compiler's work budget, so
+	// that it skips them.
+	exhaust(w.budget)
 	w.walk(w.node(tree, w.draft), "")
 }
 

@@ -54,9 +54,9 @@ func NewPool(parse func(schema.Type, schema.Source) (schema.Parsed, error), proc
 	}
 }
 
-// Job tracks the work that one request spends on schemas. A request is evaluated again after a
-// conflicting write, but is charged only once for each parse and comparison. A Job is not safe for
-// concurrent use.
+// Job counts the work that one request spends on parsing and comparing schemas, and charges it to
+// the request's budget. If the request is retried after a conflicting write, repeated parses and
+// comparisons are not charged again. A Job is not safe for concurrent use.
 type Job struct {
 	pool     *Pool
 	ctx      context.Context

@@ -18,9 +18,12 @@ import (
 // checksums, and rebuilds the indexes, the producer state and the leader epochs. If lostEpochs is
 // true, it rebuilds the epochs of all segments.
 //
-// Recovery may remove only what a crash can explain. An invalid batch at the end of the log, at or
-// above the recovery point, is a torn write, and is cut off. No crash damages a batch below the
-// recovery point, and only a power failure or a failed sync damages a batch before intact batches.
+// Recovery cuts off an invalid batch only if a crash can explain it. The batch must be at or above
+// the recovery point, and one of the following must be true:
+//
+//   - It is at the end of the log, so it is a torn write.
+//   - Intact batches follow it, but the power or a sync may have failed.
+//
 // For any other invalid batch, recover returns ErrCorrupt, and leaves the records as they are.
 func (l *Log) recover(list []*segment, lostEpochs bool) error {
 	if n := len(list); n > 0 {
@@ -75,9 +78,12 @@ func (l *Log) recover(list []*segment, lostEpochs bool) error {
 	return l.enterService(list, clean)
 }
 
-// dropBelowStart removes the segments of a log that ends below its start offset. After a crash,
-// these are deleted records. A clean stop cannot leave such a log, so in that case the checkpoint
-// belongs to other files, and the records are set aside instead.
+// dropBelowStart removes the segments of a log whose end offset is below its checkpointed start
+// offset.
+//
+// After a crash, such segments hold records that were being deleted anyway. A clean shutdown never
+// leaves this state, so the checkpoint must have been written for other segment files. The segments
+// are then moved to a -stray directory instead of being deleted.
 func (l *Log) dropBelowStart(list []*segment) error {
 	if !l.o.CleanShutdown || l.Size() == 0 {
 		return l.dropSegments(list)
@@ -85,7 +91,8 @@ func (l *Log) dropBelowStart(list []*segment) error {
 	return l.setAsideAtStart(list, fmt.Sprintf("the log ended before its start offset %d", l.start.Load()))
 }
 
-// setAsideAtStart moves whole segments out of a log that is being opened.
+// setAsideAtStart moves segments of a log that is being opened to a -stray directory, where they
+// are kept but not served.
 func (l *Log) setAsideAtStart(list []*segment, reason string) error {
 	aside := l.newAsideDir()
 	if err := aside.create(logfile.AsideNote{Reason: reason}, list); err != nil {
@@ -192,7 +199,8 @@ func (l *Log) loadClean(list []*segment) error {
 // remain.
 //
 // Recovery can itself be interrupted at any step, and the next attempt must reach the same result.
-// So it never destroys evidence before it has durably acted on it.
+// So if a repair is based on the content of a file, that content is kept until the repair is
+// durable.
 func (l *Log) recoverSegments(list []*segment) ([]*segment, error) {
 	first := max(floor(list, l.o.RecoveryPoint), 0)
 	// Restore the producer state at the base offset of the first segment to recover.
@@ -200,9 +208,9 @@ func (l *Log) recoverSegments(list []*segment) ([]*segment, error) {
 	if err := l.restoreProducers(base, max(l.o.HighWatermark, l.start.Load())); err != nil {
 		return nil, err
 	}
-	// Forget the later snapshots, but keep their files until the end. They prove that gaps between
-	// segments come from compaction; without them, a second recovery would delete the segments
-	// after such a gap.
+	// Forget the later producer snapshots, but keep their files until recovery is complete. A
+	// snapshot proves that an offset gap before it comes from compaction. If recovery were
+	// interrupted with the files gone, the next attempt would delete the segments after such a gap.
 	old := l.forgetSnapshots(func(offset int64) bool { return offset > base })
 	l.next = base
 	epoch := int32(-1)
@@ -223,22 +231,23 @@ func (l *Log) recoverSegments(list []*segment) ([]*segment, error) {
 	if err := l.removeSnapshotFiles(old); err != nil {
 		return nil, err
 	}
-	// A snapshot above the log end must not reappear after a power failure, because it would vouch
-	// for records that are appended later and never synced.
+	// If a producer snapshot above the log end was removed, make the removal durable. Recovery
+	// takes a snapshot as proof that all records below it were synced. If this one reappeared after
+	// a power failure, that would be untrue for the records appended from now on.
 	if n := len(old); n > 0 && old[n-1] > l.next {
 		return list, l.fs.SyncDir(l.dir)
 	}
 	return list, nil
 }
 
-// lostBefore reports whether a power failure has lost records between the offset next, where the
-// previous segment ends, and the segment s. Such a loss can end exactly at a batch boundary, and
-// leave no torn write. The caller then removes s and all later segments, so that the log remains a
-// prefix of what was written.
+// lostBefore reports whether a power failure has lost records between the previous segment and s.
+// The next argument is the end offset of the previous segment. Such a loss can end exactly at a
+// batch boundary, so the gap in the offsets may be its only sign. The caller then removes s and all
+// later segments, so that the log remains a prefix of what was written.
 //
-// A replica that has copied a compacted log also has gaps between segments, and must keep them. The
-// producer snapshot at the base of s tells the cases apart, because it gets its final name only
-// after all records below it are durable.
+// A follower of a compacted log also has gaps between segments, which are harmless. A producer
+// snapshot at the base offset of s proves that the gap is harmless, because that file appears only
+// after all earlier records are durable.
 func (l *Log) lostBefore(s *segment, next int64) (bool, error) {
 	if l.o.SameBoot || s.base <= max(next, l.o.RecoveryPoint, l.start.Load()) {
 		return false, nil
@@ -258,7 +267,9 @@ func (r *recovery) dropLater() error {
 	l.noteCut()
 	later := slices.Clone(r.later)
 	r.later = nil
-	slices.Reverse(later) // Remove the last segment first, so that a kill leaves a prefix.
+	// Remove the last segment first. If the process is killed halfway, the remaining segments then
+	// have no new gap between them.
+	slices.Reverse(later)
 	var err error
 	if l.wasSettingAside() {
 		err = l.setAsideAtStart(later, "a power failure interrupted the truncation that was setting these records aside")
@@ -301,8 +312,8 @@ func (r *recovery) run() error {
 	pos, size := int64(0), s.size.Load()
 	flushed := int64(0) // the position of the recovery point
 	for pos < size {
-		// In the segment with the recovery point, the flushed batches are checked too: they are
-		// read for the producers anyway, and damage among them must be found.
+		// Also verify the batches of this segment that are below the recovery point. They must be
+		// read anyway to rebuild the producer state, and damage in them must not go unnoticed.
 		b, bytes, err := w.Check(pos, size)
 		if err == nil && b.IsControl() {
 			b, err = w.Batch(pos, size) // The producer state needs the marker inside the batch.
@@ -376,9 +387,11 @@ func (r *recovery) run() error {
 	return r.save(pos)
 }
 
-// follows checks the base offset and the leader epoch of a batch, which its checksum does not
-// cover, against the previous batch. A wrong value is damage and not a torn write, except in the
-// case that lostHead detects.
+// follows checks that the base offset and the leader epoch of b are consistent with the previous
+// batch. The checksum does not cover these two fields.
+//
+// A wrong value normally means corruption. It is a torn write only if a power failure has zeroed
+// the first bytes of the batch, which lostHead detects.
 func (r *recovery) follows(b record.Batch, pos int64) error {
 	e := b.LeaderEpoch()
 	switch {
@@ -489,8 +502,8 @@ func (l *Log) dropStraySnapshots(list []*segment) error {
 	})
 }
 
-// noteCut reports that Open has found records missing. It must be called before the files are
-// changed, because the change removes the evidence.
+// noteCut records that Open has found records missing, and calls Options.FoundLoss. It must be
+// called before the files are repaired, because the loss cannot be detected afterwards.
 func (l *Log) noteCut() {
 	l.cut = true
 	if l.o.FoundLoss != nil {

@@ -26,8 +26,8 @@ func (l *Log) load() error {
 		return err
 	}
 	l.flush.neverFlushed.Store(l.o.RecoveryPoint == 0)
-	// This must precede finishSwap, which deletes the truncation's marker with the other .tmp
-	// files.
+	// An interrupted truncation leaves a marker file that ends in .tmp. Handle it now, because
+	// finishSwap below deletes all .tmp files.
 	if err := l.syncInterruptedTruncation(names); err != nil {
 		return err
 	}
@@ -68,8 +68,8 @@ func (l *Log) load() error {
 	if err := l.loadRemotePart(list, names); err != nil {
 		return err
 	}
-	// Look for removed segments before recover, which trims the leader epochs and snapshots that
-	// show them.
+	// Check whether an operator has removed segment files. The leader epochs and producer snapshots
+	// reveal that, so check before recovery trims them.
 	if err := l.findHole(list, names, emptied); err != nil {
 		return err
 	}
@@ -193,10 +193,12 @@ func (l *Log) finishSwap(names []fs.DirEntry) error {
 	if err := l.removeLeftovers(leftovers); err != nil {
 		return err
 	}
-	// A remaining .cleaned file means that the swap was not committed, so the .swap files at or
-	// above its offset are discarded. (Apache Kafka may split one segment into several.) They must
-	// be durably gone before the .cleaned files, or a crash in between would make the swap look
-	// committed.
+	// Compaction commits its new segments by renaming them from .cleaned to .swap. If a .cleaned
+	// file remains, the commit was interrupted, so discard the .swap files at or above its offset.
+	// There can be several, because Apache Kafka may split a segment.
+	//
+	// The .swap files must be durably removed before the .cleaned files. Otherwise a crash in
+	// between would make the swap look committed.
 	kept := swaps[:0]
 	for _, name := range swaps {
 		if base, _, ok := logfile.ParseSegmentName(name); ok && minCleaned >= 0 && base >= minCleaned {
@@ -224,8 +226,9 @@ func (l *Log) finishSwap(names []fs.DirEntry) error {
 	return l.swapIn(kept, names)
 }
 
-// swapIn completes a committed swap of compacted segments. It follows steps 3 to 5 of cleanSwap, so
-// it can safely be interrupted too.
+// swapIn replaces old segments with their compacted .swap files, after a crash has interrupted that
+// replacement. It works in the same order as the cleaner (see cleanSwap), so another crash is safe
+// too.
 func (l *Log) swapIn(swaps []string, names []fs.DirEntry) error {
 	from, to := int64(-1), int64(-1)
 	var logs, indexes []string

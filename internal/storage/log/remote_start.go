@@ -14,26 +14,34 @@ import (
 
 // The leader deletes the remote segments below its log start offset, and the followers adopt that
 // offset. So a start offset that is too high destroys records, whereas one that is too low only
-// exposes deleted records for a while. A log without tiered storage starts at or after its first
-// segment, but a tiered log must never draw that conclusion. Only these raise its start offset:
+// exposes deleted records for a while.
+//
+// Without tiered storage, the start offset can safely be raised to the first local segment. With
+// tiered storage it cannot, because older records may exist only in the remote store. These records
+// are called the log's remote part. Only the following raise the start offset of a tiered log:
 //
 //   - DeleteRecordsBefore, SetStartOffset, FollowStart, SettleStart, TruncateFullyAndStartAt and
 //     ContinueAfter, to the offset that the caller passes;
 //   - retention.ms and retention.bytes, while uploads are disabled and the log has no remote part;
 //   - remote.log.delete.on.disable.
 //
-// A log is opened before its topic's settings are known, and the settings may be wrong after the
-// metadata was recovered. So the directory itself records the remote part, in a logfile.RemoteNote.
-// Apache Kafka writes no such note. If its files show a start offset below the first segment, that
-// offset is used, but the remote part is only suspected, because a crash leaves the same files in a
-// log without tiered storage. The topic's settings decide later.
+// The topic's settings cannot tell Open whether a log has a remote part. They are not known yet,
+// and they may be wrong after the metadata was recovered. So the file gregor-remote-part
+// (logfile.RemoteNote) in the log's directory records it.
+//
+// Apache Kafka does not write that file. If Kafka's checkpoints show a start offset below the first
+// segment, that offset is used. It does not prove that there is a remote part, because a crash can
+// leave the same state without tiered storage. The topic's settings decide later.
 
-// loadRemotePart finds out whether a log that is being opened may have a remote part. If so, it
-// sets the log start and the leader epochs of that part. names are the files in the directory.
+// loadRemotePart finds out whether the oldest records of a log that is being opened may be only in
+// tiered storage. If so, it restores the log start offset and the leader epochs of those records.
+// The names argument lists the files in the log's directory.
 func (l *Log) loadRemotePart(list []*segment, names []fs.DirEntry) error {
 	noted := hasFile(names, logfile.RemoteNoteFile)
 	switch {
-	case len(list) == 0 && noted && !l.o.HadRecords: // replaceAll was interrupted
+	// A crash interrupted the replacement of the whole log, after the old segments were removed and
+	// before the new one was created.
+	case len(list) == 0 && noted && !l.o.HadRecords:
 		return l.removeRemoteNote()
 	case len(list) == 0:
 		return nil
@@ -61,10 +69,14 @@ func (l *Log) loadRemotePart(list []*segment, names []fs.DirEntry) error {
 	return nil
 }
 
-// startInKafkaFiles returns the log start offset according to the checkpoint and the leader epochs,
-// or 0 if neither exists. After a clean stop both agree, and the lower value is used in case one is
-// damaged. After a crash the checkpoint may be stale, so the epochs win: they are trimmed only when
-// the start offset rises, and the records below them may already be deleted.
+// startInKafkaFiles returns the log start offset according to log-start-offset-checkpoint and
+// leader-epoch-checkpoint, or 0 if neither has an entry.
+//
+// After a clean shutdown the files should agree. The lower value is used, in case one is damaged.
+//
+// After a crash, log-start-offset-checkpoint may be stale, so the start of the first leader epoch
+// is used. Epochs are trimmed only when the start offset rises, so earlier records may already be
+// deleted.
 func (l *Log) startInKafkaFiles() int64 {
 	epochs := l.epochs.entries()
 	switch {
@@ -76,17 +88,18 @@ func (l *Log) startInKafkaFiles() int64 {
 	return min(l.o.LogStartOffset, epochs[0].Start)
 }
 
-// suspectRemotePart infers from Kafka's files whether a log without a remote note may have a remote
-// part. base is the base offset of the first segment.
+// suspectRemotePart infers from Kafka's checkpoint files whether the log's oldest records may be
+// only in tiered storage. It is used if the file gregor-remote-part, which normally says so, is
+// missing. base is the base offset of the first local segment.
 func (l *Log) suspectRemotePart(base int64) {
 	start := l.startInKafkaFiles()
-	// If the last clean stop listed the segments, it would also have written a logfile.RemoteNote
-	// had any records been only in the remote tier.
+	// AtStop.Bases is set only after a clean shutdown of gregor. That shutdown did not write
+	// gregor-remote-part, so no records were only in tiered storage.
 	if start >= base || len(l.o.AtStop.Bases) > 0 {
 		return
 	}
-	// Kafka's checkpoint has a start below the first segment only for tiered storage, or after a
-	// crash.
+	// The checkpointed log start offset can be below the first local segment for only two reasons:
+	// tiered storage, or a crash.
 	checkpointed := l.o.StartCheckpointed && l.o.LogStartOffset < base
 	if !l.o.Tiered && !(checkpointed && (l.o.CleanShutdown || l.o.Foreign)) {
 		return
@@ -96,9 +109,9 @@ func (l *Log) suspectRemotePart(base int64) {
 	l.start.Store(start)
 }
 
-// trySaveSuspicion writes the first remote note of a log whose remote part was inferred from
-// Kafka's files. This process overwrites those files, so the next Open could not repeat the
-// inference.
+// trySaveSuspicion creates the file gregor-remote-part, if Open has inferred from Kafka's
+// checkpoint files that some records are only in tiered storage. This process overwrites those
+// checkpoints, so the next Open could not infer it again.
 func (l *Log) trySaveSuspicion() error {
 	if !l.lacksRemoteNote() {
 		return nil
@@ -106,8 +119,9 @@ func (l *Log) trySaveSuspicion() error {
 	return l.trySaveRemoteNote()
 }
 
-// applyRemoteNote sets the log start offset and the leader epochs of the remote part, from the note
-// and Kafka's files. base is the base offset of the first segment.
+// applyRemoteNote restores the log start offset, and the leader epochs of the records that are only
+// in tiered storage. It combines note, the content of the file gregor-remote-part, with Kafka's
+// checkpoint files. base is the base offset of the first local segment.
 func (l *Log) applyRemoteNote(note logfile.RemoteNote, base int64) {
 	if l.mayHaveRunWithoutTiering(note, base) {
 		l.undoRaisedStart(note, base)
@@ -117,21 +131,26 @@ func (l *Log) applyRemoteNote(note logfile.RemoteNote, base int64) {
 	start := note.Start
 	switch {
 	case len(epochs) == 0:
-	case note.Base < base: // Apache Kafka has run since the note was written, or the disk was full
+	// Local segments were deleted without an update of gregor-remote-part. Either Apache Kafka
+	// deleted them, or the disk was too full for the update.
+	case note.Base < base:
 		start = min(max(start, l.startInKafkaFiles()), epochs[0].Start)
-	case note.Base > base: // a deletion was interrupted, or Apache Kafka has truncated the log
+	// The local segments begin earlier than gregor-remote-part says. Either a deletion of segments
+	// was interrupted, or Apache Kafka has truncated the log.
+	case note.Base > base:
 		start = min(max(start, l.o.LogStartOffset), epochs[0].Start)
 	case epochs[0].Start == base:
-		// Epochs that begin at the first segment do not prove that the remote records were deleted,
-		// so keep the note's start offset. If Apache Kafka did delete them, the catalog shows that,
-		// and the leader raises the start offset again.
+		// The leader epoch history begins at the first local segment. That does not prove that the
+		// older records were deleted from tiered storage, so keep note.Start. If Apache Kafka did
+		// delete them, the leader sees that in the remote segment metadata, and raises the start
+		// offset again.
 	default:
 		start = max(start, min(l.o.LogStartOffset, epochs[0].Start))
 	}
 	l.start.Store(start)
 
-	// The note is written before segments are deleted, so after a crash note.Base may be above the
-	// first segment's base offset.
+	// The file gregor-remote-part is updated before local segments are deleted. After a crash in
+	// between, note.Base is above the base offset of the first segment on disk.
 	covered := len(epochs) > 0 && epochs[0].Start <= start
 	if len(note.Epochs) == 0 || note.Base < base || note.Base > base && covered {
 		return
@@ -157,9 +176,9 @@ func (l *Log) saveRemoteNote() error {
 	return l.writeRemoteNote(l.start.Load(), (*l.segments.Load())[0].base)
 }
 
-// trySaveRemoteNote is like saveRemoteNote, but ignores temporary errors such as a full disk. The
-// next retention check retries the write. After a crash before that, the old note or
-// suspectRemotePart yields a start offset that is at worst too low, which loses no records.
+// trySaveRemoteNote updates the file gregor-remote-part, but ignores temporary errors such as a
+// full disk. The next retention check retries the write. If the broker crashes before that, the log
+// is at worst reopened with a start offset that is too low, which loses no records.
 func (l *Log) trySaveRemoteNote() error {
 	err := l.saveRemoteNote()
 	if logio.Retriable(err) {
@@ -168,11 +187,14 @@ func (l *Log) trySaveRemoteNote() error {
 	return err
 }
 
-// refreshRemoteNote rewrites the log's logfile.RemoteNote if its start offset is below the log's,
-// which happens after a full disk or a run of Apache Kafka. Otherwise the next Open would assume
-// that a release without tiered storage had raised the start offset by mistake, and would lower it
-// again. It also saves a new OverruledStart. mu or Log.structure is held, or the log is being
-// opened.
+// refreshRemoteNote rewrites the file gregor-remote-part if the log's start offset, or its
+// OverruledStart, is higher than the value in the file. The file falls behind if the disk was full,
+// or if Apache Kafka has run on this directory.
+//
+// With an outdated file, the next Open would lower the start offset again. It would assume that a
+// release without tiered storage had raised the offset by mistake.
+//
+// mu or Log.structure is held, or the log is being opened.
 func (l *Log) refreshRemoteNote() error {
 	l.remote.noting.Lock()
 	noted := l.remote.noted
@@ -187,8 +209,8 @@ func (l *Log) refreshRemoteNote() error {
 	return nil
 }
 
-// lowerRemoteNote updates the log's logfile.RemoteNote, if there is one, after a truncation, which
-// may have lowered the log start offset. mu is held.
+// lowerRemoteNote writes the current log start offset to the file gregor-remote-part, if that file
+// exists. It is called after a truncation, which may have lowered the offset. mu is held.
 func (l *Log) lowerRemoteNote() error {
 	l.remote.noting.Lock()
 	defer l.remote.noting.Unlock()
@@ -198,8 +220,8 @@ func (l *Log) lowerRemoteNote() error {
 	return l.writeRemoteNote(l.start.Load(), (*l.segments.Load())[0].base)
 }
 
-// writeRemoteNote durably writes the remote note, unless its content is unchanged. remote.noting is
-// held.
+// writeRemoteNote durably writes the file gregor-remote-part, unless its content is unchanged. The
+// caller holds l.remote.noting.
 func (l *Log) writeRemoteNote(start, base int64) error {
 	note := logfile.RemoteNote{
 		Start:     start,
@@ -226,17 +248,17 @@ func (l *Log) removeRemoteNote() error {
 	return l.fs.SyncDir(l.dir)
 }
 
-// lacksRemoteNote reports whether the log has a remote part but no remote note, for example because
-// the disk was full.
+// lacksRemoteNote reports whether some records are only in tiered storage, but the file
+// gregor-remote-part, which records that, has not been written. A full disk can cause this.
 func (l *Log) lacksRemoteNote() bool {
 	l.remote.noting.Lock()
 	defer l.remote.noting.Unlock()
 	return l.HasRemotePart() && l.remote.noted == nil
 }
 
-// tieringChanged applies new tiering settings during SetConfig. It cannot wait for the next
-// retention check: tiering may be enabled again by then, and the log would still claim remote
-// records that have been deleted.
+// tieringChanged applies new tiered storage settings immediately, during SetConfig. The next
+// retention check would be too late, because tiering could be switched off and on again before it.
+// The log would then not notice that its remote records have been deleted.
 func (l *Log) tieringChanged(switched bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -250,8 +272,9 @@ func (l *Log) tieringChanged(switched bool) {
 	}
 }
 
-// followTiering confirms, keeps or discards the remote part according to the topic's settings. mu
-// is held.
+// followTiering decides from the topic's settings whether the records that are only in tiered
+// storage still belong to the log. If they do not, the log start offset moves up to the first local
+// segment. mu is held.
 func (l *Log) followTiering(cfg *Config) error {
 	switch {
 	case cfg.provisional:
@@ -268,10 +291,11 @@ func (l *Log) followTiering(cfg *Config) error {
 func (l *Log) confirmRemotePart() error {
 	suspected := l.remote.possible.Swap(true)
 	if l.remote.confirmed.Swap(true) || !suspected {
-		return nil // A new log needs no logfile.RemoteNote until it has a sealed segment.
+		// A new log does not need the file gregor-remote-part until its first segment has rolled.
+		return nil
 	}
-	// Segments missing before the local start offset were offloaded to the remote tier. Open had
-	// assumed that an operator removed them.
+	// Open may have found the oldest segments missing, and recorded that an operator removed them.
+	// The topic has tiered storage, so they were offloaded instead. Discard that record.
 	if h, found := l.Hole(); found && h.To <= l.LocalStartOffset() {
 		l.hole.Store(nil)
 		if err := l.removeHoleFile(); err != nil {
@@ -281,23 +305,25 @@ func (l *Log) confirmRemotePart() error {
 	return l.saveRemoteNote()
 }
 
-// keepsRemotePart reports whether the log must keep its remote part although cfg does not enable
-// tiering. Tiering can be disabled only together with remote.log.delete.on.disable. If neither is
-// set, the settings were lost or replaced, and nobody has asked to delete the records.
+// keepsRemotePart reports whether the log must keep its records in tiered storage, although cfg
+// does not set remote.storage.enable. An operator who turns that setting off must also set
+// remote.log.delete.on.disable. So if neither is set, the settings were lost or replaced, and
+// nobody has asked to delete the records.
 func (l *Log) keepsRemotePart(cfg *Config) bool {
 	return !cfg.Tiering.Enabled && !cfg.Tiering.DeleteOnDisable && l.remote.confirmed.Load() && l.HasRemotePart()
 }
 
-// giveUpRemotePart raises the log start offset to the first local segment, and removes the remote
-// note. mu is held.
+// giveUpRemotePart drops the records that are only in tiered storage from the log. It raises the
+// log start offset to the first local segment, and removes the file gregor-remote-part. mu is held.
 func (l *Log) giveUpRemotePart() error {
 	base := (*l.segments.Load())[0].base
 	if l.moveStart(base) && l.remote.confirmed.Load() {
 		l.slog.Info("tiered storage is off; the log now starts with its local records", "log_start", base)
 	}
 	l.remote.copied.Store(-1)
-	// Save the trimmed epochs before removing the note. Epochs that begin below the first segment
-	// would make the next Open suspect a remote part or removed segments.
+	// Save the trimmed leader epochs before removing the file gregor-remote-part. If the next Open
+	// found epochs that begin below the first segment, it would assume that older segments are in
+	// tiered storage, or were removed by an operator.
 	if err := l.epochs.save(); err != nil {
 		return err
 	}

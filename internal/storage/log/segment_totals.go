@@ -5,8 +5,9 @@ import (
 	"sync"
 )
 
-// sealedTotals caches prefix sums and maxima over the sealed segments of one published list, so
-// that queries by size or time need not visit every segment. The values are computed on demand.
+// sealedTotals caches cumulative sizes and largest timestamps for all segments before the active
+// one, so that queries by size or time need not visit every segment. It is valid for one version of
+// the log's segment list. The values are computed on demand.
 type sealedTotals struct {
 	of *[]*segment
 
@@ -31,8 +32,9 @@ func (l *Log) totalsOf(list *[]*segment) *sealedTotals {
 // sealedBytes returns the size of the sealed segments (*published)[from:to].
 func (l *Log) sealedBytes(published *[]*segment, from, to int) (n int64) {
 	list := *published
-	// With flush.messages=1, the published size of a sealed segment can still grow until the end
-	// offset has passed it, so it must not be cached yet.
+	// With flush.messages=1, appended bytes count towards a segment's size only once they are
+	// flushed. So the size of a rolled segment can still grow. Do not cache it until the visible
+	// log end offset has reached the active segment.
 	if from >= to || l.end.Load() < list[len(list)-1].base {
 		for i := from; i < to; i++ {
 			n += list[i].size.Load()

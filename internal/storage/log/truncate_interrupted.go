@@ -10,15 +10,15 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// truncatingFile is an empty file that exists while a truncation runs. If Open finds it, Open does
-// the truncation's syncs.
+// truncatingFile is an empty file that exists while a truncation runs. If Open finds it, Open syncs
+// the files that the truncation has changed.
 //
-// A process may be killed after it has cut a file, but before it has synced the file. The next
-// process sees the short file in the page cache, and normally syncs nothing after a mere kill. A
-// later power failure could then bring back the removed records, even between new ones.
+// A process may be killed after it has truncated a file, but before it has synced the file. The
+// next process sees the short file in the page cache, and would normally not sync it. A later power
+// failure could then bring back the removed records, even between new ones.
 //
-// The marker itself needs no sync, because after a power failure Open sees the real content of the
-// disk. Its .tmp suffix makes every release remove it.
+// truncatingFile itself needs no sync, because after a power failure Open sees the real content of
+// the disk. Its name ends in .tmp, so that older releases remove it too.
 const truncatingFile = "gregor-truncating" + vfs.TmpSuffix
 
 // markTruncation creates truncatingFile, before a truncation changes any segment. It ignores a full
@@ -40,9 +40,10 @@ func (l *Log) unmarkTruncation() {
 	_ = logio.RemoveFile(l.fs, filepath.Join(l.dir, truncatingFile))
 }
 
-// syncInterruptedTruncation makes the changes of a truncation durable that a kill has interrupted.
-// names is the sorted listing of the log's directory. Only the last segment needs a sync, because a
-// truncation removes all later segments before it cuts a file.
+// syncInterruptedTruncation syncs the log's files if the previous process was killed during a
+// truncation. The names argument is the sorted listing of the log's directory. Only the directory
+// and the last segment need a sync, because a truncation removes all later segments before it
+// shortens a file.
 func (l *Log) syncInterruptedTruncation(names []fs.DirEntry) error {
 	if !hasFile(names, truncatingFile) {
 		return nil
@@ -58,12 +59,16 @@ func (l *Log) syncInterruptedTruncation(names []fs.DirEntry) error {
 	return nil
 }
 
-// settingAsideFile is an empty file that exists while a truncation sets whole segments aside.
+// settingAsideFile is an empty file that exists while a truncation moves whole segments to a -stray
+// directory, in order to preserve them.
 //
-// A truncation first lowers the recovery point and removes snapshots. After a power failure at that
-// point, gaps from compaction look like lost records, and recovery would delete the segments after
-// them. With this marker, recovery sets these segments aside instead. The power may fail again, so
-// the marker stays until such a truncation completes or the broker has stopped cleanly.
+// A truncation first lowers the recovery point and removes producer snapshots. If the power fails
+// then, recovery mistakes the offset gaps of a compacted log for lost records, and deletes the
+// segments after them. This file tells recovery to preserve those segments in a -stray directory
+// instead.
+//
+// The power may fail again, so the file stays until such a truncation completes or the broker has
+// stopped cleanly.
 const settingAsideFile = "gregor-setting-aside"
 
 func (l *Log) markSettingAside() error {
@@ -74,7 +79,8 @@ func (l *Log) markSettingAside() error {
 }
 
 func (l *Log) unmarkSettingAside() {
-	// If the file stays, recovery merely sets aside segments that it would otherwise delete.
+	// Ignore errors. If the file stays, recovery at worst moves segments to a -stray directory
+	// instead of deleting them.
 	_ = logio.RemoveFile(l.fs, filepath.Join(l.dir, settingAsideFile))
 }
 

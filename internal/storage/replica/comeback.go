@@ -27,8 +27,9 @@ func (m *Manager) namesFor(s *step) []ident.TopicPartition {
 	return names
 }
 
-// leaveFormerName moves the log of a restored topic to the trash if it still has the topic's former
-// name, because the move failed at the deletion. The restore then finds the log in the trash.
+// leaveFormerName handles a deleted topic that is restored under a new name. If moving its log to
+// the trash failed at the deletion, the log still exists under the former name. leaveFormerName
+// moves it to the trash now, where the restore expects it.
 func (m *Manager) leaveFormerName(p *Partition) error {
 	c := m.comebackOf(p)
 	if c == nil || c.FormerName == p.topic {

@@ -27,8 +27,9 @@ type proposal struct {
 
 // expand proposes to add the followers that have caught up to the ISR. ld.mu is held.
 func (ld *leader) expand(now time.Time, todo *effects) {
-	// Only one proposal may be outstanding. The high watermark covers ld.isr and ld.proposed, so
-	// replacing a proposal would forget an ISR that the controller may have accepted.
+	// Only one ISR change may be outstanding. The high watermark waits for the members of both
+	// ld.isr and ld.proposed. Overwriting ld.proposed would stop it from waiting for an ISR that
+	// the controller may have accepted.
 	if ld.proposed != nil || ld.resigned || len(ld.isr) >= len(ld.replicas) {
 		return
 	}
@@ -79,8 +80,9 @@ func (ld *leader) shrink(now time.Time, todo *effects) {
 
 // propose stores a change of the ISR, which the caller then submits. ld.mu is held.
 func (ld *leader) propose(isr []int32, grows bool) *proposal {
-	// Every proposal also declares that the leader has recovered, so none may be sent while the
-	// leader still waits for the comparison with the remote tier.
+	// Every AlterPartition request also tells the controller that the leader is RECOVERED. So send
+	// none while the leader is still waiting to learn whether tiered storage has newer records than
+	// its log.
 	if ld.p.manager.o.Alter == nil || ld.wait.Load() != nil {
 		return nil
 	}
@@ -126,10 +128,11 @@ func (ld *leader) accepted(pr *proposal, isr []int32, leaderEpoch, partitionEpoc
 // has refused. Without the pause, every fetch of that follower would cause a new proposal.
 const refusedPause = 500 * time.Millisecond
 
-// refused discards a proposal. It may be called only if the response proves that the proposal was
-// not applied and that its partition epoch is current. After any other error an earlier attempt may
-// have succeeded, so the high watermark must keep waiting for the proposed ISR until new metadata
-// arrives.
+// refused discards an ISR change that the controller has rejected. Call it only if the response
+// proves that the change was not applied, and that its partition epoch is still current.
+//
+// After any other error, an earlier attempt to send the same change may have succeeded. The high
+// watermark must then keep waiting for the members of the proposed ISR until new metadata arrives.
 func (ld *leader) refused(pr *proposal) {
 	var todo effects
 	ld.mu.Lock()
@@ -155,15 +158,18 @@ func (pr *proposal) isStillWanted() bool {
 	return pr.ld.proposed == pr && !pr.ld.resigned
 }
 
-// review proposes to add the followers that have caught up and, if shrink is set, to remove lagging
-// followers. It reports whether the leader needs further reviews, because an unfenced replica is
-// outside the ISR or a proposal is still owed to the controller.
+// review asks the controller to add the followers that have caught up to the ISR. If the shrink
+// argument is true, it also asks to remove lagging followers.
+//
+// It returns true if it must be called again later. That is the case while an unfenced replica is
+// outside the ISR, or while the leader still has to send an AlterPartition request.
 func (ld *leader) review(now time.Time, shrink bool) (missing bool) {
 	var todo effects
 	ld.mu.Lock()
-	// Compute missing before ld.settle updates the high watermark. In the other order, the high
-	// watermark could be held back for a broker that is fenced a moment later. missing would then
-	// be false, and no later call would advance it.
+	// Decide whether another call is needed before ld.settle updates the high watermark. In the
+	// other order, ld.settle could hold the high watermark back for a follower that is fenced a
+	// moment later. A fenced follower causes no further calls, so the high watermark would stay
+	// stuck.
 	missing = !ld.resigned && (slices.ContainsFunc(ld.replicas, ld.mayReturn) || ld.owesProgress())
 	ld.settle(now, &todo)
 	if shrink {

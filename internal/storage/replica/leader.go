@@ -23,13 +23,15 @@ type leader struct {
 	start int64 // start is the log end offset at which the epoch began.
 
 	leadership *leadership
-	// wait is not nil while the leader serves no requests, because its log is being compared with
-	// the remote tier.
+	// wait is not nil while the new leader waits to learn whether tiered storage has newer records
+	// than its log. It serves no requests during that time.
 	wait atomic.Pointer[log.TierWait]
-	// continued records how the log was continued after the comparison with the remote tier.
+	// continued records at which offset this leader resumed writing, after it waited to learn
+	// whether tiered storage has newer records than its log.
 	continued atomic.Pointer[log.Continuation]
-	// doubts holds, by producer id, the open transactions that may have missed their markers. The
-	// map does not change once the leader serves requests.
+	// doubts holds, by producer id, the open transactions whose commit or abort marker may be
+	// missing from this log, for example after an unclean election. The map does not change once
+	// the leader serves requests.
 	doubts map[int64]*Doubt
 
 	mu             sync.Mutex
@@ -47,8 +49,9 @@ type leader struct {
 	deletions ackQueue
 	// flushes holds the acks=1 requests that wait for an fsync (flush.messages=1).
 	flushes ackQueue
-	// recovering is set while the metadata marks the leader of a tiered partition as recovering. A
-	// proposal must clear the mark, or the next leader would wait for the remote tier too.
+	// recovering is set while the metadata shows this tiered partition's leader as RECOVERING. The
+	// leader must end that state with an AlterPartition request. Otherwise the next leader would
+	// also have to compare its log with tiered storage before serving requests.
 	recovering bool
 	resigned   bool
 	last       int64 // last is the high watermark at the time of the resignation.
@@ -95,7 +98,9 @@ func newLeader(p *Partition, l *log.Log, m *metadata.Partition) *leader {
 		remote:         make(map[int32]*remoteReplica),
 	}
 	ld.log.Store(l)
-	ld.recovering = p.hasTier() // ld.update clears this unless the metadata marks the leader as recovering.
+	// With tiered storage, assume at first that the leader recovery state is RECOVERING (KIP-704).
+	// ld.update below clears the flag if the metadata says otherwise.
+	ld.recovering = p.hasTier()
 	ld.wait.Store(p.waitFor(l, m))
 	ld.leadership = &leadership{}
 	ld.leadership.newest.Store(ld)
@@ -112,9 +117,9 @@ func (ld *leader) update(m *metadata.Partition) {
 		return
 	}
 	if m.PartitionEpoch > ld.partitionEpoch {
-		// A newer partition epoch decides the outstanding proposal. Either the controller has
-		// applied it and this metadata is at least as new, or the controller will refuse it as
-		// stale.
+		// The partition epoch has advanced, so stop waiting for the outstanding ISR change. Either
+		// the controller has applied the change and this metadata reflects it, or the controller
+		// will refuse it as stale.
 		ld.proposed = nil
 	}
 	ld.partitionEpoch = m.PartitionEpoch
@@ -166,7 +171,8 @@ func (ld *leader) appended(offset int64) (committed bool) {
 	committed = !ld.resigned && ld.log.Load().HighWatermark() >= offset && ld.maximalISRSize() >= ld.minISR()
 	followers := len(ld.remote) > 0
 	ld.mu.Unlock()
-	// If the high watermark has moved, ld.runEffects wakes the followers.
+	// Wake the followers' waiting fetches. If the high watermark has advanced, ld.runEffects below
+	// does that anyway.
 	if followers && !todo.moved {
 		ld.p.appended()
 	}
@@ -228,9 +234,9 @@ func (ld *leader) settle(now time.Time, todo *effects) {
 // that every replica that the controller may elect cleanly contains all records below the high
 // watermark. ld.mu is held.
 func (ld *leader) nextHighWatermark(now time.Time) int64 {
-	// Below min.insync.replicas no record of this epoch is committed, not even with acks=1. A
-	// replica that leaves such an ISR remains electable as an eligible leader replica (KIP-966),
-	// and would lack the record.
+	// While the ISR is smaller than min.insync.replicas, do not commit records of this leader
+	// epoch, even those sent with acks=1. The replicas that have dropped out can still be elected
+	// as eligible leader replicas (KIP-966), and would lack these records.
 	if len(ld.isr) < ld.minISR() {
 		return ld.inheritedEnd()
 	}
@@ -283,9 +289,11 @@ func (ld *leader) highWatermark() int64 {
 	return ld.log.Load().HighWatermark()
 }
 
-// await calls done when all records below offset are committed, or with an error when this broker
-// stops leading. If done has already been called, await returns nil. Otherwise cancel stops the
-// wait, and reports whether it prevented the call of done.
+// await calls the done callback when all records below offset are committed, or with an error when
+// this broker stops leading.
+//
+// If the callback runs immediately, await returns nil. Otherwise it returns a function that cancels
+// the wait, and reports whether it was in time to prevent the callback.
 func (ld *leader) await(offset int64, done func(error)) (cancel func() bool) {
 	ld.mu.Lock()
 	if ld.resigned {

@@ -19,13 +19,15 @@ func (m *Manager) openAgain(ctx context.Context, p *Partition) {
 	if !now || ctx.Err() != nil {
 		return
 	}
-	// A log with this name may now belong to a newer topic.
+	// Do not reopen the log of a removed replica. A log with the same name may now belong to a
+	// newer topic.
 	if p.role.Load().gone {
 		m.repairs.closed.remove(p)
 		return
 	}
 	var err error
-	// If the log is not broken, it has not been created yet, and there is nothing to reopen.
+	// The replica is offline either because its log has failed, or because the log could not be
+	// created. Only a failed log must be reopened.
 	if m.o.Dirs.Broken(p.topic, p.index) != nil {
 		_, err = m.o.Dirs.Reopen(p.topic, p.index)
 	}
@@ -50,8 +52,8 @@ func (m *Manager) bringOnline(p *Partition) error {
 	}
 	defer m.reviewLosses()
 	l, err := m.findLog(p, mp)
-	// Retrying cannot find a lost log. Report the loss to the controller, and wait for a change of
-	// the partition.
+	// The log is gone for good, so stop retrying. Report the loss to the controller, and wait until
+	// the partition's metadata changes.
 	if errors.Is(err, ErrLogLost) {
 		m.repairs.closed.remove(p)
 		p.become(m, mp)

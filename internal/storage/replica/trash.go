@@ -20,8 +20,9 @@ type trash struct {
 	mu     sync.Mutex // No other lock is taken while mu is held.
 	unsent []trashReport
 	asked  bool
-	// purged contains the topics that this process saw leave the trash for good, and whose deletion
-	// the metadata does not record.
+	// purged contains the ids of deleted topics that were permanently removed from the trash while
+	// this process was running. It omits the topics that the metadata itself still lists as
+	// deleted.
 	purged map[metadata.UUID]bool
 }
 
@@ -39,7 +40,8 @@ func (t *trash) Deleted(id [16]byte) (name string, deletedMs int64, ok bool) {
 	return topic.Name, topic.DeletedMs, true
 }
 
-// GaveUp implements [logdirs.Trash].
+// GaveUp tells the controller that the log of a deleted topic was removed from the trash to free
+// disk space. It implements [logdirs.Trash].
 func (t *trash) GaveUp(id [16]byte, partition int32) {
 	t.report(t.manager.current.Load(), logreport.TrashedLog{TopicID: id, Partition: partition, Fate: logreport.GivenUp})
 }
@@ -79,8 +81,8 @@ func (t *trash) queue(mp *metadata.Partition, news trashReport) {
 	t.manager.wake()
 }
 
-// send sends the queued reports in order, one request at a time. After an error the next tick
-// retries.
+// send tells the controller about the logs that this broker keeps for deleted topics. It sends the
+// queued reports in order, one request at a time. After an error, the next periodic call retries.
 func (t *trash) send() {
 	t.mu.Lock()
 	if t.asked || len(t.unsent) == 0 {
@@ -109,8 +111,8 @@ func (t *trash) send() {
 	})
 }
 
-// keep ends the replicas of deleted topics that can still be restored, and moves their logs to the
-// trash.
+// keep stops the replicas of deleted topics, and moves their logs to the trash, from where the
+// topics can be restored.
 func (t *trash) keep(image *metadata.Image, removed []*step) {
 	m := t.manager
 	reports := make([]logreport.Log, len(removed))
@@ -136,7 +138,9 @@ func (t *trash) keep(image *metadata.Image, removed []*step) {
 		}
 	}
 	if m.current.Load() != image {
-		m.reviewSetAside() // the trash may have been emptied meanwhile
+		// The metadata has changed meanwhile, and the topics may have been purged from the trash.
+		// Check whether their logs can now be deleted.
+		m.reviewSetAside()
 	}
 }
 
@@ -188,9 +192,9 @@ func (t *trash) catchUp(image *metadata.Image) {
 	t.manager.o.Dirs.SetTrash(t)
 }
 
-// reportStart reports to the controller which logs of topics in the trash are missing at startup,
-// and which have reappeared. A log is not reported as missing if it may be on an absent or offline
-// disk.
+// reportStart runs at startup, and looks for this broker's logs of deleted topics that can still be
+// restored. It tells the controller which of them are missing, and which have reappeared. A log is
+// not reported as missing if it may be on an absent or offline disk.
 func (t *trash) reportStart(image *metadata.Image, dirMayBeMissing bool) {
 	m := t.manager
 	hasAllDirs := len(m.o.Dirs.Offline()) == 0 && !dirMayBeMissing

@@ -21,27 +21,33 @@ const (
 	generationsFolder = owner.Folder + "generations/"
 	keyTimeFormat     = "20060102T150405.000Z"
 
-	// The label is the last part of a generation's key. It is one of these constants, or the id of
-	// the copy of the schemas that the file refers to.
+	// The object key of each backup version ends with a label. If the backup refers to a stored
+	// copy of the registry's schemas, the label is the id of that copy. Otherwise it is one of
+	// these constants.
 	plainLabel = "plain"
 	lossLabel  = "loss"
 )
 
 // TimeText formats a time for the option --at of a restore. It includes milliseconds, so that it
-// selects exactly one generation.
+// selects exactly one backup version.
 func TimeText(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
 
-// Generation identifies an immutable version of a broker's backup File, or a stored Loss. All its
-// fields are encoded in the object key, so generations can be selected and pruned without
-// downloading them. The key includes a checksum of the content, so a write never replaces an object
-// with different content, even if a broker repeats a number and a time.
+// Generation identifies an immutable object in the remote store: either one version of a broker's
+// backup [File], or a record of data loss ([Loss]).
+//
+// All its fields are encoded in the object key, so generations can be selected and pruned without
+// downloading them. The key includes a checksum of the content. So different contents never
+// overwrite each other, even if a broker repeats a number and a time.
 type Generation struct {
 	Cluster metadata.UUID
 	Broker  int32
-	// Number increases with each backup version that the broker stores, regardless of its clock. A
-	// Loss has the same number as the next version.
+	// Number increases with each backup version that the broker stores, even if its clock jumps
+	// back. A record of data loss ([Loss]) shares its number with the backup version that follows
+	// it.
 	Number int64
-	At     time.Time // File.At or Loss.Before, in whole milliseconds
+	// At is the time of the backup, in whole milliseconds. For a record of data loss, it is the
+	// time of the last backup that still includes the lost data.
+	At time.Time
 
 	checksum string
 	label    string
@@ -61,7 +67,7 @@ func labelOf(f *File) string {
 
 func (g Generation) isLoss() bool { return g.label == lossLabel }
 
-// Key returns the object key under which the generation is stored.
+// Key returns the object key of this backup version in the remote store.
 func (g Generation) Key(prefix string) string {
 	return fmt.Sprintf("%s%s%s/%s%d/%012d_%s_%s_%s%s",
 		prefix, generationsFolder, g.Cluster, namePrefix, g.Broker, g.Number,
@@ -88,8 +94,8 @@ type series struct {
 	files, losses []Generation
 }
 
-// listGenerations lists generations, keyed by cluster and broker. folder selects one cluster, or
-// all clusters if it is empty.
+// listGenerations lists the backup versions and the records of data loss in the store, by cluster
+// id and broker id. The folder argument restricts the listing to one cluster, unless it is empty.
 func listGenerations(ctx context.Context, store objstore.Store, prefix, folder string) (map[metadata.UUID]map[int32]series, error) {
 	all := map[metadata.UUID]map[int32]series{}
 	for object, err := range objstore.List(ctx, store, prefix+generationsFolder+folder) {
@@ -114,9 +120,11 @@ func listGenerations(ctx context.Context, store objstore.Store, prefix, folder s
 	return all, nil
 }
 
-// at returns the newest generation that was written at or before t. If t is the Before time of a
-// loss, the generations written after that loss are excluded by number, because this broker's clock
-// may lag behind the former leader's clock.
+// at returns the newest backup version that was written at or before t.
+//
+// t may be the time of the last backup before a data loss (Loss.Before). That time comes from the
+// former leader's clock. If this broker's clock is behind, versions written after the loss can seem
+// older than t. So they are excluded by their sequence numbers.
 func (s series) at(t time.Time) (g Generation, found bool) {
 	earlier := slices.DeleteFunc(slices.Clone(s.files), func(g Generation) bool {
 		return g.At.After(t) || slices.ContainsFunc(s.losses, func(l Generation) bool { return l.At.Equal(t) && l.Number <= g.Number })
@@ -127,7 +135,7 @@ func (s series) at(t time.Time) (g Generation, found bool) {
 	return slices.MaxFunc(earlier, func(a, b Generation) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Number, b.Number)) }), true
 }
 
-// lastNumber returns the number of the newest generation, or 0 if there is none.
+// lastNumber returns the sequence number of the newest backup version, or 0 if there is none.
 func (s series) lastNumber() int64 {
 	if len(s.files) == 0 {
 		return 0
@@ -135,7 +143,7 @@ func (s series) lastNumber() int64 {
 	return s.files[len(s.files)-1].Number
 }
 
-// Read downloads the file of a generation. It returns ErrUnreadable if the file is damaged.
+// Read downloads this version of the backup file. It returns ErrUnreadable if the file is damaged.
 func (g Generation) Read(ctx context.Context, store objstore.Store, prefix string) (*File, error) {
 	return readChecked(ctx, store, prefix, g, Decode)
 }

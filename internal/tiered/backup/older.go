@@ -7,8 +7,8 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// IsOfOlderRelease reports whether the backup file at key may come from an older release, which
-// writes no generations. It also returns true for a damaged file.
+// IsOfOlderRelease reports whether the backup file at key may come from an older release of gregor,
+// which keeps no history of backup versions. It also returns true for a damaged file.
 func IsOfOlderRelease(ctx context.Context, store objstore.Store, key string) (bool, error) {
 	f, err := read(ctx, store, key, Decode)
 	if errors.Is(err, ErrUnreadable) {

@@ -72,8 +72,9 @@ func (w *Writer) Run(ctx context.Context) {
 			return
 		}
 		w.report(err)
-		// Until the first backup, retry sooner than the interval: the cluster may become the owner
-		// of the prefix at any moment.
+		// A cluster may write backups only once it owns its key prefix in the remote store, which
+		// can happen at any moment. So until the first backup, retry without waiting for the whole
+		// interval.
 		if w.last == nil {
 			due = time.Now().Add(pauses.Next())
 		}
@@ -112,10 +113,10 @@ func (w *Writer) write(ctx context.Context) error {
 	observed := w.o.Observe(observeCtx)
 	stopObserving()
 	observed.IntervalMs = w.o.Interval.Milliseconds()
-	// If the cluster has lost data, store the Loss record before writing a backup file that lacks
-	// the data. A loss is detected by comparison with the latest files, so overwriting this
-	// broker's file first could destroy the evidence. In this order a crash leaves either the Loss,
-	// or the files from which the next process detects it again.
+	// If the cluster has lost data, record the loss in the remote store before writing the new
+	// backup file. A loss is detected by comparing the cluster with the latest backup files. If
+	// this broker overwrote its file first and then crashed, the loss might never be detected
+	// again.
 	err = w.recordLoss(ctx, observed)
 	if err != nil {
 		return err
@@ -124,8 +125,8 @@ func (w *Writer) write(ctx context.Context) error {
 	// The new file becomes w.last even if the write fails. The store may have accepted the write
 	// anyway, and the new file carries over all entries of the old file that are still needed.
 	w.last = next(w.last, observed)
-	// Store the generation before overwriting the latest file, so that every overwritten file has
-	// an immutable version, to which readers can fall back.
+	// The backup is stored as an immutable version, and as a file that each backup overwrites.
+	// Write the immutable version first, so that readers can always fall back to it.
 	err = w.addGeneration(ctx)
 	if err != nil {
 		return err

@@ -11,10 +11,10 @@ import (
 // the segments form a run. A traversal can treat such a node as one large segment, so its cost
 // depends on the number of epochs, gaps and overlaps, and not on the number of segments.
 
-// digest summarizes the segments below a node. It is computed only when a view is taken, which
-// keeps the initial load fast.
+// digest summarizes the remote segments in one subtree. It is computed only when a reader asks for
+// a [View], so that the initial load need not update it for every record.
 type digest struct {
-	first, last  int64 // offset range; valid only if isRun
+	first, last  int64 // the offsets that the segments cover; valid only if isRun is true
 	maxTimestamp int64
 	size         int64
 	highestEpoch int32
@@ -45,8 +45,9 @@ func (d *digest) extend(next digest) {
 	d.hasAborts = d.hasAborts || next.hasAborts
 }
 
-// updateDigest recomputes the digests of the nodes created in the given generation. No view refers
-// to these nodes yet, so they may be modified.
+// updateDigest recomputes the digest, the summary of a subtree's segments, for n and its
+// descendants. It visits only the tree nodes that were created in the given copy-on-write
+// generation. No reader can see these nodes yet, so they may be modified in place.
 func (n *node) updateDigest(generation uint64) digest {
 	switch {
 	case n.generation != generation:
@@ -92,9 +93,10 @@ func (v View) HighestEpoch() int32 {
 	return v.root.digest.highestEpoch
 }
 
-// Skim is like [View.From], but can skip over many segments in one step. It calls passes with a
-// summary of each run of adjacent segments. If passes returns true, Skim yields the summary instead
-// of the individual segments. A summary has no id, and cannot be read. passes may be nil.
+// Skim is like [View.From], but can skip over many segments in one step. It summarizes each
+// sequence of adjacent segments as one large segment, and offers it to the passes callback, which
+// may be nil. If the callback returns true, Skim yields the summary instead of the individual
+// segments. A summary has no id, and cannot be read.
 func (v View) Skim(l Lineage, offset int64, passes func(run tiered.Segment) bool) iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {
 		from := max(offset, l.Start)
@@ -125,9 +127,9 @@ func (v View) Skim(l Lineage, offset int64, passes func(run tiered.Segment) bool
 	}
 }
 
-// OutsideRuns is like [View.All], but skips tree nodes that contain only adjacent finished segments
-// of the log history l. Callers use it to find the other segments quickly. It may still yield some
-// finished segments of l.
+// OutsideRuns quickly finds irregular segments: those that are not in the state CopyFinished, or do
+// not belong to the leader epoch history l. It skips the subtrees that contain only adjacent
+// regular segments, and yields everything else. So the result may include some regular segments.
 func (v View) OutsideRuns(l Lineage) iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {
 		v.root.walk(func(n *node) bool { return n.digest.isRunOf(l) }, func(e *entry) bool { return yield(e.segment(v.partition)) })

@@ -21,9 +21,13 @@ import (
 // Kafka ignores unknown files in a log directory, but refuses to start with an unknown
 // subdirectory.
 //
-// The snapshot is a sequence of frames. Each frame consists of a length, a CRC32C, a kind and the
-// content. A header frame comes first, followed by a position frame and chunk frames for each
-// shard. An end frame proves that the file is complete.
+// The snapshot is a sequence of frames, each with a length, a CRC32C, a kind and the content. The
+// frames are:
+//
+//  1. A header frame.
+//  2. For each partition of __remote_log_metadata, a frame with the read position, followed by
+//     frames with chunks of the partition's state.
+//  3. An end frame, which proves that the file is complete.
 const SnapshotFile = "remote-log-metadata-snapshot"
 
 const (
@@ -43,9 +47,9 @@ const (
 	saveAfterRecords = 1000
 )
 
-// worthSaving reports whether a snapshot is due. The unsaved records must amount to a tenth of the
-// number of segments. This bounds the replay after a crash, and limits the amortized cost of a
-// record to writing ten segments. The caller holds mu.
+// worthSaving reports whether a snapshot is due. A snapshot lists every remote segment, so it waits
+// until there is at least one new record per ten segments. This keeps the cost per record constant,
+// and still bounds the replay after a crash. The caller holds mu.
 func (f *Feed) worthSaving() bool {
 	return f.unsaved >= saveAfterRecords && f.unsaved >= f.segments()/10 && !f.catchingUp()
 }
@@ -100,9 +104,10 @@ func (f *Feed) save() {
 	f.mu.Lock()
 	if slices.ContainsFunc(f.shards, func(s *shard) bool { return s.missed.from > 0 }) {
 		f.mu.Unlock()
-		// Write no snapshot if records were trimmed before this broker could read them. The state
-		// may still list segments that those records deleted. The snapshot does not store the
-		// skipped range, so a restart would keep these segments forever.
+		// Some records of __remote_log_metadata were deleted before this broker could read them, so
+		// its state may still list segments that are gone. Do not write a snapshot. It would not
+		// record that anything was missed, so after a restart these segments would stay listed
+		// forever.
 		return
 	}
 	id := f.topicID
@@ -122,7 +127,8 @@ func (f *Feed) save() {
 			continue
 		}
 		for _, other := range slices.Concat(dirs[:i], dirs[i+1:]) {
-			// A leftover snapshot is harmless: it only makes the next start read more of the topic.
+			// Ignore errors. If an older snapshot remains in another directory, the next start at
+			// worst replays more of __remote_log_metadata.
 			_ = f.o.FS.Remove(filepath.Join(other, SnapshotFile))
 		}
 		return
@@ -183,7 +189,8 @@ func header(id metadata.UUID, partitions int) []byte {
 	return e.B
 }
 
-// loadShards loads the shards from the first usable snapshot, or returns empty shards.
+// loadShards returns the state of each partition of __remote_log_metadata, from the first usable
+// snapshot file. If there is no such file, the states are empty.
 func (f *Feed) loadShards(topic *metadata.Topic) []*shard {
 	var dirs []string
 	if f.o.Dirs != nil {

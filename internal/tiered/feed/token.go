@@ -16,12 +16,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// tokenBatchBytes is the fetch size for reading a token. It is large enough for a token's batch,
-// and a broker returns a larger first batch anyway.
+// tokenBatchBytes is the fetch size for reading a token, the small record with which a cluster
+// proves that it owns the remote store. A larger batch does no harm, because a broker always
+// returns the first batch in full.
 const tokenBatchBytes = 1 << 10
 
-// NewToken appends an ownership token, and returns once it is committed. A token may be in any
-// catalog partition, so after a failure NewToken tries the next partition.
+// NewToken appends a token to __remote_log_metadata, and returns once it is committed. A token is a
+// record with which the cluster proves that it owns the remote store. Any partition of the topic
+// will do, so after a failure NewToken tries the next one.
 func (f *Feed) NewToken(ctx context.Context) (catalog.Token, error) {
 	topic := f.topic()
 	if topic == nil {
@@ -43,9 +45,9 @@ func (f *Feed) NewToken(ctx context.Context) (catalog.Token, error) {
 	}
 }
 
-// CommitPending is like Sync, but also waits for the records about p that were appended but not yet
-// committed. It does so by appending a record without effect (a token) after them, and waiting for
-// its commit.
+// CommitPending waits until View(p) reflects all records that were appended to
+// __remote_log_metadata before the call. Unlike [Feed.Sync], it includes records that are not
+// committed yet. To do so, it appends a record that has no effect, and waits until that is applied.
 func (f *Feed) CommitPending(ctx context.Context, p tiered.Partition) error {
 	topic := f.topic()
 	if topic == nil {
@@ -72,8 +74,9 @@ func (f *Feed) writeToken(ctx context.Context, home, n int32) (catalog.Token, er
 	return catalog.Token{Partition: home, Offset: end - 1, ID: id}, err
 }
 
-// HasToken reports whether the topic contains a token that was committed before the call. It reads
-// from the partition's leader, because local state may be stale.
+// HasToken reports whether __remote_log_metadata contains the given token, a record with which a
+// cluster proves that it owns the remote store. It finds any token that was committed before the
+// call. It reads from the partition's leader, because local state may be stale.
 func (f *Feed) HasToken(ctx context.Context, token catalog.Token) (has bool, err error) {
 	topic := f.topic()
 	if topic == nil {
@@ -130,8 +133,9 @@ func (f *Feed) findToken(ctx context.Context, at destination, token catalog.Toke
 	return false, nil
 }
 
-// Changes returns the number of records since New that have changed the catalog. Tokens do not
-// count.
+// Changes returns how many records of __remote_log_metadata have changed the catalog of remote
+// segments since the Feed was created. It does not count the tokens with which the cluster proves
+// that it owns the remote store.
 func (f *Feed) Changes() int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -102,8 +102,11 @@ func (c *segmentCache) recount(s *segment) {
 	c.used += s.cost
 }
 
-// trim evicts segments until the cache is within its limit. It spares segments that were used
-// within idle, that have jobs, or whose last job ended less than unreadLease ago.
+// trim evicts segments until the cache is within its limit. It keeps a segment if:
+//
+//   - the time since its last use is less than the idle argument;
+//   - a download for it is queued or running; or
+//   - a download has just ended, and the consumer may not have read the data yet.
 func (c *segmentCache) trim(now time.Time, idle time.Duration) {
 	for element := c.byUse.Front(); element != nil && c.used > c.limit; {
 		s := element.Value.(*segment)

@@ -10,15 +10,17 @@ import (
 	"gregor/internal/metadata"
 )
 
-// abandonedIntervals is the number of intervals (balance.auto.interval.ms) after which a balancing
-// run counts as abandoned if the state that it stores in the cluster has not changed. By default
-// this is longer than a run waits for a broker. A wrong guess is harmless: a live run makes the
-// cleanup fail with run.ErrBusy.
+// abandonedIntervals determines when a balancing run counts as abandoned. That is when the state
+// that it stores in the cluster has not changed for abandonedIntervals * balance.auto.interval.ms.
+// By default, this is longer than a run waits for a broker.
+//
+// Mistaking a live run for an abandoned one is harmless, because the cleanup then fails with
+// run.ErrBusy.
 const abandonedIntervals = 10
 
-// watchMarks starts awaitAbandoned if image contains marks, the settings in which a balancing run
-// stores its state. This ensures that the throttles of an interrupted command are removed even
-// while automatic balancing is off. The caller holds b.mu.
+// watchMarks checks whether image contains the dynamic settings in which a balancing run stores its
+// state. If so, it starts a goroutine that cleans up if the run is abandoned. So the throttles of
+// an interrupted command are removed even while automatic balancing is off. The caller holds b.mu.
 func (b *Balancer) watchMarks(image *metadata.Image) {
 	b.marked = nil
 	if b.ctx.Err() != nil || leftovers(image) == nil {
@@ -66,9 +68,10 @@ func (b *Balancer) isLowestBroker(image *metadata.Image) bool {
 	return false
 }
 
-// cleanUpAbandoned removes the throttles and marks of an abandoned run, and reports whether it
-// succeeded. It does nothing while moves of that run are in progress, so that they keep the rate
-// that the operator chose.
+// cleanUpAbandoned cleans up after an interrupted balancing run, and reports whether it succeeded.
+// It removes the run's throttles, and the dynamic settings in which the run stored its state. It
+// does nothing while moves of that run are in progress, so that they keep the rate that the
+// operator chose.
 func (b *Balancer) cleanUpAbandoned() bool {
 	client, disconnect := b.o.Connect()
 	defer disconnect()

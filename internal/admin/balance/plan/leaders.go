@@ -14,34 +14,43 @@ import (
 // to a broker with at least two fewer leaderships, the distribution is optimal.
 type leaderSearch struct {
 	*model
-	counts   []int        // counts is the number of preferred leaderships per broker.
-	inTopic  [][]int32    // inTopic is like counts, but per topic. Small topics have nil.
+	counts []int // counts is the number of preferred leaderships per broker.
+	// inTopic is the number of preferred leaderships per topic and broker. The entry of a small
+	// topic is nil.
+	inTopic  [][]int32
 	possible [][]handover // possible lists the leadership transfers that each broker can make.
 	position []int32      // position maps a replica to the index of its entry in possible.
-	// settled marks the brokers from which no chain of leadership transfers reaches a broker that
-	// leads too few partitions.
+	// settled is true for each broker that cannot pass a leadership to a broker that leads too few
+	// partitions, either directly or through other brokers.
 	settled []bool
-	reached []handover // reached holds the handover by which the search reached each broker.
+	// reached holds, for each broker, the leadership transfer through which the breadth-first
+	// search has reached it.
+	reached []handover
 	visited []bool
 	queue   []int32
-	scanned int // scanned counts the handovers examined since listPartitions.
+	// scanned counts the possible leadership transfers that the current search has examined. The
+	// search stops at maxScanned.
+	scanned int
 }
 
-// handover makes a replica the preferred leader of its partition. It duplicates the replica's
-// broker index to save the search a memory lookup.
+// handover is a possible leadership transfer, which makes a replica the preferred leader of its
+// partition. The field "to" is the index of that replica's broker, cached to speed up the search.
 type handover struct {
 	replica int32
 	to      int32
 }
 
-// maxScanned limits the leader search to about two seconds. Only a cluster that needs very many
-// long chains reaches the limit.
+// maxScanned is how many possible leadership transfers one search may examine, which takes about
+// two seconds. The limit is reached only if very many leaderships must be passed on through several
+// brokers.
 const maxScanned = 300_000_000
 
 func (m *model) evenLeaders() {
 	evensAll := m.goal.Even || len(m.goal.Fill) > 0
 	if !evensAll && len(m.goal.Successors) > 0 {
-		return // Each successor inherits the leaderships of the broker it replaces.
+		// Brokers are being replaced, and each new broker just inherits the leaderships of the old
+		// one.
+		return
 	}
 	l := &leaderSearch{
 		model:    m,
@@ -83,8 +92,9 @@ func (l *leaderSearch) count(p int32, change int) {
 	}
 }
 
-// listPartitions fills l.possible with the possible changes of preferred leader for the partitions
-// that satisfy include. A broker that is down keeps its preferred leaderships for its return.
+// listPartitions fills l.possible with the possible changes of preferred leader, for the partitions
+// that the include callback accepts. It skips partitions whose preferred leader is down, so that
+// this broker leads them again when it returns.
 func (l *leaderSearch) listPartitions(include func(p int32) bool) {
 	l.scanned = 0
 	l.possible = make([][]handover, len(l.brokers))
@@ -127,8 +137,8 @@ func (l *leaderSearch) remove(p int32) {
 	}
 }
 
-// even balances the preferred leaders. It first serves the brokers below the average, so that no
-// broker receives a leadership only to give one up later.
+// even balances the number of preferred leaderships per broker. Brokers below the average receive
+// leaderships first, so that no broker receives one only to give one up later.
 func (l *leaderSearch) even(mayTake func(*broker) bool, beyondAverage bool) {
 	if len(l.open) == 0 {
 		return
@@ -177,9 +187,9 @@ func (l *leaderSearch) handOverFrom(giver int32, isTaker func(b int32) bool) {
 	}
 }
 
-// scan searches the handovers of broker b for a handover to a broker that satisfies isTaker. Among
-// the first few matches it returns the handover that best spreads the topic's leaders. Other
-// reachable brokers are appended to the search queue.
+// scan looks for a leadership that broker b can pass directly to a broker for which isTaker returns
+// true. Among the first few matches, it returns the one that best spreads the topic's leaders.
+// Other brokers to which b could pass a leadership are added to the search queue.
 func (l *leaderSearch) scan(b int32, isTaker func(b int32) bool) (handover, bool) {
 	var best handover
 	bestGain := math.MinInt

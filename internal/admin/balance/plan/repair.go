@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// repair takes steps to fix each balancing rule that is still violated, even at the cost of
-// additional copies. It reports whether it changed the model.
+// repair adds replica moves to the plan for each balancing rule that is still violated, even if
+// more data must then be copied. It reports whether it changed the model.
 func (m *model) repair() bool {
 	changed := m.evenCounts()
 	changed = m.evenOutBrokers(bytesOf, anyPartner, m.transferBytes) || changed
@@ -28,8 +28,8 @@ func (m *model) evenCounts() bool {
 	return m.evenOut(binsOf(m.open), countOf, anyPartner, m.transferThroughThird) || changed
 }
 
-// evensCounts reports whether moving one replica from one bin to another brings their counts closer
-// to the acceptable ranges.
+// evensCounts reports whether moving one replica between two brokers or disks brings their replica
+// counts closer to the acceptable ranges.
 func evensCounts(from, to gauge) bool { return from.penaltyChange(-1)+to.penaltyChange(+1) < 0 }
 
 // transferReplica moves one replica from a broker or disk with too many replicas to one with too
@@ -46,8 +46,8 @@ func (m *model) takeBestSized(from, to *bin, steps []step) bool {
 		wanted := wantedSize(from, to)
 		d := m.diskOf(s.replica)
 		if d.count.outside(0) > 0 {
-			// A broker's disks give up equal numbers of replicas, so a fuller disk must give up
-			// larger replicas.
+			// This disk has too many replicas, and the number that must leave it is fixed. So the
+			// more excess bytes it has, the larger those replicas must be.
 			wanted = d.bytes.surplus() / d.count.surplus()
 		}
 		// Ignore the effect on the byte balance here. It would always favour the largest replica,
@@ -62,8 +62,9 @@ func (m *model) takeBestSized(from, to *bin, steps []step) bool {
 	return best.found && m.takeIfBetter(best.step)
 }
 
-// wantedSize returns the smallest average size that the replicas moved between two brokers or disks
-// must have, so that evening out the replica counts also evens out the bytes.
+// wantedSize returns how large, on average, the replicas that move between two brokers or disks
+// must at least be. With that size, the moves that even out the replica counts also even out the
+// bytes.
 func wantedSize(from, to *bin) float64 {
 	toShed := (from.bytes.value - from.bytes.high) / max(from.count.outside(0), 1)
 	toGain := (to.bytes.low - to.bytes.value) / max(-to.count.outside(0), 1)
@@ -114,15 +115,16 @@ func (m *model) offers(steps []step) []offer {
 		change := m.effect(s)
 		offers[i] = offer{s, m.partitionOf(s.replica).bytes, change.price}
 		if change.broken[ruleTopics] > 0 {
-			// Add the price of the further copy that would restore the topic's spread.
+			// This move makes the topic's distribution over the brokers less even. Add the cost of
+			// the extra move that would correct that.
 			offers[i].price += offers[i].bytes + m.negligibleBytes + copyOverhead
 		}
 	}
 	return offers
 }
 
-// transferBytes moves a large replica from an overloaded bin to an underloaded bin. A small replica
-// moves back, unless the replica counts permit a one-way move.
+// transferBytes moves a large replica from an overloaded broker or disk to an underloaded one. A
+// small replica moves the other way, unless the replica counts stay balanced without that.
 func (m *model) transferBytes(from, to *bin) bool {
 	gap := from.bytes.surplus() - to.bytes.surplus()
 	need := max(from.bytes.outside(0), -to.bytes.outside(0))
@@ -159,8 +161,8 @@ func (m *model) transferBytes(from, to *bin) bool {
 	return m.takeIfBetter(m.exchange(given.step, returned.step))
 }
 
-// transferDiskBytes is like transferBytes, but does nothing if both disks are already close to
-// their shares.
+// transferDiskBytes tries to even out the bytes on two disks. It does nothing if both are already
+// close to their target sizes.
 func (m *model) transferDiskBytes(from, to *bin) bool {
 	if from.bytes.isNearEnough() && to.bytes.isNearEnough() {
 		return false
@@ -168,8 +170,9 @@ func (m *model) transferDiskBytes(from, to *bin) bool {
 	return m.transferBytes(from, to)
 }
 
-// bestExchange returns the pair of offers with the highest gain per copied byte, or zero offers if
-// no pair is worth its price.
+// bestExchange chooses two replicas to swap between two brokers or disks: one from the offers list,
+// and one from the returns list that moves the other way. It picks the pair that reduces the
+// imbalance most per copied byte. It returns zero values if no swap is worth the copying.
 func (m *model) bestExchange(from, to gauge, offers, returns []offer) (bestGiven, bestReturned offer) {
 	gap := from.surplus() - to.surplus()
 	need := max(from.outside(0), -to.outside(0))
@@ -194,8 +197,8 @@ func (m *model) bestExchange(from, to gauge, offers, returns []offer) (bestGiven
 	return bestGiven, bestReturned
 }
 
-// exchange adjusts two opposite steps so that the replicas swap disks where possible. This keeps
-// the replica count of each disk unchanged.
+// exchange takes two replica moves in opposite directions. Where possible, it sends each replica to
+// the disk that the other one leaves. This keeps the replica count of each disk unchanged.
 func (m *model) exchange(a, b step) (step, step) {
 	return m.preferDisk(a, m.diskOf(b.replica)), m.preferDisk(b, m.diskOf(a.replica))
 }
@@ -218,8 +221,8 @@ func (m *model) fillWithTopics() {
 	}
 }
 
-// spreadTopic evens out a topic's replicas across the brokers. For each pair of brokers it passes a
-// sample of allowed steps to transfer.
+// spreadTopic evens out a topic's replicas across the brokers. For each uneven pair of brokers, it
+// collects a sample of the allowed replica moves. The transfer callback then chooses among them.
 func (m *model) spreadTopic(t *topic, with partners, transfer func(from, to *bin, steps []step) bool) bool {
 	if !m.hasBudget() || m.topicPenalty(t) == 0 {
 		return false

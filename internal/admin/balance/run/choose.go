@@ -32,8 +32,8 @@ func pick(queue, running []*move, parallel int, up map[int32]bool) (next, rest [
 	}
 	isBusy := func(broker int32) bool { return !up[broker] || receiving[broker] >= perBroker }
 	for i, m := range queue {
-		// Moves that copy nothing also wait for a free slot, so that a long queue is not scanned on
-		// every poll.
+		// Stop at the concurrency limit, although moves that copy no data could still start.
+		// Finding them would mean scanning a long queue on every poll.
 		if copying >= min(parallel, room) || len(next) >= batchSize {
 			return next, joinQueue(rest, queue, i)
 		}
@@ -48,7 +48,7 @@ func pick(queue, running []*move, parallel int, up map[int32]bool) (next, rest [
 	return next, rest
 }
 
-// joinQueue returns the skipped moves, followed by the queue from an index on.
+// joinQueue returns the skipped moves, followed by queue[index:].
 func joinQueue(skipped, queue []*move, index int) []*move {
 	if len(skipped) == 0 {
 		return queue[index:]
@@ -56,9 +56,11 @@ func joinQueue(skipped, queue []*move, index int) []*move {
 	return append(skipped, queue[index:]...)
 }
 
-// differences compares two snapshots of a cluster. moved contains the assignments that this run
-// made in between. differences returns the partitions that others have reassigned, and whether
-// anything changed apart from this run's moves and the partition sizes.
+// differences compares two snapshots of a cluster. The moved argument holds the reassignments that
+// this run has made between them. It returns:
+//
+//   - the partitions that somebody else has reassigned;
+//   - whether anything has changed, apart from this run's moves and the partition sizes.
 func differences(before, after *plan.Cluster, moved map[ident.TopicPartition][]int32) (reassigned []ident.TopicPartition, changed bool) {
 	sameDir := func(a, b plan.Dir) bool {
 		return a.Path == b.Path && a.Cordoned == b.Cordoned && a.Offline == b.Offline
@@ -83,15 +85,17 @@ func differences(before, after *plan.Cluster, moved map[ident.TopicPartition][]i
 			if !sameBrokers(topic.Partitions[i].Brokers(), expected) {
 				reassigned = append(reassigned, name)
 			}
-			// The last plan skipped moving partitions, so a new plan may achieve more.
+			// The last plan skipped the partitions that were already being reassigned, so a new
+			// plan may achieve more.
 			changed = changed || old.Partitions[i].Moving
 		}
 	}
 	return reassigned, changed || len(reassigned) > 0
 }
 
-// demandedPart returns the mandatory part of a goal, by clearing the best-effort fields Even,
-// Relieve and Fill.
+// demandedPart returns only the mandatory part of a goal. It drops the best-effort aims: balancing
+// the whole cluster, relieving nearly full disks, and giving specific brokers their share of
+// replicas.
 func demandedPart(g plan.Goal) plan.Goal {
 	g.Even = false
 	g.Relieve = false
@@ -121,16 +125,17 @@ func coversTopic(g plan.Goal, topic string) bool {
 	return len(g.Topics) == 0 || slices.Contains(g.Topics, topic)
 }
 
-// dependsOn reports whether the mandatory part of g affects a partition of topic with replicas on
-// the given brokers.
+// dependsOn reports whether the goal g may force a partition to move, because g changes the
+// replication factor, or empties a broker or a log directory. The partition belongs to the given
+// topic, and has replicas on the given brokers.
 func dependsOn(g plan.Goal, topic string, brokers []int32) bool {
 	hasDir := slices.ContainsFunc(g.EmptyDirs, func(d plan.DirName) bool { return slices.Contains(brokers, d.Broker) })
 	return coversTopic(g, topic) && (g.ReplicationFactor > 0 || overlap(g.Empty, brokers) || hasDir)
 }
 
 // withPinned returns a copy of c in which the pinned partitions are flagged as moving, so that the
-// planner skips them. Another user has just placed these partitions, and only the mandatory part of
-// g may overrule that.
+// planner skips them. These are partitions that another user has just reassigned. A partition is
+// not flagged if the goal g may force it to move, for example off a broker that must be emptied.
 func withPinned(c *plan.Cluster, pinned map[ident.TopicPartition]bool, g plan.Goal) *plan.Cluster {
 	result := &plan.Cluster{Brokers: c.Brokers, Topics: slices.Clone(c.Topics)}
 	cloned := map[string]bool{}
@@ -151,9 +156,10 @@ func withPinned(c *plan.Cluster, pinned map[ident.TopicPartition]bool, g plan.Go
 	return result
 }
 
-// electionsDue returns the partitions that are not led by their preferred leader, among the
-// partitions that g covers or the run has moved. A partition is ready if it has a leader and its
-// preferred leader is in sync, and otherwise waiting.
+// electionsDue returns the partitions that need a preferred leader election. It considers those
+// that the goal g covers, and those that this run has moved. The first result lists the partitions
+// that have a leader, and whose preferred leader is in sync. The second lists the others, which
+// must wait.
 func electionsDue(c *plan.Cluster, g plan.Goal, moved map[ident.TopicPartition][]int32) (ready, waiting []ident.TopicPartition) {
 	for _, topic := range c.Topics {
 		covered := coversTopic(g, topic.Name)

@@ -19,22 +19,29 @@ type move struct {
 	// places lists the target directories of new replicas and of moves within a broker. It is empty
 	// for a move taken over from another run.
 	places []plan.Place
-	// leaderEntries and followerEntries are the brokers whose entries in the throttle lists belong
-	// to this move.
+	// leaderEntries and followerEntries are the brokers that are listed for the sake of this move
+	// in the topic's leader.replication.throttled.replicas and
+	// follower.replication.throttled.replicas.
 	leaderEntries, followerEntries []int32
 
-	marked       bool // marked is set once the move is recorded in a cluster-wide setting.
+	// marked is set once the move is recorded in a cluster-wide dynamic setting. If this run
+	// crashes, the next run uses that record to find the move's throttles.
+	marked       bool
 	adopted      bool // adopted is set if the move was taken over from another run.
 	confirmed    bool // confirmed is set if the move is known to have started.
 	inSyncBefore int  // inSyncBefore is the ISR size when the move started.
 
 	copyProgress
 	blockedSince time.Time // blockedSince is when the move became blocked, or zero.
-	unclearSince time.Time // unclearSince is when its outcome became unclear, or zero.
+	// unclearSince is when the controller and the broker's metadata began to disagree about this
+	// move, or zero.
+	unclearSince time.Time
 
-	tiered          bool
-	stuck           bool // A stuck move keeps running, but does not count towards Options.Parallel.
-	stuckSimilarity int  // stuckSimilarity scores the similarity to stuck moves; see postponeAlike.
+	tiered bool
+	stuck  bool // A stuck move keeps running, but does not count towards Options.Parallel.
+	// stuckSimilarity is higher the more this move has in common with moves that make no progress,
+	// such as a broker or the topic. Moves with a high score are started last.
+	stuckSimilarity int
 }
 
 // newMove converts a planned move. c is the cluster for which the plan was made.
@@ -128,8 +135,9 @@ func (m *move) outcome(f *facts) outcome {
 	case reassigning:
 		return superseded
 	}
-	// If a move only adds replicas, stale metadata from during the move already shows the final
-	// list. So unless the metadata is current, also require the new replicas to be in the ISR.
+	// While a reassignment only adds replicas, the metadata already shows the final replica list.
+	// So that list does not prove completion if the metadata may be stale. In that case, also
+	// require the new replicas to be in the ISR.
 	arrived := slices.Equal(state.replicas, m.to) && (f.current || containsAll(state.isr, m.adding()))
 	switch {
 	case arrived:
@@ -177,9 +185,10 @@ func (m *move) outcomeOfDirs(f *facts) outcome {
 // objection explains why a planned move must not start in the current state of the cluster, or
 // returns "".
 //
-// A move that passes these checks cannot cost in-sync replicas. The controller removes the old
-// replicas only when all new replicas are in sync, and the move adds at least as many replicas as
-// it removes. If the replication factor is lowered, all remaining replicas must already be in sync.
+// A move that passes these checks cannot leave the partition short of in-sync replicas. The
+// controller removes the old replicas only when all new replicas are in sync, and a move normally
+// adds at least as many replicas as it removes. A move that lowers the replication factor starts
+// only if all replicas that it keeps are in sync.
 func (m *move) objection(f *facts) string {
 	state, exists := f.partitions[m.TopicPartition]
 	r, reassigning := f.reassignments[m.TopicPartition]
@@ -204,7 +213,8 @@ func (m *move) objection(f *facts) string {
 	return ""
 }
 
-// objectionOf says why a broker cannot take a copy.
+// objectionOf explains why a broker cannot receive a replica of the move's partition, or returns
+// "".
 func (m *move) objectionOf(broker int32, f *facts) string {
 	d := f.disks[broker]
 	if d == nil {

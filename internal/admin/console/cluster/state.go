@@ -14,8 +14,10 @@ import (
 
 // State is an immutable snapshot of the cluster, limited to what the user may see.
 type State struct {
-	ClusterID  string
-	Controller int32     // Controller is the active controller with ZooKeeper, else any broker.
+	ClusterID string
+	// Controller is the id of the active controller in ZooKeeper mode. In KRaft mode it is the id
+	// of an arbitrary broker.
+	Controller int32
 	Brokers    []Broker  // Brokers is sorted by id.
 	Topics     []*Topic  // Topics is sorted by name.
 	Groups     []Listing // Groups is sorted by name.
@@ -57,7 +59,9 @@ type Partition struct {
 	Active bool    // Active is set if a record arrived within ActiveWindow.
 
 	writtenAt time.Time
-	marks     [2]offsetSample // marks holds two samples. Rate is measured from the older, marks[0].
+	// marks holds two earlier samples of the end offset. Rate is measured from the older one,
+	// marks[0].
+	marks [2]offsetSample
 }
 
 // IsOffline reports whether the partition has no leader.

@@ -44,8 +44,8 @@ var DeletedACLs = kind(func(r *Record, req *kmsg.DeleteACLsRequest) {
 		r.ask(position("acl_filter", i), func(res *resource) { res.binding(f) })
 	}
 }, func(r *Record, resp *kmsg.DeleteACLsResponse) {
-	// Record the deleted ACLs before the filters. Filters that match nothing succeed too, and could
-	// use up the Record's size limit.
+	// An audit record has a size limit, so add the deleted ACLs first, and the request's filters
+	// afterwards. Otherwise many filters that match nothing could crowd out the ACLs.
 	for _, result := range resp.Results {
 		for _, m := range result.MatchingACLs {
 			r.report(named("acl", ""), m.ErrorCode, func(res *resource) {

@@ -154,7 +154,7 @@ func (c *Client) refuseForeign(ctx context.Context, s *session) error {
 		return nil
 	}
 	// The znode may come from another gregor broker that started at the same time. Such a broker
-	// creates ownPath first, so ownPath would exist by now.
+	// creates /gregor first, so look for /gregor again.
 	if stat, err := s.exists(ctx, ownPath); err != nil || stat != nil {
 		return err
 	}

@@ -26,14 +26,15 @@ const (
 	changePrefix = changesPath + "/config_change_"
 )
 
-// errChangesWaiting interrupts the mirror's work, so that new changes by kafka-configs are applied
-// first.
+// errChangesWaiting interrupts the copying of metadata to ZooKeeper, so that new changes made with
+// kafka-configs --zookeeper are applied first.
 var errChangesWaiting = errors.New("there are new changes below " + changesPath)
 
-// ConfigStore contains the callbacks through which the mirror changes the metadata.
+// ConfigStore contains the callbacks with which config changes made in ZooKeeper are validated and
+// written to the metadata log.
 type ConfigStore struct {
-	// Write calls records with the newest image, appends the result to the metadata log, and waits
-	// until the change is published to the mirror.
+	// Write passes the newest image to the callback, and appends the returned records to the
+	// metadata log. It waits until the [Mirror] has received an image that includes them.
 	Write func(ctx context.Context, records func(*metadata.Image) []metadata.Record) error
 	// AwaitBroker waits until the broker of this node has applied all committed changes, or until
 	// limit has passed.
@@ -51,11 +52,12 @@ func (m *Mirror) AwaitConfigChanges(ctx context.Context) {
 	}
 }
 
-// takeChanges checks for new announcements below /config/changes, and applies them.
+// takeChanges applies the new config change notifications below the znode /config/changes.
 func (m *Mirror) takeChanges(f *fence) error {
-	// Create the baselines (see baselinesPath) first, because their creation assumes that the
-	// znodes below /config match the metadata. A wrong ACL can make the steps below fail for a long
-	// time, during which those znodes become stale.
+	// A baseline records what the controller last wrote to a config znode, and so shows what a tool
+	// has changed since. Baselines can be created only while the znodes match the metadata, so
+	// create them first. A wrong ACL can make the steps below fail for so long that the znodes
+	// become stale.
 	if m.store.Write != nil && (m.changes == nil || m.nextPoll == nil) {
 		m.ordering.Lock()
 		err := m.ensureBaselines(f)
@@ -79,9 +81,10 @@ func (m *Mirror) takeChanges(f *fence) error {
 	case m.changes == nil || len(m.changes) > 0:
 		return m.applyChanges(f)
 	}
-	// The watch has not fired, but that proves nothing: no watch reports a changed ACL, and
-	// ZooKeeper silently drops the watch on a znode that is unreadable when it changes. List the
-	// announcements, so that the mirror does not overwrite a change that it has missed.
+	// The watch has not fired, but there may still be new change notifications. ZooKeeper silently
+	// drops a watch if the znode is unreadable when it changes, and no watch reports a changed ACL.
+	// So list the notifications. A missed change would be overwritten when the metadata is next
+	// copied to /config.
 	names, err := f.s.list(m.ctx, changesPath)
 	if err != nil || !slices.Equal(announcementPaths(names), m.listed) {
 		m.changes = nil
@@ -94,9 +97,9 @@ func (m *Mirror) takeChanges(f *fence) error {
 	return m.checkConfigs(f)
 }
 
-// checkConfigs protects /config again if somebody has opened it, and schedules the next poll. It
-// must run after the announcements are listed and before they are read, so that announcements by
-// unauthorized clients are dropped unread.
+// checkConfigs restores the ACL of /config if somebody has loosened it, and schedules the next
+// poll. It must run after the notifications in /config/changes are listed, and before they are
+// read. That way, notifications from unauthorized clients are dropped unread.
 func (m *Mirror) checkConfigs(f *fence) error {
 	closingZxid, err := f.s.keepConfigsClosed(m.ctx)
 	if err != nil {
@@ -112,7 +115,8 @@ func (m *Mirror) checkConfigs(f *fence) error {
 	return m.noticeDamage(f)
 }
 
-// announcementPaths returns the announcements among the children of changesPath, in their order.
+// announcementPaths returns the paths of the config change notifications, oldest first. The names
+// argument lists the children of /config/changes.
 func announcementPaths(names []string) []string {
 	paths := slices.DeleteFunc(childPaths(changesPath, names), func(p string) bool { return !strings.HasPrefix(p, changePrefix) })
 	slices.Sort(paths)
@@ -130,8 +134,8 @@ func (m *Mirror) applyChanges(f *fence) error {
 			names, watch, err = f.s.childrenW(m.ctx, changesPath)
 		}
 	}
-	// Check the ACLs even if the listing has failed, because an unauthorized client may have locked
-	// changesPath.
+	// Check the ACLs even if the listing has failed. The cause may be that an unauthorized client
+	// has set an ACL on changesPath that locks the brokers out.
 	if err := m.checkConfigs(f); err != nil {
 		return err
 	}
@@ -156,10 +160,12 @@ func (m *Mirror) applyChanges(f *fence) error {
 	var stuck error
 	for _, r := range open {
 		p := r.path
-		// Apply the announcement only if it can be deleted afterwards. Otherwise it would be
-		// applied repeatedly, and undo later changes.
+		// Apply the change notification only if its znode can be deleted afterwards. Otherwise it
+		// would be applied repeatedly, and undo later changes.
 		err := f.s.checkDeletable(m.ctx, p)
-		if errors.Is(err, gozk.ErrNoAuth) { // the parent's ACL blocks all notifications, so they stay pending in order
+		// The parent's ACL forbids deleting any of the notifications. Stop here, so that they can
+		// all be applied later in their original order.
+		if errors.Is(err, gozk.ErrNoAuth) {
 			return fmt.Errorf("znode %s: %w", f.s.c.path(changesPath), err)
 		}
 		if err == nil {
@@ -194,8 +200,8 @@ func (m *Mirror) applyChanges(f *fence) error {
 	return nil
 }
 
-// skipAnnouncement marks an announcement that cannot be applied as skipped. Later changes may now
-// overwrite its settings, so the mark ensures that its values are never applied.
+// skipAnnouncement records that a config change notification cannot be applied now, and must never
+// be applied later. Newer changes go ahead without it, and it would undo them.
 func (m *Mirror) skipAnnouncement(r requestZnode) error {
 	if m.entities.stuck[r] {
 		return nil
@@ -208,8 +214,8 @@ func (m *Mirror) skipAnnouncement(r requestZnode) error {
 	return nil
 }
 
-// emptyChange is the data of an announcement that changes nothing. Controllers of older releases
-// and Apache Kafka's brokers read it in the same way.
+// emptyChange is a config change notification that changes nothing. It also has no effect on older
+// releases of gregor, or on Apache Kafka's brokers.
 const emptyChange = `{"version":2,"entity_path":"users/<default>","set":{}}`
 
 // checkDeletable returns the error with which a deletion of the znode p would fail, or nil if p is

@@ -24,7 +24,8 @@ func (c *Client) Contact() time.Duration {
 	return -time.Since(c.current.since)
 }
 
-// noteAccess updates lockedOut from the result of an attempt to read the log.
+// noteAccess records whether ZooKeeper's ACLs deny this client access to the metadata log. err is
+// the result of an attempt to read that log.
 func (c *Client) noteAccess(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,7 +9,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// ordered is a partition in the JSON of reassignPath and electPath.
+// ordered is the JSON form of one partition in the znodes /admin/reassign_partitions and
+// /admin/preferred_replica_election.
 type ordered struct {
 	Topic     string  `json:"topic"`
 	Partition int32   `json:"partition"`
@@ -67,8 +68,9 @@ func (o *orders) readList(p string) (n znode, list *orderList, err error) {
 	return n, list, nil
 }
 
-// finishList marks the request in the znode p, which was read as n, as finished, and schedules its
-// deletion.
+// finishList marks a reassignment or election request as finished by emptying its list of
+// partitions, and schedules the deletion of its znode. p is the znode's path, and n is its content
+// when it was read.
 func (o *orders) finishList(p string, n znode) error {
 	// Do not write the same data again: each write fires the watch, which would cause a loop.
 	if string(n.data) != emptyList {

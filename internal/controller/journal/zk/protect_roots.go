@@ -29,9 +29,9 @@ type ownedRoot struct {
 // or /config.
 func recordPath(root string) string { return ownPath + "/created-" + path.Base(root) }
 
-// verify returns an error if the root has been replaced. Call it after reading below the root, and
-// before acting on the data. If the creation zxid is the same before and after the reads, they all
-// saw the genuine root.
+// verify returns an error if somebody has replaced the znode r.path, which is /admin or /config.
+// Call it after reading that znode's children, and before acting on their data. An unchanged
+// creation zxid proves that the znode was not replaced during the reads.
 func (r ownedRoot) verify(ctx context.Context, s *session) error {
 	if r == (ownedRoot{}) {
 		return nil
@@ -56,9 +56,13 @@ func (s *session) createdZxid(ctx context.Context, p string) (int64, error) {
 	return 0, err
 }
 
-// ownRoot checks that /admin or /config has the recorded creation zxid, and otherwise reclaims the
-// znode. If no zxid is recorded yet, ownRoot trusts and records the current znode: the first users
-// of a new cluster are pending there, and older releases record nothing.
+// ownRoot checks that nobody has replaced the znode root, which is /admin or /config. It compares
+// the znode's creation zxid with the value recorded below /gregor. If they differ, it takes control
+// of the znode again.
+//
+// If no zxid is recorded yet, ownRoot trusts the current znode and records its zxid. That happens
+// after an upgrade from an older release. It also happens in a new cluster, whose first users may
+// already be stored below /config.
 func (s *session) ownRoot(ctx context.Context, root string) (ownedRoot, error) {
 	if s.c.chroot != "" || s.c.currentOwners() == nil {
 		return ownedRoot{}, nil
@@ -108,8 +112,10 @@ var (
 			"until a super user of ZooKeeper deletes it, or gives it to the brokers with setAcl -R")
 )
 
-// ensureAtStart is like ensure, but succeeds if an unauthorized client has replaced and locked
-// /admin or /config. That must not keep a broker from starting; the controller reports it later.
+// ensureAtStart creates the znode p if it is missing. An unauthorized client may have replaced the
+// parent, /admin or /config, with a znode whose ACL locks the brokers out. In that case
+// ensureAtStart returns nil, so that the broker can still start. The controller reports the problem
+// later.
 func (s *session) ensureAtStart(ctx context.Context, p string) error {
 	err := s.ensure(ctx, p, nil)
 	root := path.Dir(p)
@@ -126,9 +132,12 @@ func (s *session) ensureAtStart(ctx context.Context, p string) error {
 	return s.ensure(ctx, p, nil)
 }
 
-// reclaimRoot protects a replaced /admin or /config, deletes Kafka's znodes below it, and records
-// its creation zxid. Each deletion checks the version of record, because another broker or tool may
-// have finished the same work, after which new requests are valid.
+// reclaimRoot regains control of /admin or /config after somebody has replaced that znode. It
+// restores the ACL, deletes the untrusted Kafka znodes below it, and stores the new creation zxid.
+//
+// The record argument is the znode that stores the zxid. Each deletion requires that its version is
+// unchanged. Otherwise another broker or tool may have finished the same work, and the znodes may
+// by now be legitimate requests.
 func (s *session) reclaimRoot(ctx context.Context, root string, record znode) error {
 	unchanged := s.check(recordPath(root), record.stat.Version)
 	owners, err := s.findOwners(ctx)
@@ -140,16 +149,17 @@ func (s *session) reclaimRoot(ctx context.Context, root string, record znode) er
 	}
 	found, err := s.getACL(ctx, root)
 	if err == nil && root == configsPath && strconv.FormatInt(found.stat.Czxid, 10) == string(record.data) {
-		// /config is still the genuine znode. keepConfigsClosed protects it without deleting the
-		// mirrored settings.
+		// /config has not been replaced, so only its ACL needs repair. The settings below it are
+		// kept.
 		if _, err := s.keepConfigsClosed(ctx); err != nil {
 			return err
 		}
 		found, err = s.getACL(ctx, root)
 	}
 	if err == nil && isOpen(found.acl) && len(record.data) > 0 {
-		// Protecting the root now would erase the evidence that anybody could write there. Clear
-		// the recorded zxid first, so that the next attempt treats the root as replaced.
+		// Anybody can write to this znode, so its content cannot be trusted. Fixing the ACL now
+		// would hide that fact. First clear the recorded creation zxid, so that the next attempt
+		// treats the znode as replaced by an unauthorized client.
 		return s.multi(ctx, ops{s.set(recordPath(root), nil, record.stat.Version)})
 	}
 	var stat *gozk.Stat
@@ -157,7 +167,8 @@ func (s *session) reclaimRoot(ctx context.Context, root string, record znode) er
 		stat, err = s.setACL(ctx, root, aclFor(root, owners))
 	}
 	if errors.Is(err, gozk.ErrNoAuth) || err == nil && stat.EphemeralOwner != 0 {
-		// Delete the unusable root. The next attempt creates it again.
+		// The znode is unusable: it is ephemeral, or its ACL locks this broker out. Delete it, so
+		// that the next attempt creates it again.
 		return s.multi(ctx, ops{unchanged, s.delete(root, anyVersion)})
 	}
 	if err != nil {

@@ -34,20 +34,25 @@ func (e *Engine) Save(ctx context.Context, snap journal.Snapshot) error {
 		Name:       fmt.Sprintf("%019d-%010d-%010d", snap.LastOffset+1, snap.Epoch, f.epoch),
 		LastOffset: snap.LastOffset, Epoch: snap.Epoch, TimestampMs: snap.TimestampMs,
 	}
-	// Remove any chunks that a failed attempt has left under this name. The head cannot refer to
-	// them, because isNeeded has found this snapshot to be newer than the head's.
+	// Remove any chunks that a failed attempt has left under this name. They cannot belong to the
+	// current snapshot, because the check above has shown that this snapshot is newer.
 	if err := f.deleteWithChildren(ctx, snapshotPath(ref.Name)); err != nil {
 		return err
 	}
-	// The order is: write all chunks, switch the head, delete the old data. A crash before the
-	// switch leaves only unreferenced chunks, and a crash after it only unreferenced old znodes.
-	// The sweep after the next snapshot deletes both. At no point does the head refer to missing
-	// data.
+	// The znode /gregor/head names the current snapshot, and must never refer to missing data. So
+	// the order is:
+	//
+	//  1. Write all chunks of the new snapshot.
+	//  2. Switch /gregor/head to the new snapshot.
+	//  3. Delete the old data.
+	//
+	// A crash in between leaves only unreferenced znodes, which are deleted after the next
+	// snapshot.
 	if err := f.writeChunks(ctx, ref, snap); err != nil {
 		return errors.Join(err, f.deleteWithChildren(ctx, snapshotPath(ref.Name)))
 	}
-	// The chunks must stay if the switch returns an error: the head may have been written
-	// nevertheless.
+	// Do not delete the chunks if this call fails. ZooKeeper may have applied the write anyway, and
+	// /gregor/head would then refer to them.
 	if err := e.perform(ctx, func(context.Context) error { return e.useSnapshot(f, ref) }); err != nil {
 		return err
 	}
@@ -67,7 +72,8 @@ func (e *Engine) isNeeded(f *fence, snap journal.Snapshot) (bool, error) {
 	return true, nil
 }
 
-// useSnapshot writes a head in which the snapshot ref replaces the start of the log.
+// useSnapshot updates /gregor/head, the znode that describes the metadata log. Afterwards it names
+// ref as the current snapshot, and omits the log znodes that this snapshot fully covers.
 func (e *Engine) useSnapshot(f *fence, ref *snapshotRef) error {
 	if e.leading() != f {
 		return journal.ErrNotLeader
@@ -150,8 +156,8 @@ func (f *fence) writeChunk(ctx context.Context, op any) error {
 	return lostIfRefused(err)
 }
 
-// load passes the snapshot to which h refers to the handler. missed is true if the snapshot's
-// znodes are missing, as happens when a newer snapshot has replaced it.
+// load reads the snapshot h.Snapshot from ZooKeeper, and passes it to the handler. It returns true,
+// and loads nothing, if a newer snapshot has replaced that snapshot in the meantime.
 func (e *Engine) load(s *session, h head) (missed bool, err error) {
 	ref := *h.Snapshot
 	chunks := make([][]byte, ref.Chunks)

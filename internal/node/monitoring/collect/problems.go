@@ -5,8 +5,8 @@ import (
 	"gregor/internal/base/metrics"
 )
 
-// Problems adds the problems on a node's health board to the page. It needs no other part, so it
-// also works while the node is starting.
+// Problems adds a node's current health problems to a metrics page. It needs no running component,
+// so it also works while the node is starting.
 func Problems(page *metrics.Page, board *health.Board) {
 	counts := page.Gauge("gregor_problems", "Problems of this kind that the node has now. gregor doctor says what to do.")
 	ages := page.Gauge("gregor_problem_age_seconds",

@@ -19,16 +19,18 @@ type Table struct {
 
 	// ongoing holds the open transactions, sorted by first offset.
 	ongoing []openTxn
-	// unreplicated holds the ended transactions whose markers are not below the high watermark yet,
-	// and which therefore still limit the last stable offset. It is sorted by both offsets; see
-	// awaitReplication.
+	// unreplicated holds the ended transactions whose markers are not below the high watermark yet.
+	// They still limit the last stable offset. Both their first offsets and their markers' offsets
+	// are in ascending order.
 	unreplicated []endedTxn
 
 	// verifying holds the producers whose first batch of a transaction waits for the coordinator's
 	// answer.
 	verifying map[int64]*verification
 	lastGuard Guard
-	verified  []int64 // verified lists the producers that Commit removes from verifying.
+	// verified lists the producers whose transaction verification ends with the current append.
+	// Commit removes them from the verifying map.
+	verified []int64
 
 	pending []entry
 	// pendingAt maps producer ids to indexes in pending. It omits the first fewPending entries,
@@ -44,7 +46,8 @@ type endedTxn struct{ firstOffset, markerOffset int64 }
 
 // Reset forgets all producers, transactions and verifications.
 func (ps *Table) Reset() {
-	// Keep lastGuard, so that a guard from before the reset never becomes valid again.
+	// lastGuard numbers the transaction verifications. Keep it, so that a verification from before
+	// the reset is never mistaken for a new one.
 	*ps = Table{
 		byID:      map[int64]*entry{},
 		lastGuard: ps.lastGuard,
@@ -138,8 +141,8 @@ func (ps *Table) pendingCopy(id int64) *entry {
 	return &ps.pending[len(ps.pending)-1]
 }
 
-// Commit stores the changes staged since Begin. It calls aborted with the index entry of each
-// aborted transaction, in the order of the markers.
+// Commit stores the changes staged since Begin. For each aborted transaction, in the order of the
+// markers, it passes an entry for the transaction index to the callback.
 func (ps *Table) Commit(aborted func(txn logfile.AbortedTxn) error) error {
 	for i := range ps.pending {
 		p := &ps.pending[i]
@@ -178,9 +181,9 @@ func (ps *Table) Commit(aborted func(txn logfile.AbortedTxn) error) error {
 	return nil
 }
 
-// awaitReplication makes an ended transaction limit the last stable offset until its marker is
-// replicated. It drops the transactions that began later and ended earlier, because they can never
-// be the limit.
+// awaitReplication records that txn has ended, but holds back the last stable offset until its
+// marker is replicated. Recorded transactions that lie entirely within txn are dropped, because txn
+// holds the offset back further and for longer.
 func (ps *Table) awaitReplication(txn completedTxn) {
 	n := len(ps.unreplicated)
 	for n > 0 && ps.unreplicated[n-1].firstOffset > txn.firstOffset {
@@ -209,8 +212,9 @@ type UnstableTxns struct {
 	ended     []endedTxn
 }
 
-// UnstableTxns returns the current view for readers. It returns nil if all markers are replicated,
-// in which case FirstUnstable is enough.
+// UnstableTxns returns a snapshot from which readers can compute the first unstable offset for any
+// high watermark. It returns nil if all transaction markers are replicated. The offset then does
+// not depend on the high watermark, and FirstUnstable returns it.
 func (ps *Table) UnstableTxns(logStart int64) *UnstableTxns {
 	if len(ps.unreplicated) == 0 {
 		return nil
@@ -256,8 +260,8 @@ func (ps *Table) HasMarkers() bool {
 	return false
 }
 
-// Expire removes the producers that have no open transaction and no write after beforeMs, and the
-// verifications that are as old.
+// Expire removes the producers that have no open transaction and no write after beforeMs. It also
+// removes pending transaction verifications from beforeMs or earlier.
 func (ps *Table) Expire(beforeMs int64) {
 	for id, p := range ps.byID {
 		if p.txnFirstOffset < 0 && p.lastTimestampMs <= beforeMs {

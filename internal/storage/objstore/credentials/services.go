@@ -233,9 +233,10 @@ func (s *sources) instanceSession(ctx context.Context, service string) (http.Hea
 	return nil, err
 }
 
-// instanceError wraps a failure of the metadata service. Unless the instance role was chosen
-// explicitly or has worked before, the source counts as not set up: this machine is probably no EC2
-// instance, and the operator has forgotten to configure keys.
+// instanceError wraps a failure of EC2's instance metadata service. If the instance role was chosen
+// explicitly or has worked before, it reports a real failure. Otherwise it reports that credentials
+// are not set up: this machine is probably not an EC2 instance, and the operator has forgotten to
+// configure keys.
 func (s *sources) instanceError(service string, err error) error {
 	err = fmt.Errorf("the metadata service at %s gives no role of an instance: %w", service, err)
 	if cmp.Or(s.Source, s.found) == Instance {

@@ -36,8 +36,8 @@ func (b Broker) observeSchemas(image *metadata.Image, s *backup.Observation) err
 		return err
 	}
 	// A new leader refuses ListOffset until its high watermark covers all records committed by
-	// earlier leaders (KIP-207). So the new copy contains everything that the previous leader
-	// saved.
+	// earlier leaders (KIP-207). So this backup of the schemas topic contains everything that the
+	// previous leader's backup did.
 	epoch := topic.Partitions[0].LeaderEpoch
 	end, err := partition.ListOffset(request.Latest, replica.ReadUncommitted, epoch)
 	if err != nil {
@@ -53,7 +53,8 @@ func (b Broker) observeSchemas(image *metadata.Image, s *backup.Observation) err
 	return nil
 }
 
-// readLog returns the committed batches from the start of a log, at least up to end.
+// readLog reads committed batches from the start of a log until it reaches the given end offset.
+// The result may extend beyond that offset.
 func readLog(ctx context.Context, partition *replica.Partition, epoch int32, end int64) ([]byte, error) {
 	start, err := partition.ListOffset(request.Earliest, replica.ReadUncommitted, epoch)
 	if err != nil {

@@ -26,12 +26,15 @@ type QuorumState struct {
 	CurrentVoters []StateVoter `json:"currentVoters"`
 	DataVersion   int          `json:"data_version"`
 
-	// Joining is set while this voter may have forgotten votes and acknowledgements. The value 0
-	// means that it is still asking the other voters for their epochs. Any other value is an epoch,
-	// and the voter does not vote until its log has an entry of a later epoch.
+	// Joining is not nil while this voter may have forgotten its earlier votes and
+	// acknowledgements, for example after losing its disk.
+	//
+	//   - 0 means that it is still asking the other voters for their epochs.
+	//   - Any other value is an epoch. The voter does not vote until its log has an entry of a
+	//     later epoch.
 	Joining *int32 `json:"gregorJoining,omitempty"`
-	// NewVoter is true if this voter started with raft.Options.NeverVoted, and has not caught up
-	// with a leader yet.
+	// NewVoter is true if this voter was newly added to an existing quorum, and has not caught up
+	// with a leader yet. Until then it may vote, but does not campaign.
 	NewVoter bool `json:"gregorNewVoter,omitempty"`
 	// Observer is true if the node wrote the log as an observer, so that the whole log is
 	// committed.
