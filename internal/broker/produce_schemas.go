@@ -23,11 +23,13 @@ type Validator interface {
 
 // validate returns an error if a batch violates the schema validation rules of its topic.
 //
-// A producer registers its schema, at any broker, before it sends a record. So an unknown schema id
-// is refused only after this broker has caught up with the registry, once per request. The handler
-// blocks its connection during the catch-up. That keeps all batches in order without a queue, and
-// also works for producers that cannot retry. A valid schema causes this wait once, and invalid ids
-// slow down only the client that sends them.
+// An unknown schema id may just have been registered at another broker. So before it refuses the
+// batch, this broker reads the schemas topic to its end and checks again. It does so at most once
+// per request.
+//
+// Meanwhile, later requests on the connection wait. That keeps the batches in order without a
+// queue, and also works for producers that cannot retry. A valid schema causes this wait only once,
+// and invalid ids slow down only the client that sends them.
 func (p *produceState) validate(rules *metadata.Validation, batch record.Batch) error {
 	validator := p.b.validator
 	final, err := validator.Check(rules, batch)
@@ -36,7 +38,8 @@ func (p *produceState) validate(rules *metadata.Validation, batch record.Batch) 
 	}
 	p.request.HoldConn(func() { err = validator.CatchUp(p.request.Conn.Context()) })
 	if err != nil {
-		// All clients retry after this code, and know that nothing was written.
+		// Use NOT_ENOUGH_REPLICAS, because all clients retry after that error, and know that
+		// nothing was written.
 		return refused{kerr.NotEnoughReplicas, "The schemas of the records cannot be validated now: " + err.Error()}
 	}
 	p.caughtUp = true
@@ -45,8 +48,9 @@ func (p *produceState) validate(rules *metadata.Validation, batch record.Batch) 
 }
 
 // refuse fails a batch that violates schema validation, unless it is a retry of a batch that is
-// already in the log. It runs at the point where the batch would be appended, so that sequenceGaps
-// sees a producer's batches in order.
+// already in the log. It runs only when it is the batch's turn to be appended. The connection
+// tracks which batches of a producer were refused (sequenceGaps), and must see the results in
+// order.
 func (w producedBatch) refuse() {
 	info, err := w.part.RefuseUnlessDuplicate(w.batch, w.request.Acks, w.refusal)
 	if errors.Is(err, w.refusal) && errors.Is(err, record.ErrInvalidRecord) {

@@ -98,8 +98,8 @@ func (m *machine) cancelReassignment(e env, at partitionAt) (*partitionChange, *
 	if len(c.isr) > 0 || len(difference(at.p.ELR, at.p.Adding)) > 0 {
 		return c, nil
 	}
-	// All in-sync and eligible replicas are among those that the cancellation removes, so it may
-	// lose records.
+	// The cancellation would remove every replica that is in the ISR or the ELR, so it may lose
+	// records.
 	if !at.unclean {
 		return nil, refuse(kerr.InvalidReplicaAssignment,
 			"Unable to revert partition assignment for %s:%d because it would require an unclean leader election.", at.topic.Name, at.id)

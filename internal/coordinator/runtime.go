@@ -10,11 +10,12 @@ import (
 
 // Options are the arguments of NewRuntime.
 type Options[E, R any] struct {
-	// New returns the empty machine of a partition.
+	// New returns an empty state machine for one partition of the coordinator's topic.
 	New func(partition int32) Machine[E, R]
-	// MaxBatchBytes returns the maximum size of a record batch: max.message.bytes of the topic.
-	// Several decisions share a batch up to that size. A single decision must fit: otherwise it
-	// cannot be written, and the shard loads its state again.
+	// MaxBatchBytes returns the maximum size of a record batch: max.message.bytes of the topic. The
+	// records of several events share a batch up to that size. The records of a single event must
+	// fit into one batch. Otherwise they cannot be written, and the partition's state is reloaded
+	// from the log.
 	MaxBatchBytes func() int
 	// WriteTimeoutMs returns how long a reply waits for its records to be committed. After that the
 	// client gets ErrTimeout.
@@ -166,7 +167,9 @@ func (r *Runtime[E, R]) Close() {
 		s.stop()
 	}
 	for _, s := range all {
-		<-s.ended // a shard ends only after all earlier shards of its partition
+		// This also waits for the shards that served the same partition in earlier leader epochs,
+		// because s ends only after them.
+		<-s.ended
 	}
 	r.jobs.wait()
 }

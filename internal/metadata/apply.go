@@ -99,8 +99,8 @@ func (d *Delta) storeTopic(t *Topic) {
 	d.next.topicsByID.set(d.owner, string(t.ID[:]), t)
 }
 
-// ownTopic returns the TopicDelta of a topic, and copies the topic on first use. No finished image
-// shares TopicDelta.New, so the caller may modify it.
+// ownTopic returns the TopicDelta of a topic. The caller may modify its field New, which is a copy
+// of the topic that no finished image shares. The first call for a topic makes that copy.
 func (d *Delta) ownTopic(id UUID) (*TopicDelta, error) {
 	if t := d.topics[id]; t != nil && t.New != nil {
 		return t, nil

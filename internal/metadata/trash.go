@@ -11,12 +11,13 @@ import (
 type TrashedTopic struct {
 	Name      string
 	ID        UUID
-	Restored  bool // the value of Topic.Restored at the deletion
+	Restored  bool // the topic had been re-created from the remote store
 	DeletedMs int64
 	ExpiresMs int64
 	Settings  map[string]string
-	// PauseLeftMs is how much of the retention pause from an earlier restore (Comeback.PauseMs)
-	// remained at the deletion.
+	// PauseLeftMs matters for a topic that was restored from the trash before. A restore suspends
+	// retention.ms for a while. PauseLeftMs is how much of that time was left when the topic was
+	// deleted again.
 	PauseLeftMs int64
 	// EarlierNames lists the names that the topic had at earlier deletions.
 	EarlierNames []string
@@ -24,8 +25,9 @@ type TrashedTopic struct {
 	// topic. Only the operator can purge such a topic; it is not purged on expiry or when a disk is
 	// full.
 	Held bool
-	// Partitions holds each partition in the state that a restore gives it: leaderless, in the next
-	// leader epoch, and with a Departure for each replica.
+	// Partitions holds each partition as it will be when the topic is restored. It has no leader,
+	// the next leader epoch, and an entry for each replica that says whether the replica may lack
+	// committed records.
 	Partitions []*Partition
 
 	// owner identifies the unfinished Delta that may still modify this value in place.
@@ -94,12 +96,15 @@ func (d *Delta) putInTrash(topic *Topic, r *RemoveTopicRecord) {
 }
 
 // trashedPartition returns the state that p has while its topic is in the trash. Nothing maintains
-// the ISR and the ELR of a deleted topic, so they are converted to [Departure] entries, which
-// record for each replica whether it may lack committed records.
+// the ISR and the ELR of a deleted topic. So they are replaced by one [Departure] entry per
+// replica, which says whether the replica may lack committed records.
 //
-// A member of the ISR or ELR has all committed records, and that stays true: a leader that has not
-// yet seen the deletion can no longer shrink its ISR. If there is such a member, all other replicas
-// are marked as behind. Otherwise the existing entries are kept.
+// The members of the ISR and the ELR are recorded as having all committed records. That stays true
+// even if the leader has not yet seen the deletion. To commit records without a member, it would
+// have to shrink the ISR, which it can no longer do.
+//
+// All other replicas are marked as behind. If no replica is known to have all committed records,
+// the existing entries are kept instead.
 func (d *Delta) trashedPartition(topic string, p *Partition) *Partition {
 	next := &Partition{
 		Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing, Dirs: p.Dirs, ISR: []int32{},
@@ -107,8 +112,8 @@ func (d *Delta) trashedPartition(topic string, p *Partition) *Partition {
 		history: history{cleanEpochs: p.history.cleanEpochs + 1, removals: p.history.removals},
 	}
 	complete := p.ELR
-	// The ISR of a leaderless, recovering partition only names the last leader, which may be
-	// incomplete.
+	// Ignore the ISR of a partition that is recovering and has no leader. That ISR only names the
+	// last leader, which may lack committed records.
 	if p.Leader != NoLeader || p.RecoveryState == LeaderRecovered {
 		complete = slices.Concat(p.ISR, p.ELR)
 	}
@@ -139,9 +144,9 @@ func (p *Partition) nextComeback(topic string, departures []Departure) *Partitio
 	}
 	c := &PartitionComeback{Pending: true, WrittenAs: topic, DoubtedEpoch: p.doubtedEpoch()}
 	if old := p.Comeback; old != nil && p.RecoveryState == LeaderRecovering {
-		// The topic was deleted and restored before, and the leader is still recovering. So it may
-		// not yet have written the transaction markers that the partition missed while it was in
-		// the trash.
+		// The topic is being deleted a second time, while its leader is still recovering from the
+		// first restore. Transactions may have ended while the topic was in the trash, and the
+		// leader may not have written their markers yet. Note that these outcomes are now lost.
 		c.EndsLost = old.EndsLost || len(old.TxnEnds) > 0
 	}
 	for _, d := range departures {

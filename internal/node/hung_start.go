@@ -11,9 +11,11 @@ import (
 )
 
 // leaveOutHungDirs probes the log directories, and excludes each directory whose disk hangs, so
-// that the broker can start with its other disks. An excluded directory counts as failed until the
-// next start, so it gets twice log.dir.hang.timeout.ms to respond. If all disks hang, or the disk
-// of the metadata log does, leaveOutHungDirs keeps waiting.
+// that the broker can start with its other disks. If all disks hang, or the disk of the metadata
+// log does, it keeps waiting instead.
+//
+// An excluded directory stays offline until the next start. Because that is costly, each disk gets
+// twice log.dir.hang.timeout.ms to respond.
 func (n *Node) leaveOutHungDirs(ctx context.Context, v *config.Values) error {
 	dirs, timeout := v.LogDirs(), v.Millis("log.dir.hang.timeout.ms")
 	if len(dirs) < 2 || timeout == 0 || !v.OnZooKeeper() && v.Roles().Controller && !v.Roles().Broker {

@@ -32,8 +32,8 @@ func (n *Node) questionsForStore() []resume.Question {
 	return questions
 }
 
-// questionOf returns what a replica must check against the remote store: the end of its log, its
-// start, or gaps between its remote segments. has is false if there is nothing to check.
+// questionOf decides what a replica must compare with the remote store: the end of its log, its
+// start, or gaps between its remote segments. It returns false if there is nothing to compare.
 func questionOf(p *replica.Partition, image *metadata.Image) (q resume.Question, has bool) {
 	wait := p.Waits()
 	c := p.Config()

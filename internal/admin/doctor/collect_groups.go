@@ -46,8 +46,9 @@ func (v *visit) groups(ctx context.Context, s *sample) error {
 	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// answered returns the named group from the sample. If code is an error, it marks the groups check
-// as incomplete and returns nil.
+// answered returns the entry of s in which to store a broker's response about the named group. If
+// the response has an error code, it returns nil, and notes that the report on groups is
+// incomplete.
 func (v *visit) answered(s *sample, name string, code int16) *group {
 	if code != 0 {
 		v.recordGap(named("group", name), kerr.ErrorForCode(code), checkGroups)

@@ -59,8 +59,8 @@ const (
 	readCommitted   = 1
 )
 
-// listOffsets returns the offsets of partitions that the broker leads. A partition with an error is
-// omitted, and makes check incomplete.
+// listOffsets returns the offsets of partitions that the broker leads. If a partition has an error,
+// it is omitted, and the doctor check named by the check argument is reported as incomplete.
 func (v *visit) listOffsets(
 	ctx context.Context, led []ident.TopicPartition, timestamp int64, isolation int8, check string,
 ) (map[ident.TopicPartition]int64, error) {

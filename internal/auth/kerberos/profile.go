@@ -51,8 +51,9 @@ func (s *section) value(name string) string {
 	return ""
 }
 
-// enter returns the subsection to add the following lines to. If that subsection is already final,
-// it returns a throwaway section, so the lines are ignored.
+// enter returns the named subsection, to which the parser adds the following lines. In krb5.conf, a
+// * marks a section as final, which forbids later additions. If the subsection is already final,
+// enter returns a throwaway section, so the lines are ignored.
 func (s *section) enter(name string, final bool) *section {
 	found := s.sections[name]
 	switch {

@@ -17,10 +17,10 @@ import (
 	"gregor/internal/config"
 )
 
-// Shared is the SASL state that all servers of a node share. It holds one OAuth token checker for
-// each listener, which follows setting changes and fetches its keys before the first client
-// connects. It also holds the Kerberos replay cache, so that a login on one listener cannot be
-// replayed on another.
+// Shared is the SASL state that all servers of a node share:
+//   - One OAuth token checker for each listener. It is rebuilt when the settings change, and
+//     fetches the signing keys before the first client connects.
+//   - The Kerberos replay cache, so that a login on one listener cannot be replayed on another.
 type Shared struct {
 	live    *config.Live
 	log     *slog.Logger
@@ -123,8 +123,8 @@ func (s *Shared) CheckToken(listener, token string, allowUnsigned bool) (user st
 	return checker.Check(token)
 }
 
-// current returns the checkers for the current settings, and rebuilds them if the settings have
-// changed. The caller must not modify the map.
+// current returns the OAuth token checker of each listener. It first rebuilds the checkers if the
+// settings have changed. The caller must not modify the map.
 func (s *Shared) current() map[string]*oauth.Checker {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -140,8 +140,8 @@ func (s *Shared) current() map[string]*oauth.Checker {
 	return s.byListener
 }
 
-// read creates the checkers for the settings v. A listener whose new settings are invalid keeps its
-// current checker.
+// read creates an OAuth token checker for each listener on which v enables OAUTHBEARER. A listener
+// whose new settings are invalid keeps its current checker.
 func (s *Shared) read(v *config.Values, log *slog.Logger) (map[string]*oauth.Checker, error) {
 	ls, err := v.Listeners()
 	if err != nil {

@@ -21,12 +21,12 @@ const (
 	tagAddress   = 7
 )
 
-// subjectConstraints are a CA's name constraints on subjects. Each constraint is a prefix of a
-// canonicalName result.
+// subjectConstraints are a CA's name constraints on certificate subjects. Each constraint lists the
+// leading components of a distinguished name, the most general first, in normalized form.
 type subjectConstraints struct {
 	permitted, excluded [][]string
-	// complete is true if the extension contains only subject constraints and types that
-	// crypto/x509 checks.
+	// complete is true if every name constraint in the CA's certificate is enforced: either here,
+	// because it applies to the subject, or by crypto/x509.
 	complete bool
 }
 

@@ -105,8 +105,9 @@ func (s Settings) firstList(setting, property string, w *warnings) (key string, 
 	return setting, names
 }
 
-// usable converts each name with choose. It warns about the names that choose rejects, and returns
-// an error if it rejects all of them.
+// usable converts the entries of a list setting, such as cipher suite names, by calling choose for
+// each. It skips the entries that choose rejects, with a warning. If none is left, it returns an
+// error.
 func usable[T any](key string, names []string, advice string, w *warnings, choose func(name string) (T, error)) ([]T, error) {
 	var chosen []T
 	var refused []string

@@ -125,7 +125,8 @@ func (f *Fault) SyncDir(name string) error {
 	return f.FS.SyncDir(name)
 }
 
-// Lock implements FS. Taking the lock does not call the hook, but NoteBoot does, as OpWrite.
+// Lock implements FS. Taking the lock does not call the hook. Writing a boot id into the lock file
+// with NoteBoot does, and counts as OpWrite.
 func (f *Fault) Lock(name string) (Lock, error) {
 	l, err := f.FS.Lock(name)
 	if err != nil {

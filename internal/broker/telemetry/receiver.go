@@ -41,7 +41,9 @@ type Push struct {
 type instance struct {
 	Push
 	demand
-	demandVersion int   // the Receiver.version that demand was computed from, plus one; 0 if not computed yet
+	// demandVersion tells whether the client must be matched against the subscriptions again. It is
+	// Receiver.version+1 as of the last matching, or 0 before the first.
+	demandVersion int
 	askedMs       int64 // the time of the last accepted GetTelemetrySubscriptions
 	lastSeenMs    int64
 	mayPush       bool // the next push may come early, because clients randomize the time of their first push
@@ -72,9 +74,10 @@ func (r *Receiver) HasSubscriptions() bool {
 	return len(r.subscriptions) > 0
 }
 
-// lockInstance locks r.mu and returns the state of a client, updated for the current subscriptions.
-// The caller must unlock r.mu. Patterns are matched without the lock, and only once per client
-// after each change of the subscriptions.
+// lockInstance locks r.mu and returns the state of a client. The caller must unlock r.mu.
+//
+// If the client is new or the subscriptions have changed, lockInstance first works out which
+// subscriptions match the client. It releases the lock while it evaluates their patterns.
 func (r *Receiver) lockInstance(c Client, nowMs int64) *instance {
 	r.mu.Lock()
 	in := r.instance(c, nowMs)

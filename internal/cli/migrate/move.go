@@ -64,8 +64,8 @@ func (g *guide) finishMoves(ctx context.Context) {
 	g.moved = true
 }
 
-// execute moves replicas until goal is reached. It uses its own client, because each call of
-// nodes.look closes the shared clients.
+// execute moves replicas until goal is reached. It opens its own Kafka client, because the shared
+// clients are closed each time the tool polls the cluster's state.
 func (g *guide) execute(ctx context.Context, goal plan.Goal, c *cluster) error {
 	kafka, err := client.New(g.io, strings.Join(g.nodes.brokers, ","), client.LimitEachWait(g.nodes.brokerProps))
 	if err != nil {
@@ -98,10 +98,12 @@ func (g goal) hasMovesToTurnBack(c *cluster) bool {
 }
 
 // stuckMoves returns the reassignments that cannot complete, because they add a replica to a
-// leaving broker that is down. run.Cancel misses such a reassignment if it is not marked as
-// gregor's, because an earlier release or a user without the necessary permission started it.
-// stuckMoves omits a reassignment if cancelling it would drop a new in-sync replica while an old
-// replica is out of sync.
+// leaving broker that is down. It omits a reassignment if cancelling it would drop a new in-sync
+// replica while an old replica is out of sync.
+//
+// run.Cancel alone is not enough, because it cancels only the reassignments that gregor has
+// recorded as its own. An earlier release records none, and neither does a user who lacks the
+// permission.
 func (g goal) stuckMoves(c *cluster) (stuck []ident.TopicPartition) {
 	isLost := func(id int32) bool { return g.leaves(id) && !c.node(id).serves }
 	for _, p := range c.partitions {

@@ -10,9 +10,10 @@ import (
 // Each group, offset, member and record counts as one unit. A step takes about a millisecond.
 const stepWork = 1000
 
-// inSteps calls visit for each index from 0 to n-1, and then calls finish. Whenever stepWork is
-// used up, it continues in a later decision, so other events may be handled in between. visit
-// returns the number of offsets or members that it has examined.
+// inSteps runs a long loop without blocking the coordinator's event loop. It calls visit for each
+// index from 0 to n-1, and then calls finish. visit returns how much work it did, as the number of
+// offsets or members examined. After every stepWork units, the loop pauses so that other events can
+// be handled.
 func (m *Machine) inSteps(n int, visit func(index int) (work int), finish func()) {
 	next := 0
 	step := &timer{}
@@ -54,8 +55,8 @@ func (m *Machine) forGroups(ids []string, visit func(id string) (work int), fini
 	})
 }
 
-// groupWalk carries the arguments of forGroups, with the ids sorted. It is the outcome of the job
-// that sorts a long list.
+// groupWalk is a loop over groups that is ready to start: the sorted group ids, and the functions
+// to call. A long list of ids is sorted by a background job, which returns a groupWalk.
 type groupWalk struct {
 	ids    []string
 	visit  func(id string) (work int)

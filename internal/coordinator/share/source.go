@@ -9,15 +9,21 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// A session may have thousands of partitions (sources), of which few receive records. So fetches
-// skip the quiet sources, which had nothing to acquire for several fetches. A quiet source watches
-// its partition as a long poll does, and becomes active again when it is woken.
+// A share session may have thousands of partitions, of which few receive records. So a partition
+// that had nothing to acquire for several fetches is marked as quiet, and fetches skip it until it
+// is woken. The session's entry for a partition is called a source.
 //
-// No wake-up is lost, because a source first watches, then becomes quiet, and then checks isDrained
-// once more. That check sees every earlier change. Every later change wakes the source: the replica
-// does so for new records or a new role, and the share partition does so when records are released
-// or it is dropped. Permissions are not bypassed either: a quiet source delivers nothing, so every
-// delivery follows a Check in the same fetch.
+// To lose no wake-up, a source becomes quiet in three steps:
+//  1. It registers to be woken, as a long poll does.
+//  2. It is marked as quiet.
+//  3. It checks once more that there is nothing to acquire. This catches every earlier change.
+//
+// Every later change wakes the source. The replica wakes it for new records or a change of
+// leadership. The share partition wakes it when records are released, or when the share partition
+// is dropped.
+//
+// Skipping does not bypass permissions. A quiet source delivers nothing, and a fetch checks the
+// permissions of each partition from which it delivers.
 
 // quietAfter is the number of consecutive fetches without records after which a session may mark a
 // partition as quiet, and skip it. The delay keeps busy partitions from switching back and forth.
@@ -33,14 +39,19 @@ type source struct {
 	emptyFetches int
 	quiet        bool
 
-	mu        sync.Mutex
-	watched   *partition // the share partition that wakes this source; nil until fetches first skip it
+	mu sync.Mutex
+	// watched is the share partition that wakes this entry when records may be available. It is nil
+	// until the session first skips the partition as idle.
+	watched   *partition
 	forgotten bool
 }
 
-// check records when the share partition p may serve a new session: once p.ended has reached round.
-// By then p has compared its state with the share coordinator's, which is needed because an
-// administrator may have reset the group's offsets since p was loaded.
+// check makes a new session wait until the share partition p has compared its state with the share
+// coordinator's. That is needed because an administrator may have reset the group's offsets since p
+// was loaded.
+//
+// The comparison runs in p's background loop, and p.ended counts the finished iterations of that
+// loop. The session may be served once p.ended >= round.
 type check struct {
 	p     *partition
 	round int64
@@ -68,7 +79,8 @@ func (src *source) activate() {
 	}
 }
 
-// watch registers the source to be woken by p, instead of by the partition that it watched before.
+// watch asks the share partition p to wake this session entry when records may be available. It
+// cancels any such request to a previous share partition.
 func (src *source) watch(p *partition) {
 	src.mu.Lock()
 	defer src.mu.Unlock()
@@ -89,8 +101,8 @@ func (src *source) forget() {
 	src.forgotten = true
 }
 
-// skipQuietSources runs at the end of a fetch. It marks the sources that have had no records for
-// quietAfter fetches as quiet, so that later fetches skip them.
+// skipQuietSources runs at the end of a fetch. It finds the session's partitions that have had no
+// records for quietAfter fetches in a row, and makes later fetches skip them.
 func (q *poll) skipQuietSources() {
 	drained := slices.DeleteFunc(q.countEmpty(), func(v visit) bool { return !v.p.isDrained() })
 	if len(drained) == 0 {
@@ -107,8 +119,8 @@ func (q *poll) skipQuietSources() {
 	}
 }
 
-// countEmpty updates each source's count of consecutive empty fetches, and returns the sources that
-// have reached quietAfter.
+// countEmpty counts, for each partition of this fetch, how many fetches in a row have found no
+// records in it. It returns the partitions whose count has reached quietAfter.
 func (q *poll) countEmpty() (due []visit) {
 	q.s.mu.Lock()
 	defer q.s.mu.Unlock()
@@ -128,8 +140,9 @@ func (q *poll) markQuiet(drained []visit) {
 	s := q.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// Do nothing if another fetch overlaps with this fetch. A running fetch would visit a source
-	// twice once the source is woken, and a finished fetch may have seen newer permissions.
+	// Do not start to skip idle partitions if another fetch of the session overlaps with this one.
+	// If that fetch is still running, it would read a partition twice once the partition is woken.
+	// If it has finished, it may have seen newer permissions than this fetch.
 	if len(s.polls) > 0 || s.access != q.Access {
 		return
 	}

@@ -126,8 +126,8 @@ func completeOf(commit bool) State {
 }
 
 // end writes the decision to commit or abort, and returns the producer id and epoch for the next
-// transaction. newID replaces the producer id if its epochs are exhausted, and is -1 if no new id
-// was allocated.
+// transaction. A producer that has used up its epochs continues with the producer id newID. That
+// argument is -1 if no new id was allocated.
 func (m *Machine) end(t *transaction, commit bool, version int16, newID int64) Producer {
 	s := t.become(prepareOf(commit), m.now.WallMs)
 	s.version = version
@@ -184,10 +184,12 @@ func (m *Machine) prepare(t *transaction, s *stored) {
 	m.store(t.id, s)
 	if len(s.partitions) > 0 {
 		t.sent = s.markers(t.id)
-		// Send holds the markers until the record above is committed. Suppose that a commit marker
-		// left earlier, and a failover then lost the record. The next coordinator would find the
-		// transaction open and abort it at its timeout, although one partition has committed it. If
-		// a failover loses the markers instead, Elected sends them again.
+		// Send delays the markers until the record above is committed. Otherwise a partition could
+		// get a commit marker, and a failover could then lose the record. The next coordinator
+		// would find the transaction open, and abort it in the other partitions at its timeout.
+		//
+		// Losing the markers in a failover is harmless, because the next coordinator sends them
+		// again.
 		m.out.Send(t.sent)
 		return
 	}
@@ -205,9 +207,10 @@ func (s *stored) markers(id string) *Markers {
 
 // complete ends a transaction whose markers are written.
 func (m *Machine) complete(to coordinator.Token, e *markersWritten) {
-	// Compare the pointer, and not the contents. The sender retries this event, and with version 1
-	// the next transaction can have equal markers. A late duplicate must not complete that
-	// transaction before its own markers are written.
+	// The event "markers written" can arrive twice, because its sender retries. A late duplicate
+	// must not complete the producer's next transaction, whose markers may not be written yet. In
+	// transaction version 1 the markers of both transactions can be equal, so compare the pointers
+	// and not the contents.
 	if t := m.txns[e.markers.TransactionalID]; t != nil && t.state.preparing() && t.sent == e.markers {
 		s := t.completed(m.now.WallMs)
 		s.history = s.history.withMarkersOf(&t.stored, e.positions)

@@ -59,7 +59,9 @@ func (t *transaction) mayAdd(p Producer) *kerr.Error {
 	case t == nil:
 		return kerr.InvalidProducerIDMapping
 	case t.state.preparing() && p.ID == t.nextID && p.Epoch == 0:
-		return kerr.ConcurrentTransactions // the producer already uses the new id for its next transaction
+		// The producer has used up its epochs, and got a new producer id when it ended its
+		// transaction. It already uses that id, but the markers are still being written.
+		return kerr.ConcurrentTransactions
 	case p.ID != t.producerID:
 		return kerr.InvalidProducerIDMapping
 	case p.Epoch != t.epoch:

@@ -19,7 +19,9 @@ type Config struct {
 	Partitions       int32 // transaction.state.log.num.partitions: used until the topic exists
 	MaxBatchBytes    int   // max.message.bytes of __transaction_state
 	WriteTimeoutMs   int64 // request.timeout.ms
-	// add.partitions.to.txn.retry.backoff.max.ms; 0: no request waits, as in Kafka's coordinator
+	// MarkerWaitMs is how long a request may wait for the markers of the producer's previous
+	// transaction (add.partitions.to.txn.retry.backoff.max.ms). With 0 no request waits, as in
+	// Kafka's coordinator.
 	MarkerWaitMs       int64
 	TransactionVersion int16 // finalized level of the feature transaction.version
 }
@@ -45,8 +47,9 @@ type Options struct {
 	ProducerID func(done func(id int64, err error))
 	Cluster    Cluster
 	Trash      Trash // if nil, every topic deletion is final
-	// Stint returns since when a partition has been continuously in the metadata. It must not
-	// block. If it is nil, the zero Stint, which means unknown, is used for all partitions.
+	// Stint returns the leader epoch since which a partition has existed without interruption, that
+	// is, without its topic being deleted and restored. It must not block. If it is nil, that epoch
+	// counts as unknown for all partitions.
 	Stint func(ident.TopicPartition) Stint
 	Clock coordinator.Clock // defaults to the system clock
 	// WallClock returns the time for timestamps that are stored or shown. It defaults to Clock.Now.
@@ -140,7 +143,8 @@ func (s *Service) PartitionFor(id string) int32 {
 // leaders change or topics are deleted.
 func (s *Service) LeadersChanged() { s.sender.retryNow() }
 
-// written tells the machine that the markers of a transaction are written.
+// written tells the state machine of a __transaction_state partition that the markers of a
+// transaction are written.
 func (s *Service) written(partition int32, e *markersWritten, done func(error)) {
 	s.runtime.Submit(partition, e, func(_ Reply, err error) { done(err) })
 }

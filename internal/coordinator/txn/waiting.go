@@ -37,11 +37,11 @@ type waiter struct {
 	released bool
 }
 
-// waiters holds the requests that wait for the markers of a previous transaction. If the shard
-// reloads or stops, it fails these requests.
+// waiters holds the requests that wait for the markers of a previous transaction. These requests
+// fail if the coordinator reloads or unloads their partition of __transaction_state.
 type waiters struct {
 	queue []*waiter // in the order of arrival; trim removes released waiters from the front
-	ready []*waiter // waiters whose markers are written, and which Tick must still decide
+	ready []*waiter // requests whose wait is over, and that Tick has yet to handle
 }
 
 // blockedBy returns the transaction whose markers a request should wait for, or nil.
@@ -77,13 +77,15 @@ func (m *Machine) postpone(to coordinator.Token, e Event) bool {
 	return true
 }
 
-// release wakes the requests that wait for the markers of t, which is being completed. next is the
-// producer id and epoch after the transaction.
+// release wakes the requests that wait for the markers of t, which is being completed. The next
+// argument is the producer id and epoch after the transaction.
 //
-// The requests must see the completed state, whose record is not applied yet, so later calls of
-// Tick handle them. A retried EndTxn, however, is answered right here. By the next Tick another
-// transaction may have begun, with the same epoch in transaction version 1, and the retry would end
-// that transaction.
+// The record that completes t is not applied yet, and the requests must see its effect. So they are
+// only queued here, and later calls of Tick handle them.
+//
+// The exception is a retried EndTxn, which is answered at once. By the next Tick, the producer may
+// have begun another transaction. In transaction version 1 that has the same epoch, so the retry
+// would end it by mistake.
 func (m *Machine) release(t *transaction, next Producer) {
 	for _, w := range t.waiting {
 		w.released = true
@@ -103,7 +105,8 @@ func (ws *waiters) trim() {
 	}
 }
 
-// takeDue returns the next request that is released or has waited long enough, or nil.
+// takeDue removes and returns a request that need not wait any longer, because the previous
+// transaction's markers are written or the wait has timed out. It returns nil if there is none.
 func (ws *waiters) takeDue(nowMs int64) *waiter {
 	if len(ws.ready) > 0 {
 		return shift(&ws.ready)

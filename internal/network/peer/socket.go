@@ -17,9 +17,11 @@ import (
 
 const (
 	// lostAfter is how long the other machine may leave data unacknowledged, or send nothing,
-	// before the connection ends. The kernel acknowledges data, so a busy or paused process does
-	// not look lost until its receive buffer has been full for this long. Data resent within this
-	// time is at most 1.6 seconds late.
+	// before the connection is closed. During a shorter outage TCP keeps resending, so data arrives
+	// at most 1.6 seconds after the network works again.
+	//
+	// A busy or paused process is normally not affected, because its kernel still acknowledges
+	// data. It loses the connection only if its receive buffer stays full for this long.
 	lostAfter = 4 * time.Second
 	// probeAfter is how long a connection is silent before a keep-alive probe is sent.
 	probeAfter = time.Second

@@ -33,8 +33,8 @@ type Options struct {
 	// Login returns the SASL configuration of a listener, or nil if the listener does not use SASL.
 	// If Login is nil, no listener uses SASL.
 	Login func(listener string) Login
-	// OnLogin is called on the reader of a connection when a login has succeeded or failed. It must
-	// not block, and may be nil.
+	// OnLogin is called when a login has succeeded or failed. It runs on the goroutine that reads
+	// the connection, and must not block. It may be nil.
 	OnLogin func(*Conn, LoginResult)
 	// Authorize runs before the handler, and removes the denied parts of a request. If the whole
 	// request is denied, Authorize ends it and returns false. If Authorize is nil, all requests are
@@ -83,10 +83,13 @@ type Server struct {
 	listeners       map[net.Listener]string // names of the open listeners
 	conns           map[*Conn]struct{}
 	quotas          *connQuotas
-	room            chan struct{} // closed to wake the callers of awaitRoom; nil if there are none
-	ipQuotaVersion  int           // number of calls of SetIPQuotas
-	shedding        int           // connections that selectExcess has selected and that have not ended yet
-	workers         workers
+	// room is closed to wake new connections that wait because of a connection limit. It is nil if
+	// none is waiting.
+	room           chan struct{}
+	ipQuotaVersion int // number of calls of SetIPQuotas
+	// shedding counts the connections that are being closed to get down to max.connections.
+	shedding int
+	workers  workers
 }
 
 // limits are the current connection settings. A change of the configuration replaces them.
@@ -94,7 +97,7 @@ type limits struct {
 	requestMaxBytes int           // socket.request.max.bytes
 	queuedMaxBytes  int64         // queued.max.request.bytes, -1: no limit
 	idle            time.Duration // connections.max.idle.ms
-	frameGrace      time.Duration // see Conn.limitFrameTime
+	frameGrace      time.Duration // time to receive a request, plus more for its size
 	sendBuffer      int           // socket.send.buffer.bytes, -1: the system's default
 	receiveBuffer   int           // socket.receive.buffer.bytes, -1: the system's default
 

@@ -18,9 +18,9 @@ const (
 	maxReplyBytes = 256 << 10
 )
 
-// write sends finished responses in request order until none is ready, and batches them into few
-// system calls. The reply queue must have made the caller the connection's only writer. write may
-// block until the client reads.
+// write sends the finished responses in request order, with as few system calls as possible. It
+// returns when no response is ready, and may block until the client reads. Only one goroutine may
+// write at a time, so the caller must have been granted that right by c.replies.
 func (c *Conn) write() {
 	var some [maxReplies]outgoing
 	for {
@@ -75,8 +75,8 @@ type progressConn struct {
 	vectors net.Buffers
 	rawWriter
 
-	// attempt calls current, and renews the deadline if the write has to wait for the socket. It is
-	// stored once to avoid an allocation per write.
+	// attempt wraps the function in the field current, and renews the deadline if the write has to
+	// wait for the socket. The closure is created once, to avoid an allocation per write.
 	attempt func(fd uintptr) bool
 	current func(fd uintptr) bool // the argument of the running progressRaw.Write
 }
@@ -135,7 +135,8 @@ func (w *progressConn) replies(batch []outgoing) error {
 	return nil
 }
 
-// heads writes the head buffer of each response, with writev where the system supports it.
+// heads writes the encoded bytes of each response, up to the first records that must be sent from a
+// file. It uses writev where the system supports it.
 func (w *progressConn) heads(batch []outgoing) error {
 	switch len(batch) {
 	case 0:

@@ -19,8 +19,9 @@ type claim struct {
 	nodeID    int32  // noNodeID if the file has no node id
 }
 
-// claims returns the ids that the files in the directories record. The meta.properties files come
-// first, so that messages name a file that operators know.
+// claims returns the cluster id and node id from each file that identifies a directory:
+// meta.properties, gregor-node.json or quorum-state. The meta.properties files come first, so that
+// error messages name a file that operators know.
 func (disks Disks) claims() (claims []claim) {
 	for i, d := range disks {
 		if d.Meta != nil {
@@ -40,8 +41,9 @@ func (disks Disks) claims() (claims []claim) {
 	return claims
 }
 
-// rewritten reports whether the directory's meta.properties contradicts its node state. That
-// happens if meta.properties was edited, or was deleted before the directory was formatted again.
+// rewritten reports whether the directory's meta.properties has a different cluster id or node id
+// than its gregor-node.json. That happens if meta.properties was edited, or was deleted before the
+// directory was formatted again.
 func (d *Directory) rewritten() bool {
 	if d.Meta == nil || d.State == nil {
 		return false
@@ -49,16 +51,17 @@ func (d *Directory) rewritten() bool {
 	return d.Meta.ClusterID != "" && d.Meta.ClusterID != d.State.ClusterID || d.Meta.NodeID != noNodeID && d.Meta.NodeID != d.State.NodeID
 }
 
-// undoRewrite returns the advice for a directory whose meta.properties contradicts its node state.
+// undoRewrite tells the operator how to repair a directory whose meta.properties has a different
+// cluster id or node id than its gregor-node.json.
 func undoRewrite(d *Directory) string {
 	return fmt.Sprintf(
 		"%s was changed since the last start: delete that file, and the node writes it again with its old ids, cluster %s and node.id=%d",
 		logfile.MetaPropertiesPath(d.Path), d.State.ClusterID, d.State.NodeID)
 }
 
-// neededDirectoryUnreadable matches if the metadata directory or all log directories are
-// unreadable. Any other unreadable directory only goes offline, as if it had failed while the
-// broker ran.
+// neededDirectoryUnreadable reports a problem if the metadata directory is unreadable, or if all
+// log directories are. Any other unreadable directory only goes offline, as if it had failed while
+// the broker ran.
 func neededDirectoryUnreadable(s *situation) *Finding {
 	d, setting := s.own, "log.dirs"
 	switch {
@@ -169,9 +172,9 @@ func (s *situation) otherMetadataLog() *Directory {
 	return s.Disks.first(func(d *Directory) bool { return !d.ForMetadata && d.hasMetadata() })
 }
 
-// swappedWithMetadataDir matches if the metadata directory and a log directory are mounted in each
-// other's place. The broker would not find its partitions, and would create new partitions on a
-// disk where they are ignored once the mistake is corrected.
+// swappedWithMetadataDir reports a problem if the metadata directory and a log directory are
+// mounted in each other's place. The broker would not find its partitions, and would create them
+// again on the wrong disk. These new logs would be ignored once the mistake is corrected.
 func swappedWithMetadataDir(s *situation) *Finding {
 	other := s.otherMetadataLog()
 	wasLogDir := len(s.own.Topics) > 0 || s.own.State != nil
@@ -182,9 +185,9 @@ func swappedWithMetadataDir(s *situation) *Finding {
 		advise("mount each disk in its place, or swap the two in log.dirs and metadata.log.dir")
 }
 
-// metadataLogElsewhere matches a controller whose metadata log is not in the configured directory.
-// Starting with an empty log would discard the controller's votes. A broker's metadata log is only
-// a copy, which the broker can fetch again.
+// metadataLogElsewhere reports a problem if a controller's metadata log is not in the configured
+// directory, but in another. Starting with an empty log would discard the controller's votes. A
+// node that is only a broker is not checked, because it can fetch the log again.
 func metadataLogElsewhere(s *situation) *Finding {
 	other := s.otherMetadataLog()
 	if other == nil || s.own.hasMetadata() || !s.Settings.Roles.Controller {
@@ -194,9 +197,9 @@ func metadataLogElsewhere(s *situation) *Finding {
 		advise("set metadata.log.dir=%s; without that setting the first directory of log.dirs counts", other.Path)
 }
 
-// twoMetadataLogs matches a sole voter that has two metadata logs and cannot tell which is right.
-// Older releases began a second log when log.dirs was reordered. In a larger quorum, the leader's
-// log resolves the conflict.
+// twoMetadataLogs reports a problem if the only voter has two metadata logs and cannot tell which
+// is right. Older releases began a second log when log.dirs was reordered. With several voters
+// there is no problem, because the leader's log decides.
 func twoMetadataLogs(s *situation) *Finding {
 	other := s.otherMetadataLog()
 	if other == nil || !s.onlyVoter() || s.Settings.MetadataDirSet {
@@ -219,8 +222,8 @@ func unusedMetadataLog(s *situation) *Finding {
 		advise("set metadata.log.dir, so that the order of log.dirs does not matter")
 }
 
-// onlyVoterWithoutLog matches a sole voter that has been part of a cluster, but has no metadata
-// log. It would elect itself and begin an empty log, in which all its topics are unknown.
+// onlyVoterWithoutLog reports a problem if the only voter has been part of a cluster, but has no
+// metadata log. The node would elect itself and begin an empty log, which knows none of its topics.
 func onlyVoterWithoutLog(s *situation) *Finding {
 	if !s.onlyVoter() || s.own.hasMetadata() || s.past == nil {
 		return nil
@@ -236,9 +239,9 @@ func onlyVoterWithoutLog(s *situation) *Finding {
 			recoverCommand).orBeginAnew(s)
 }
 
-// onlyVoterWithOlderLog matches a sole voter whose metadata log lacks a batch that the node has
-// applied before, according to its state file. This must be detected before the log is opened,
-// because the voter would lead at once and append to the stale log.
+// onlyVoterWithOlderLog reports a problem if the only voter's metadata log lacks a batch that
+// gregor-node.json records as applied. This must be detected before the log is opened, because the
+// voter would lead at once and append to the stale log.
 func onlyVoterWithOlderLog(s *situation) *Finding {
 	held, seen := s.own.MetadataLog, s.state.Seen
 	if !s.onlyVoter() || seen.IsZero() || held.Damaged || held.EndOffset > seen.Offset && !held.Contradicts {
@@ -259,8 +262,8 @@ func onlyVoterWithoutClusterID(s *situation) *Finding {
 		advise("put that file back, or set cluster.id to the id that the cluster had").orBeginAnew(s)
 }
 
-// foundingBesideUnreadable matches a node that is about to create a cluster while a log directory
-// is unreadable. That directory may hold the only evidence of an existing cluster.
+// foundingBesideUnreadable reports a problem if the node is about to create a new cluster while a
+// log directory is unreadable. That directory may hold the only evidence of an existing cluster.
 func foundingBesideUnreadable(s *situation) *Finding {
 	d := s.Disks.first(func(d *Directory) bool { return d.Err != nil && d.ForLogs })
 	if d == nil || !s.foundsAlone() {
@@ -287,9 +290,9 @@ func damagedNodeState(s *situation) *Finding {
 		d.StateErr)
 }
 
-// directoryChanged matches if a disk was mounted or unmounted while the node waited. All earlier
-// decisions rest on the directory's previous content, and the node's lock is on a file that is now
-// hidden or gone.
+// directoryChanged reports a problem if a disk was mounted or unmounted at one of the node's
+// directories while the node waited during startup. The earlier startup checks then saw different
+// files, and the node's lock is on a file that is now hidden or gone.
 func directoryChanged(s *situation) *Finding {
 	if s.Changed == "" {
 		return nil

@@ -8,19 +8,21 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// history is a journal.Handler that wraps the controller's handler, to detect a metadata log that
-// was replaced. It checks whether the log contains [NodeState.Seen], a batch that the node applied
-// before this start. It also tracks the newest batch, which becomes the next value of
-// NodeState.Seen.
+// history detects that the metadata log was replaced by a different log. It is a journal.Handler
+// that wraps the controller's handler.
+//
+// gregor-node.json identifies a batch that the node applied before this start ([NodeState.Seen]).
+// history checks that the log still contains that batch. It also tracks the newest batch, which is
+// written to the file for the next start.
 type history struct {
 	next    journal.Handler
 	news    chan struct{} // wakes Member.decide after each event of the log
-	changed chan struct{} // wakes the state writer after each event of the log
+	changed chan struct{} // likewise wakes the goroutine that writes gregor-node.json
 
 	mu         sync.Mutex
-	seen       journal.Mark  // the batch that the node state recorded before this start
+	seen       journal.Mark  // a batch applied before this start, from gregor-node.json
 	other      bool          // the log has a different batch at seen.Offset
-	newest     journal.Mark  // the newest batch after seen that contains metadata records
+	newest     journal.Mark  // the newest batch of metadata records above seen.Offset
 	leaderLost chan struct{} // closed when the current leader is lost; nil without a leader
 }
 
@@ -35,8 +37,9 @@ func (h *history) watch(next journal.Handler, seen journal.Mark) journal.Handler
 	return h
 }
 
-// Load implements journal.Handler. A snapshot contains no batches, so if it covers the offset of
-// h.seen, only the epochs can be compared.
+// Load implements journal.Handler. It checks the snapshot against h.seen, a batch that the node
+// applied before this start. A snapshot has no batches to compare. So the log counts as diverged
+// only if the snapshot reaches that batch's offset, but has an older epoch.
 func (h *history) Load(s journal.Snapshot) error {
 	h.mu.Lock()
 	h.other = s.LastOffset >= h.seen.Offset && s.Epoch < h.seen.Epoch
@@ -52,9 +55,9 @@ func (h *history) Commit(batches []journal.Batch) error {
 		if !h.seen.IsZero() && b.Offset <= h.seen.Offset && h.seen.Offset <= b.LastOffset {
 			h.other = b.Mark() != h.seen
 		}
-		// Update h.newest only if this log continues the log that the node knew before. Otherwise a
-		// stale or diverged log would overwrite NodeState.Seen, and the next start could no longer
-		// detect the mismatch.
+		// h.newest is saved in gregor-node.json, and the next start checks the log against it. So
+		// update it only if this log continues the log that the node knew before. Otherwise the
+		// next start could no longer detect that the log is stale or has diverged.
 		if len(b.Values) > 0 && !h.other && (h.seen.IsZero() || b.LastOffset > h.seen.Offset) {
 			h.newest = b.Mark()
 		}
@@ -105,15 +108,16 @@ func (h *history) differs() bool {
 	return h.other
 }
 
-// latest returns the newest batch with metadata records, or zero if the log has not advanced past
-// the batch that the node had seen before this start.
+// latest returns the newest committed batch that has metadata records. It returns zero until the
+// log has advanced past the batch that gregor-node.json recorded before this start.
 func (h *history) latest() journal.Mark {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.newest
 }
 
-// forget accepts the current metadata log, even if it contradicts the node state.
+// forget accepts the current metadata log, even if it lacks the batch that gregor-node.json records
+// as applied before this start.
 func (h *history) forget() {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -31,8 +31,10 @@ type Registration struct {
 	image   func() *metadata.Image
 	dirs    func() (offline [][16]byte)
 
-	cordoned  func() (dirs [][16]byte) // returns the ids of the directories in cordoned.log.dirs
-	unreached func() (leaders []int32) // RegistrationOptions.UnreachedLeaders; may be nil
+	cordoned func() (dirs [][16]byte) // returns the ids of the directories in cordoned.log.dirs
+	// unreached returns the leaders that this broker should fetch from, but cannot connect to. It
+	// may be nil.
+	unreached func() (leaders []int32)
 	hung      hungDisks
 	questions endQuestions
 	barriers  *barriers
@@ -45,8 +47,8 @@ type Registration struct {
 
 	last  atomic.Pointer[kmsg.BrokerRegistrationRequest] // the last request that the controller accepted
 	epoch atomic.Int64                                   // the broker epoch; -1 before the first registration
-	// awaited is the metadata offset that the next heartbeat should report, because another
-	// broker's controlled shutdown waits for it.
+	// awaited is the metadata offset at which this broker saw another broker begin a controlled
+	// shutdown. That shutdown waits until this broker reports the offset in a heartbeat.
 	awaited atomic.Int64
 	soon    chan struct{} // triggers the next heartbeat immediately
 	cancel  context.CancelFunc
@@ -56,8 +58,8 @@ type Registration struct {
 	// broker epoch. Until the metadata advances, registering again would change nothing.
 	epochConfirmedAt atomic.Int64
 
-	obstacle func() string // RegistrationOptions.Obstacle
-	standing *Standing     // RegistrationOptions.Standing; may be nil
+	obstacle func() string // says why the active controller is unreachable, or returns ""
+	standing *Standing     // detects that this broker's metadata is stalled; may be nil
 	contact  contact
 	waits    *waiting
 	problems *health.Board
@@ -84,8 +86,9 @@ func (g *Registration) Register(ctx context.Context) error {
 	timeout := g.live.Load().Millis("initial.broker.registration.timeout.ms")
 	req := g.request()
 	if last := g.last.Load(); last != nil {
-		// A process keeps its incarnation, as in Kafka. The directories already store that
-		// incarnation, so there is no write that a hung disk could block.
+		// The process is registering again, and keeps its incarnation id, as in Kafka. That id is
+		// already stored in the log directories, so no write is needed that a hung disk could
+		// block.
 		req.IncarnationID = last.IncarnationID
 	} else {
 		// Store the incarnation before the controller can commit it. Otherwise a kill right after
@@ -115,8 +118,9 @@ func (g *Registration) Register(ctx context.Context) error {
 				"%w: the controllers do not belong to cluster %s, to which this node's directories belong; correct controller.quorum.voters or "+
 					"controller.quorum.bootstrap.servers, or use other directories in log.dirs", ErrIdentity, req.ClusterID)
 		case errors.Is(err, kerr.DuplicateBrokerRegistration):
-			// The controller heard from a broker with this id within broker.session.timeout.ms:
-			// another process, or the previous process of this broker with another disk.
+			// The controller has heard from a broker with this id within broker.session.timeout.ms.
+			// Either another process uses the id, or this broker has just restarted with a
+			// different disk.
 			if err := g.inUse(ctx); err != nil {
 				return err
 			}
@@ -379,7 +383,8 @@ func (g *Registration) waitForNext(ctx context.Context) bool {
 	case <-due.Done():
 	case <-g.soon:
 	}
-	// Wait until the publishers have applied the offset that the heartbeat should report.
+	// Another broker's controlled shutdown may be waiting for this broker to report a metadata
+	// offset. Delay the heartbeat until the metadata is applied up to that offset.
 	for due.Err() == nil && g.image().Offset() < g.awaited.Load() {
 		clock.Sleep(due, time.Millisecond)
 	}
@@ -432,8 +437,8 @@ func (g *Registration) Close(ctx context.Context) (handedOver bool) {
 }
 
 // stopHeartbeats stops the heartbeat goroutine, and reports whether it ended within dirTimeout. If
-// not, a hung disk blocks the goroutine in a new registration, so the broker has no leaderships to
-// hand over.
+// it did not, the goroutine is blocked on a hung disk while it registers the broker again. An
+// unregistered broker has no leaderships to hand over.
 func (g *Registration) stopHeartbeats() bool {
 	g.cancel()
 	ended := make(chan struct{})

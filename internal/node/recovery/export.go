@@ -24,8 +24,9 @@ const (
 	exportHead = exportName + "1\n"
 )
 
-// maxExportedMarks limits how many batches an export lists for each log. Older batches would only
-// distinguish logs that diverged long ago.
+// maxExportedMarks limits how many batches of each metadata log an export file identifies. Recovery
+// compares these lists to tell whether two logs have diverged. Only the newest batches are listed,
+// because older ones matter only for logs that diverged long ago.
 const maxExportedMarks = 100_000
 
 // maxExportBytes limits the size of an export file. It is enough for millions of partitions.
@@ -47,9 +48,10 @@ type exportedCopy struct {
 	Records [][]byte     `json:"records"`
 }
 
-// Export encodes everything that Prepare would read from the directories of a stopped node: its
-// copies of the metadata, its node state, and the list of its partitions, without their records.
-// The result is confidential, because the metadata contains the users' credentials.
+// Export encodes everything that gregor recover needs from the directories of a stopped node: its
+// copies of the metadata, its gregor-node.json files, and the list of its partitions. It includes
+// no records of the partitions. The result is confidential, because the metadata contains the
+// users' credentials.
 func Export(o Options) ([]byte, error) {
 	if err := o.setDefaults(); err != nil {
 		return nil, err

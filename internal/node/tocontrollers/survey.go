@@ -19,8 +19,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// survey is the state of the cluster from which one plan is made. The steps of the plan keep
-// survey.stored up to date as they write to ZooKeeper.
+// survey is what was read from the cluster in order to plan a migration between ZooKeeper and KRaft
+// controllers. The steps of the plan update the field stored whenever they write to ZooKeeper.
 type survey struct {
 	*Migration
 	plan     *Plan
@@ -87,8 +87,9 @@ func (s *survey) checkNotOlder(n *node) error {
 	if s.metadata.Covers(n.dirs) {
 		return nil
 	}
-	// This node's directories are marked for controllers, so gregor recover would refuse its
-	// ZooKeeper-mode properties file. Advise running the command on another broker.
+	// The migration has already switched directories of this node from ZooKeeper to KRaft
+	// controllers. On this node, gregor recover would therefore refuse the properties file for
+	// ZooKeeper mode. Advise running the command on another broker.
 	if dirs := s.metadataDirs(n); len(dirs) > 0 && !n.isWholly(onZooKeeper) {
 		return fmt.Errorf(
 			"broker %d has seen later metadata than %s has; put the newest data of ZooKeeper back. If a rollback has opened ZooKeeper without that metadata, "+
@@ -112,8 +113,8 @@ func (s *survey) describeMissingDirectory(n *node) {
 }
 
 // checkNoOrders returns an error if tools have written changes to ZooKeeper that no controller has
-// applied yet, such as the removal of a user. A move would drop these changes, and a rollback would
-// apply them long after they were requested.
+// applied yet, such as the removal of a user. The migration to KRaft controllers would drop these
+// changes. A rollback to ZooKeeper would apply them long after they were requested.
 func (s *survey) checkNoOrders(ctx context.Context, advice string) error {
 	paths, err := s.zooKeeper.WaitingOrders(ctx)
 	if err != nil || len(paths) == 0 {
@@ -122,8 +123,9 @@ func (s *survey) checkNoOrders(ctx context.Context, advice string) error {
 	return fmt.Errorf("%s has changes that no controller has applied, in %s; %s", s.where, words.SomeNamed("znode", paths, 3), advice)
 }
 
-// needAllStopped adds all running brokers to the plan. It also contacts the brokers directly,
-// because a broker that has lost its session is not registered in ZooKeeper.
+// needAllStopped lists the running brokers in the plan, because they must be stopped first. Besides
+// using the registrations in ZooKeeper, it contacts the brokers directly. A broker that has lost
+// its ZooKeeper session is not registered, but may still run.
 func (s *survey) needAllStopped(ctx context.Context, image *metadata.Image) error {
 	answering, err := recovery.RunningBrokers(ctx, s.nodes[0].settings, s.o.Dial, s.stored.ClusterID, image)
 	for _, id := range answering {

@@ -10,10 +10,12 @@ import (
 )
 
 const (
-	// zstdStreamWindow is the largest window that is decoded as a stream. Levels up to 19 use it.
+	// zstdStreamWindow is the largest window size at which a zstd frame is decoded as a stream. It
+	// is enough for compression levels up to 19.
 	zstdStreamWindow = 8 << 20
-	// zstdBigOutput is the maximum output of a frame with a larger window. Such a frame is decoded
-	// at once, because a stream would allocate the whole window that the frame claims to need.
+	// zstdBigOutput limits the decompressed size of a frame whose window exceeds zstdStreamWindow.
+	// Such a frame is decoded in one piece, because a streaming decoder would allocate the whole
+	// window that the frame claims to need.
 	zstdBigOutput = 128 << 20
 
 	zstdMinLevel     = -131072
@@ -85,8 +87,10 @@ func (r *zstdReader) forget() {
 }
 
 // appendZstd compresses src as one frame. level is a zstd level from -131072 to 22, or 0 for the
-// default of 3. It is mapped to the nearest level of the library, except for "ultra", which would
-// delay a Produce request up to 40 times as long.
+// default of 3.
+//
+// The library has only a few levels, so the nearest one is used. Its "ultra" level is never used,
+// because it would delay a Produce request up to 40 times as long.
 func appendZstd(dst []byte, level int, src []byte) ([]byte, error) {
 	if level < zstdMinLevel || level > zstdMaxLevel {
 		return dst, fmt.Errorf("invalid zstd level %d, must be %d to %d", level, zstdMinLevel, zstdMaxLevel)

@@ -64,8 +64,9 @@ func SkipTags(b []byte) ([]byte, error) {
 	return c.b, nil
 }
 
-// AppendResponseHeader appends the correlation id and, for a flexible response except that of
-// ApiVersions, the empty tags of response header version 1.
+// AppendResponseHeader appends a response header, which starts with the correlation id. For a
+// flexible response, an empty tag section follows (header version 1). The exception is ApiVersions,
+// whose header never has tags.
 func AppendResponseHeader(dst []byte, correlationID int32, resp kmsg.Response) []byte {
 	dst = binary.BigEndian.AppendUint32(dst, uint32(correlationID))
 	if resp.IsFlexible() && resp.Key() != ApiVersionsKey {

@@ -24,10 +24,12 @@ func (d Decider) sameNameInOtherContexts(subject string) (found []string) {
 	return found
 }
 
-// substitutes returns the subjects in other contexts to search if subject lacks a requested
-// version. With ACLs there is no such fallback. It would let the owner of any context choose the
-// schema that another user's producer gets, and ByID would later resolve that schema's id in the
-// default context, to a different schema.
+// substitutes returns the subjects of the same name in other contexts. They are searched if subject
+// lacks a requested version.
+//
+// With ACLs it returns nil, or else the owner of any context could choose the schema that another
+// user's producer gets. Consumers would then look that schema's id up in the default context, and
+// get a different schema.
 func (d Decider) substitutes(subject string) []string {
 	if d.HasACLs {
 		return nil
@@ -35,9 +37,9 @@ func (d Decider) substitutes(subject string) []string {
 	return d.sameNameInOtherContexts(subject)
 }
 
-// isProtected reports whether a lookup of id must not fall back to other contexts. With ACLs this
-// holds for every id that the default context uses or has retired, because existing records may
-// refer to that context's schema.
+// isProtected reports whether a lookup of a schema id must stay in the default context, instead of
+// falling back to other contexts. That is so if ACLs are enabled and the default context has ever
+// used or reserved the id. Existing records with that id may mean the default context's schema.
 func (d Decider) isProtected(id int32) bool {
 	_, isRetired := d.State.Retired(subjects.DefaultContext, id)
 	return d.HasACLs && (isRetired || d.State.FirstUse(subjects.DefaultContext, id) != nil)
@@ -104,9 +106,11 @@ func (d Decider) ExactlyByID(scope string, id int32) *subjects.Version {
 	return first(d.Readable(d.State.Uses(scope, id)))
 }
 
-// ByID is like ExactlyByID, but returns an error instead of nil. For a subject without a context
-// prefix, it also searches subjects of the same name in other contexts, and then the whole default
-// context.
+// ByID returns a version that has the given schema id and that the client may read, or an error if
+// there is none. It searches scope, which is a subject or a context.
+//
+// For a subject without a context prefix, it also searches the subjects of the same name in other
+// contexts, and then the whole default context.
 func (d Decider) ByID(scope string, id int32) (*subjects.Version, error) {
 	scopes := []string{scope}
 	if d.State.FirstUse(scope, id) == nil && !d.isProtected(id) {
@@ -143,7 +147,8 @@ func (d Decider) ExactlyByGUID(guid subjects.GUID) *subjects.Version {
 	return first(d.InEachContext(guid))
 }
 
-// ByGUID is like ExactlyByGUID, but returns an error instead of nil.
+// ByGUID returns a version that has the given guid and that the client may read, or an error if
+// there is none.
 func (d Decider) ByGUID(guid subjects.GUID) (*subjects.Version, error) {
 	if v := d.ExactlyByGUID(guid); v != nil {
 		return v, nil

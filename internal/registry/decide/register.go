@@ -56,8 +56,9 @@ func (d Decider) Register(r Registration) (m Match, none subjects.Decision, err 
 	return d.add(r)
 }
 
-// existing returns a live version that already satisfies the registration as it was sent. Such a
-// registration changes nothing, so it needs no compatibility check, and succeeds in every mode.
+// existing looks for a version of the subject that is not deleted and already has the schema that
+// the client wants to register. If there is one, the request changes nothing. It then needs no
+// compatibility check, and succeeds even in a read-only mode.
 func (d Decider) existing(r Registration) (Match, error) {
 	if r.Version == 0 {
 		return d.find(r.Subject, r.Schema, r.Normalize, subjects.Live)
@@ -110,9 +111,9 @@ func (d Decider) checkMode(r Registration) error {
 	case r.ID != nil && mode == subjects.ReadWrite:
 		return Errorf(NotPermitted, "Subject '%s' is not in import mode. Send no id, or set its mode to IMPORT.", r.Subject)
 	case mode.Imports():
-		// An import chooses its id, and all subjects of a context share the ids. Permission on one
-		// subject must not be enough to claim a retired id or to use up the ids of the other
-		// subjects.
+		// In IMPORT mode the client chooses the schema id, and all subjects of a context share the
+		// ids. The client could take the id of a deleted schema, or use up the ids that other
+		// subjects need. So require a permission on the whole registry.
 		return d.Authorize(registry.AlterConfigs, registry.Whole)
 	}
 	return d.checkWritable(r.Subject)
@@ -187,13 +188,14 @@ func (d Decider) chooseID(v *subjects.Version) (int32, error) {
 		return same.ID, nil
 	}
 	// An id must never be assigned to a second schema, or consumers would misread older records.
-	// Three mechanisms keep highest+1 from being a used id:
+	// highest+1 is unused even in these cases:
 	//
-	//   - HighestID includes retired ids, so deleting the newest schema does not free its id.
-	//   - If the topic has lost records, the store retires an id at or above the lost ids. An id in
-	//     GlobalContext covers the contexts that were lost entirely.
-	//   - Two brokers may choose the same id from the same state, but the leader appends a batch
-	//     only at the offset where that state ended. The second broker has to decide again.
+	//   - The newest schema was deleted. HighestID still counts its id.
+	//   - The schemas topic has lost records. The store then reserves an id at or above the lost
+	//     ids, and HighestID counts it. An id reserved in GlobalContext applies to all contexts,
+	//     including those that were lost entirely.
+	//   - Two brokers choose the same id at once. The topic's leader accepts a write only if the
+	//     log still ends where the writer last read it. So the second broker has to choose again.
 	highest := max(d.State.HighestID(context), d.State.HighestID(subjects.GlobalContext))
 	if highest == math.MaxInt32 {
 		return 0, Errorf(NotPermitted, "%s has had the highest possible id. Choose a free one in mode IMPORT, or use another context.",
@@ -214,8 +216,8 @@ func (d Decider) checkGUID(v *subjects.Version) error {
 	return nil
 }
 
-// checkImport checks that the id which the client has chosen does not belong to a different schema,
-// and did not in the past unless force is set.
+// checkImport checks the schema id that the client has chosen in IMPORT mode. The id must not
+// belong to a different schema. If it did in the past, it may be reused only if force is set.
 func (d Decider) checkImport(v *subjects.Version, force bool) error {
 	context := subjects.ContextOf(v.Subject)
 	owner := d.State.FirstUse(context, v.ID)

@@ -42,18 +42,26 @@ type reader struct {
 	skipped  int   // the number of records that the machine could not apply
 	cause    error // why the first skipped record was skipped
 
-	hasOtherWriter bool // true if another program has written since the last aloneHeader
-	// skippedFor is the leader epoch of the last unclean election for which ids were skipped.
+	// hasOtherWriter is true if another program has written to the topic since a broker last
+	// confirmed that no other schema registry is active.
+	hasOtherWriter bool
+	// After an unclean election of the topic's leader, a range of schema ids is skipped, because
+	// lost records may have used them. skippedFor is the leader epoch of the last election for
+	// which this was done.
 	skippedFor int32
-	// compared points to the first element of the slice that reserveSaved last checked.
+	// compared identifies the list of highest schema ids, from the cluster metadata, that was last
+	// checked against the topic. It points to the list's first element, so that an unchanged list
+	// is not checked again.
 	compared *metadata.SchemaID
 
-	// state is the snapshot from the last time the reader reached the end of the log. stateEnd and
-	// leadership are the end offset and the leader at that time.
+	// state is the registry's content as of the last time that the reader reached the end of the
+	// schemas topic. stateEnd and leadership are the topic's end offset and leader at that time.
 	state      *subjects.State
 	stateEnd   int64
 	leadership Leadership
-	hasLostIDs bool // true if state reserves lost ids that must be written to the log
+	// hasLostIDs is true if the ids of lost schemas are reserved only in memory, and that
+	// reservation must still be written to the topic.
+	hasLostIDs bool
 }
 
 // noTopic resets the reader to an empty state, because the topic does not exist. Ids seen earlier
@@ -113,9 +121,11 @@ func (r *reader) readOn(ctx context.Context, leader Broker, l Leadership, end in
 	return r.readTo(ctx, leader, l, end)
 }
 
-// load reads the topic from its start into a new machine. After an error it discards the machine,
-// because a load cannot safely be resumed: it accepts gaps in the offsets, so it would not notice
-// that a tombstone had expired during a long interruption.
+// load reads the topic from its start into a new state machine.
+//
+// After an error it discards that machine, so the next load starts over. Resuming would be unsafe,
+// because compaction may remove a tombstone during a long interruption. The load would not notice,
+// since it expects gaps in the offsets.
 func (r *reader) load(ctx context.Context, leader Broker, l Leadership, end int64) error {
 	began := time.Now()
 	start, err := leader.ListOffset(ctx, l, request.Earliest)
@@ -227,8 +237,9 @@ func (r *reader) finish(l Leadership) {
 		return
 	}
 	if r.loading && r.state != nil {
-		// A reloaded log may lack schemas that the previous state had. Produced records may still
-		// contain their ids, so these ids must not be assigned again.
+		// The schemas topic was read again from its start, and may have lost schemas since the
+		// previous read. Produced records may still contain their ids, so these ids must not be
+		// assigned again.
 		r.machine.ReserveIDsOf(r.state)
 	}
 	r.loading = false

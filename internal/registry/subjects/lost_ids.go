@@ -6,16 +6,17 @@ import (
 	"slices"
 )
 
-// lostGUID is the placeholder guid of a retired id whose schema the log may have lost. New ids are
-// higher than all retired ids, so retiring one id also protects all lower ids. An id retired in
-// GlobalContext protects all contexts.
+// lostGUID is the placeholder guid of a schema id that is reserved because the schemas topic may
+// have lost its schema. New ids are higher than all reserved ids, so reserving one id also keeps
+// all lower ids from being reused. An id reserved in GlobalContext has this effect in all contexts.
 var lostGUID = GUID{15: 1}
 
-// IsLost reports whether g is the placeholder for a retired id whose schema is unknown. An import
-// may restore a schema under such an id.
+// IsLost reports whether g is the placeholder guid of a schema id that is reserved because its
+// schema may have been lost. An import may restore a schema under such an id.
 func (g GUID) IsLost() bool { return g == lostGUID }
 
-// HighestIDs returns HighestID for each context that has ever had an id.
+// HighestIDs returns the highest schema id of each context, including the ids that are no longer in
+// use. It omits contexts that have never had an id.
 func (s *State) HighestIDs() map[string]int32 {
 	highest := map[string]int32{}
 	for v := s.byID.ceiling(idKey{}); v != nil; {
@@ -36,9 +37,9 @@ func (s *State) retiredContextFrom(first string) (context string, found bool) {
 	return "", false
 }
 
-// WithMargin returns the highest id that each context may have reached if up to margin ids were
-// assigned after the ids in highest. The result for GlobalContext covers the contexts that are
-// missing from highest.
+// WithMargin estimates the highest schema id that each context may have used, when some
+// registrations may be lost. It adds margin to the highest known id of each context. The result's
+// entry for GlobalContext applies to all contexts that are not listed.
 func WithMargin(highest map[string]int32, margin int64) map[string]int32 {
 	reached := map[string]int32{DefaultContext: 0, GlobalContext: 0}
 	maps.Copy(reached, highest)
@@ -59,8 +60,8 @@ func (s *State) SkipIDs(used map[string]int32) []Record {
 	return b.records
 }
 
-// ReserveUpTo makes sure that future ids in a context are higher than id. It returns true if id was
-// above the highest id that the machine knew.
+// ReserveUpTo makes sure that future schema ids in a context are higher than id. It returns true if
+// id is above all ids known so far, which suggests that schemas were lost.
 func (m *Machine) ReserveUpTo(context string, id int32) (wasLost bool) {
 	if id <= m.state.HighestID(context) {
 		return false

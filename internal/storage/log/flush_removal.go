@@ -2,17 +2,20 @@ package log
 
 import "slices"
 
-// Retention removes segments from the list first, and renames their files later, so that appends
-// need not wait. A flush in between would skip these segments, yet declare everything below its
-// offset durable. A power failure could then bring back a torn segment. Below the recovery point,
-// recovery would report it as damage; above, it would cut off the flushed records that follow.
+// Retention deletes segments in two steps, so that appends need not wait. It first takes them out
+// of the log's segment list, and later renames their files.
+//
+// A flush between the two steps would not sync these segments, yet would declare their offsets
+// durable. A power failure could then bring back a partly written segment. If that segment is below
+// the recovery point, recovery would report it as damaged. Otherwise recovery would truncate the
+// log there, and lose the flushed records that follow.
 //
 // So while an unsynced segment is being removed, a flush waits for the renames, and then syncs the
-// directory. The flush checks this after syncing its own segments, because retention may have
-// closed one of them meanwhile.
+// directory. The flush looks for a running removal after syncing its own segments, because
+// retention may have closed one of them meanwhile.
 
-// beginRemoval makes flushes wait if any of the segments is unsynced. It must be called when the
-// segments leave the list. Log.structure and Log.mu are held.
+// beginRemoval must be called when segments are taken out of the log's segment list. If any of them
+// is unsynced, flushes then wait until endRemoval is called. Log.structure and Log.mu are held.
 func (f *flusher) beginRemoval(segments []*segment) {
 	if slices.ContainsFunc(segments, isUnsynced) {
 		f.removal.Store(new(make(chan struct{})))
@@ -21,8 +24,8 @@ func (f *flusher) beginRemoval(segments []*segment) {
 
 func isUnsynced(s *segment) bool { return !s.flushed }
 
-// endRemoval releases the flushes once the files of the removed segments are renamed. Log.structure
-// is held.
+// endRemoval wakes the flushes that wait for segments to be removed. Call it after renaming the
+// files of these segments. Log.structure is held.
 func (f *flusher) endRemoval() {
 	if done := f.removal.Swap(nil); done != nil {
 		close(*done)

@@ -11,10 +11,12 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// ContinueAfter deletes all local records, and continues the log after records that only the remote
-// tier has. The log start offset becomes state.Start; the local start, the high watermark and the
-// end become state.End. If the log may contain committed records that the remote tier lacks, call
-// TruncateAndKeep first.
+// ContinueAfter deletes all local records, and restarts the log at state.End, after the records in
+// the remote tier.
+//   - The log start offset becomes state.Start.
+//   - The local log start offset, the high watermark and the log end offset become state.End.
+//
+// If the log may contain committed records that the remote tier lacks, call TruncateAndKeep first.
 //
 // state.Producers may be nil if Start equals End. For an invalid state, ContinueAfter returns
 // ErrCorrupt and changes nothing.
@@ -33,8 +35,9 @@ func (l *Log) ContinueAfter(state RemoteState) error {
 	return l.replaceAll(state, epochs, producers, l.dropSegments)
 }
 
-// RemoteState returns the state at the base offset of the first segment. Another log can pass it to
-// ContinueAfter, and then copy this log's local records. Start is at most that base offset.
+// RemoteState returns the leader epochs and the producer state as of the base offset of the first
+// local segment. Another log can pass the result to ContinueAfter, and then copy this log's local
+// records. The result's Start is at most that base offset.
 func (l *Log) RemoteState() (RemoteState, error) {
 	l.structure.Lock() // Keep retention from deleting the first segment and its snapshot.
 	defer l.structure.Unlock()
@@ -56,7 +59,8 @@ func (l *Log) RemoteState() (RemoteState, error) {
 	}, nil
 }
 
-// decode checks the state, and returns its leader epochs from Start to End, and its producers.
+// decode validates the state. It returns the leader epochs that cover the offsets from state.Start
+// to state.End, and the entries of the producer snapshot.
 func (state RemoteState) decode(dir string) ([]logfile.EpochStart, []logfile.SnapshotEntry, error) {
 	name := fmt.Sprintf("the remote state for %s at offset %d", dir, state.End)
 	if state.Start < 0 || state.Start > state.End {
@@ -84,18 +88,20 @@ func (state RemoteState) decode(dir string) ([]logfile.EpochStart, []logfile.Sna
 	return before(epochsFrom(epochs, state.Start), state.End), producers, nil
 }
 
-// replaceAll removes all segments through drop, and continues with an empty segment at state.End.
-// mu is held.
+// replaceAll removes all segments by passing them to drop, and creates an empty segment at
+// state.End. mu is held.
 //
-// A crash at any step leaves a valid log whose start offset is at most the higher of the old and
-// the new one. A higher start offset would make a leader delete remote records.
+// A crash at any of the following steps leaves a valid log. Its start offset is then never above
+// both the old start offset and state.Start. That matters because a leader deletes the remote
+// records below its start offset.
 //
 //  1. The recovery point becomes 0, so that a directory without segments does not count as a lost
 //     log.
-//  2. The segments are removed from last to first, which leaves a prefix of the log. With no
-//     segment left, Open creates an empty log at the old start offset, and discards the files of
+//  2. The segments are removed from last to first, so a crash leaves a prefix of the log. If no
+//     segment is left, Open creates an empty log at the old start offset, and discards the files of
 //     step 3.
-//  3. The leader epochs, the producer snapshot and the remote note are written and synced.
+//  3. The leader epochs, the producer snapshot and the file with the log start offset are written
+//     and synced.
 //  4. The new segment is created. This is the commit point: the log now ends at state.End, and the
 //     state for that offset is already durable.
 func (l *Log) replaceAll(
@@ -130,7 +136,8 @@ func (l *Log) replaceAll(
 	return l.truncateFailed(err)
 }
 
-// removeAll removes the snapshots and the segments, in the order of truncateSegments. mu is held.
+// removeAll removes all producer snapshots and segments. Like a truncation, it removes the newest
+// segments first, so that a crash leaves a prefix of the log. mu is held.
 func (l *Log) removeAll(drop func([]*segment) error) error {
 	list := *l.segments.Load()
 	first := list[0].base
@@ -156,8 +163,9 @@ func (l *Log) removeAll(drop func([]*segment) error) error {
 	return l.removeSnapshots(func(int64) bool { return true })
 }
 
-// storeRemoteState durably writes the leader epochs, the producer snapshot and the remote note that
-// describe the records below state.End. mu is held.
+// storeRemoteState durably writes the files that describe the records below state.End, which only
+// the remote store has: the leader epochs, the producer snapshot, and the file with the log start
+// offset. mu is held.
 func (l *Log) storeRemoteState(state RemoteState, epochs []logfile.EpochStart) error {
 	if err := l.epochs.store(epochs); err != nil {
 		return err
@@ -170,8 +178,9 @@ func (l *Log) storeRemoteState(state RemoteState, epochs []logfile.EpochStart) e
 		l.addSnapshot(state.End)
 	}
 	l.remote.overruled.Store(0)
-	// A truncation to the log start offset, or below it, does not confirm that the start offset is
-	// right.
+	// The log may be flagged as having a start offset that could be too high. Clear the flag,
+	// unless the log is merely truncated to its start offset or below. That does not show that the
+	// offset is right.
 	if state.End > min(state.Start, l.start.Load()) {
 		l.remote.doubted.Store(false)
 	}
@@ -189,12 +198,13 @@ func (l *Log) storeRemoteState(state RemoteState, epochs []logfile.EpochStart) e
 	return l.syncNames()
 }
 
-// Before returns the state at a lower offset, for a remote segment whose last records an unclean
-// election has lost. The offset must not be below Start.
+// Before returns the state as it was at a lower offset, which must not be below Start. It is needed
+// when an unclean election has discarded the last records of a remote segment.
 //
-// A snapshot has only the last batch of each producer. So a producer with a lost batch is
-// forgotten, like one that has expired, unless its open transaction began before the offset: that
-// still limits the last stable offset.
+// A producer snapshot has only the last batch of each producer. If that batch was discarded, the
+// producer's earlier state is unknown, so the producer is dropped as if it had expired. The
+// exception is a producer whose open transaction began before the offset. It is kept, because the
+// transaction still limits the last stable offset.
 func (state RemoteState) Before(offset int64) (RemoteState, error) {
 	producers, err := logfile.DecodeSnapshot("the producer snapshot of a remote segment", state.Producers)
 	if err != nil {

@@ -5,13 +5,14 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// With flush.messages=1 small appends overwrite zeros that are already in the file, so an fsync
-// writes only the records. When a file grows, the fsync also writes its size and block map: that
-// takes 1.5 times as long, and three times as long on a file system with a journal.
+// With flush.messages=1, a segment file is extended with zeros in advance, and small appends
+// overwrite them. An fsync then writes only the records. If the append grew the file, the fsync
+// would also write the file's size and block map. That takes 1.5 times as long, or three times on a
+// journaling file system.
 //
 // The zeros are like those of Kafka's preallocate=true. They are removed when the segment is rolled
-// and when the log is closed. After a crash recovery removes them, ours and Kafka's, because no
-// batch begins with zeros.
+// and when the log is closed. After a crash, both gregor and Apache Kafka remove them during
+// recovery, because no batch begins with zeros.
 const (
 	maxZeroBytes    = 256 << 10 // maxZeroBytes limits the zeros that are written ahead at once.
 	zeroBlock       = 4 << 10
@@ -20,9 +21,11 @@ const (
 
 var zeros [maxZeroBytes + zeroBlock]byte
 
-// zeroAhead writes zeros beyond the next append of the given size, unless that append fits into the
-// existing zeros. It at most doubles the file, rounded up to a block, so that a segment with few
-// records stays small. Log.mu is held.
+// zeroAhead extends the segment file with zeros before an append of the given size, so that later
+// appends need not grow the file. It does nothing if the append fits into the existing zeros.
+//
+// The file at most doubles, rounded up to a block, so a segment with few records stays small.
+// Log.mu is held.
 func (s *segment) zeroAhead(f vfs.File, bytes int, cfg *Config) error {
 	end := s.written + int64(bytes)
 	if cfg.FlushMessages != 1 || end <= s.zeroedTo || bytes > maxZeroedAppend {

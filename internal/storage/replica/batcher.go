@@ -7,17 +7,21 @@ import (
 	"gregor/internal/base/backoff"
 )
 
-// batcher decides when queued changes may be sent to the controller: one request at a time, not
-// while requests are held, and with a backoff after a failure. The type that embeds a batcher owns
-// the queue, and guards it with mu.
+// batcher decides when queued changes may be sent to the controller:
+//   - Only one request is in flight at a time.
+//   - Nothing is sent while a caller of hold is still collecting changes.
+//   - After a failure, the next request waits for a backoff.
+//
+// The type that embeds a batcher owns the queue, and guards it with mu.
 type batcher struct {
 	manager *Manager
 
 	mu       sync.Mutex
 	inFlight bool
-	held     int // held counts the calls of hold that have not been released.
-	pauses   backoff.Backoff
-	retryAt  time.Time // retryAt is the end of the backoff, or zero after a success.
+	// held counts the callers that are delaying the next request to collect more changes.
+	held    int
+	pauses  backoff.Backoff
+	retryAt time.Time // retryAt is the end of the backoff, or zero after a success.
 }
 
 // hold delays requests, so that the changes of many partitions share a request. release ends the

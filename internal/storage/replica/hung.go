@@ -10,9 +10,10 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A system call on a hung disk cannot be cancelled, and its goroutine holds the locks of the
-// replica. The replica therefore keeps its log and its role. It refuses new requests before they
-// take a lock, and the controller moves the leadership to another broker.
+// A system call on a hung disk cannot be cancelled, and the blocked goroutine keeps holding the
+// replica's locks. So the replica can neither close its log nor switch between leader and follower.
+// Instead, it refuses new requests before they take a lock, and the controller moves the leadership
+// to another broker.
 
 // errDiskHung is the ErrStorage of a replica whose disk hangs. The condition ends when the disk
 // responds again.
@@ -23,15 +24,17 @@ var errDiskHung = fmt.Errorf("%w: its disk does not answer", ErrStorage)
 type diskWork struct {
 	// disk is the log directory that holds the log, or in which the log is about to be created.
 	disk atomic.Pointer[disk]
-	// switchingTo is the target directory during the last step of a move, which depends on both
-	// disks. Otherwise it is nil.
+	// switchingTo is nil except during the last step of a move between log directories, when it is
+	// the target directory. That step blocks if either of the two disks hangs.
 	switchingTo atomic.Pointer[disk]
-	// placedEarly is set if reportStuckSwitch has reported the target directory before the move was
-	// complete.
+	// placedEarly is set if the target disk hung during a move between log directories, and the
+	// controller was told the new directory before the move was complete.
 	placedEarly atomic.Bool
-	// leftBehind counts the calls that OnDisk has abandoned, and that are still running.
+	// leftBehind counts the operations that are still running although their callers have stopped
+	// waiting, because the disk hung.
 	leftBehind atomic.Int32
-	// begun is set once the replica has had a role. Requests do not find the replica before that.
+	// begun is set when the replica first becomes a leader or a follower. Until then, requests do
+	// not find the replica.
 	begun atomic.Bool
 	// stepQueued is set while a job is queued that applies the newest metadata to the replica; see
 	// takeStep.
@@ -74,9 +77,12 @@ func (p *Partition) diskHangs() bool {
 	return p.watchdog().Hung() || p.leftBehind.Load() > 0 || target != nil && target.watchdog.Hung()
 }
 
-// unlessHung runs one step of work for a replica, on behalf of a goroutine that serves all disks.
-// It returns false if it skipped the step, or stopped waiting because a disk hangs. busy is set
-// while the step runs, so the replica's next step is skipped until an abandoned step has ended.
+// unlessHung runs step, but stops waiting for it if one of the disks hangs. So a goroutine that
+// works for the replicas on all disks cannot get stuck on one. It reports whether step has
+// finished.
+//
+// The step is skipped if a disk already hangs, or if the replica's previous step is still running.
+// The busy flag tracks the latter.
 func unlessHung(busy *atomic.Bool, step func(), disks ...*vfs.Watchdog) (ended bool) {
 	if slices.ContainsFunc(disks, (*vfs.Watchdog).Hung) || busy.Swap(true) {
 		return false
@@ -99,7 +105,8 @@ func (p *Partition) checkDisk() error {
 	return nil
 }
 
-// isDeposed reports whether Manager.depose has fenced ld. It returns false if ld is nil.
+// isDeposed reports whether the metadata has ended the leadership ld, while a slow disk delayed the
+// replica's change of role. It returns false if ld is nil.
 func (p *Partition) isDeposed(ld *leader) bool { return ld != nil && ld.epoch < p.deposedBelow.Load() }
 
 // DiskHangs ends the long polls of the replicas on hung disks. The caller calls it when a disk has
@@ -112,9 +119,10 @@ func (m *Manager) DiskHangs() {
 	})
 }
 
-// applyWithoutDisk applies the urgent parts of metadata changes whose disk jobs have not finished
-// in time. It fences replaced leaders and reports the directories of new replicas, neither of which
-// needs the disk.
+// applyWithoutDisk is called when a slow disk keeps replicas from applying a metadata change in
+// time. It does the two urgent things that need no disk access:
+//   - It stops the replicas that have lost their leadership from serving requests.
+//   - It tells the controller the log directories of new replicas.
 func (m *Manager) applyWithoutDisk(steps []*step) {
 	for _, s := range steps {
 		if s.to == nil {
@@ -128,10 +136,12 @@ func (m *Manager) applyWithoutDisk(steps []*step) {
 	}
 }
 
-// depose fences the replica's leader if its epoch is below the given epoch, without waiting for
-// running appends. This is safe although such an append may still reach the log. A resigned leader
-// never moves the high watermark, so it does not commit the records. And the next role needs
-// roleMu, so it begins only after the append has ended.
+// depose stops the replica from serving as leader if its leader epoch is below the given epoch. It
+// does not wait for running appends, so these may still reach the log. That is safe for two
+// reasons:
+//   - The former leader no longer advances the high watermark, so it does not commit these records.
+//   - Becoming a follower or a leader again needs roleMu, and so waits until the appends have
+//     ended.
 func (m *Manager) depose(p *Partition, epoch int32) {
 	p.deposedBelow.Store(epoch)
 	if ld := p.role.Load().leader; p.isDeposed(ld) {
@@ -142,10 +152,10 @@ func (m *Manager) depose(p *Partition, epoch int32) {
 	}
 }
 
-// placeEarly reports the directory of a new replica to the controller before the log exists.
+// placeEarly tells the controller the log directory of a new replica before the log exists.
 // Otherwise the controller would not know that the replica is on a hung disk, and would keep it as
-// the leader. If the log ends up in another directory, place corrects the entry when it appears in
-// the metadata.
+// the leader. If the log ends up in another directory, the broker sends a correction once it sees
+// the wrong directory in the metadata.
 func (m *Manager) placeEarly(p *Partition, mp *metadata.Partition) {
 	isUnplaced := mp.Dir(m.o.NodeID) == metadata.DirUnassigned && !p.begun.Load()
 	if isUnplaced && !p.dir().IsZero() && m.reportsDirs() {

@@ -22,17 +22,21 @@ type Tier interface {
 	// least the given timestamp, or offset -1. If ctx has already ended, it sends no request to the
 	// store, and succeeds only if all remote records are known to be older.
 	OffsetForTimestamp(ctx context.Context, l *log.Log, timestamp int64) (offset, found int64, epoch int32, err error)
-	// StateAt returns the log state at the end of the fully copied segment that contains offset in
-	// the given leader epoch. The caller sets Start. The records of l are used only to compute
-	// LacksBelow. StateAt returns ErrCopyLost if the segment is missing or damaged.
+	// StateAt finds the fully uploaded segment that contains offset in the given leader epoch. It
+	// returns the leader epochs and the producer state at the end of that segment, or ErrCopyLost
+	// if the segment is missing or damaged.
+	//
+	// The caller must set Start in the result. The records of l are used only to work out which of
+	// them the remote store lacks (RemoteState.LacksBelow).
 	StateAt(ctx context.Context, l *log.Log, offset int64, epoch int32) (log.RemoteState, error)
-	// LostEnd checks that the store contains the records in [from, end), which have the given
-	// leader epochs. It returns the offset after the last record whose copy is lost, or 0 if no
-	// copy is lost.
+	// LostEnd checks that the remote store has the records in [from, end), with the given leader
+	// epochs. It returns the offset after the last record whose remote segment is missing or
+	// damaged, or 0 if there is no such record.
 	LostEnd(ctx context.Context, l *log.Log, epochs []logfile.EpochStart, from, end int64) (int64, error)
 	logdirs.RemoteCopies
-	// Newest returns the newest record that any leader is known to have copied, even a record that
-	// an unclean election has since dropped, or offset -1. It never blocks.
+	// Newest returns the offset and leader epoch of the newest record that any leader is known to
+	// have uploaded. That may be a record that an unclean election has since dropped. The offset is
+	// -1 if there is none. Newest never blocks.
 	Newest(topic string, id metadata.UUID, index int32) (offset int64, epoch int32, err error)
 }
 
@@ -45,15 +49,17 @@ func (p *Partition) tier() (Tier, error) {
 	return p.manager.o.Tier, nil
 }
 
-// isRemote reports whether only the remote tier has an offset. The local start is loaded first: the
-// other order would let retention pass between the two loads, and make an offset of a log without
-// tiering look remote.
+// isRemote reports whether only the remote tier has the record at offset.
+//
+// The local log start offset must be read before the log start offset. Retention may raise both
+// between the two reads. In the opposite order, a deleted offset could then look remote, even in a
+// log without tiered storage.
 func isRemote(l *log.Log, offset int64) bool {
 	return offset < l.LocalStartOffset() && offset >= l.StartOffset()
 }
 
-// tieredReplicas is the set of replicas that Manager.Tiered returns. No other lock is taken while
-// mu is held.
+// tieredReplicas is the set of this broker's replicas that use tiered storage or still have remote
+// records. No other lock is taken while mu is held.
 type tieredReplicas struct {
 	mu  sync.Mutex
 	set map[*Partition]struct{}

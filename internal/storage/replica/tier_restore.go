@@ -10,8 +10,9 @@ import "fmt"
 // because the restore is declared complete when all leaders answer reads. Producers are refused
 // until the restore is complete.
 
-// checkReadable returns the retriable ErrNotLeader to clients while the topic is being restored,
-// until all in-sync followers have moved their logs past the remote records.
+// checkReadable refuses reads from clients during a restore from the remote store, with the
+// retriable ErrNotLeader. Reads are allowed once every in-sync follower has advanced its log end
+// offset past the remote records.
 func (ld *leader) checkReadable(fromFollower bool) error {
 	if fromFollower || !ld.p.config.Load().Restoring || ld.followersContinued() {
 		return nil

@@ -30,17 +30,21 @@ type Opening struct {
 	ProducerEpoch int16
 	Sequence      int32 // Sequence is the batch's base sequence, or -1.
 
-	// Append is called once, with the guard for the append or with an error. If no verification is
-	// needed, the call is immediate. Otherwise it comes on any goroutine after the coordinator has
-	// answered. For one producer and partition, the calls are made in the order of the Verify
-	// calls, and do not overlap. The error is log.ErrInvalidProducerEpoch, ErrNotVerified, or an
+	// Append is the callback that writes the batch. It is called once, with either the verification
+	// guard (KIP-890) or an error. The error is log.ErrInvalidProducerEpoch, ErrNotVerified, or an
 	// error of Partition.Append.
+	//
+	// If no verification is needed, the call is immediate. Otherwise it comes on any goroutine
+	// after the transaction coordinator has answered. For one producer and partition, the callbacks
+	// run one at a time, in the order of the Verify calls.
 	Append func(guard producer.Guard, err error)
 }
 
-// Verify calls Append for each batch when its transaction is known to be open. All batches belong
-// to one producer epoch of transactionalID. It sends one request to the coordinator, for the
-// partitions without a verification in progress.
+// Verify asks the transaction coordinator whether the partition of each batch belongs to the
+// producer's open transaction. It passes the result to the batch's Append callback. All batches
+// must have the same producer epoch of transactionalID.
+//
+// Verify sends at most one request. It leaves out the partitions that are already being verified.
 func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 	if m.o.Verify == nil || !add && m.o.Verified != nil && !m.o.Verified() {
 		for i := range batches {
@@ -90,10 +94,13 @@ func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 	})
 }
 
-// holdBehind is like holdOpening, but guards against a hung disk. earlier lists the batches of the
-// same request that are already queued for a verification that has not been sent yet. If this
-// partition's disk hangs, holdBehind fails these batches and clears the list. Otherwise the
-// producer's retries for partitions on healthy disks would queue behind them, and hang too.
+// holdBehind calls holdOpening, which appends the batch or queues it until the transaction
+// coordinator has verified it. In addition, it keeps a hung disk from blocking other partitions.
+//
+// The earlier argument has the queues in which previous batches of the same request wait. Their
+// verification is sent only after this call returns. So if this partition's disk hangs, holdBehind
+// fails these batches and clears the list. Otherwise the producer's retries would queue behind
+// them, and hang even on healthy disks.
 func (o *Opening) holdBehind(earlier *[]*heldQueue, add bool) (q *heldQueue, err error) {
 	returned := make(chan struct{})
 	ended := o.Partition.awaitDisk(func() {
@@ -155,9 +162,10 @@ func (p *Partition) hold(o *Opening, add bool) (*heldQueue, error) {
 		return nil, err
 	}
 	if q := p.held.queues[key]; q != nil && (guard == q.guard || guard == 0) {
-		// Guard 0 means that the transaction is now open, but the queued batches are still being
-		// written, so this batch must follow them. A different guard would belong to the producer's
-		// next transaction in the same epoch, and gets a new queue.
+		// Earlier batches of this transaction are still queued, so this batch must follow them. If
+		// the verification guard is the same, they wait for the coordinator. If it is 0, the
+		// transaction is open and they are being written. Any other guard belongs to the producer's
+		// next transaction in the same epoch, which gets a new queue below.
 		q.waiting = append(q.waiting, o.Append)
 		p.held.mu.Unlock()
 		return nil, nil
@@ -176,8 +184,9 @@ func (p *Partition) hold(o *Opening, add bool) (*heldQueue, error) {
 	return q, nil
 }
 
-// answered handles the coordinator's verdict by passing it to the waiting batches in order. The
-// first batch uses the guard, and opens the transaction for the others.
+// answered passes the transaction coordinator's response to the waiting batches, in order. After a
+// success, the first batch is appended with the verification guard (KIP-890). That opens the
+// transaction in the log, so the other batches can follow.
 func (q *heldQueue) answered(err error) {
 	guard := q.guard
 	if err != nil {

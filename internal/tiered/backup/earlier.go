@@ -15,8 +15,9 @@ import (
 
 const readsAtOnce = 8
 
-// ReadAt returns the backup as it was at a time. clusters must come from [Read]. If a generation
-// for that time is damaged, ReadAt fails instead of using a different generation.
+// ReadAt returns the backup as it was at the given time, using the stored older versions of each
+// broker's backup file. If the version for that time is damaged, ReadAt fails instead of using
+// another. The clusters argument must come from [Read].
 func ReadAt(ctx context.Context, store objstore.Store, prefix string, clusters []*Cluster, at time.Time) (*Backup, error) {
 	var earlier []*Cluster
 	var absent []int32

@@ -20,8 +20,8 @@ const (
 	// maxFileBytes limits an object, both before and after decompression. It allows about five
 	// million committed offsets.
 	maxFileBytes = 512 << 20
-	// maxPartitions limits the partition count of a saved topic. The controller creates no more
-	// partitions in one request.
+	// maxPartitions limits the partition count of a saved topic. It equals the number of partitions
+	// that the controller can create in one request.
 	maxPartitions = 1_000_000
 )
 
@@ -39,8 +39,8 @@ type File struct {
 	Broker     int32     `json:"broker"`
 	At         time.Time `json:"at"`
 	IntervalMs int64     `json:"interval_ms"` // time between the broker's backups
-	// Generation is the number under which an immutable copy of this file's content is stored.
-	// Older releases leave it 0.
+	// Generation numbers the versions of this broker's backup file. Each version is also stored as
+	// an immutable object under its number. Older releases leave it 0.
 	Generation int64 `json:"generation,omitempty"`
 
 	MetadataOffset int64   `json:"metadata_offset"`
@@ -71,8 +71,9 @@ type Topic struct {
 	Partitions int32             `json:"partitions"`
 	Replicas   int16             `json:"replication_factor"`
 	Settings   map[string]string `json:"settings,omitempty"` // explicit settings, without defaults
-	// Inherited contains the values of [InheritedKeys] that the topic inherits from the broker. It
-	// exists because older releases neither read nor write File.TopicDefaults.
+	// Inherited contains the retention and durability settings that the topic inherits from the
+	// broker. File.TopicDefaults has the broker's defaults too, but older releases neither read nor
+	// write that field.
 	Inherited map[string]string `json:"inherited,omitempty"`
 	Tiered    bool              `json:"tiered,omitempty"`
 	Deleted   time.Time         `json:"deleted,omitzero"` // when the broker noticed the topic's deletion
@@ -94,23 +95,30 @@ type Log struct {
 	Start       int64     `json:"start"`
 	End         int64     `json:"end"`    // the high watermark
 	Copied      int64     `json:"copied"` // the store had the offsets in [Start, Copied)
-	// Epochs lists the leader epochs of the last copied record and of all later records.
+	// Epochs lists the log's leader epochs, starting with the epoch of the last record that was
+	// uploaded to the remote store.
 	Epochs      []int32 `json:"epochs,omitempty"`
 	EpochStarts []int64 `json:"epoch_starts,omitempty"` // first offset of each entry in Epochs
 
-	Lineage catalog.Lineage `json:"-"` // set only in an Observation, to detect losses
+	// Lineage has the offsets and leader epochs of the live log, and is not saved. It is compared
+	// with the previous backup to detect that the partition has lost records.
+	Lineage catalog.Lineage `json:"-"`
 }
 
 // HasSkipped reports whether the log has moved past a leader epoch without containing a record of
-// that epoch. Records of a skipped epoch belong to a different history.
+// that epoch. Any remote record with that epoch then comes from a log that has diverged from this
+// one.
 func (l *Log) HasSkipped(epoch int32) bool {
 	return len(l.Epochs) > 0 && l.Epochs[0] < epoch && epoch < l.LeaderEpoch && !slices.Contains(l.Epochs, epoch)
 }
 
-// HasGoneOnWithout reports whether the saved log excludes the record that segment s has at offset.
-// This is the case if s was copied before the log was saved, and the log has a later epoch at that
-// offset or has skipped the record's epoch. Either a restore omitted the record, or an unclean
-// leader discarded it.
+// HasGoneOnWithout reports whether the backup l shows that the partition has dropped the record
+// that the remote segment s has at offset. That happens if a restore omits the record, or an
+// unclean leader discards it.
+//
+// The segment must have been uploaded before the backup was taken, and one of these must hold:
+//   - At that offset, l has a later leader epoch than the record.
+//   - l has moved past the record's leader epoch, and has no record of that epoch.
 func (l *Log) HasGoneOnWithout(s tiered.Segment, offset int64) bool {
 	epoch := catalog.Lineage{Epochs: s.Epochs}.EpochAt(offset)
 	next := slices.IndexFunc(l.Epochs, func(e int32) bool { return e > epoch })
@@ -127,7 +135,9 @@ type Shard struct {
 	Groups      []Group   `json:"groups,omitempty"`
 	End         int64     `json:"end,omitempty"` // the high watermark
 
-	Lineage catalog.Lineage `json:"-"` // set only in an Observation, to detect losses
+	// Lineage has the offsets and leader epochs of the live log, and is not saved. It is compared
+	// with the previous backup to detect that the partition has lost records.
+	Lineage catalog.Lineage `json:"-"`
 }
 
 // Group is the backup of one group's offsets in topics with tiered storage.

@@ -19,7 +19,8 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// DefaultMinAge is the age below which an orphan is not deleted.
+// DefaultMinAge is how old an unused segment in the remote store (an orphan) must be before it may
+// be deleted.
 const DefaultMinAge = time.Hour
 
 const segmentsAtOnce = 8
@@ -33,8 +34,8 @@ type Options struct {
 	// UnknownTopics permits deleting the objects of topics that neither exist nor are recorded as
 	// deleted.
 	UnknownTopics bool
-	// EarlierGenerations permits deleting orphans that only a restore to an earlier time would
-	// need.
+	// EarlierGenerations permits deleting unused segments even if a restore from an older backup
+	// would need them.
 	EarlierGenerations bool
 }
 
@@ -46,7 +47,8 @@ type Check struct {
 	bucket  *layout.Bucket
 	catalog *admin.Catalog
 
-	before  map[tiered.Partition]catalog.View // the catalog before the listing
+	// before has the segments that __remote_log_metadata knew before the store was listed.
+	before  map[tiered.Partition]catalog.View
 	listed  *inventory.Inventory
 	backup  *backup.Backup
 	writers []*backup.Cluster // the clusters that have written a backup
@@ -54,13 +56,14 @@ type Check struct {
 	logs    logs
 }
 
-// Run checks a cluster against its store, and changes nothing.
+// Run compares the objects in the remote store with the catalog, which is the list of segments in
+// __remote_log_metadata. It changes nothing.
 //
-// The cluster keeps copying and deleting, so Run reads the catalog both before and after it lists
-// the store. A segment is added to the catalog before its first object is written, and is marked as
-// DeleteStarted before its first object is deleted. So a segment that is finished in both reads
-// must have had all its objects during the listing. A listed object that appears in neither read is
-// an orphan, or has been deleted since.
+// The cluster keeps uploading and deleting segments, so Run reads the catalog both before and after
+// it lists the store. Brokers record each upload and each deletion in the catalog before they touch
+// the first object. Therefore:
+//   - A segment that both reads show as fully uploaded must have all its objects in the listing.
+//   - A listed object that appears in neither read is unused, or has been deleted since.
 func Run(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Options) (*Check, error) {
 	c := &Check{o: o, client: client, bucket: bucket}
 	c.Report = Report{
@@ -131,8 +134,8 @@ func (c *Check) readStore(ctx context.Context) (err error) {
 	return nil
 }
 
-// checkOwner returns nil if the cluster owns the prefix. Unlike a broker, it never claims a free
-// prefix.
+// checkOwner returns nil if this cluster owns the key prefix in the remote store. Unlike a broker,
+// it never takes ownership of a prefix that has no owner.
 func (c *Check) checkOwner(ctx context.Context) error {
 	claim, err := owner.Read(ctx, c.bucket.Store(), c.Prefix)
 	if err != nil {
@@ -201,8 +204,8 @@ type finding struct {
 	damage  error
 }
 
-// checkSegments checks the objects of all finished segments that have records at or above their log
-// start.
+// checkSegments checks the objects of each fully uploaded segment in the remote store. It skips
+// segments that lie entirely below their partition's log start offset.
 func (c *Check) checkSegments(ctx context.Context) error {
 	var segments []tiered.Segment
 	for _, p := range c.partitions() {

@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-// minKeyBits is the smallest RSA key in which OAEP with SHA3-512 has room for a data key.
+// minKeyBits is the size of the smallest RSA key that can encrypt a segment's data key, given the
+// padding of OAEP with SHA3-512.
 const minKeyBits = 8 * (2*64 + 2 + dataKeyBytes)
 
 // KeyPair protects the data keys of segments. Each segment has a data key of its own, which its

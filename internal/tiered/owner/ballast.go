@@ -10,13 +10,15 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// A process must write the claim before it may delete anything, but a full store rejects that
-// write. To avoid this deadlock, writers keep a ballast object that they can delete to free space.
+// An ownership object in the remote store, called the claim, lists the processes that may write and
+// delete there. A process must add itself to it before deleting anything, but a full store rejects
+// that write. To avoid this deadlock, brokers keep a filler object, the ballast, which they can
+// delete to free space.
 
 const (
 	ballastName = Folder + "ballast"
-	// ballastBytes is the ballast's size. It frees enough space for a claim that lists about a
-	// thousand brokers.
+	// ballastBytes is the size of the filler object. Deleting it makes room for an ownership object
+	// that lists about a thousand brokers.
 	ballastBytes = 256 << 10
 )
 
@@ -45,8 +47,9 @@ func (g *Guard) storeBallast(ctx context.Context) error {
 	return g.Store.Put(ctx, g.Prefix+ballastName, incompressible, ballastBytes)
 }
 
-// dropBallast deletes the filler object to free space in the store. It is called whenever the claim
-// can be read but not written, because stores have no common error code for being full.
+// dropBallast deletes the filler object to free space in the remote store. Stores have no common
+// error code for being full. So it is called whenever the object that names the store's owner can
+// be read, but not written.
 func (g *Guard) dropBallast(ctx context.Context) {
 	_ = g.Store.Delete(ctx, g.Prefix+ballastName) // the caller reports the failed write
 	g.hasBallast.Store(false)

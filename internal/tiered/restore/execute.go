@@ -57,8 +57,11 @@ func Execute(ctx context.Context, client admin.Client, bucket *layout.Bucket, o 
 	return plan, err
 }
 
-// takePrefix takes the prefix over, unless the restore is read-only. After a takeover it computes
-// the plan again, because the former owner may have copied and deleted segments until then.
+// takePrefix makes this cluster the owner of the key prefix in the remote store, which allows it to
+// write and delete there. A read-only restore takes no ownership.
+//
+// If the owner has changed, takePrefix computes the plan again, because the former owner may have
+// uploaded and deleted segments in the meantime.
 func (r *restorer) takePrefix(ctx context.Context, plan *Plan) (*Plan, error) {
 	if r.ReadOnly {
 		return plan, r.place().stayReader(ctx)
@@ -83,8 +86,8 @@ func (r *restorer) carryOut(ctx context.Context, plan *Plan) error {
 	if len(plan.Topics) == 0 {
 		return nil
 	}
-	// Group settings also precede the topics, so that no group reads with the wrong isolation
-	// level.
+	// Restore the settings of groups before any topic exists, so that no group reads with the wrong
+	// isolation level.
 	err := r.restoreGroupSettings(ctx, plan.GroupSettings)
 	if err != nil {
 		return err
@@ -104,9 +107,9 @@ func (r *restorer) restoreTopics(ctx context.Context, plan *Plan) error {
 			partitions = append(partitions, p)
 		}
 	}
-	// Commit all segments before creating the topics. A new leader continues after the last segment
-	// that is in the catalog at that moment, so it would reuse the offsets of segments recorded
-	// later.
+	// Record all segments in __remote_log_metadata before creating the topics. A new leader starts
+	// its log after the last segment that is recorded at that moment. If a segment were recorded
+	// later, the leader would reuse its offsets.
 	r.Say(fmt.Sprintf("Restoring %s with %s.", words.Count(len(plan.Topics), "topic"), words.Count(len(segments), "segment")))
 	err := r.catalog.Record(ctx, segments, tiered.CopyFinished)
 	if err != nil {
@@ -128,8 +131,8 @@ func (r *restorer) restoreTopics(ctx context.Context, plan *Plan) error {
 	if err != nil {
 		return err
 	}
-	// Release the topics last. While a topic has remote.log.restore, it accepts no records and
-	// deletes none, and another run can finish an interrupted restore.
+	// End the restore mode of the topics (remote.log.restore) last. In that mode a topic neither
+	// accepts nor deletes records, so an interrupted restore can be finished by running it again.
 	done := slices.DeleteFunc(slices.Clone(plan.Topics), func(t *Topic) bool { return t.Local || waiting[t.Name] })
 	err = r.release(ctx, done)
 	if err == nil && !r.ReadOnly {
@@ -259,9 +262,10 @@ func (r *restorer) release(ctx context.Context, topics []*Topic) error {
 // backupTimeout limits awaitBackup. It exceeds the default interval between backups.
 const backupTimeout = 45 * time.Second
 
-// awaitBackup waits until the new cluster's backup includes every partition whose restore omitted
-// segments. Until then only the local disks record which history was chosen. If the disks were
-// lost, the cluster would continue the newest history in the store instead.
+// awaitBackup waits until the new cluster has backed up each partition that was restored without
+// some of its remote segments. Until then, only the local disks record that these segments were
+// left out. If the disks were lost, the cluster would continue from the newest segments in the
+// store, and the omitted records would come back.
 func (r *restorer) awaitBackup(ctx context.Context, plan *Plan, topics []*Topic) {
 	var unsaved []*Partition
 	for _, t := range topics {

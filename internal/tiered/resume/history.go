@@ -22,7 +22,7 @@ func epochAt(s tiered.Segment, offset int64) int32 {
 	return catalog.Lineage{Epochs: s.Epochs}.EpochAt(offset)
 }
 
-// Newest returns the finished segment with the newest record.
+// Newest returns the fully uploaded segment that has the newest record.
 func Newest(view catalog.View) (tiered.Segment, bool) { return newestOf(finished(view)) }
 
 func newestOf(segments []tiered.Segment) (tiered.Segment, bool) {
@@ -42,9 +42,10 @@ func finished(view catalog.View) []tiered.Segment {
 	return segments
 }
 
-// isNewer reports whether a segment ends with a newer record than a log does. As when the
-// controller compares replicas, the later leader epoch wins, so an abandoned history never replaces
-// its successor. An empty log is compared by offset only.
+// isNewer reports whether the last record of the remote segment s is newer than the last record of
+// the local log. The later leader epoch wins, even at a lower offset, as when the controller
+// compares replicas. So records that an unclean election has discarded never replace those of the
+// new leader. If the local log is empty, only the offsets are compared.
 func isNewer(s tiered.Segment, local catalog.Lineage) bool {
 	return isNewerRecord(LastEpoch(s), s.Last, local)
 }
@@ -57,42 +58,51 @@ func isNewerRecord(epoch int32, offset int64, local catalog.Lineage) bool {
 	return epoch > last
 }
 
-// hasPassedDeletions reports whether the catalog records deleted segments, and the log has reached
-// both the offset and the epoch of the newest deleted record.
+// hasPassedDeletions reports whether the local log has reached the newest record that was deleted
+// from the remote store, in both offset and leader epoch. It returns false if no remote segment is
+// known to be deleted.
 func hasPassedDeletions(view catalog.View, local catalog.Lineage) bool {
 	epoch, end := view.LastDeleted()
 	return end > 0 && end <= local.End && !isNewerRecord(epoch, end-1, local)
 }
 
-// contradicts reports whether the log has a later leader epoch than s at the end of s, or at its
-// own end if the log is shorter.
+// contradicts reports whether the local log has diverged from the remote segment s. That is so if,
+// at the segment's last offset, the log has a later leader epoch than the segment. If the log ends
+// before that offset, the epoch of its last record is used.
 func contradicts(local catalog.Lineage, s tiered.Segment) bool {
 	return local.Start < local.End && local.EpochAt(min(s.Last, local.End-1)) > LastEpoch(s)
 }
 
-// isOverruled reports whether a segment wins against a local log that contradicts it. laterEpochs
-// are the epochs that followed the segment in the log from which it was copied.
+// isOverruled reports whether a remote segment should replace a local log that has diverged from
+// it, although the local log ends with a higher leader epoch. laterEpochs are the epochs that
+// followed the segment in the log of the broker that uploaded it. For example:
 //
-// For example, broker A writes the segment in epoch 1. Broker B leads epoch 2 without these
-// records, and appends records that are never committed. A leads epoch 3, and commits and copies
-// the segment. B's last record has the higher epoch, but the partition continued with A's history.
-// If laterEpochs includes B's epoch, there is only one history, and compaction has merely moved the
-// start of that epoch.
+//  1. Broker A writes the segment in epoch 1.
+//  2. Broker B leads epoch 2 without these records. It appends records that are never committed.
+//  3. A leads epoch 3, and commits and uploads the segment. laterEpochs is [3].
+//
+// The partition has continued with A's records, so the segment replaces B's log. But if laterEpochs
+// includes B's epoch, the logs have not diverged at all. Compaction has merely changed the first
+// offset of that epoch.
 func isOverruled(local catalog.Lineage, laterEpochs []int32) bool {
 	last := local.EpochAt(local.End - 1)
 	return len(laterEpochs) > 0 && slices.Max(laterEpochs) > last && !slices.Contains(laterEpochs, last)
 }
 
-// newerThan returns the segments that are newer than a log, the newest first.
+// newerThan returns the remote segments that end with a newer record than the local log does, the
+// newest first.
 func newerThan(segments []tiered.Segment, local catalog.Lineage) []tiered.Segment {
 	newer := slices.DeleteFunc(slices.Clone(segments), func(s tiered.Segment) bool { return !isNewer(s, local) })
 	slices.SortStableFunc(newer, func(a, b tiered.Segment) int { return CompareNewest(b, a) })
 	return newer
 }
 
-// savedStartOf returns the highest log start offset in the backup files that applies to history. It
-// ignores a saved start if history has records of a later leader epoch below that start. A leader
-// cannot delete the records of a later leader, so such a start belongs to another history.
+// savedStartOf returns the highest log start offset that the backup files record for p. The history
+// argument has the leader epochs of the log for which the offset is needed.
+//
+// A saved offset is ignored if the record just below it was written by a later leader than the one
+// that saved it. A leader cannot have deleted the records of a later leader, so that offset must
+// refer to a log that has diverged from this one.
 func savedStartOf(files []*backup.File, p tiered.Partition, history catalog.Lineage) int64 {
 	var start int64
 	for _, f := range files {
@@ -106,8 +116,12 @@ func savedStartOf(files []*backup.File, p tiered.Partition, history catalog.Line
 	return start
 }
 
-// localStartIn returns the local log's start offset if that start also applies to the history that
-// replaces the log. Otherwise it returns 0.
+// localStartIn returns the start offset to keep when the local log is replaced by the remote log
+// that the history argument describes.
+//
+// The local start offset is kept if it is below the remote log's end, and both logs have the same
+// leader epoch there. For an empty local log the epochs are not compared. In all other cases the
+// result is 0.
 func localStartIn(history, local catalog.Lineage) int64 {
 	if local.Start < history.End && (local.Start == local.End || local.EpochAt(local.Start) == history.EpochAt(local.Start)) {
 		return local.Start
@@ -115,8 +129,8 @@ func localStartIn(history, local catalog.Lineage) int64 {
 	return 0
 }
 
-// firstCopied returns the first offset of history that is in a finished segment, or history.End if
-// there is none.
+// firstCopied returns the first offset that is in a fully uploaded segment, for the log that the
+// history argument describes. It returns history.End if there is none.
 func firstCopied(view catalog.View, history catalog.Lineage) int64 {
 	for s := range view.From(history, history.Start) {
 		return max(s.First, history.Start)
@@ -124,8 +138,9 @@ func firstCopied(view catalog.View, history catalog.Lineage) int64 {
 	return history.End
 }
 
-// firstUnsaved returns the first offset at or above from whose local record has no verified copy. A
-// copy counts only if it belongs to history and passes isStored.
+// firstUnsaved returns the offset of the first local record that is not safely in the remote store.
+// The search starts at the from argument. A remote segment counts only if isStored returns true for
+// it, and only as far as its leader epochs agree with both local and history.
 func firstUnsaved(view catalog.View, history, local catalog.Lineage, from int64, isStored func(tiered.Segment) bool) int64 {
 	end := from
 	for s := range view.From(local, from) {
@@ -139,8 +154,10 @@ func firstUnsaved(view catalog.View, history, local catalog.Lineage, from int64,
 	return end
 }
 
-// segmentBefore returns the segment that contains the record just before the log start. If several
-// histories qualify, the latest leader epoch wins.
+// segmentBefore returns the remote segment that contains the record just before the start of the
+// local log. After an unclean election, several segments may have different records at that offset.
+// The record with the latest leader epoch wins, unless that epoch is above the one of the first
+// local record.
 func segmentBefore(segments []tiered.Segment, local catalog.Lineage) (best tiered.Segment, found bool) {
 	offset := local.Start - 1
 	bestEpoch := int32(-1)

@@ -11,14 +11,18 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// Kafka's APIs offer no lock, so runs exclude each other with claim marks. Each run writes a claim,
-// and the first claim by generation and id holds the cluster. On every poll the holder deletes all
-// later claims, which makes their runs give up. If a later run's claim survives for claimTimeout,
-// that run assumes that the holder has crashed, and deletes the holder's claim.
+// Only one run of the balancer may move replicas at a time, but Kafka's APIs offer no lock. So the
+// lock is built from cluster-wide settings:
+//
+//  1. Each run asks for the lock by writing a setting, called its claim.
+//  2. Claims are sorted by generation number and run id. The first claim holds the lock.
+//  3. On every poll, the holder deletes the other claims, which makes their runs give up.
+//  4. If a waiting run's claim is still there after claimTimeout, that run assumes that the holder
+//     has crashed, and deletes the holder's claim.
 //
 // A holder that was merely slow finds its claim gone on its next poll, and stops. So two runs can
-// overlap for one step. This is safe because every move is marked and checked against the cluster
-// before it starts, and the new holder adopts all marked moves.
+// overlap for one step. This is safe: before a replica move starts, it is recorded in the settings
+// and checked against the cluster. The new holder takes over all recorded moves.
 
 const (
 	claimTimeout = 5 * time.Second
@@ -29,14 +33,16 @@ const (
 
 var errBehind = errors.New("the broker is behind the controller")
 
-// marker reads and writes the marks of one run: the cluster-wide settings that store its state.
+// marker reads and writes the cluster-wide settings in which one run of the balancer stores its
+// state. These settings are called marks.
 type marker struct {
 	client Client
 	claim  claim
-	// stamp is the numbered setting sent with the latest write. A broker that shows it has applied
-	// that write.
+	// stamp is a counter that is added to each write, as one more cluster-wide setting. A broker
+	// whose settings contain the current stamp has applied the latest write.
 	stamp stamp
-	stale []string // stale names the stamp settings of earlier writes, for the next write to delete.
+	// stale names the counter settings that earlier writes have left. The next write deletes them.
+	stale []string
 	// off is set if the user may not change cluster-wide settings. The run then stores no state, so
 	// it does not lock out other runs, and other processes cannot resume or cancel its moves.
 	off bool
@@ -55,17 +61,20 @@ func (k *marker) read(ctx context.Context) (*marks, error) {
 	return parseMarks(found.shared), err
 }
 
-// write applies edits to the cluster-wide settings together with a new stamp (a uniquely numbered
-// setting), and waits until AnyBroker shows the stamp. Brokers apply metadata in order, so that
-// broker has then seen every change committed before the call. Without edits, write serves as a
-// read barrier.
+// write applies edits to the cluster-wide settings, and waits until the broker that this run reads
+// from has applied them. To detect that, it adds a uniquely numbered setting (a stamp), and polls
+// until the broker returns it.
+//
+// Brokers apply metadata in order, so that broker has then seen every change committed before the
+// call. A write without edits therefore ensures that the next read is current.
 func (k *marker) write(ctx context.Context, edits ...request.ConfigEdit) error {
 	if k.off {
 		return sleep(ctx, time.Second)
 	}
 	edits = append(slices.Clone(edits), deleteMarks(k.stale)...)
 	k.stamp.count++
-	// Remember the stamp before sending it, because a request that fails may still take effect.
+	// Note the name of the counter setting before sending it, so that a later write deletes it.
+	// Even a request that fails may have created the setting.
 	k.stale = append(k.stale, k.stamp.name())
 	err := k.client.editBroker(ctx, allBrokers, append(edits, setMark(k.stamp.name())))
 	if err != nil {
@@ -75,7 +84,7 @@ func (k *marker) write(ctx context.Context, edits ...request.ConfigEdit) error {
 	return k.await(ctx, AnyBroker, catchUpTimeout, func(m *marks) bool { return slices.Contains(m.stamps, k.stamp) })
 }
 
-// deleteMarks returns the edits that delete the named marks.
+// deleteMarks returns the config edits that delete the named settings.
 func deleteMarks(names []string) (edits []request.ConfigEdit) {
 	for _, name := range names {
 		edits = append(edits, request.DeleteConfig(name))
@@ -126,8 +135,9 @@ func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err 
 			return false, ErrBusy
 		}
 		if place == 0 || k.claim.role == cancelling || time.Now().After(deadline) {
-			// Use the settings just read to find the stamps that dead runs have left. The argument
-			// seen may be outdated, because a killed run's last write can arrive late.
+			// Each run keeps a write counter (a stamp) in the cluster-wide settings. Delete the
+			// stamps of dead runs. Take them from the settings just read, and not from the older
+			// seen argument, because the last write of a killed run can arrive late.
 			isAlive := func(s stamp) bool {
 				return slices.ContainsFunc(now.claims[place:], func(c claim) bool { return c.id == s.id })
 			}
@@ -165,7 +175,8 @@ func (k *marker) hold(ctx context.Context) (*marks, error) {
 		return m, err
 	}
 	if !slices.Contains(m.claims, k.claim) {
-		// The response may have come from a broker with stale metadata. Read again after a barrier.
+		// This run seems to have lost the lock, but the broker's metadata may just be stale. An
+		// empty write waits until the broker has caught up. Then read again.
 		err = k.write(ctx)
 		if err != nil {
 			return nil, err
@@ -191,8 +202,8 @@ func (k *marker) hold(ctx context.Context) (*marks, error) {
 	return m, k.client.editBroker(ctx, allBrokers, refusals)
 }
 
-// release unlocks the cluster by deleting the run's claim and stamp settings. It applies edits in
-// the same request.
+// release gives up the exclusive right to move replicas. It deletes the cluster-wide settings that
+// serve as this run's lock and write counter. The given edits are sent in the same request.
 func (k *marker) release(ctx context.Context, edits ...request.ConfigEdit) error {
 	if k.off {
 		return nil

@@ -28,7 +28,8 @@ func (c Client) allTopics(ctx context.Context) (*kmsg.MetadataResponse, error) {
 	return existingTopics(request.AllMetadata(ctx, c.to(AnyBroker)))
 }
 
-// someTopics asks for the brokers that are up, and for the topics of these names that exist.
+// someTopics sends a Metadata request for the named topics. The result lists the live brokers, and
+// omits the topics that do not exist.
 func (c Client) someTopics(ctx context.Context, names []string) (*kmsg.MetadataResponse, error) {
 	return existingTopics(request.Metadata(ctx, c.to(AnyBroker), names...))
 }

@@ -37,8 +37,9 @@ func (s *State) Watched() time.Duration {
 	return watched
 }
 
-// readFlow reads the end offsets into s, and derives rates from their growth since before, which
-// may be nil. End offsets reveal every producer, regardless of its settings and timestamps.
+// readFlow reads the partitions' end offsets into s. It computes write rates by comparing them with
+// those of the previous state (the before argument), which may be nil. End offsets are used because
+// they grow with every record, whatever the producer's settings and timestamps are.
 func (c *Client) readFlow(ctx context.Context, s, before *State) {
 	all := s.AllPartitions()
 	if before == nil || time.Since(before.at) > maxGap {

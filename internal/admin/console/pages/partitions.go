@@ -19,8 +19,9 @@ type selection struct {
 	conditions []string
 }
 
-// narrow filters the partitions with keep, unless value is empty. words and value describe the
-// filter in the title.
+// narrow keeps only the partitions for which keep returns true. It also adds the filter to the page
+// title, for example with words = "of topic" and value = "orders". It does nothing if value is
+// empty.
 func (s *selection) narrow(value, words string, keep func(*cluster.Partition) bool) {
 	if value != "" {
 		s.partitions = only(s.partitions, keep)

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// hidden replaces a value that may be a secret, as in Kafka's logs.
+// hidden is the text that is logged in place of a value that may be a secret, as in Kafka.
 const hidden = "[hidden]"
 
 // shown returns the value of a setting, or "[hidden]" if the setting may be a secret.
@@ -55,8 +55,9 @@ func configured(kind kmsg.ConfigResourceType, name string) key {
 	return named(nameOf(kind, configTypes), name)
 }
 
-// shownOf is like shown, but accepts any type of config resource. For a logger it reveals only
-// valid log levels, and for an unknown type nothing.
+// shownOf returns the value of a setting for the audit log, or "[hidden]" if it may be a secret.
+// For a broker logger, only valid log levels are shown. For an unknown type of config resource, all
+// values are hidden.
 func shownOf(kind kmsg.ConfigResourceType, name string, value *string) *string {
 	if scope, ok := configScopes[kind]; ok {
 		return shown(scope, name, value)

@@ -75,8 +75,8 @@ var DeletedTopics = kind(func(r *Record, req *kmsg.DeleteTopicsRequest) {
 }, func(r *Record, resp *kmsg.DeleteTopicsResponse) {
 	for _, t := range resp.Topics {
 		k := named("topic", r.topicName(orEmpty(t.Topic), t.TopicID))
-		// If this node did not know the topic when the request arrived, the resource is keyed by
-		// its id.
+		// If this node did not know the topic when the request arrived, the audit record lists the
+		// topic under its id instead of its name.
 		if byID := named("topic", metadata.UUID(t.TopicID).String()); len(r.waiting[byID]) > 0 {
 			k = byID
 		}

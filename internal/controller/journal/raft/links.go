@@ -37,8 +37,8 @@ type links struct {
 	// own contains the endpoints that the log should store for this voter. It is nil until
 	// keepEndpoints has chosen them.
 	own atomic.Pointer[[]journal.Endpoint]
-	// ownIsFinal is true once chooseEndpoints need not run again. Only the goroutine of
-	// keepEndpoints uses it.
+	// ownIsFinal is true once the endpoints above are settled, and need not be chosen again. Only
+	// the goroutine of keepEndpoints uses it.
 	ownIsFinal bool
 
 	// stop cancels the running snapshot download, and over is closed when the download has ended.
@@ -55,11 +55,12 @@ type link struct {
 	cancel context.CancelFunc
 	wake   chan struct{} // wake signals that queue has requests.
 
-	mu        sync.Mutex
-	at        voterAddresses
-	turn      int        // turn selects the next alternative address to try.
-	conn      *peer.Conn // conn is the latest connection, and may be closed.
-	confirmed bool       // confirmed is true if the process on conn is the voter.
+	mu   sync.Mutex
+	at   voterAddresses
+	turn int        // turn selects the next alternative address to try.
+	conn *peer.Conn // conn is the latest connection, and may be closed.
+	// confirmed is true if the remote end of conn has identified itself as the expected voter.
+	confirmed bool
 	queue     []*MessageRequest
 	size      int
 	// lastResponse is the error text of the voter's latest response. It suppresses repeated log
@@ -93,9 +94,9 @@ func (s *links) start() {
 // maxUnlisted limits the number of links to nodes outside the voter set.
 const maxUnlisted = 16
 
-// addUnlisted records the return address of a message's sender, so that this node can respond. The
-// sender may have been added by a change that this node lacks, or may be a known voter that has
-// moved.
+// addUnlisted records the address of the sender of a Raft message, so that this node can respond.
+// The sender may be a new voter whose addition is not in this node's log yet, or a known voter
+// whose address has changed.
 func (e *eventLoop) addUnlisted(from journal.Voter) {
 	at, _ := from.Endpoint(e.o.Listener)
 	if e.links == nil || at.Host == "" {
@@ -365,7 +366,7 @@ func (l *link) answered(resp kmsg.Response, err error) {
 	}
 }
 
-// rejection returns the subject of the health problem that is reported while the voter rejects this
+// rejection returns the name under which a health problem is reported while the voter rejects this
 // node's messages.
 func (l *link) rejection() string { return fmt.Sprintf("voter %d rejects messages", l.id) }
 
@@ -401,7 +402,8 @@ func (s *links) stopFetch() {
 }
 
 func (l *link) fetch(ctx context.Context, f *download) error {
-	// An unconfirmed address is acceptable, because a node that does not lead refuses the request.
+	// The process at this address may not have confirmed that it is the expected voter. That does
+	// no harm, because only the leader serves FetchSnapshot.
 	addr, _ := l.address()
 	conn, err := l.s.e.o.dial(ctx, addr)
 	if err != nil {

@@ -8,10 +8,10 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 )
 
-// A node whose log was rebuilt by gregor recover asks the former voters at startup whether one of
-// them was recovered too. If the network is partitioned at that time, two recovered nodes can both
-// become leaders. Each keeps looking for its former voters in takeBack, and so discovers the other
-// leader when the partition heals.
+// gregor recover rebuilds the metadata log of one node. At startup, that node asks the other former
+// voters whether one of them was recovered too. If the network is partitioned at that time, two
+// recovered nodes can both become leaders. Each keeps trying to reach the former voters in order to
+// add them back, and so discovers the other leader when the network heals.
 
 var (
 	errTwoLeaders = errors.New("the cluster has two leaders")
@@ -27,13 +27,18 @@ func TwoLeadersAdvice(logDir string) string {
 			"and run gregor recover --config FILE on the one that you keep, with --from for the other", logDir)
 }
 
-// checkRival returns errTwoLeaders if a former voter leads a quorum without this node, and
-// errRivalWins if this node must stop as a result.
+// checkRival detects that the cluster has split in two after gregor recover. It returns an error if
+// the given former voter leads a quorum that does not include this node.
 //
-// A single voter yields to a quorum of several voters. Of two single voters, the node with the
-// higher id yields. The other side continues, the stopped node is refused at its next start, and
-// neither log is changed. A node never yields to a quorum that was not recovered, because that
-// quorum's voters may have been reformatted and have no metadata.
+// The error is errRivalWins, which stops this node, if all of the following hold. Otherwise it is
+// errTwoLeaders.
+//   - This node is the only voter of its quorum.
+//   - The other quorum has several voters, or its only voter has a lower id than this node.
+//   - The other quorum was recovered too. If it was not, its voters may have been reformatted and
+//     have no metadata.
+//
+// The other quorum then continues, and this node is refused at its next start. Neither log is
+// changed.
 func (e *Engine) checkRival(who identity) error {
 	if !who.Leads || slices.Contains(who.Quorum, e.o.NodeID) {
 		return nil

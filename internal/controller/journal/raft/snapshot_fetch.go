@@ -26,8 +26,8 @@ import (
 type download struct {
 	leader int32
 	c      metalog.Checkpoint
-	// offer is the leader's latest MsgSnap for this snapshot. The event loop replaces it while the
-	// downloading goroutine reads its term.
+	// offer is the leader's latest MsgSnap for this snapshot. It is atomic because the event loop
+	// may replace it while the downloading goroutine reads the Raft term from it.
 	offer atomic.Pointer[pb.Message]
 	path  string
 	file  vfs.File
@@ -49,7 +49,8 @@ func startDownload(o *Options, leader int32, c metalog.Checkpoint) (*download, e
 // handleOffer processes a leader's MsgSnap. It starts a download, unless the snapshot is
 // unnecessary or already available.
 func (e *eventLoop) handleOffer(m *pb.Message) error {
-	// Store Raft's pending entries first, so that numberSnapshot sees the same log as Raft.
+	// Write Raft's pending entries to the log first. The code below checks whether the log already
+	// has the snapshot's records, and must see the same entries as Raft.
 	if err := e.drain(); err != nil {
 		return err
 	}
@@ -58,7 +59,9 @@ func (e *eventLoop) handleOffer(m *pb.Message) error {
 	_, have := e.numberSnapshot(c)
 	switch {
 	case m.GetTerm() < now.GetTerm() || have:
-		return e.stepOffer(m) // Raft answers a stale or redundant offer without the file.
+		// The snapshot is from an old term, or the log already has its records. Raft can answer
+		// without a download.
+		return e.stepOffer(m)
 	case e.fetched != nil && e.fetched.ID() == c.ID():
 		return e.stepOffer(m)
 	case m.GetTerm() > now.GetTerm() || now.Lead != m.GetFrom():
@@ -88,9 +91,9 @@ func (e *eventLoop) handleOffer(m *pb.Message) error {
 	return nil
 }
 
-// stepOffer passes a snapshot offer to Raft. Raft accepts only a snapshot that lists this node, but
-// a new voter may receive a snapshot from before its addition. In that case the node is temporarily
-// listed as a learner.
+// stepOffer passes the leader's MsgSnap to Raft. Raft accepts only a snapshot that lists this node
+// as a member. But a new voter may receive a snapshot that was taken before it joined. In that case
+// stepOffer temporarily lists the node as a learner.
 func (e *eventLoop) stepOffer(m *pb.Message) error {
 	if err := e.drain(); err != nil {
 		return err
@@ -191,9 +194,12 @@ func (e *eventLoop) install(s *pb.Snapshot) error {
 	if err := e.log.Replace(filepath.Join(e.dir, fetchName(c)), c); err != nil {
 		return err
 	}
-	// Raft now uses the voters in the offer, but this node must use the voters in its log, as it
-	// would after a restart. Record Raft's set, drop the learner that stepOffer added, and let
-	// adoptVoters apply the difference.
+	// The Raft library now uses the voters listed in the leader's MsgSnap. But this node must use
+	// the voters in its own log, as it would after a restart. So store the library's voters in
+	// e.config, from which adoptVoters computes the changes to apply.
+	//
+	// If this node is not among these voters, it was listed as a learner only to make the library
+	// accept the snapshot. Remove it again.
 	e.config = metalog.VoterSet{}
 	for _, id := range s.GetMetadata().GetConfState().GetVoters() {
 		e.config.Voters = append(e.config.Voters, journal.Voter{ID: nodeID(id)})
@@ -212,9 +218,9 @@ func (e *eventLoop) install(s *pb.Snapshot) error {
 	return e.log.LoadSnapshot(e.handler)
 }
 
-// offerAgain makes Raft repeat its unacknowledged snapshot offers once per election timeout,
-// because an offer may be lost or a download may fail. A repeated offer does not interrupt a
-// running download.
+// offerAgain makes the Raft leader resend MsgSnap, once per election timeout, to the voters that
+// still need a snapshot. The message may have been lost, or the voter's download may have failed. A
+// repeated MsgSnap does not interrupt a running download.
 func (e *eventLoop) offerAgain() {
 	e.offerTicks++
 	if e.offerTicks < electionTicks || !e.isLeader {

@@ -15,9 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// takeBack re-adds the voters that gregor recover has left out of the quorum, each as soon as it
-// runs and has caught up as an observer. A voter is deleted from the list of former voters once a
-// committed voter set contains it, so a later removal by the operator is not undone.
+// takeBack adds the voters back that gregor recover has left out of the quorum. Each is added as
+// soon as it runs and has caught up as an observer.
+//
+// Once the addition is committed, the voter is deleted from gregor-former-voters.json. So if the
+// operator removes that voter later, it is not added again.
 func (s *links) takeBack(ctx context.Context) {
 	e := s.e
 	const byHand = "add it with kafka-metadata-quorum --bootstrap-controller HOST:PORT --command-config ITS_PROPERTIES add-controller"

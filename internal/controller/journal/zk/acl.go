@@ -13,14 +13,14 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// A cluster is open or protected as a whole, depending on the ACL of ownPath. New znodes follow
-// that ACL, not the setting of the broker that creates them. Otherwise, during a rolling restart, a
-// controller with zookeeper.set.acl would write a log that other brokers cannot read, and a
-// controller without the setting would write the users' keys into open znodes of a protected
-// cluster.
+// The znodes of a cluster are either all open to everybody or all protected. The ACL of /gregor
+// decides which. A new znode follows that ACL, and not zookeeper.set.acl of the broker that creates
+// it. Otherwise two things could go wrong during a rolling restart that changes the setting:
+//   - A controller with the setting would write a metadata log that other brokers cannot read.
+//   - A controller without it would write the users' credentials into open znodes.
 //
-// Only the registration of a broker follows the broker's own setting. So the ACLs of the
-// registrations show which brokers have the setting, and under which identities they are
+// Only the znode with which a broker registers follows the broker's own setting. So the ACLs of
+// these znodes show which brokers have the setting, and under which identities they are
 // authenticated.
 
 var (
@@ -67,7 +67,8 @@ func (c *Client) acl(p string) []gozk.ACL {
 	return aclFor(p, c.owners)
 }
 
-// configuredOwners returns creatorACL if zookeeper.set.acl is true, and nil otherwise.
+// configuredOwners returns the ACL that gives this client full access if zookeeper.set.acl is true.
+// Otherwise it returns nil, which leaves znodes open to everybody.
 func (o *Options) configuredOwners() []gozk.ACL {
 	if o.OwnZnodes {
 		return creatorACL
@@ -176,8 +177,9 @@ func (s *session) findOwners(ctx context.Context) ([]gozk.ACL, error) {
 	o := &s.c.o
 	found, err := s.getACL(ctx, ownPath)
 	if errors.Is(err, gozk.ErrNoNode) && !o.OwnZnodes {
-		// There is no log yet. If kafka-configs has protected the first users of this new cluster,
-		// protect the log too, because their keys will be copied into it.
+		// ZooKeeper has no metadata log yet, so the cluster is new. kafka-configs may already have
+		// created users, and protected their znodes with an ACL. Give the log the same protection,
+		// because the users' credentials will be copied into it.
 		found, err = s.getACL(ctx, usersPath)
 	}
 	switch {

@@ -16,9 +16,11 @@ type Znode struct {
 // Znodes are znodes by their path below the chroot.
 type Znodes map[string]Znode
 
-// Read reads the znodes in which Apache Kafka keeps its state. earlier is nil, or the result of a
-// previous Read during the same freeze. The partition states are copied from earlier, because they
-// make up most of the znodes, and only the fenced controller could change them.
+// Read reads the znodes in which Apache Kafka keeps its state.
+//
+// The earlier argument may be nil. Otherwise it is the result of a previous Read, and Freeze must
+// have kept Kafka's controller fenced ever since. Only that controller changes the partition
+// states, so they are reused instead of being read again. They make up most of the znodes.
 func (m *Migration) Read(ctx context.Context, earlier Znodes) (all Znodes, err error) {
 	err = m.c.inSession(ctx, func(s *session) error {
 		all = Znodes{}

@@ -10,8 +10,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// The znodes of users and brokers are called entities here. Tools write them too, so the mirror
-// reads each entity before writing it.
+// This file copies the settings of users and brokers from the metadata to their znodes, which it
+// calls entities. kafka-configs --zookeeper writes these znodes too, so the controller reads each
+// of them before overwriting it.
 
 // entityParents are the parents of the znodes that kafka-configs --zookeeper changes.
 var entityParents = []string{usersPath, brokerConfigsPath}
@@ -30,11 +31,11 @@ func entitiesAmong(sets ...map[string][]byte) subtrees {
 	return entities
 }
 
-// copiedEntities is the mirror's state about the znodes of users and brokers. It is reset at each
-// election.
+// copiedEntities is what the controller tracks while it copies the settings of users and brokers
+// from the metadata to their znodes. It is reset at each controller election.
 type copiedEntities struct {
-	// touched contains the znodes that a tool has written, which the next pass must compare with
-	// the metadata.
+	// touched contains the znodes that a tool has written. They are compared with the metadata the
+	// next time that the controller updates the znodes.
 	touched subtrees
 	spared  unannounced
 	erased  erasedCredentials
@@ -42,18 +43,20 @@ type copiedEntities struct {
 	// applied.
 	appliedUntil time.Time
 
-	// doubtful is true if unexpected data in the znodes probably does not come from kafka-configs,
-	// and so must be corrected soon. It is cleared when all znodes are next compared with the
-	// metadata.
+	// doubtful is true if differences between the znodes and the metadata are probably an accident,
+	// and not a change made with kafka-configs. The znodes must then be corrected soon. The next
+	// comparison of all znodes clears the flag.
 	doubtful     bool
 	usersCreated int64 // the zxid of the creation of usersPath
 
-	stuck map[requestZnode]bool // the announcements that could not be applied
-	// newAndUnreadable contains the unreadable znodes of users and brokers that have no settings in
-	// the metadata yet. Their announcements stay pending until the brokers may read the znodes.
+	stuck map[requestZnode]bool // the change notifications that could not be applied
+	// newAndUnreadable contains the znodes that the controller may not read, of users and brokers
+	// that have no settings in the metadata yet. Their change notifications stay pending until the
+	// znodes become readable.
 	newAndUnreadable subtrees
-	// corrected contains the znodes whose data was restored after a wrong ACL, but that are still
-	// listed below distrustedPath. See trustAgain.
+	// corrected contains znodes whose ACL once locked the brokers out, and whose data has since
+	// been rewritten from the metadata. Values in them are still not accepted, until trustAgain
+	// lifts that restriction.
 	corrected map[string]correction
 }
 
@@ -67,9 +70,12 @@ func newCopiedEntities() copiedEntities {
 	}
 }
 
-// rereadEntities prepares an incremental update from the znodes in old to the znodes in want. Tools
-// may have changed the znodes of users and brokers, so it replaces their data in old with the data
-// in ZooKeeper. It also adds the users and brokers that are due for a comparison to both maps.
+// rereadEntities reads the znodes of users and brokers again before an incremental update, because
+// tools may have changed them.
+//
+// The map old has the data that the znodes are believed to contain, and is corrected from
+// ZooKeeper. The map want has the data to write. Other users and brokers that are due to be
+// compared with the metadata are added to both maps.
 func (w *mirrorWrite) rereadEntities(image *metadata.Image, old, want map[string][]byte) (entities subtrees, err error) {
 	e := &w.m.entities
 	entities = entitiesAmong(old, want)
@@ -90,9 +96,12 @@ func (w *mirrorWrite) rereadEntities(image *metadata.Image, old, want map[string
 	return entities, err
 }
 
-// leaveOutNewAndUnreadable excludes the unreadable znodes of new users and brokers from mirroring.
-// Their announcements stay valid, unless the metadata now has settings for the same znode. In that
-// case the znode is marked as distrusted.
+// leaveOutNewAndUnreadable keeps this update from writing the znodes of new users and brokers that
+// the controller may not read.
+//
+// The change notification for such a znode stays pending, so its values can still be accepted
+// later. But if the metadata now has settings for the same user or broker, the znode is marked as
+// distrusted, which means that no values are accepted from it.
 func (w *mirrorWrite) leaveOutNewAndUnreadable(want map[string][]byte) error {
 	for p := range w.m.entities.newAndUnreadable {
 		w.leftOut[p] = true
@@ -106,16 +115,17 @@ func (w *mirrorWrite) leaveOutNewAndUnreadable(want map[string][]byte) error {
 	return nil
 }
 
-// compareAllEntities calls compareEntities for all users and brokers that have a znode, a baseline
-// or settings.
+// compareAllEntities decides for all users and brokers whether their znodes may be overwritten with
+// the values from the metadata. It covers those that have a znode, settings in the metadata, or a
+// record of known values below baselinesPath.
 func (w *mirrorWrite) compareAllEntities(distrusted subtrees, found, want map[string][]byte) error {
 	e := &w.m.entities
 	usersCreated, err := w.s.createdZxid(w.ctx, usersPath)
 	if err != nil {
 		return err
 	}
-	// No tool deletes /config/users itself. If it was created again, missing users are an accident,
-	// and must be restored soon.
+	// No tool deletes /config/users itself. So if that znode was deleted and created again, the
+	// users below it were lost by accident, and their znodes must be restored soon.
 	if usersCreated != e.usersCreated {
 		e.usersCreated = usersCreated
 		e.doubtful = true
@@ -133,11 +143,15 @@ func (w *mirrorWrite) compareAllEntities(distrusted subtrees, found, want map[st
 	return nil
 }
 
-// compareEntities decides which znodes of users and brokers the mirror may overwrite. found and
-// want contain their actual and desired data. A znode that a tool has changed, and whose change
-// notification may still arrive, is removed from both maps. For all other znodes, compareEntities
-// prepares the update of the baseline. A distrusted znode is always overwritten, because its data
-// would not be accepted anyway. The caller must call compareEntities before mirrorWrite.follow.
+// compareEntities decides which znodes of users and brokers may be overwritten with the values from
+// the metadata. The map found has their actual data, and the map want has the desired data.
+//
+// A znode is left alone if a tool has changed it and the tool's change notification may still
+// arrive. Such a znode is removed from both maps. This does not apply to the znodes in distrusted,
+// whose values would not be accepted anyway.
+//
+// For all other znodes, compareEntities also prepares to update the baseline, which is the
+// controller's record of the znode's values. It must be called before mirrorWrite.follow.
 func (w *mirrorWrite) compareEntities(entities, distrusted subtrees, found, want map[string][]byte) error {
 	if w.m.store.Write == nil {
 		return nil
@@ -175,31 +189,38 @@ func (w *mirrorWrite) compareEntities(entities, distrusted subtrees, found, want
 	return nil
 }
 
-// baselineOp returns the operations that set the baseline b to wanted. They must be correct even if
-// a client request concurrently adds a tool's values to the baseline (see overtaking.record).
+// baselineOp returns the ZooKeeper operations that store the wanted values in b. A baseline records
+// which values in the znode of a user or broker the controller already knows.
+//
+// The operations must tolerate a concurrent write to b. While it handles a client request,
+// overtaking.record may add values that a tool has written to the znode.
 func (w *mirrorWrite) baselineOp(b baseline, actual, wanted fingerprints) mirrorOp {
-	// If the znode is about to be overwritten, always write the baseline too, so that it keeps none
-	// of the old values.
+	// The znode is about to be overwritten. Always rewrite b too, the controller's record of the
+	// znode's values, so that it keeps none of the old values.
 	if !actual.equal(wanted) {
 		return b.rewrite(w.s, wanted)
 	}
-	// The znode was read before the baseline. If a tool has written the znode in between, the
-	// baseline may be right. So update the baseline only if the znode is unchanged.
+	// The znode needs no change, but b, the controller's record of the znode's values, may differ.
+	// The znode was read first. If a tool has written it since, b may be the newer of the two. So
+	// update b only on the condition that the znode is unchanged.
 	o := b.update(w.s, wanted)
 	switch {
 	case len(o.ops) == 0:
 	case actual != nil:
 		o.ops = append(o.ops, w.s.check(b.path, w.version(b.path)))
-	// Creating and deleting a znode is the only way to check in a multi that it does not exist.
+	// ZooKeeper has no operation that asserts within a multi that a znode is absent. Creating the
+	// znode and deleting it again has that effect.
 	default:
 		o.ops = append(o.ops, w.s.create(b.path, nil, 0), w.s.delete(b.path, anyVersion))
 	}
 	return o
 }
 
-// mayBeToolResult reports whether the state of the znode p could be the result of Apache Kafka's
-// kafka-configs. That tool writes valid JSON, and deletes the znode of a user together with the
-// last credential, unless the znode has children.
+// mayBeToolResult reports whether Apache Kafka's kafka-configs could have left the znode p as it
+// was found:
+//   - If the znode exists, it must contain valid JSON.
+//   - If it is missing, it must be the znode of a user, and have no children. The tool deletes such
+//     a znode when it removes the user's last credential.
 func (w *mirrorWrite) mayBeToolResult(p string, found map[string][]byte) bool {
 	data, exists := found[p]
 	if !exists {

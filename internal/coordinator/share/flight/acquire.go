@@ -44,15 +44,16 @@ func (w *Window) Skip(first, last int64) {
 	}
 }
 
-// maxOverrun limits how far a window may exceed MaxLocks in order to acquire a batch to its end. It
-// bounds the memory: a compressed batch may contain millions of records, and each may need its own
-// span.
+// maxOverrun is the number of records by which a fetch may exceed share.partition.max.record.locks
+// in order to acquire a whole batch. It bounds the memory: a compressed batch may contain millions
+// of records, and the delivery state of each may have to be tracked separately.
 const maxOverrun = 100_000
 
 // Acquire locks the available records of one batch of the log. It reports whether there were any,
 // and whether the fetch can go on with the next batch.
 func (w *Window) Acquire(g *Grant, first, last int64) (acquired, more bool) {
-	suspects := int64(0) // number of often-failed records acquired from this batch; see suspect
+	// suspects counts the records acquired from this batch whose delivery has often failed.
+	suspects := int64(0)
 	for at := max(first, w.start); at <= last; {
 		s := span{last: last}
 		if at < w.end {
@@ -89,10 +90,12 @@ func (w *Window) Acquire(g *Grant, first, last int64) (acquired, more bool) {
 	return acquired, g.Wanted > 0 && suspects == 0
 }
 
-// suspect reports whether records with this delivery count have failed often, and returns how many
-// records of their batch may be delivered together. A single record that crashes its consumers
-// would otherwise use up the deliveries of its neighbours. So each further delivery is half as
-// large, and the last delivery contains one record.
+// suspect reports whether records with this delivery count have failed often. It also returns how
+// many records of their batch may be delivered together.
+//
+// One record that crashes its consumers would use up the delivery attempts of all records that are
+// sent with it. To isolate that record, each further attempt delivers half as many records, and the
+// last attempt delivers only one.
 func (w *Window) suspect(deliveries int16, batchSize int64) (most int64, is bool) {
 	switch from := max(2, (w.MaxDeliveries+1)/2); {
 	case deliveries < from:

@@ -8,10 +8,12 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// Plan returns the id of the directory that holds, or will hold, the log of a partition. For a new
-// log, it chooses the directory whose id is wanted if that is online, and otherwise ranks the
-// directories with isBetter. Create follows this choice unless Unplan is called. Plan does no I/O.
-// It returns zero if all directories are offline.
+// Plan returns the id of the log directory that holds, or will hold, the log of a partition. It
+// returns zero if all directories are offline. It does no I/O.
+//
+// For a new log, the wanted argument names the preferred directory. If that is not online, Plan
+// picks the directory with the fewest logs, avoiding those that are cordoned, hung or full. A later
+// Create uses the chosen directory, unless Unplan is called first.
 func (d *Dirs) Plan(key ident.TopicPartition, wanted [16]byte) [16]byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()

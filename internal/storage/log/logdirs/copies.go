@@ -22,9 +22,10 @@ type Placement struct {
 	Sole    bool     // the partition has no other replica
 }
 
-// Select resolves a partition whose log was not opened at startup. It marks logs with another topic
-// id as stray. If there are several copies, it opens the best copy and sets the others aside. Use
-// Get and Broken to see the result.
+// Select uses the cluster metadata to choose the log of a partition that was not opened at startup.
+// It marks logs with the wrong topic id as stray. If the partition has logs in several log
+// directories, it opens the best one and renames the others. Afterwards, Get returns the open log,
+// or Broken tells why there is none.
 func (d *Dirs) Select(p Placement) error {
 	d.mu.Lock()
 	_, broken := d.broken[p.TopicPartition]
@@ -55,8 +56,8 @@ func (d *Dirs) Select(p Placement) error {
 	return d.setAside(logfile.ReasonStray, p.TopicPartition)
 }
 
-// isOfTopic reports whether a log with the topic id id belongs to topic. A log without an id is
-// assumed to belong to the topic of the same name.
+// isOfTopic reports whether the topic id stored in a log (the first argument) matches the id of a
+// topic. A log without an id is assumed to belong to the topic of the same name.
 func isOfTopic(id, topic [16]byte) bool { return id == topic || id == [16]byte{} }
 
 // candidate is one of several logs of the same partition that were found in different directories.
@@ -67,8 +68,9 @@ type candidate struct {
 	inDoubt bool // inDoubt is true if the topic id was lost and cannot be safely restored.
 }
 
-// selectCopy opens the best copy, after setting all others aside. If an error or a crash interrupts
-// it, a retry chooses the same copy. The partition's lock in Dirs.moving is held.
+// selectCopy chooses among the logs that a partition has in several log directories. It renames all
+// but the best one, keeping their files, and then opens the best one. If an error or a crash
+// interrupts it, a retry chooses the same log. The partition's lock in Dirs.moving is held.
 func (d *Dirs) selectCopy(p Placement) error {
 	list, err := d.candidates(p)
 	if err != nil {
@@ -114,8 +116,8 @@ func (d *Dirs) candidates(p Placement) ([]candidate, error) {
 		}
 		list = append(list, c)
 	}
-	// A copy whose topic id is in doubt loses against a copy that certainly has records of the
-	// topic, but not against an empty log.
+	// A log that has lost its topic id may belong to another topic of the same name. Rule such logs
+	// out if there is a log that has the right id and is not empty.
 	if slices.ContainsFunc(list, func(c candidate) bool { return c.ofTopic && !c.inDoubt && c.End > 0 }) {
 		for i, c := range list {
 			list[i].ofTopic = c.ofTopic && !c.inDoubt
@@ -140,14 +142,16 @@ func (d *Dirs) candidateOf(b brokenLog) (candidate, error) {
 	return c, err
 }
 
-// compare orders copies from worst to best.
+// compare orders the logs that one partition has in different log directories, from worst to best.
+// A log with the wrong topic id always loses.
 //
 // If the partition has other replicas, the later leader epoch wins, and then the longer log, as in
-// an election. The copy in the assigned directory has followed the leader most recently, so it
-// loses only if it has not caught up with the other copy.
+// an election. This normally favors the log in the assigned directory, which has fetched from the
+// leader most recently. That log loses only if it has not caught up with the other one.
 //
-// A sole replica that was recreated while its disk was absent has restarted at offset 0. Its later
-// epoch does not imply that it has the earlier records, so the longer log wins.
+// If the partition has only this replica, the epochs are ignored and the longer log wins. The
+// replica may have been recreated at offset 0 while its disk was absent. The new log then has the
+// later epoch, but none of the earlier records.
 func (p Placement) compare(a, b candidate) int {
 	epoch := cmp.Compare(a.LastEpoch, b.LastEpoch)
 	if p.Sole {
@@ -167,7 +171,8 @@ func compareBool(a, b bool) int {
 	return -1
 }
 
-// setCopyAside sets one of several copies aside. The partition's lock in Dirs.moving is held.
+// setCopyAside takes b out of use, for a partition that has logs in several log directories. It
+// renames the log's directory and keeps the files. The partition's lock in Dirs.moving is held.
 func (d *Dirs) setCopyAside(name ident.TopicPartition, b brokenLog, reason string) error {
 	l := removedLog{TopicPartition: name, dir: b.dir, path: b.path, offsets: b.offsets}
 	if err := d.writeNote(&l, reason); err != nil {

@@ -32,8 +32,9 @@ type removedLog struct {
 	offsets logfile.Offsets
 	retired string // retired is the path that the log's directory is renamed to.
 
-	note    *logfile.AsideNote // note is nil if the log is deleted instead of set aside.
-	topicID [16]byte           // topicID is set only if note is.
+	// note says why the log's files are kept under another name. It is nil if they are deleted.
+	note    *logfile.AsideNote
+	topicID [16]byte // topicID is set only if note is.
 }
 
 // delete is like Delete, but the caller holds the partitions' locks in Dirs.moving.
@@ -44,8 +45,8 @@ func (d *Dirs) delete(logs []ident.TopicPartition) error {
 	})
 }
 
-// filesOf returns the open log, broken log or copies of a partition. It does not include the future
-// log.
+// filesOf returns all logs of a partition: the open log, a log that could not be opened, or
+// duplicates in several log directories. It does not include the future log.
 func (d *Dirs) filesOf(name ident.TopicPartition) (list []removedLog) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -62,7 +63,8 @@ func (d *Dirs) filesOf(name ident.TopicPartition) (list []removedLog) {
 	return list
 }
 
-// takeOut unregisters the logs that filesOf returns. The partition's lock in Dirs.moving is held.
+// takeOut removes all logs of a partition from the maps of d, except a future log. It leaves the
+// files alone. The partition's lock in Dirs.moving is held.
 func (d *Dirs) takeOut(name ident.TopicPartition) {
 	list := d.filesOf(name)
 	d.mu.Lock()
@@ -87,8 +89,8 @@ func (d *Dirs) retireLater(dir *logDir, l removedLog) {
 	})
 }
 
-// retire renames the directories of unregistered logs to their -delete or -stray names. All logs
-// must be in dir.
+// retire renames the directory of each log in list, so that it ends in -delete or -stray. All these
+// logs must be in dir, and must no longer be in the maps of d.
 func (d *Dirs) retire(dir *logDir, list []removedLog) error {
 	// Drop the logs' checkpoint entries before the renames. Otherwise a crash would make the logs
 	// look missing, or a new partition of the same name would inherit their offsets. Continue on a
@@ -131,8 +133,9 @@ func (d *Dirs) retire(dir *logDir, list []removedLog) error {
 	return errors.Join(errs...)
 }
 
-// retired finishes the removal of a log whose directory has been renamed. It logs the event, and
-// schedules the deletion or registers the stray log.
+// retired finishes the removal of a log whose directory has been renamed, and logs a message. For a
+// deleted log, it schedules the deletion of the files. For a log that is kept and may be needed
+// again, it remembers the new location.
 func (d *Dirs) retired(l removedLog) {
 	switch {
 	case l.note == nil:
@@ -162,9 +165,11 @@ func (d *Dirs) retired(l removedLog) {
 	}
 }
 
-// clearLeftover frees the path for a partition's new log. An unregistered directory at that path
-// was left by a failed creation or deletion, or by an operator. It stays if it belongs to the topic
-// with the id keep. Otherwise it is set aside, or deleted if it has no records.
+// clearLeftover deals with a directory that already exists where a partition's new log is to be
+// created. A failed creation or deletion, or an operator, may have left it there.
+//   - If it belongs to the topic whose id is the keep argument, it stays.
+//   - Otherwise, if it has records, it is renamed and kept as a stray log.
+//   - Otherwise it is deleted.
 func (d *Dirs) clearLeftover(dir *logDir, key ident.TopicPartition, keep [16]byte) error {
 	l := removedLog{TopicPartition: key, dir: dir, path: dir.pathOf(key), offsets: noOffsets}
 	if !vfs.Exists(d.fs, l.path) {
@@ -190,8 +195,9 @@ func (d *Dirs) clearLeftover(dir *logDir, key ident.TopicPartition, keep [16]byt
 	return d.retire(dir, []removedLog{l})
 }
 
-// discardUnfinished removes the directory of a log that could not be created. Without a free
-// descriptor it cannot be emptied, but it can be renamed.
+// discardUnfinished removes the directory of a log that could not be created. The removal fails if
+// the process is out of file descriptors. The directory is then renamed, which needs no descriptor,
+// and is removed later.
 func (d *Dirs) discardUnfinished(dir *logDir, key ident.TopicPartition, path string) {
 	if d.fs.RemoveAll(path) == nil {
 		return

@@ -15,12 +15,12 @@ import (
 // as at startup. Copying the whole replica again would also work, but one flipped bit would then
 // cost a full copy, during which the partition has one replica less.
 
-// RepairClosed is like log.Log.Repair, but for a log that could not be opened; it returns
-// ErrNotFound for any other log. If no intact batch follows the damage, it truncates the file and
-// ignores records. Call Reopen afterwards, which may find further damage.
+// RepairClosed repairs a damaged range in a log that could not be opened. Like log.Log.Repair, it
+// overwrites the range with the given records. If no intact batch follows the damage, it truncates
+// the file instead. It returns ErrNotFound for a log that has not failed to open.
 //
 // The caller must ensure that another replica is intact, and that this replica is neither the
-// leader nor in the ISR.
+// leader nor in the ISR. Call Reopen afterwards, which may find further damage.
 func (d *Dirs) RepairClosed(topic string, partition int32, damage log.Damage, records []byte) (more bool, err error) {
 	defer d.moving.lock(ident.TopicPartition{Topic: topic, Partition: partition})()
 	b, err := d.brokenOf(topic, partition)
@@ -55,7 +55,8 @@ func (d *Dirs) Reopen(topic string, partition int32) (*log.Log, error) {
 	return l, err
 }
 
-// reopen opens a broken log. The partition's lock in Dirs.moving is held.
+// reopen tries to open a log that has failed or could not be opened before. The partition's lock in
+// Dirs.moving is held.
 func (d *Dirs) reopen(key ident.TopicPartition) (*log.Log, error) {
 	b, err := d.brokenOf(key.Topic, key.Partition)
 	if err != nil {

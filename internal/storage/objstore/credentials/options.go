@@ -10,8 +10,8 @@ import (
 // Source identifies where credentials come from.
 type Source int
 
-// The sources of credentials. Default tries SystemProperties through Instance in this order, and
-// uses the first that is configured.
+// The sources of credentials. Default tries the other sources in the order of this list, except
+// Anonymous, and uses the first that is configured.
 const (
 	Default Source = iota
 	SystemProperties
