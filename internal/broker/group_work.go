@@ -59,11 +59,12 @@ func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 	}
 	ctx, cancel := context.WithTimeout(b.server.Context(), stateTimeout)
 	defer cancel()
-	// The changes of one group run one at a time. Otherwise a deletion could overtake an
-	// initialization or a reset that still waits for a share coordinator. The late write would
-	// leave a start offset behind, which the next group of that name would inherit. If the group
-	// moves to another broker, this lock does not help, but the share coordinators refuse the
-	// remaining writes because they carry the old epoch.
+	// Change the share state of one group one operation at a time. Otherwise a deletion could
+	// overtake an initialization or a reset that still waits for a share coordinator. The late
+	// write would leave a start offset behind, which the next group of that name would inherit.
+	//
+	// This lock does not help if another broker becomes the group's coordinator. In that case the
+	// share coordinators refuse the late writes, because they carry the old epoch.
 	unlock := b.shareWork.lock(ctx, w.Group)
 	if unlock == nil {
 		b.finishGroupWork(group.Work{Group: w.Group, Error: stateTimeoutText})
@@ -152,11 +153,13 @@ func (b *Broker) askShareCoordinators(w *group.Work, epoch int32, op sharestate.
 // createShareState initializes the share state of a partition, unless it already has a start
 // offset. The result contains the state epoch that was found.
 //
-// A partition may have a start offset although the group does not list it as initialized: the last
-// step of an initialization or reset may have been lost, and Apache Kafka forgets all partitions of
-// a request if one fails. Kafka's share coordinator overwrites existing state, so createShareState
-// reads the state first. KeepPosition protects the time between the read and the write, in which
-// another attempt may succeed and consumers may start.
+// It reads the state first, because Kafka's share coordinator would overwrite a start offset. One
+// may exist although the group does not list the partition as initialized:
+//   - The last step of an initialization or reset may have been lost.
+//   - Apache Kafka forgets all partitions of a request if one of them fails.
+//
+// Between the read and the write, another attempt may succeed, and consumers may start. So the
+// write sets KeepPosition, which makes it do nothing if there is a start offset by then.
 func (b *Broker) createShareState(ctx context.Context, e sharestate.Event) sharestate.Result {
 	if ctx.Err() != nil { // do not send a request that has already timed out
 		return sharestate.Result{Err: kerr.CoordinatorNotAvailable, Text: stateTimeoutText}

@@ -178,8 +178,9 @@ func (v *Values) synonyms(name string) []Synonym {
 	for _, l := range v.layers {
 		for _, n := range group {
 			if r, ok := v.references[l.source][n]; ok {
-				// Show the reference and not its resolved value. Otherwise a user who may alter
-				// settings could read any file of the broker.
+				// The value refers to a config provider, as in ${file:PATH:KEY}. Show that text,
+				// and not what it resolves to. Otherwise a user who may alter settings could read
+				// any file of the broker.
 				add(n, r.written, l.source)
 			} else if text, ok := l.props[n]; ok {
 				add(n, text, l.source)

@@ -84,14 +84,15 @@ type Controller struct {
 	publishing *publishing
 	requests   sync.WaitGroup // requests that run in their own goroutines
 
-	mu     sync.Mutex // guards queue, closed and failed; not held while the machine decides
+	// mu guards the fields queue, closed and failed. It is not held while a request is processed.
+	mu     sync.Mutex
 	queue  []event
 	closed bool
 	failed error
 
 	// Only the event loop uses the following fields.
 	machine *machine // nil unless this node is the active controller
-	// ticking is true if the timer for the machine's ticks is running.
+	// ticking is true while the timer for the controller's periodic work is running.
 	ticking bool
 	stopped bool
 	// tenure identifies the period of leadership in which the current state machine was created.
@@ -103,7 +104,8 @@ type Controller struct {
 	// changed is the offset of the last appended record that changes the metadata. Replies wait
 	// until it is committed.
 	changed int64
-	// tickAfter pauses the machine's ticks until the loader has applied this offset.
+	// tickAfter is a metadata offset. The controller's periodic work pauses until this offset is
+	// committed and applied, so that it does not run too far ahead of the log.
 	tickAfter int64
 	commits   commitTimer
 }
@@ -248,8 +250,8 @@ func (c *Controller) submit(e event) {
 // Write returns journal.ErrNotLeader if this node is not the active controller, or loses that role
 // before the commit.
 func (c *Controller) Write(ctx context.Context, decide func(*metadata.Image) []metadata.Record) error {
-	// Use a placeholder request, so that the change waits for its commit like any request. The
-	// response in the variable written signals success; any other response is a failure.
+	// Wrap the change in a dummy request, so that it waits for its commit like any request. On
+	// success, the reply is the very response that is created here. Any other reply means failure.
 	req, written := kmsg.NewPtrIncrementalAlterConfigsRequest(), kmsg.NewPtrIncrementalAlterConfigsResponse()
 	replied := make(chan kmsg.Response, 1)
 	e := event{req: req, done: func(resp kmsg.Response) { replied <- resp }}

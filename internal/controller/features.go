@@ -154,8 +154,9 @@ func (m *machine) updateFeatures(e env, req *kmsg.UpdateFeaturesRequest) decisio
 		case u.Feature == metadata.ELRVersionFeature && u.MaxVersionLevel > 0:
 			records = append(records, m.minISRRecords(e)...)
 		case u.Feature == metadata.ELRVersionFeature:
-			// From now on min.insync.replicas may change without clearing the eligible leader
-			// replicas. So clear them now: they must not be used when the feature is enabled again.
+			// Eligible leader replicas (ELR) are being disabled. While they are, a change of
+			// min.insync.replicas does not clear the ELR lists, so the lists could become wrong.
+			// Clear them now, so that they are not used when the feature is enabled again.
 			records = append(records, m.clearAllELR()...)
 		}
 	}

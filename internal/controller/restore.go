@@ -7,8 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// checkRestore validates and returns the restore setting of a new topic, with which the topic
-// adopts the remote segments of an earlier topic. It returns nil for an ordinary topic.
+// checkRestore parses and validates the remote.log.restore setting of a new topic. That setting
+// makes the topic adopt the remote segments of an earlier topic. checkRestore returns nil if the
+// setting is absent.
 func (b *topicBatch) checkRestore(configs map[string]string) (*metadata.Restore, *apiError) {
 	text, restores := configs[metadata.RestoreKey]
 	if !restores {
@@ -65,12 +66,16 @@ func (b *topicBatch) prepareRestore(name string, r *metadata.Restore, partitions
 	}
 }
 
-// applyRestoreChange validates a change of settings for a topic that may be in a restore from
-// tiered storage. If the change ends the restore, it removes the restore setting from next.
+// applyRestoreChange validates a change of a topic's settings from old to next. A topic has the
+// setting remote.log.restore while it is being restored from tiered storage. The restore tool ends
+// the restore by setting a special value, and applyRestoreChange then removes the setting from
+// next.
 //
-// Simply deleting that setting is refused, because a tool that replaces all settings does so by
-// accident. A partition whose log has not yet moved past its remote records would then start at
-// offset 0. Its new segments would hide the old segments, and deleting the topic would delete both.
+// Deleting the setting directly is refused, because a tool that replaces all settings would do so
+// by accident. A partition whose local log does not yet start after its remote records would then
+// start at offset 0. Its new segments would hide the old ones, and deleting the topic would delete
+// both.
+//
 // Ending the restore by hand is refused too, because consumer groups would continue without their
 // restored offsets.
 func applyRestoreChange(old, next map[string]string) *apiError {

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// warning is a line for the log. The machine returns it, and the event loop writes it.
+// warning is a message for the server log. The controller's state machine only returns it, and the
+// event loop logs it.
 type warning struct {
 	message string
 	attrs   []any // keys and values
@@ -121,8 +122,9 @@ func (m *machine) waitWarnings(e env) []warning {
 	return warnings
 }
 
-// hasWaited reports whether a running broker has reported its log of this partition at least
-// firstWarningMs ago.
+// hasWaited reports whether a leaderless partition has waited long enough for a warning. The wait
+// begins when a running broker tells the controller the state of its replica, and lasts
+// firstWarningMs.
 func (m *machine) hasWaited(e env, at partitionAt) bool {
 	return slices.ContainsFunc(at.p.Replicas, func(id int32) bool {
 		r, ok := m.validReport(at, id)
@@ -148,8 +150,8 @@ func (m *machine) awaitedBrokers(e env, at partitionAt) []int32 {
 			ids = append(ids, id)
 		}
 	}
-	// If the surviving logs are all behind or unfinished copies, the partition waits for the lost
-	// disks.
+	// No other broker is awaited, so each surviving log must be outdated or only partly copied. The
+	// partition then waits for the brokers that have lost their logs, whose disks may return.
 	if len(ids) == 0 && len(lost) < len(at.p.Replicas) {
 		return lost
 	}
@@ -174,9 +176,9 @@ func (m *machine) electionWarnings(records []metadata.Record) []warning {
 		if p.ComesBackWith(r.Leader) {
 			continue
 		}
-		// A single record can add the target of a reassignment to the ISR, complete the
-		// reassignment, and elect the target. That election is clean, because the old leader has
-		// found the replica in sync.
+		// The replica that a reassignment adds can become the leader without being in the old ISR:
+		// one record adds it to the ISR, completes the reassignment, and elects it. That election
+		// is clean, because the old leader has found the replica in sync.
 		if slices.Contains(p.Adding, r.Leader) && slices.Equal(r.Replicas, []int32{r.Leader}) {
 			continue
 		}

@@ -2,7 +2,7 @@ package coordinator
 
 import "time"
 
-// Clock is the monotonic clock and the timer of a shard.
+// Clock provides monotonic time and timers to a coordinator.
 type Clock interface {
 	Now() time.Time
 	// AfterFunc calls f in its own goroutine after d, unless stop is called first.

@@ -2,34 +2,38 @@ package metadata
 
 import "slices"
 
-// A log in the trash accepts no transaction markers. So the metadata stores the result (the "end")
-// of each transaction that was open in the log. The protocol does not depend on clocks:
+// A deleted topic stays restorable in the trash, but its logs accept no transaction markers. So if
+// a transaction was open in such a log, its commit or abort is stored in the metadata instead. The
+// code calls this result an "end". The protocol does not depend on clocks:
 //
-//  1. When a log has stopped accepting records, its broker reports the list of open transactions.
-//  2. A coordinator completes a transaction that includes the partition only after its end is
-//     stored, or after all lists have shown that its producer has nothing open. A producer runs one
-//     transaction at a time, so its first stored end belongs to the open transaction.
-//  3. The first leader after the restore writes the stored ends as markers, before any record. A
-//     transaction that is still running gets its marker from the coordinator as usual. The
-//     coordinator uses the old topic name, so a renamed partition gets no leader until all ends are
-//     stored.
+//  1. When a log has stopped accepting records, its broker reports the open transactions in it.
+//  2. Before a coordinator completes a transaction that includes the partition, it stores the
+//     result. It may skip this if all brokers have reported that the producer has nothing open. A
+//     producer runs one transaction at a time, so its first stored result is the one needed.
+//  3. After a restore, the first leader writes the stored results as markers, before any record.
+//
+// A transaction that is still running at the restore gets its marker from the coordinator as usual.
+// But the coordinator knows only the old topic name. So a partition that is restored under another
+// name gets no leader until all results are stored.
 //
 // A leader that has not yet seen the deletion may append the producer's next transaction, which
-// then looks like part of the open transaction. From transaction version 2 on, the producer epoch
-// in the broker's list reveals this. For older producers, the coordinator marks the stored end as
-// in doubt before the next transaction begins.
+// then looks like part of the open one. From transaction version 2 on, the producer epoch that the
+// broker reports reveals this. For older producers, the coordinator marks the stored result as
+// uncertain before the next transaction begins.
 //
-// If a result is unknown, the first leader asks the coordinator, and aborts the transaction unless
+// If a result is unknown, the first leader asks the coordinator. It aborts the transaction unless
 // it is running or was committed. That abort may hide committed records, so the partition gets no
 // leader until the operator accepts the risk.
 
-// EpochInDoubt replaces the producer epoch of a transaction that is open in the log, but may have
-// ended before the topic was deleted. Its result is always unknown, because a commit or abort that
-// the metadata stores could belong to a later transaction.
+// EpochInDoubt is a placeholder for the producer epoch in a list of a deleted partition's open
+// transactions. It marks a transaction that has no marker in the log, but may have ended before the
+// topic was deleted. The outcome of such a transaction is always unknown, because a commit or abort
+// stored in the metadata could belong to the producer's next transaction.
 const EpochInDoubt = -1
 
-// maxEarlyEnds limits the transaction results that the metadata stores for a deleted partition, as
-// long as some brokers have not reported which transactions are open in their logs.
+// maxEarlyEnds limits the commits and aborts that the metadata stores for a deleted partition. The
+// limit applies until all its brokers have reported which transactions are open in their logs.
+// Before that, it is unknown which producers' results will be needed.
 const maxEarlyEnds = 1000
 
 // TxnResult is the known outcome of a transaction that was open when its topic was deleted.
@@ -46,9 +50,9 @@ const (
 // Result returns the outcome of a transaction that was open in the log when the topic was deleted.
 func (c *PartitionComeback) Result(open OpenTxn) TxnResult {
 	end, stored := c.TxnEnd(open.ProducerID)
-	// The stored result belongs to this transaction only if the epochs fit. From transaction
-	// version 2 on, every commit or abort raises the producer epoch (KIP-890). Before that, only an
-	// abort by the coordinator does.
+	// The stored commit or abort may belong to another transaction of the same producer, so compare
+	// the producer epochs. From transaction version 2 on, every commit or abort raises the epoch by
+	// one (KIP-890). In earlier versions, only an abort by the coordinator does.
 	raised := end.ProducerEpoch-1 == open.ProducerEpoch && (end.TransactionVersion >= 2 || !end.Commit)
 	kept := end.ProducerEpoch == open.ProducerEpoch && end.TransactionVersion < 2
 	switch {
@@ -98,26 +102,33 @@ func (c *PartitionComeback) Lists(producerID int64) bool {
 	})
 }
 
-// NeedsEnd reports whether the producer's next commit or abort must be stored in the metadata.
+// NeedsEnd reports whether the producer's next commit or abort must be stored in the metadata. A
+// deleted partition accepts no transaction markers, so a restore takes the result from there.
 func (c *PartitionComeback) NeedsEnd(producerID int64) bool {
 	_, stored := c.TxnEnd(producerID)
 	return !stored && !c.EndsLost && (len(c.Unlisted) > 0 || c.Lists(producerID))
 }
 
-// AwaitsTransactions reports whether running or unresolved transactions in a broker's log prevent
-// it from becoming the first leader after the restore. topic is the current name of the topic.
+// AwaitsTransactions reports whether a broker cannot yet lead a partition that is restored from the
+// trash, because of a transaction that is open in its log. There are two such cases:
+//   - The transaction is still running, and the topic is restored under another name.
+//   - Its outcome is unknown, and the operator has not accepted a possible loss.
+//
+// The topic argument is the current name of the topic.
 func (c *PartitionComeback) AwaitsTransactions(topic string, broker int32) bool {
 	return topic != c.WrittenAs && c.HasResult(broker, TxnRunning) || !c.LossAccepted && c.HasResult(broker, TxnUnknown)
 }
 
-// The following methods modify c, so c must be a copy that no finished image contains. They replace
-// its slices instead of modifying them, so a shallow copy is enough.
+// The following methods modify c. Metadata images are immutable, so the caller must copy c out of
+// its image first. A shallow copy is enough, because the methods replace slices instead of
+// modifying them.
 
 func (c *PartitionComeback) addList(list TxnList) {
 	for _, open := range list.Open {
 		_, stored := c.TxnEnd(open.ProducerID)
-		// Coordinators were free to complete this producer's transactions without storing the
-		// result, so the transaction may have ended unnoticed.
+		// Until now, the metadata did not ask coordinators to store this producer's commits and
+		// aborts. The reported transaction may therefore have ended without a trace, so mark its
+		// result as uncertain.
 		if !stored && !c.NeedsEnd(open.ProducerID) {
 			c.TxnEnds = append(slices.Clip(c.TxnEnds), TxnEnd{ProducerID: open.ProducerID, InDoubt: true})
 		}
@@ -142,7 +153,9 @@ func (c *PartitionComeback) addEnd(end TxnEnd) {
 	}
 }
 
-// LoseEnds records that, from now on, transactions may end without their result being stored.
+// LoseEnds records that the metadata no longer stores every commit and abort for this deleted
+// partition. From then on, a transaction without a stored result counts as unknown instead of as
+// still running.
 func (c *PartitionComeback) LoseEnds() {
 	c.EndsLost = true
 	if len(c.Unlisted) > 0 {
@@ -150,9 +163,9 @@ func (c *PartitionComeback) LoseEnds() {
 	}
 }
 
-// DoubtEnds marks the stored transaction results as unreliable, because they may belong to other
-// transactions than those that are open in the log. Commits of transaction version 2 stay valid,
-// because their producer epoch identifies a single transaction.
+// DoubtEnds marks the commits and aborts that are stored for this deleted partition as unreliable.
+// They may not belong to the transactions that are open in its log. Commits of transaction version
+// 2 stay valid, because each such transaction has its own producer epoch.
 func (c *PartitionComeback) DoubtEnds() {
 	c.EndsLost = true
 	c.doubt(func(e TxnEnd) bool { return e.TransactionVersion < 2 || !e.Commit })

@@ -5,13 +5,15 @@ import "slices"
 // history summarizes the past elections and replica removals of a partition. The zero value means
 // that nothing is known.
 //
-// Each node derives the history from the PartitionChangeRecords. Only the PartitionRecords in
-// gregor's snapshots and in the trash preserve it. Any other PartitionRecord resets it: a record
-// from a recovery, from a controller that has found a log newer than the metadata, or from a
-// snapshot of Apache Kafka or an older release.
+// Each node builds the history as it applies PartitionChangeRecords. A full PartitionRecord carries
+// the history only in gregor's own snapshots and in the trash of deleted topics. Every other
+// PartitionRecord resets the history. Such records come from:
+//   - a recovery of the metadata
+//   - a controller that has found a replica's log to be newer than the metadata
+//   - a snapshot written by Apache Kafka or by an older release
 type history struct {
-	// cleanEpochs counts the latest consecutive leader epochs that began without the risk of losing
-	// a committed record.
+	// cleanEpochs is the number of leader epochs in a row, up to the current one, that began with a
+	// clean election. An election is clean if it cannot have lost a committed record.
 	cleanEpochs int32
 	// uncleanEpoch is the last leader epoch that is known to have begun with an unclean election,
 	// or 0.
@@ -29,8 +31,9 @@ const maxRemovals = 8
 func (p *Partition) CleanSince() int32 { return p.LeaderEpoch - p.history.cleanEpochs }
 
 // UncleanEpoch returns the last leader epoch that is known to have begun with an unclean election,
-// or 0. Unlike CleanSince it ignores elections about which nothing is known, and the re-election of
-// a last leader that returns with its log after a crash.
+// or 0. It ignores two kinds of elections that CleanSince treats as unclean:
+//   - elections about which nothing is known
+//   - the re-election of the last leader, when it returns with its log after a crash
 func (p *Partition) UncleanEpoch() int32 { return p.history.uncleanEpoch }
 
 // RemovalEpoch returns the leader epoch that began with the latest removal of a broker's replica; 0
@@ -68,11 +71,15 @@ func (p *Partition) historyAfter(r *PartitionChangeRecord, next *Partition) hist
 
 // isCleanElection reports whether the leader that r elects is known to have all committed records.
 //
-// While a partition has a leader, every controller removes a replica from the ISR if it may have
-// lost records. So a successor from the ISR is complete. That does not hold for a leaderless
-// partition: Apache Kafka keeps the last member of the ISR even after a power failure, and an
-// eligible leader replica even after the loss of its disk. Such an election is clean only if the
-// controller has checked for both cases, and has set r.LeaderComplete.
+// If the partition had a leader until now, any successor from the ISR has them. While there is a
+// leader, a replica that may have lost records is always removed from the ISR.
+//
+// If the partition had no leader, Apache Kafka may still list an incomplete replica:
+//   - The last member of the ISR stays there even after a power failure.
+//   - An eligible leader replica stays eligible even after the loss of its disk.
+//
+// Such an election is clean only if the controller has ruled out both, and has set
+// r.LeaderComplete.
 func (p *Partition) isCleanElection(r *PartitionChangeRecord, next *Partition) bool {
 	switch {
 	case next.Leader == NoLeader:

@@ -85,9 +85,11 @@ func (l *loop) emit(a outgoing) {
 	// ahead of the disk: if client A creates a node and client B reads it before the sync, a crash
 	// would take away a node that B has already acted on.
 	a.zxid = l.tree.Zxid()
-	// Sending at once cannot overtake an answer in l.held. Zxids only grow, and l.durable changes
-	// only in release, which first sends all held answers up to the new value. That is why this
-	// test must not use l.s.durable, which another goroutine advances.
+	// If the transaction is already on disk, send the answer now. It cannot overtake an answer that
+	// waits in l.held: zxids only grow, and whenever this goroutine advances l.durable, it first
+	// sends the waiting answers up to that zxid.
+	//
+	// Comparing with l.s.durable would lose this guarantee, because another goroutine advances it.
 	if a.zxid <= l.durable {
 		l.sendAnswer(a, time.Now())
 		return

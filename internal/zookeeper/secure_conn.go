@@ -112,8 +112,8 @@ func (c *conn) secure() (err error) {
 	cause := why
 	var refused interface{ Explanation() string }
 	if errors.As(err, &refused) && refused.Explanation() != "" {
-		// Rate-limit the log by the explanation, which omits the certificate names that a client
-		// could vary.
+		// Repeated warnings with the same cause are suppressed. Use a cause without the
+		// certificate's names, or a client could flood the log by varying them.
 		cause = refused.Explanation()
 	}
 	if c.s.refused.shouldLog(c.remote.Addr(), cause, time.Now()) {
@@ -123,8 +123,9 @@ func (c *conn) secure() (err error) {
 	return err
 }
 
-// linger lets the client read why it was refused. Unread data would make the system reset the
-// connection at once.
+// linger discards the client's input for a short time before the connection is closed. Closing a
+// socket with unread data sends a TCP reset, and the client could then miss the message that says
+// why it was refused.
 func (c *secureConn) linger() {
 	if tcp, ok := c.Conn.(interface{ CloseWrite() error }); ok && tcp.CloseWrite() == nil {
 		_ = c.SetReadDeadline(time.Now().Add(lingerTimeout))

@@ -159,8 +159,9 @@ func (o *output) close(ctx context.Context) {
 	}
 }
 
-// logUnwritten reports the events that are still queued after close in the node's log. Changes and
-// drop counts are logged in full; other events are only counted.
+// logUnwritten tells the node's server log about the audit events that are still queued at
+// shutdown. It logs an event in full if it records a change to the cluster, or says how many events
+// were dropped. Other events are only counted.
 func (o *output) logUnwritten() {
 	left := 0
 	for _, e := range o.queue.peek(o.node, math.MaxInt) {

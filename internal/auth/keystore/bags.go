@@ -75,8 +75,9 @@ type labeled[T any] struct {
 	value *T
 }
 
-// implicitKeyID is the default localKeyID. It links a store's first key to the first certificate of
-// a later safe (a PKCS12 container of entries), if neither has an id.
+// implicitKeyID is the default for localKeyID, the PKCS12 attribute that pairs a key with its
+// certificate. A store's first key gets it if it has no id. So does the first certificate in a
+// later container of entries (a "safe"), which pairs the two.
 const implicitKeyID = "01"
 
 func (b *bagReader) readSafe(data []byte) error {

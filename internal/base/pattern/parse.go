@@ -19,14 +19,14 @@ const (
 	// MaxDepth limits the nesting of groups. The parser copies the contents of a group once for
 	// each group around it.
 	MaxDepth = 64
-	// MaxOperators limits the classes and operators in one branch of an alternation. The parser
-	// factors out the common prefix of the branches one class at a time, and copies the remainder
-	// each time.
+	// MaxOperators limits the character classes and operators in one branch of an alternation
+	// (a|b). Parsing long branches can take quadratic time: the parser extracts their common prefix
+	// one class at a time, and copies the rest each time.
 	MaxOperators = 256
 	// MaxUnicodeClasses limits classes such as \pL. The parser copies and sorts a table for each.
 	MaxUnicodeClasses = 100
-	// MaxFoldedRanges limits ranges that end beyond ASCII if case is ignored. The parser visits
-	// each character in them.
+	// MaxFoldedRanges limits the number of non-ASCII character ranges in a case-insensitive
+	// expression. The parser visits every character of such a range.
 	MaxFoldedRanges = 8
 )
 
@@ -95,12 +95,13 @@ func ParseSteps(text string) int {
 // CompileSteps estimates the work of [Expression.Compile], in steps of about 10 ns.
 func (e *Expression) CompileSteps() int { return 20 * e.size }
 
-// Cost returns an upper bound for the number of positions in the expression that can be active at
-// once. Each character of a name is compared with all active positions.
-//
-// A literal name in a list of alternatives costs 1, and .* costs 2. A counted repetition multiplies
-// the cost of its operand, unless the operand and everything before it have a fixed length.
-// Alternatives that start with different characters add at most 1 each.
+// Cost returns an upper bound for the comparisons needed to match one character of a name. The
+// matcher follows all paths through the expression at once, and compares the character on each.
+//   - A literal name in a list of alternatives costs 1.
+//   - Alternatives that start with different characters add at most 1 each.
+//   - The wildcard .* costs 2.
+//   - A repetition such as x{5} multiplies the cost of x, unless x and everything before it have a
+//     fixed length.
 func (e *Expression) Cost() int { return e.cost }
 
 // checkText returns a LimitError for an expression that would take too long to parse.

@@ -9,23 +9,26 @@ import (
 type followerPartition struct {
 	newPosition bool // the leader does not know the follower's latest position yet
 	recordsSent bool // the follower got records or a diverging epoch, and has not sent a new position since
-	// throttled is set if the last read returned no records, so that any readable records were held
-	// back by the replication throttle. They do not end a long poll until the partition changes
-	// again.
+	// throttled is set if the last read returned no records. If the log has records for the
+	// follower nonetheless, the replication throttle has held them back. Such records do not end a
+	// long poll until the partition changes again.
 	throttled bool
 }
 
 func (s *session) isFollower() bool { return s.followerID != noFollower }
 
-// reportAgainElsewhere makes the follower's other sessions report their positions in the given
-// partitions to the leader again. It is called when a request has lowered these positions.
+// reportAgainElsewhere is called when a fetch has lowered the offsets that the leader has recorded
+// for a follower. It makes the follower's other fetch sessions record their offsets for these
+// partitions again. That prevents the following:
 //
-// A request on an abandoned connection may arrive after requests on the follower's next connection,
-// and overwrite a newer position. The follower sends no position for a partition in which it gets
-// no records, so the leader would keep the stale position. The follower would leave the ISR, and
-// with too few replicas in sync no new record would ever correct that. Kafka reports all positions
-// of a session with each request. Here it suffices to do so after a position was lowered, because a
-// late request never raises a position: see [replica.ErrOldConnection].
+//  1. A delayed fetch arrives on a connection that the follower has abandoned, and overwrites a
+//     newer offset.
+//  2. The follower does not resend its offset, because it gets no new records.
+//  3. It seems to lag, and leaves the ISR.
+//  4. With too few replicas in sync, no new record ever arrives to correct that.
+//
+// Kafka records all offsets of a session with every fetch. Here it is enough to do so after an
+// offset was lowered, because a delayed fetch may never raise one ([replica.ErrOldConnection]).
 func (c *Call) reportAgainElsewhere(keys []ident.PartitionKey) {
 	for _, s := range c.service.sessions.ofFollower(c.follower.ID) {
 		if s == c.session {

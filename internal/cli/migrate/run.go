@@ -160,7 +160,7 @@ func (g *guide) work(ctx context.Context, s step, c *cluster) (string, error) {
 		g.moved = false
 		err = g.moveReplicas(ctx, s, c)
 		if g.moved {
-			return "", nil // The moves have completed since awaits was called.
+			return "", nil // The replica moves have just completed, so the step is done.
 		}
 		return what, err
 	case s.Action == unregister:

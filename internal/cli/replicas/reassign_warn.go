@@ -75,8 +75,10 @@ func (c *reassigner) warnOfDifferences(ctx context.Context, current, proposed as
 	}
 }
 
-// gainers returns the brokers whose settings may newly affect a partition: the added replicas, and
-// the preferred leader if it changes or if any replica is removed.
+// gainers returns the brokers whose settings, such as retention, may begin to affect a partition
+// after a reassignment. These are:
+//   - the added replicas
+//   - the preferred leader, if it is a different broker or if any replica is removed
 func gainers(before, after []int32) (ids []int32) {
 	someLeaves := slices.ContainsFunc(before, func(id int32) bool { return !slices.Contains(after, id) })
 	for i, id := range after {

@@ -23,8 +23,8 @@ type use struct {
 	nodeState *membership.NodeState
 }
 
-// useOf searches dir for partitions, a metadata log with records, and the node state file of
-// package membership.
+// useOf searches dir for signs that a node has used it: partitions, a metadata log with records, or
+// gregor-node.json.
 func useOf(dir string) (u use, err error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -82,10 +82,12 @@ func hasRecords(dir string) (bool, error) {
 	return false, nil
 }
 
-// checkUsed decides whether a used directory that lacks meta.properties may be formatted. It
-// returns an error unless the node state file in the directory records the same cluster id and node
-// id. Other ids would assign the data to another cluster or node. The file also supplies the
-// directory id, without which the directory's replicas and its vote would count as lost.
+// checkUsed returns an error if a directory that has data, but no meta.properties, must not be
+// formatted. Formatting is allowed only if gregor-node.json in the directory has the requested
+// cluster id and node id. Other ids would assign the data to another cluster or node.
+//
+// That file also supplies the old directory id. With a new id, the replicas in the directory would
+// count as lost, and the quorum would not recognize the node as a voter.
 func checkUsed(dir string, u use, f options, nodeID int32) error {
 	switch m := u.nodeState; {
 	case m == nil:

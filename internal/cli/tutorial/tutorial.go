@@ -120,7 +120,8 @@ func play(ctx context.Context, command tool.IO, scripts []string, at place, shor
 	return nil
 }
 
-// introduce says what the tutorial does, and where it differs from what a reader types.
+// introduce prints what the tutorial does, and which ports and directories differ from the shipped
+// configuration files.
 func (t *tutorial) introduce() {
 	t.say.title("The tutorial: a coordinator, three brokers, a topic of three partitions, a producer, and a consumer group of three")
 	t.say.text("Everything below is typed in %s, with the scripts of bin/ and the files of config/.", t.stage.dir)

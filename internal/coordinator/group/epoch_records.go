@@ -8,9 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Each kind of group has its own record types for the group epoch, the target epoch, and a member's
-// profile, target and current assignment. The functions below build the record for the group's
-// kind.
+// Consumer, share and streams groups store the same information in different record types:
+//   - the group epoch
+//   - the epoch of the target assignment
+//   - each member's metadata, target assignment and current assignment
+//
+// The functions below build the right type for a given group.
 
 // firstStreamsState is added to a memberState in the records of streams groups, which number the
 // states from 1. Other groups number them from 0.
@@ -110,9 +113,9 @@ func (g *epochGroup) currentRecord(member string, c current) records.Record {
 	}
 }
 
-// tasks converts the tasks of one role to their stored form. Unless c.since is nil, it includes the
-// epoch in which each active task was assigned. A task that is missing from c.since is new, and
-// gets c.epoch.
+// tasks converts a member's active, standby or warm-up tasks to their stored form. If c.since is
+// not nil, each active task is stored with the epoch in which it was assigned. A task that is
+// missing from c.since is new, and gets c.epoch.
 func (c *current) tasks(ts assign.Tasks, role assign.Role) (out []records.Tasks) {
 	for set, partitions := range ts.Sets(role) {
 		r := records.Tasks{Subtopology: set, Partitions: partitions}
@@ -162,9 +165,12 @@ func (c *current) readPartitions(list []records.Partitions) assign.Tasks {
 	}))
 }
 
-// readState sets c.state from its stored value. c.revoking must already be set. An unknown value,
-// written by a later version, maps to a state in which the member reconciles at its next heartbeat,
-// and has a deadline for any tasks that it must revoke.
+// readState sets a member's reconciliation state from its stored value. c.revoking must already be
+// set.
+//
+// A later release may have stored a value that is unknown here. The member is then treated as still
+// reconciling, and continues at its next heartbeat. If it has tasks to revoke, the usual deadline
+// for revoking them applies.
 func (c *current) readState(stored int8) {
 	c.state = memberState(stored)
 	switch {
@@ -189,9 +195,11 @@ func tooLarge(what string) *failure {
 		what, ident.OffsetsTopic)
 }
 
-// divideIfLarge allows the pending records to be split over several batches if they exceed one
-// batch, as the assignment of a very large group can. That is safe because an epoch record is
-// written after the records that it covers. A coordinator that loads only the first batches finds
+// divideIfLarge allows the pending records to be written as several batches if they do not fit into
+// one. This happens with the assignment of a very large group.
+//
+// The write is then not atomic. That is safe, because the record that raises an epoch comes after
+// all other records of that epoch. A new coordinator that loads only the first batches still sees
 // the old epoch, and repeats the rest of the work.
 func (m *Machine) divideIfLarge() {
 	size := 0

@@ -14,9 +14,9 @@ import (
 // fetchOffsets handles OffsetFetch. Topics are looked up by name. If the request also has a topic
 // id, offsets that were committed for another id are not returned.
 //
-// Without RequireStable, the reply contains the offsets whose records are committed, and is sent at
-// once. With RequireStable (KIP-447), it contains the newest offsets, and is held until their
-// records are committed.
+// The newest offset commits may not be replicated in __consumer_offsets yet. Without RequireStable,
+// the reply ignores them and is sent at once. With RequireStable (KIP-447), the reply includes them
+// and waits until they are replicated.
 func (m *Machine) fetchOffsets(t coordinator.Token, req *kmsg.OffsetFetchRequest) {
 	r := kmsg.NewPtrOffsetFetchResponse()
 	f := offsetFetch{Machine: m, stable: req.RequireStable}
@@ -110,8 +110,9 @@ func (m *offsetFetch) fetchAll(group string) []kmsg.OffsetFetchResponseGroupTopi
 	return topics
 }
 
-// seen returns the newest offset if stable is set, and otherwise the newest offset whose record is
-// committed. s may be nil.
+// seen returns the offset that an OffsetFetch request gets. If the request requires stable offsets,
+// that is the newest offset. Otherwise it is the newest offset whose record in __consumer_offsets
+// is fully replicated. s may be nil.
 func (s *slot) seen(stable bool) *offset {
 	switch {
 	case s == nil:

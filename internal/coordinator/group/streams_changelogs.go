@@ -20,9 +20,9 @@ type Measurement struct {
 	plan      *topology.Plan
 	index     *topology.Index
 	startedMs int64
-	// committed contains the committed offsets of source topics that also serve as changelogs. Such
-	// a changelog is restored only up to that offset. Only the partitions of warm-up tasks have
-	// entries.
+	// committed contains the group's committed offsets in source topics that also serve as
+	// changelogs. Kafka Streams restores a state store from such a topic only up to the committed
+	// offset. Only the partitions of warm-up tasks have entries.
 	committed map[ident.TopicPartition]int64
 	sizes     map[string][]changelogSize // by subtopology and partition; nil before Sum
 }
@@ -75,7 +75,8 @@ func (c *Measurement) lag(t assign.Task, offset int64) (lag int64, known bool) {
 		return 0, false
 	}
 	size := c.sizes[t.Set][t.Partition]
-	// An offset in an empty changelog means that the measurement is stale.
+	// If the changelogs were empty when measured, but the member reports an offset above 0, the
+	// measurement is stale.
 	if size.unknown || size.end == 0 && offset > 0 {
 		return 0, false
 	}
@@ -127,9 +128,9 @@ func (m *Machine) noteCommitted(g *epochGroup, t assign.Task, c *Measurement) {
 	}
 }
 
-// measured stores the changelog sizes that the broker has looked up. It ignores them if the group's
-// topology.Plan has changed since the request, because the topics, the group or the coordinator may
-// have been replaced.
+// measured stores the changelog sizes that the broker has looked up for a streams group. It drops
+// them if the group's topology has been resolved again since the lookup began. The sizes may then
+// be for other topics, or for an earlier group or coordinator.
 func (m *Machine) measured(g *epochGroup, c *Measurement) {
 	if c.plan != m.planOf(g) {
 		return

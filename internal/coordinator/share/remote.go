@@ -123,9 +123,9 @@ func (m *Manager) Coordinate(req kmsg.Request) kmsg.Response {
 			r = <-results[0]
 			results = results[1:]
 		}
-		// Apache Kafka's group coordinator does not notify partition leaders when it resets or
-		// deletes state. So also revalidate this broker's share partition after every Initialize
-		// and Delete.
+		// This broker may also lead the partition, and have its share state cached. Check that
+		// cache after a change notification, and also after every Initialize and Delete, because
+		// Apache Kafka's group coordinator sends no such notifications.
 		if isNotice(e) || e.Op == sharestate.Initialize || e.Op == sharestate.Delete {
 			m.revalidate(e.Group, ident.TopicIDPartition{TopicID: e.TopicID, Partition: e.Partition})
 		}

@@ -16,22 +16,26 @@ import (
 // It contains an Inquiry or an Answer as JSON.
 const inquiryTag = 26520
 
-// InquiryTimeout is how long Inquire waits for slow shards. After that it sends an incomplete
-// Answer with the rulings of the other shards.
+// InquiryTimeout is how long Inquire waits for the coordinators of all requested partitions of
+// __transaction_state. After that it answers with the transaction outcomes that it has so far.
 const InquiryTimeout = 4 * time.Second
 
-// Inquiry asks all coordinator shards of a broker for the outcomes of transactions whose markers a
-// log may have missed. A partition leader must ask every shard, because its log has only producer
-// ids, and shards are chosen by transactional id.
+// Inquiry is a partition leader's request for the outcomes of transactions whose markers its log
+// may have missed.
+//
+// The leader must ask the coordinator of every partition of __transaction_state. The right one
+// depends on the transactional id, but the log contains only producer ids.
 type Inquiry struct {
 	Shards []int32 // partitions of __transaction_state
 	Doubts []Doubt
 }
 
-// Answer is the response to an Inquiry. Rulings is keyed by the index in Inquiry.Doubts.
+// Answer is the response to an Inquiry. Rulings[i] is the outcome of the transaction in
+// Inquiry.Doubts[i].
 type Answer struct {
-	Rulings  map[int]Ruling
-	Complete bool // each shard has answered
+	Rulings map[int]Ruling
+	// Complete is true if every requested partition of __transaction_state has answered.
+	Complete bool
 }
 
 // Request returns the request that carries the inquiry. It must not be sent to Apache Kafka, which
@@ -55,7 +59,8 @@ func AnswerIn(resp *kmsg.AddPartitionsToTxnResponse) (Answer, error) {
 	return readJSON[Answer](&resp.UnknownTags)
 }
 
-// Inquire answers an Inquiry. That may abort transactions, so only brokers may ask.
+// Inquire tells a partition leader the outcomes of transactions whose markers its log may have
+// missed. Doing so may abort transactions, so only brokers may send this request.
 func (s *Service) Inquire(req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.AddPartitionsToTxnResponse)) {
 	resp := kmsg.NewPtrAddPartitionsToTxnResponse()
 	q, err := readJSON[Inquiry](&req.UnknownTags)

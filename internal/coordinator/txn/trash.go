@@ -12,12 +12,15 @@ import (
 // meanwhile belong to a new topic. No method blocks. If a method tells the caller to wait, the
 // caller must call it again later.
 type Trash interface {
-	// StoreEnd starts to store the outcome of a transaction for any deleted partitions named p. It
-	// returns the id of the topic that now contains p, or zero, and whether the marker must wait
-	// until the outcome is stored. shard is the transaction's partition of __transaction_state.
+	// StoreEnd begins to store a transaction's commit or abort in the metadata, for every deleted
+	// partition that had the name p. The shard argument is the transaction's partition of
+	// __transaction_state. The results are:
+	//   - present: the id of the existing topic that contains p, or zero
+	//   - wait: whether the transaction marker must wait until the commit or abort is stored
 	StoreEnd(shard int32, m *Markers, p ident.TopicPartition) (present [16]byte, wait bool)
-	// DelaysWrites reports whether the producer must not write to the partitions yet. AddPartitions
-	// then returns a retriable error, although it has added them.
+	// DelaysWrites reports whether the producer's new transaction must wait, because its previous
+	// one wrote to a deleted partition of the same name. AddPartitions then adds the partitions to
+	// the transaction, but returns a retriable error.
 	DelaysWrites(producer Producer, partitions []ident.TopicPartition) bool
 	// HoldsUpRestore reports whether the transaction has written to a topic that is being restored
 	// under another name. Such a topic gets no leader until the transaction ends.

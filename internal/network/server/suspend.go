@@ -12,9 +12,10 @@ import (
 // busy connection keeps its goroutine. A reader also keeps its goroutine if the poller cannot watch
 // its socket.
 const (
-	// busyWaits is how many times bytes must arrive without a pause before a connection counts as
-	// busy. A client needs fewer round trips to log in and fetch metadata, so a crowd of connecting
-	// clients shares a few stacks.
+	// busyWaits is the number of times that data must arrive without a pause before a connection
+	// counts as busy. Only a busy connection keeps its goroutine between requests. Logging in and
+	// fetching metadata takes fewer round trips, so many clients can connect at once with few
+	// goroutines.
 	busyWaits = 8
 	// pauseAfter is how long a connection must be silent to stop being busy. It is longer than a
 	// typical long poll. The reader notices such a pause after at most twice this time.
@@ -28,7 +29,8 @@ var errNoRequest = errors.New("no request has arrived")
 // pace tracks how often requests arrive, to decide whether a connection is busy. Its times are
 // relative to Server.began.
 type pace struct {
-	waits   int           // how often bytes have arrived since the last pause, up to busyWaits
+	// waits is the number of times that data has arrived since the last pause, up to busyWaits.
+	waits   int
 	arrived time.Duration // when bytes last arrived
 	renewAt time.Duration // when to extend the read deadline that detects a pause
 }
@@ -45,12 +47,13 @@ func (p *pace) noteArrival(now time.Duration) {
 	p.arrived = now
 }
 
-// awaitRequest waits until the first byte of the next request is in memory. It returns errNoRequest
-// if the reader should be suspended instead.
+// awaitRequest waits until the first byte of the next request is in memory. If the connection is
+// idle, it returns errNoRequest instead. The caller then hands the socket to the poller, which
+// watches it for new data.
 //
-// errNoRequest results only from a read of the socket. The frame reader and TLS read the socket
-// only after they have delivered all buffered data, so no request can be left in a buffer where the
-// poller would not see it.
+// The poller cannot see data that is already buffered, but there is none. errNoRequest is returned
+// only after a read of the socket, and both the frame reader and TLS empty their buffers before
+// they read the socket.
 func (c *Conn) awaitRequest() error {
 	if c.socket == nil {
 		c.clearDeadline()

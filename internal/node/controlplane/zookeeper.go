@@ -29,7 +29,7 @@ type zooKeeper struct {
 	mirror    *zk.Mirror
 	broker    *broker.Broker
 
-	// The following fields are used by resignWhenUnreachable.
+	// The following fields let the active controller resign if other brokers cannot reach it.
 	heard        atomic.Bool // another broker has sent a heartbeat or a registration
 	watching     sync.WaitGroup
 	stopWatching context.CancelFunc
@@ -54,9 +54,10 @@ func (z *zooKeeper) Join(ctx context.Context) error {
 	return z.warnAboutACLs(ctx, o)
 }
 
-// warnAboutACLs warns if zookeeper.set.acl is false, and either the znodes are protected anyway, or
-// they are open although the broker has an authorizer. Open znodes let any ZooKeeper client bypass
-// Kafka's ACLs.
+// warnAboutACLs warns about zookeeper.set.acl=false in two cases:
+//   - The znodes are protected by ACLs despite that setting.
+//   - The znodes are unprotected, but the broker has an authorizer. Any ZooKeeper client can then
+//     bypass Kafka's ACLs.
 func (z *zooKeeper) warnAboutACLs(ctx context.Context, o zk.Options) error {
 	hasAuthorizer := z.o.Live.Load().HasAuthorizer()
 	if o.OwnZnodes || !o.Identified && !hasAuthorizer {
@@ -99,9 +100,9 @@ func (z *zooKeeper) Open(ctx context.Context) error {
 	z.watchStall(z.Stall)
 	store := zk.ConfigStore{Write: z.controller.Write, AwaitBroker: z.controller.AwaitPublishedWithin, CheckBroker: CheckBrokerConfig}
 	z.mirror = zk.NewMirror(engine, store)
-	// With ZooKeeper, the metadata log has no connections between brokers. So the forwarder looks
-	// up the active controller's address through the engine, and in turn notifies the engine when
-	// it finds that this controller's process has ended.
+	// The forwarder sends requests to the active controller, and gets its address from the
+	// ZooKeeper metadata log (engine). That log has no connections to other brokers. So the
+	// forwarder in turn tells it when the controller's process has ended.
 	z.openForwarder(forward.Options{Endpoint: engine.Endpoint, ProcessEnded: engine.PeerEnded, Local: z.zkController()})
 	if err := z.addPublishers(ctx, z.o.Publishers()...); err != nil {
 		return err
@@ -134,8 +135,9 @@ func BootstrapOnZooKeeper() (records []metadata.Versioned) {
 	return records
 }
 
-// lockedDirectory returns the id of a log directory that this process has locked. An older process
-// that registered with the same directory must be dead.
+// lockedDirectory returns the id of a log directory that this process has locked. Only one process
+// can hold that lock. So if an existing registration in ZooKeeper names the same directory, the
+// process that wrote it must be dead.
 func lockedDirectory(dirs *logdirs.Dirs) string {
 	for _, d := range dirs.Dirs() {
 		if d.Err == nil && d.ID != [16]byte{} {

@@ -6,7 +6,7 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// Plan contains the parameters for the next steps of a node that may start.
+// Plan describes how a node proceeds with its startup, after the checks have allowed it to start.
 type Plan struct {
 	ClusterID string // "" if this node must generate the cluster id
 	NodeID    int32  // noNodeID if ZooKeeper must generate the node id
@@ -16,13 +16,15 @@ type Plan struct {
 	// Standalone is true if the node must format its metadata directory as the first voter of a
 	// dynamic quorum.
 	Standalone bool
-	// Joining and NeverVoted control when a voter with an empty log may vote. See raft.Options.
+	// Joining and NeverVoted say why a voter's log is empty:
+	//   - Joining: the voter may have lost its log, so it must catch up before it votes.
+	//   - NeverVoted: the voter is known to be new, so it may vote at once.
 	Joining, NeverVoted bool
 	// OldVoters are the previous static voters if controller.quorum.voters has changed, and nil
 	// otherwise.
 	OldVoters []int32
-	// Newcomers are the newly added voters that may vote with an empty log. See
-	// situation.newcomers.
+	// Newcomers are voters that were just added to controller.quorum.voters, and without which no
+	// leader can be elected. They may vote although their logs are empty.
 	Newcomers []int32
 
 	// DirectoryIDs maps the path of each directory that has lost its meta.properties to its

@@ -36,8 +36,8 @@ var ErrDamagedNodeState = errors.New("damaged file")
 // bound: the node has seen at least this much.
 type NodeState struct {
 	Version int `json:"version"`
-	// Sequence increases with each write. The directory with the highest Sequence has the newest
-	// state.
+	// Sequence increases with each write of gregor-node.json. Each directory of the node has such a
+	// file, and the one with the highest Sequence is the newest.
 	Sequence int64 `json:"sequence"`
 
 	// The following fields repeat meta.properties, so that a deleted meta.properties can be
@@ -60,26 +60,29 @@ type NodeState struct {
 	Seen           journal.Mark `json:"seen"`
 	NextProducerID int64        `json:"nextProducerId"`
 
-	// Registration is the broker's last registration. NextIncarnation is stored before the broker
-	// registers with it, so the broker recognizes its own registration even if it was killed before
-	// the response arrived.
+	// Registration is the broker's last registration with the controller. NextIncarnation is the
+	// incarnation id for the next one, and is stored before the request is sent. A broker that is
+	// killed before the response arrives can therefore recognize the registration as its own.
 	Registration    KnownRegistration `json:"registration,omitzero"`
 	NextIncarnation ID                `json:"nextIncarnation,omitzero"`
 	// Unanswered are earlier incarnations whose registration got no response. A slow controller may
 	// still commit such a registration.
 	Unanswered []ID `json:"unansweredIncarnations,omitempty"`
 
-	// ProcessID is the id of the process that wrote the file. Stopped is true if that process was
-	// about to write the clean shutdown marker. If they do not match the lock file and the marker,
-	// another program has used the directory since.
+	// ProcessID and Stopped reveal whether another program has used the directory since this file
+	// was written:
+	//   - ProcessID is the id of the writing process, and should match the lock file.
+	//   - Stopped is true if that process was about to write the clean shutdown marker, and should
+	//     match whether the marker exists.
 	ProcessID int  `json:"processId,omitempty"`
 	Stopped   bool `json:"stopped,omitempty"`
 
 	// OlderCopyAccepted is true if the operator has decided to serve this directory although it was
 	// replaced by an older copy, such as a backup. It applies to the next start only.
 	OlderCopyAccepted bool `json:"olderCopyAccepted,omitempty"`
-	// SecondCluster is true if the node has created a cluster on an empty disk, and was then
-	// contacted by an older cluster. Such a node refuses to start.
+	// SecondCluster is true if the node has created a new cluster by mistake: it started on an
+	// empty disk, and later heard from a cluster that already existed. Such a node refuses to
+	// start.
 	SecondCluster bool `json:"secondCluster,omitempty"`
 }
 
@@ -107,8 +110,8 @@ type KnownRegistration struct {
 // ID is the id of a directory or an incarnation. In JSON it is a string in Kafka's UUID format.
 type ID = metadata.TextUUID
 
-// ReadNodeState returns the node state in a directory, or nil if there is none. The error wraps
-// ErrDamagedNodeState if the file is invalid.
+// ReadNodeState reads gregor-node.json in dir. It returns nil if there is no such file. The error
+// wraps ErrDamagedNodeState if the file is invalid.
 func ReadNodeState(fsys vfs.FS, dir string) (*NodeState, error) {
 	path := filepath.Join(dir, NodeStateFile)
 	text, err := vfs.ReadFile(fsys, path, maxNodeStateBytes)
@@ -131,7 +134,7 @@ func ReadNodeState(fsys vfs.FS, dir string) (*NodeState, error) {
 	return m, nil
 }
 
-// WriteNodeState replaces the node state in a directory, atomically and durably. It fills in the
+// WriteNodeState replaces gregor-node.json in dir, atomically and durably. It fills in the format
 // version.
 func WriteNodeState(fsys vfs.FS, dir string, m *NodeState) error {
 	stored := *m

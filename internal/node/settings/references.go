@@ -50,10 +50,12 @@ func (p *Dynamic) resolveAgain() {
 	if p.closed || len(p.reported) == 0 {
 		return
 	}
-	// After an error the settings stay unresolved, and watchReferences schedules another retry. A
-	// success does not resume suspended retention and compaction. They resume with the next change
-	// of the broker's settings, because only ReplicaPublisher can give the logs topic overrides and
-	// broker defaults from the same image.
+	// If this fails, the ${...} references stay unresolved, and watchReferences schedules a retry.
+	//
+	// Retention and compaction may have been suspended because of an unresolved setting. Even after
+	// a success, they resume only with the next change of the broker's settings. The logs need
+	// topic settings and broker defaults from the same metadata image, which only ReplicaPublisher
+	// can give them.
 	_ = p.live.Update(p.cluster, p.own)
 	p.watchReferences()
 }

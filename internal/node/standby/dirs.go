@@ -16,8 +16,10 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// usedByApache reports whether Apache Kafka may have been the last to use a directory. On ZooKeeper
-// it usually writes no directory id, and it never writes into the lock file.
+// usedByApache reports whether Apache Kafka may have been the last to use any of the directories.
+// There are two signs:
+//   - The directory has no id. Apache Kafka in ZooKeeper mode usually writes none.
+//   - The lock file is empty or missing. Unlike gregor, Apache Kafka never writes into it.
 func usedByApache(disk vfs.FS, dirs []string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool {
 		m, err := logfile.ReadMetaProperties(disk, dir)

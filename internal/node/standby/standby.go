@@ -125,13 +125,15 @@ func (s *Standby) standBy(ctx context.Context, v *config.Values, m *zk.Migration
 	}
 }
 
-// takePlace takes over from Apache Kafka's broker in two calls: the first records that the
-// directories are unlocked, and the second opens the listeners. It returns an error if the step
-// must be retried later.
+// takePlace takes over from Apache Kafka's broker. It must be called twice. The first call records
+// that Kafka has unlocked the log directories, and the second opens the listeners. After an error,
+// the call must be repeated later.
 //
-// The listeners must be open before the metadata is imported, because a controller fences a broker
-// whose address refuses connections. But they must stay closed while any broker of Apache Kafka
-// runs, because each attempt of its controlled shutdown would wait 30 seconds for a response.
+// The listeners must open between two events:
+//   - After all Apache Kafka brokers have stopped. Otherwise each of their attempts at a controlled
+//     shutdown would wait 30 seconds for a response.
+//   - Before the metadata is imported, because a controller fences a broker whose address refuses
+//     connections.
 func (s *Standby) takePlace(ctx context.Context, v *config.Values, m *zk.Migration, freeze int64, self *zk.Standby) (err error) {
 	if self.Released == 0 {
 		if self.Clean, err = releasedByApache(s.o.Disk, v.LogDirs()); err == nil {

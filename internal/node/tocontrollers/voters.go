@@ -98,8 +98,9 @@ func chooseVoters(option string, image *metadata.Image, listener string) (voters
 	return chosen, err
 }
 
-// listenerAt returns the broker that has registered a listener at v's address, or nil. Trying to
-// bind the port would miss this conflict while the broker is stopped.
+// listenerAt returns the broker whose registered listener already uses v's address, or nil. It
+// searches the metadata instead of testing the port, because the port looks free while that broker
+// is stopped.
 func listenerAt(v config.Voter, image *metadata.Image) *metadata.Broker {
 	for b := range image.Brokers() {
 		for _, e := range b.Endpoints {
@@ -111,9 +112,9 @@ func listenerAt(v config.Voter, image *metadata.Image) *metadata.Broker {
 	return nil
 }
 
-// defaultVoters returns the brokers with the lowest ids, from different racks if possible. Brokers
-// without replicas come last, because a broker that was taken away for good stays registered. The
-// choice is the same while the cluster runs and after its stop.
+// defaultVoters picks the brokers that become controllers if the user names none. It prefers
+// different racks, and then low ids. Brokers without replicas come last, because they may have been
+// decommissioned and still be registered. The choice does not depend on which brokers are running.
 func defaultVoters(image *metadata.Image) (ids []int32) {
 	hasReplicas := map[int32]bool{}
 	for t := range image.Topics() {

@@ -19,8 +19,8 @@ type Scanner struct {
 	f io.ReaderAt
 	// chunk is the usual number of bytes to read at once.
 	chunk int64
-	// piece is the read size for large batches and searches. It is chunk, but at least
-	// minPieceBytes.
+	// piece is the number of bytes to read at once in a large batch or during a search. It equals
+	// max(chunk, minPieceBytes).
 	piece int64
 	buf   []byte
 	at    int64 // position in the file of buf[0]
@@ -53,8 +53,8 @@ func (s *Scanner) Close() {
 	scanners.Put(s)
 }
 
-// bytes returns n bytes at a position. If they are not buffered, it reads from the file with the
-// read-ahead size ahead, but not beyond limit.
+// bytes returns n bytes at a position. If they are not buffered, it reads max(n, ahead) bytes from
+// the file, but not beyond limit.
 func (s *Scanner) bytes(pos int64, n int, ahead int64, limit int64) ([]byte, error) {
 	if pos >= s.at && pos+int64(n) <= s.at+int64(len(s.buf)) {
 		return s.buf[pos-s.at:][:n], nil
@@ -82,8 +82,9 @@ func (s *Scanner) bytes(pos int64, n int, ahead int64, limit int64) ([]byte, err
 // Header returns the header of the batch at a position and the size of the batch. It does not check
 // the checksum.
 func (s *Scanner) Header(pos, limit int64) (b Batch, sizeBytes int64, err error) {
-	// A message of an old format may be shorter than a header. It must not be mistaken for a torn
-	// write, which would be removed.
+	// Require only the bytes up to the magic, and not a whole batch header. A valid message of
+	// format v0 or v1 may be shorter than that header. If it were reported as truncated, log
+	// recovery would delete it.
 	const throughMagic = magicAt + 1
 	have := min(limit-pos, HeaderSize)
 	if have < throughMagic {
@@ -166,8 +167,8 @@ func (s *Scanner) Check(pos, limit int64) (b Batch, sizeBytes int64, err error) 
 	return b, size, nil
 }
 
-// Find searches byte by byte from the given position, and returns the position of the first batch
-// that has a valid checksum, and for whose header the predicate fits returns true.
+// Find searches the file byte by byte for the next batch, and returns its position. It accepts a
+// batch if its checksum is valid and fits(header) is true.
 func (s *Scanner) Find(from, limit int64, fits func(header Batch) bool) (pos int64, found bool, err error) {
 	for pos = from; limit-pos >= HeaderSize; pos++ {
 		if _, err := s.bytes(pos, HeaderSize, s.piece, limit); err != nil {
@@ -177,7 +178,8 @@ func (s *Scanner) Find(from, limit int64, fits func(header Batch) bool) (pos int
 			return 0, false, err
 		}
 		buffered := s.buf[pos-s.at:]
-		starts := len(buffered) - HeaderSize + 1 // number of complete headers in the buffer
+		// starts is the number of positions in the buffer at which a whole header fits.
+		starts := len(buffered) - HeaderSize + 1
 		i := bytes.IndexByte(buffered[magicAt:magicAt+starts], Magic)
 		if i < 0 {
 			pos += int64(starts) - 1

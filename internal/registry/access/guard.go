@@ -67,9 +67,9 @@ func (g *Guard) Close() {
 	g.logLimit.Close()
 }
 
-// current returns the policy for the broker's current settings, and rebuilds it if the settings
-// have changed. Every request makes this comparison instead of relying on the subscription, so
-// there is no window in which the broker enforces a new protection and the registry does not.
+// current returns the registry's access policy, and first rebuilds it if the broker's settings have
+// changed. Every request checks for such a change, because the change notification may arrive late.
+// Otherwise the broker could already enforce a new protection while the registry does not.
 func (g *Guard) current() *policy {
 	if p := g.policy.Load(); p.values == g.o.Live.Load() {
 		return p
@@ -80,9 +80,8 @@ func (g *Guard) current() *policy {
 	if old.values == v {
 		return old
 	}
-	// The new policy stays secured if the old policy was secured.
-	// Otherwise removing the last listener that requires logins
-	// would silently open a running registry to anonymous clients.
+	// Once a running registry requires authentication, it keeps requiring it. Otherwise removing
+	// the broker's last listener with logins would silently open the registry to anonymous clients.
 	next := readPolicy(v, g.o.Own, old.secured)
 	if next.err == nil && next.sasl != nil {
 		next.logins, next.err = login.NewListener(v, next.sasl.Name, g.o.Image)
@@ -96,8 +95,9 @@ func (g *Guard) current() *policy {
 // error response.
 func (g *Guard) Admit(w http.ResponseWriter, r *http.Request) (_ registry.Caller, ok bool) {
 	p := g.current()
-	// Fail closed. Without a valid policy, or while a listener that the policy relies on is
-	// blocked, credentials cannot be verified as the operator has configured.
+	// Fail closed if credentials cannot be verified as the operator has configured. That is the
+	// case if the security settings are invalid, or if a listener that the registry relies on has a
+	// security setting with an unresolved ${...}.
 	if p.err != nil || g.isBlocked(&p.own) || g.isBlocked(p.sasl) || g.isBlocked(p.certificates) {
 		Refuse(w, http.StatusServiceUnavailable,
 			"The schema registry is closed, because it cannot check logins. The log of the broker has the cause.")

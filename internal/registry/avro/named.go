@@ -23,7 +23,8 @@ func (p *parser) reference(text, space string) *node {
 		return n
 	}
 	// Fall back to the name without a namespace, as the Java library does. Since Avro 1.12, that
-	// fallback finds only completed definitions.
+	// fallback ignores a record whose definition is still being parsed. Schemas that are already
+	// stored are exempt from that rule.
 	if plain := p.named[name{simple: text}]; plain != nil && plain.kind != kindUndefined && (p.stored || !plain.isOpen()) {
 		return plain
 	}
@@ -96,9 +97,9 @@ func (p *parser) fillAliases(n *node, v *jsontree.Value) error {
 		if err := p.checkIdentifier("alias", alias.simple); err != nil {
 			return err
 		}
-		// The Java library prints the alias ".A" as "A", which moves it into the type's namespace
-		// in the stored text. Do the same here, because later versions are compared with the stored
-		// text.
+		// The alias ".A" has no namespace. But the Java library prints it as "A", so in the stored
+		// schema it inherits the type's namespace. Do the same here, because new versions of the
+		// schema are compared with the stored one.
 		if alias.space == "" {
 			alias.space = n.name.space
 		}

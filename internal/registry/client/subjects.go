@@ -33,8 +33,10 @@ func InContextOf(referrer, subject string) string {
 }
 
 // CheckDeletable returns an error if subject is an alias, because Delete would delete the versions
-// of the alias's target. It reads the subject's config to find out. Comparing the subject of a
-// fetched version would not work, because that also differs if the base URL contains a context.
+// of the alias's target.
+//
+// It reads the subject's config to find out. Fetching a version and looking for a different subject
+// name would not work: the names also differ if the base URL contains a context.
 func (c *Client) CheckDeletable(ctx context.Context, subject string) error {
 	type config struct {
 		Alias string `json:"alias"`

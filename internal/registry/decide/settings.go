@@ -34,9 +34,8 @@ func (d Decider) SetConfig(scope string, c subjects.Config) (none subjects.Decis
 		return none, nil
 	}
 	if c.Alias != "" && c.Alias != old.Alias {
-		// An alias redirects other users' registrations and deletions to its target, where they run
-		// with those users' permissions. Setting an alias therefore requires permission on the
-		// target too.
+		// Setting an alias also requires permission on its target. Otherwise a user could redirect
+		// the registrations and deletions of more privileged users to any subject.
 		target := subjects.Qualify(c.Alias, scope)
 		if err := cmp.Or(checkSubject(target), d.Authorize(registry.AlterConfigs, target)); err != nil {
 			return none, err

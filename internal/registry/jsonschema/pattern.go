@@ -13,10 +13,11 @@ import (
 
 const (
 	maxPatternBytes = 16 << 10
-	// maxLinearSize limits the expandedSize of a pattern for the linear-time regexp engine, which
-	// expands every counted repetition.
+	// maxLinearSize is the size of the largest pattern that the linear-time regexp engine gets.
+	// That engine writes out repetitions such as a{100}, so they count at their full length.
 	maxLinearSize = 2000
-	// stepTime converts time into steps for the backtracking engine, which does not count its work.
+	// stepTime is the running time that counts as one step of the work budget. The backtracking
+	// regexp engine does not count its steps, so it is charged by time.
 	stepTime = 100 * time.Nanosecond
 )
 
@@ -81,13 +82,14 @@ func mayHaveFlag(text, flags string) bool {
 	return false
 }
 
-// expandedSize returns an upper bound for the length of a pattern with its counted repetitions
-// expanded, capped at maxLinearSize+1. It avoids parsing the pattern by assuming that a repeated
-// group spans everything before the repetition.
+// expandedSize returns an upper bound for the length of a pattern after repetitions such as a{3}
+// are written out as aaa. The result is capped at maxLinearSize+1. To avoid parsing, it assumes
+// that a repeated group begins at the start of the pattern.
 func expandedSize(text string) int {
 	const tooLarge = maxLinearSize + 1
 	if mayHaveFlag(text, "x") || strings.Contains(text, `\Q`) {
-		// A comment or an empty \Q\E could hide that a repetition applies to a group.
+		// The loop below recognizes a repeated group by a ")" right before the "{". A comment (flag
+		// x) or an empty \Q\E could stand between the two, so assume the worst.
 		return tooLarge
 	}
 	size := 0

@@ -6,15 +6,18 @@ import (
 	"slices"
 )
 
-// Normalized returns the text with fully qualified names, and with all declarations sorted whose
-// order has no meaning. Messages keep their order, because records refer to them by index. As in
-// Confluent's registry, default and json_name are sorted with the other field options, although
-// Text prints them last.
+// Normalized returns the schema's text in normal form. Names are fully qualified, and declarations
+// are sorted wherever their order has no meaning. Messages keep their order, because records refer
+// to them by index.
+//
+// The field options "default" and "json_name" are sorted among the other options, as in Confluent's
+// registry. The Text method prints them last instead.
 func (p *parsed) Normalized() (string, error) {
 	return p.edited(func(f *file) error {
-		// f is an unlinked copy of the tree. A throwaway linker assigns its full names, so that the
-		// shared p.symbols is not modified. Its type names then resolve to the original
-		// definitions, which are only read.
+		// f is a copy of the syntax tree whose names are not resolved yet. Declaring f gives its
+		// definitions their full names, but also adds them to a symbol table. Use a throwaway table
+		// for that, because p.symbols is shared. The type references are then resolved against
+		// p.symbols, which only reads it.
 		newLinker(newSymbols(nil)).declareFile(f)
 		l := newLinker(p.symbols)
 		l.resolveFile(f)

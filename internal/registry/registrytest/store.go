@@ -66,7 +66,8 @@ func (s *Store) Current(context.Context) (*subjects.State, error) { return s.Sta
 // Recent implements rest.Store.
 func (s *Store) Recent(context.Context) (*subjects.State, error) { return s.State(), nil }
 
-// Write implements rest.Store. It fails if the machine skips a record of the decision.
+// Write implements rest.Store. It fails if the registry's state machine skips one of the records
+// that the decide function returns.
 func (s *Store) Write(_ context.Context, decide func(*subjects.State) (subjects.Decision, error)) (*subjects.State, error) {
 	s.writing.Lock()
 	defer s.writing.Unlock()

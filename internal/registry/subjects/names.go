@@ -2,8 +2,8 @@ package subjects
 
 import "strings"
 
-// A context is represented by the prefix of its subjects' names, such as ":.test:". A scope is a
-// subject or a context.
+// A context is a namespace for subjects. It is represented by the prefix of its subjects' names,
+// such as ":.test:". Parameters named scope accept either a subject or a context.
 const (
 	DefaultContext = ""
 	// GlobalContext holds the fallback config and mode for all contexts. It contains no schemas.
@@ -32,7 +32,8 @@ func Canonical(scope string) string {
 	return scope
 }
 
-// ContextOf returns the context of a subject. If scope is a context, it returns scope.
+// ContextOf returns the context prefix of a subject name, such as ":.ctx:" for ":.ctx:orders". An
+// argument that is already a bare context is returned unchanged.
 func ContextOf(scope string) string {
 	if !strings.HasPrefix(scope, contextStart) {
 		return DefaultContext
@@ -59,8 +60,8 @@ func ContextNamed(name string) (context string, ok bool) {
 	return Canonical(contextStart + strings.TrimPrefix(name, ".")), !strings.Contains(name, ":")
 }
 
-// Qualify returns the canonical form of a subject name. A name without a context prefix gets the
-// context of scope.
+// Qualify returns the canonical form of a subject name. If name has no context prefix, it inherits
+// the context of the scope argument. For example, Qualify("b", ":.ctx:a") is ":.ctx:b".
 func Qualify(name, scope string) string {
 	if strings.HasPrefix(name, contextStart) || strings.HasPrefix(name, AnyContext) {
 		return Canonical(name)

@@ -46,9 +46,10 @@ var (
 	ErrInvalidTxnState      = producer.ErrInvalidTxnState
 	ErrCoordinatorFenced    = producer.ErrCoordinatorFenced
 
-	// ErrUnexpectedOffset means that fetched batches start below the follower's log end, that a
-	// future log does not cover the offsets of its current log, or that a log does not end where
-	// AppendAt expects.
+	// ErrUnexpectedOffset means one of the following:
+	//   - Fetched batches start below the end of the follower's log.
+	//   - In a move between log directories, the new log lacks offsets of the current log.
+	//   - The log does not end at the offset passed to AppendAt.
 	ErrUnexpectedOffset = errors.New("unexpected offset")
 
 	// ErrDirOffline means that the log directory failed and is not used until a restart

@@ -59,9 +59,9 @@ func (x TimeIndex) Offset(timestampMs int64) int64 {
 	return x.base + int64(x.index.Entry(timestampMs-1).Offset)
 }
 
-// Thinned returns an index with at most n entries, to save memory. Each entry gets the offset of
-// its predecessor in the full index, so that a search starts early enough even if one timestamp or
-// offset is damaged.
+// Thinned returns a copy of the index with at most n entries, to save memory. Each entry keeps its
+// timestamp, but takes the offset of the entry before it in the full index. A search thus starts a
+// little early, and finds its record even if one timestamp or offset in the index is damaged.
 func (x TimeIndex) Thinned(n int) TimeIndex {
 	entries := x.index.Entries
 	thinned := TimeIndex{base: x.base}
@@ -86,8 +86,8 @@ func CheckProducers(name string, b []byte) error {
 	return err
 }
 
-// SearchBatch returns the first record of a batch, at or above the offset from, with a timestamp at
-// or after timestampMs; offset -1 if there is none.
+// SearchBatch finds the first record in b with offset >= from and timestamp >= timestampMs. It
+// returns the offset -1 if there is none.
 func SearchBatch(b record.Batch, timestampMs, from int64) (offset, foundMs int64, leaderEpoch int32, err error) {
 	found := notFound
 	if b.MaxTimestamp() >= timestampMs && b.LastOffset() >= from {

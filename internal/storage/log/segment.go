@@ -16,12 +16,14 @@ import (
 // errGone means that the segment was deleted. The reader must load the list of segments again.
 var errGone = errors.New("segment deleted")
 
-// segment is one .log file with its indexes: the batches from base up to the next segment.
+// segment is one .log file with its indexes. It contains the batches from its base offset up to the
+// next segment.
 //
-// Appends go only to the last segment, under the log's mutex. Readers use size, which grows after
-// the bytes are in the file, and need no lock for the file's content. mu guards the indexes and the
-// open file. It is held for a search in memory, and for the first read of an index or the opening
-// of the file.
+// Appends go only to the last segment, under the log's mutex. Reading the file's content needs no
+// lock: readers stop at the size field, which grows only after the bytes are in the file.
+//
+// The mu field guards the indexes and the file handle. It is held while an index is searched or
+// first loaded, and while the file is opened.
 type segment struct {
 	fs       vfs.FS
 	files    *OpenFiles
@@ -30,47 +32,59 @@ type segment struct {
 	interval int // index.interval.bytes, for rebuilding the index
 
 	swapping atomic.Int32 // decides the file names while the cleaner replaces segments; see cleanSwap
-	named    atomic.Bool  // named is true once syncFirstName has made the file's name durable.
+	// named is true once syncFirstName has synced the file's directory entry to disk.
+	named atomic.Bool
 
-	size    atomic.Int64 // readers may read below this position
-	written int64        // written is the size of all batches, published or not. Log.mu guards it.
+	size atomic.Int64 // readers may read below this position
+	// written is the size of all batches, including those that readers may not see yet. Log.mu
+	// guards it.
+	written int64
 	trust   verifiedRanges
 
 	verifying sync.Mutex // verifying serializes verifyTxns. It is taken before Log.mu and mu.
-	// searchedBytes counts the bytes that readers have scanned for markers because the transaction
-	// index is unverified.
+	// searchedBytes counts the bytes that readers have scanned for transaction markers. They must
+	// scan as long as the segment's transaction index is unverified. When the count reaches a
+	// quarter of the segment's size, the index is verified in the background.
 	searchedBytes atomic.Int64
-	verifyQueued  atomic.Bool              // verifyQueued is true while a background verifyTxns is scheduled.
-	openTxns      atomic.Pointer[openTxns] // openTxns caches the transactions that are open at base.
+	verifyQueued  atomic.Bool // verifyQueued is true while a background verifyTxns is scheduled.
+	// openTxns caches the transactions that are open at the segment's base offset.
+	openTxns atomic.Pointer[openTxns]
 	// savedTxns is the transaction index's checksum as saved in gregor-txn-checksums, or zero.
 	// Log.mu guards it.
 	savedTxns txnChecksum
 
 	inPieces sync.Mutex // inPieces serializes syncPiece and removeInPieces. It is taken before mu.
 
-	mu         sync.Mutex
-	file       *segmentFile // nil while not open
-	gone       bool
-	used       bool  // used is true if the segment was accessed since the last sweep.
-	loaded     bool  // idx, tidx and MaxTs are loaded
-	swept      bool  // the indexes were released, but MaxTs is still right
-	dirtyIndex bool  // the index files are not synced
-	seals      int32 // seals counts the calls of seal, so that sync can detect a concurrent one.
-	idx        logfile.OffsetIndex
-	tidx       logfile.TimeIndex
-	txn        txnIndex
-	lastBatch  headerSum // lastBatch caches the checksum of the last batch's header.
-	recent     *recent
+	mu   sync.Mutex
+	file *segmentFile // nil while not open
+	gone bool
+	// used is true if the segment was accessed since the last periodic check for idle segments.
+	used   bool
+	loaded bool // idx, tidx and MaxTs are loaded
+	// swept is true if the indexes were dropped from memory. MaxTs, the segment's largest
+	// timestamp, is still valid.
+	swept      bool
+	dirtyIndex bool // the index files are not synced
+	// seals is the number of times that the segment was sealed. If it changes during an fsync of
+	// the indexes, they must be synced again.
+	seals     int32
+	idx       logfile.OffsetIndex
+	tidx      logfile.TimeIndex
+	txn       txnIndex
+	lastBatch headerSum // lastBatch caches the checksum of the last batch's header.
+	recent    *recent
 	logfile.IndexProgress
 
 	// These fields mostly concern the active segment. Log.mu guards them.
-	createdMs    int64
-	firstTs      int64 // largest timestamp of the first append; -1 if none
-	begunMs      int64 // begunMs is the time of the first append, or 0 if that was before Open.
-	jitterMs     int64
-	flushed      bool  // sealed, and synced with its indexes
-	appending    bool  // appending is true from beginAppends until seal.
-	hasProducers bool  // hasProducers is true if a batch appended or read by Open has a producer id.
+	createdMs int64
+	firstTs   int64 // largest timestamp of the first append; -1 if none
+	begunMs   int64 // begunMs is the time of the first append, or 0 if that was before Open.
+	jitterMs  int64
+	flushed   bool // sealed, and synced with its indexes
+	appending bool // the segment is prepared for appends, and not sealed yet
+	// hasProducers is true if a batch with a producer id was appended to the segment, or was seen
+	// while the log was opened.
+	hasProducers bool
 	tooLong      bool  // the file may be longer than its records: it was preallocated, or truncated without a sync
 	zeroedTo     int64 // end of the zeros after the records, if there are any; see zeroAhead
 
@@ -89,8 +103,9 @@ type segmentFile struct {
 	kept atomic.Int64 // kept is the lowest position at which the file was truncated.
 }
 
-// cut shortens all existing slices of the file to position. It must be called before the file is
-// truncated: later appends reuse the space, and a response must not mix old and new records.
+// cut announces that the file is about to be truncated at position. Fetch responses that are still
+// being sent from the file then stop at that position. It must be called before the truncation,
+// because later appends reuse the space, and a response must not mix old and new records.
 func (f *segmentFile) cut(position int64) {
 	if f.cuts.Load() == 0 || position < f.kept.Load() {
 		f.kept.Store(position)
@@ -133,8 +148,9 @@ func (s *segment) acquireLocked() (*segmentFile, error) {
 	return s.acquireUnused()
 }
 
-// acquireUnused is like acquireLocked, but does not mark the segment as used, so that background
-// work does not keep an idle segment's file open.
+// acquireUnused opens the segment's file if necessary, and returns a new reference to it. It does
+// not mark the segment as recently used, so that background work does not keep an idle segment's
+// file open. The caller holds s.mu.
 func (s *segment) acquireUnused() (*segmentFile, error) {
 	if s.gone {
 		return nil, errGone
@@ -172,8 +188,9 @@ func (s *segment) closeFile() {
 	}
 }
 
-// closeIdle closes the file unless a slice still uses it. A slice must share the segment's current
-// segmentFile, or it would miss truncations.
+// closeIdle closes the segment's file unless a reader still uses it. Readers learn of truncations
+// through the shared file handle, so the segment must not switch to a new handle while they have
+// the old one.
 func (s *segment) closeIdle() {
 	if s.file != nil && s.file.refs.Load() == 1 {
 		s.closeFile()
@@ -208,7 +225,8 @@ func (s *segment) idle() bool {
 	return idle
 }
 
-// closeIfUnused closes the file of an active segment, unless it was used after the call of idle.
+// closeIfUnused closes the file of an active segment that [segment.idle] has reported as idle. It
+// does nothing if the segment has been used since.
 func (s *segment) closeIfUnused() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -275,8 +293,8 @@ func (s *segment) sync(sealed bool) error {
 				return err
 			}
 		}
-		// syncIndex has released mu. If the segment was truncated and sealed again meanwhile, its
-		// indexes need another sync.
+		// mu was unlocked during each fsync above. If the segment was truncated and sealed again in
+		// that time, its indexes have changed and need another sync.
 		s.dirtyIndex = s.dirtyIndex && s.seals != seals
 	}
 	if s.gone {
@@ -358,7 +376,8 @@ func (s *segment) truncate(position, offset int64, now time.Time) error {
 	s.useSavedChecksum()
 	s.lastBatch = headerSum{}
 	s.savedSuccessor = 0
-	// Hide the bytes from new readers and from existing slices before they change.
+	// Before truncating the file, hide its tail from new readers and from fetch responses that are
+	// still being sent.
 	s.size.Store(min(s.size.Load(), position))
 	f.cut(position)
 	err = f.Truncate(position)
@@ -401,8 +420,9 @@ func (s *segment) acquireAt(offset int64) (f *segmentFile, position int64, err e
 	return f, s.idx.Lookup(offset - s.base), err
 }
 
-// headersNear calls do with the batch headers from the last index entry at or before offset up to
-// the position limit, until do returns false. It returns the position at which it stopped.
+// headersNear passes the batch headers around an offset to the do function. It starts at the last
+// index entry at or before the offset. It stops when the file position reaches limit, or when the
+// function returns false. It returns the position at which it stopped.
 func (s *segment) headersNear(offset, limit int64, do func(record.Batch) bool) (int64, error) {
 	f, position, err := s.acquireAt(offset)
 	if err != nil {

@@ -11,9 +11,9 @@ import (
 	"gregor/internal/storage/replica/fetcher"
 )
 
-// follower is the role of a replica during one leader epoch of another broker. It implements
-// [fetcher.Follower]. Every method that changes the log calls lockLog first, so nothing is written
-// after the next role has begun.
+// follower is a replica's state while it follows one leader in one leader epoch. It implements
+// [fetcher.Follower]. Every method that changes the log first checks, in lockLog, that this is
+// still the replica's role. So nothing is written after a leader change.
 type follower struct {
 	p      *Partition
 	leader int32
@@ -31,8 +31,9 @@ type follower struct {
 	dir metadata.UUID
 
 	joinSync joinSync
-	// tierOffset is the first offset that this follower meant to fetch after it had emptied its log
-	// to skip the records in the remote tier. It is 0 if that has not happened.
+	// tierOffset is set when the follower empties its log to skip the records that are in the
+	// remote store. It is the first offset that the follower then wanted from the leader. It is 0
+	// if nothing was skipped.
 	tierOffset int64
 
 	// skipsNothing is set once the object store has turned out to lack records (ErrCopyLost). The
@@ -158,9 +159,10 @@ func (f *follower) followOffsets(l *log.Log, highWatermark, leaderStart int64) e
 	return nil
 }
 
-// appendAcrossStart appends to an empty log a batch that begins below the log's start offset. Such
-// a batch arrives when DeleteRecords has put the leader's log start inside the batch. In every
-// other case it returns cause.
+// appendAcrossStart retries a failed append in one special case: the log is empty, and its start
+// offset lies inside the first fetched batch. This happens when DeleteRecords has moved the
+// leader's log start into the middle of a batch. In every other case it returns the original error,
+// which is the cause argument.
 func appendAcrossStart(l *log.Log, records []byte, leaderEpoch int32, cause error) error {
 	b := record.Batch(records)
 	end := l.EndOffset()
@@ -176,10 +178,12 @@ func appendAcrossStart(l *log.Log, records []byte, leaderEpoch int32, cause erro
 	return l.SetStartOffset(end)
 }
 
-// cutOverlap handles a fetched batch that spans the end of this log, by truncating to the batch's
-// base offset. The two logs have different batches in the same epoch, which a comparison of epochs
-// cannot detect: the leader lost unflushed records in a power failure. The leader's batches win,
-// and the next fetch asks for them again. Committed records are never removed.
+// cutOverlap handles a fetched batch that begins before the end of this log and ends after it. This
+// happens if the leader has lost unflushed records in a power failure, and has written other
+// batches in the same epoch. Comparing leader epochs cannot detect that.
+//
+// cutOverlap truncates the log to the batch's base offset, so that the next fetch gets the leader's
+// batches. It does nothing if that would remove committed records.
 func (f *follower) cutOverlap(l *log.Log, records []byte, cause error) error {
 	if base := record.Batch(records).BaseOffset(); base >= l.HighWatermark() {
 		return errors.Join(cause, f.truncate(l, base))
@@ -216,19 +220,19 @@ func (f *follower) TruncateDiverged(leaderEpoch int32, leaderEnd int64) error {
 		return err
 	}
 	f.p.noteAnswer(l)
-	// Only one broker writes in an epoch, so two logs that share an epoch are equal up to the lower
-	// of its two end offsets. If this log lacks leaderEpoch, end belongs to the next lower epoch,
-	// and the next fetch compares again.
+	// Only one broker writes in a leader epoch. So if both logs have leaderEpoch, they are equal up
+	// to the point where that epoch ends in either log. Truncate there. If this log lacks
+	// leaderEpoch, use the end of its next lower epoch, and let the next fetch compare again.
 	//
 	// Always truncating to the high watermark would be unsafe. A follower learns the high watermark
-	// one fetch late, so it would drop committed records, and might be elected before it has
+	// one fetch late, so it would drop committed records. It might then be elected before it has
 	// fetched them again.
 	to := leaderEnd
 	epoch, end := l.EndOffsetForEpoch(leaderEpoch)
 	switch {
 	case leaderEpoch > l.LatestEpoch():
-		// leaderEpoch is newer than every epoch in this log, so only the leader's end offset limits
-		// the log.
+		// The leader's epoch is newer than every epoch in this log, so no local records follow that
+		// epoch. Only the records beyond leaderEnd must go.
 	case epoch < 0:
 		// The log has no epoch to compare, so only its committed records are known to match.
 		to = min(to, l.HighWatermark())
@@ -254,15 +258,16 @@ func (f *follower) truncate(l *log.Log, to int64) error {
 			"topic", f.p.topic, "partition", f.p.index, "to", to, "log_end", end, "high_watermark", hw,
 			"leader", f.leader, "leader_epoch", f.epoch)
 	}
-	// Delete the records outright only if they are proven never to have been committed. After an
-	// unclean election they may be the last copy of acknowledged records, so in every other case
-	// the log sets them aside if its own state shows that they may be committed.
+	// After an unclean election, this replica may have the last copy of acknowledged records. So
+	// simply delete the records only if they are proven never to have been committed. Otherwise let
+	// the log save them in a separate directory if they may be committed.
 	if f.neverCommitted(l, to) {
 		return l.TruncateTo(to)
 	}
 	reason := fmt.Sprintf("broker %d, the leader in epoch %d, did not have these records", f.leader, f.epoch)
-	// An election since these records may have been unclean, and may have dropped hours of records
-	// that were acknowledged with acks=1. Keep all of them.
+	// There may have been an unclean election since these records were written. It may have dropped
+	// hours of records that were acknowledged with acks=1. So set aside everything that is
+	// truncated, whether committed or not.
 	if l.EpochForOffset(to) < f.cleanSince {
 		return l.TruncateAndKeepAll(to, reason)
 	}

@@ -13,12 +13,12 @@ import (
 var ErrLeftBehind = fmt.Errorf("%w, and the call has not returned", errDiskHung)
 
 // OnDisk runs a call that needs the disk of a replica. If the disk hangs, OnDisk abandons the call
-// and returns ErrLeftBehind. Use it where replicas on other disks depend on the caller, as in a
-// coordinator, in the sender of markers, or under a shared lock.
+// and returns ErrLeftBehind. Use it wherever a blocked caller would also stall replicas on healthy
+// disks: in a coordinator, while writing transaction markers, or under a shared lock.
 //
 // An abandoned call may still take effect, so the caller must not reuse its arguments. The replica
-// refuses all work until the call has returned, so a retry cannot overtake it. Otherwise a late
-// marker could end the producer's next transaction.
+// refuses all work until the call has returned, so a retry cannot overtake it. Otherwise a delayed
+// transaction marker could end the producer's next transaction.
 //
 // A broker with one log directory has no other disk to serve, and runs the call directly.
 func OnDisk[T any](p *Partition, call func() (T, error)) (T, error) {
@@ -35,8 +35,8 @@ func onDisk[T any](p *Partition, call func() (T, error), discard func(T)) (none 
 	}
 	var result T
 	var err error
-	// Both the end of the call and the detection of a hang set settled. The first to do so decides
-	// whether the result is returned or discarded.
+	// The call may return just as the disk is found to hang. Whichever goroutine sets this flag
+	// first decides whether the result is returned or discarded.
 	var settled atomic.Bool
 	ended := p.awaitDisk(func() {
 		result, err = call()
@@ -56,9 +56,12 @@ func onDisk[T any](p *Partition, call func() (T, error), discard func(T)) (none 
 	return none, p.errorf(ErrLeftBehind)
 }
 
-// awaitDisk runs work on another goroutine, and waits until it ends or the replica's disk hangs.
-// The last step of a move can begin at any time, and makes the work depend on a second disk. That
-// is rare, so the second disk is only polled once a second.
+// awaitDisk runs the work function on another goroutine, and waits until it returns or the
+// replica's disk hangs.
+//
+// If the replica is moving to another log directory, the final switch can begin at any time. The
+// work then also depends on the target disk. That is rare, so the target disk is only polled once a
+// second.
 func (p *Partition) awaitDisk(work func()) (ended bool) {
 	done := make(chan struct{})
 	go func() {

@@ -5,11 +5,11 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// DirsFailed takes the replicas of failed log directories offline. Their waiting requests end,
-// reads and appends get ErrStorage, and the controller, which learns of the directory with the
-// heartbeat, elects other leaders. The other directories stay in use. The replicas return when the
-// broker restarts with a repaired directory. Replicas whose log failed for another reason are
-// opened again.
+// DirsFailed takes the replicas of failed log directories offline. Their waiting requests end, and
+// reads and appends get ErrStorage. The next heartbeat tells the controller, which elects other
+// leaders. The replicas return when the broker restarts with a repaired directory.
+//
+// The other directories stay in use. A log that has failed in a healthy directory is opened again.
 func (m *Manager) DirsFailed() {
 	m.publishing.Lock()
 	defer m.publishing.Unlock()
@@ -52,8 +52,9 @@ func (m *Manager) offline(p *Partition) {
 	p.advanced()
 }
 
-// mayBeInFailedDir reports whether a replica's log may be in a failed directory: the replica is in
-// sync, and the metadata does not know its directory. A new log would lose acknowledged records.
+// mayBeInFailedDir reports whether an in-sync replica's log may be in a failed log directory. That
+// is possible if the metadata does not say which directory has the log. Creating an empty log
+// elsewhere would then lose acknowledged records.
 func (m *Manager) mayBeInFailedDir(mp *metadata.Partition) bool {
 	if !mp.Dir(m.o.NodeID).IsReserved() || !mp.InISR(m.o.NodeID) || isNew(mp) {
 		return false

@@ -16,15 +16,20 @@ const thinAfter = 10
 
 // written is a Writer's record of the objects that it has stored for one cluster.
 type written struct {
-	key    string // key of the broker's latest file
-	last   *File
-	number int64 // highest generation number that may be in the store
-	// fingerprint identifies the content of the last generation. It is empty if the store may lack
-	// that generation.
+	// key is the object key of this broker's latest backup file.
+	key  string
+	last *File
+	// number is the highest backup version number that may be in the store.
+	number int64
+	// fingerprint identifies the content of the last backup version that was written. It is empty
+	// if that version may be missing from the store.
 	fingerprint string
-	untilThin   int                 // generations to write before old generations are pruned
-	compared    map[leadership]bool // leaderships that were already checked for losses
-	schemas     SchemasCopy         // the last copy of the schemas that this process uploaded
+	// untilThin is the number of backup versions to write before old versions are pruned.
+	untilThin int
+	// compared contains the partitions, with their leader epochs, that were already compared with
+	// the backup to detect lost data.
+	compared map[leadership]bool
+	schemas  SchemasCopy // the last copy of the schemas that this process uploaded
 }
 
 // leadership identifies a partition in one leader epoch. For partitions of __consumer_offsets the
@@ -54,9 +59,9 @@ func (w *Writer) listGenerations(ctx context.Context) (map[int32]series, error) 
 	return all[cluster], err
 }
 
-// resume loads the latest file that a previous process of this broker wrote. If no generation
-// contains that file, as after an upgrade, resume stores the file as a generation, so that
-// overwriting it loses nothing.
+// resume loads the latest backup file that this broker wrote before its restart. The next backup
+// overwrites that file. So resume also stores it as a numbered version if no such version exists,
+// as after an upgrade.
 func (w *Writer) resume(ctx context.Context, key string) error {
 	if w.key == key {
 		return nil
@@ -87,8 +92,9 @@ func (w *Writer) resume(ctx context.Context, key string) error {
 	return err
 }
 
-// recordLoss compares newly led partitions with the backup, and stores a Loss if they lack saved
-// data.
+// recordLoss checks whether the partitions that this broker has begun to lead lack data that the
+// backup knows of. If so, it records the loss in the remote store, so that the backup from before
+// the loss is kept.
 func (w *Writer) recordLoss(ctx context.Context, observed *Observation) error {
 	led := observed.leaderships()
 	// The first call always compares the broker's state with the backup, because even a broker that
@@ -114,8 +120,8 @@ func (w *Writer) recordLoss(ctx context.Context, observed *Observation) error {
 	return err
 }
 
-// readOthers returns the latest files of the other brokers. It skips permanently unreadable files,
-// which would otherwise block this broker's backup forever.
+// readOthers returns the latest backup files of the other brokers. It skips permanently unreadable
+// files, which would otherwise block this broker's backup forever.
 func (w *Writer) readOthers(ctx context.Context) ([]*File, error) {
 	var files []*File
 	for object, err := range objstore.List(ctx, w.store, w.o.Cluster().Key(w.o.Bucket.Prefix(), namePrefix)) {
@@ -136,9 +142,9 @@ func (w *Writer) readOthers(ctx context.Context) ([]*File, error) {
 }
 
 func (w *Writer) putLoss(ctx context.Context, loss *Loss, others []*File) error {
-	// A broker of an older release keeps no earlier versions of its backup file, and will overwrite
-	// the file. That file still contains the state from before the data loss, so store an immutable
-	// copy of it.
+	// The backup files of the other brokers still contain the state from before the data loss. A
+	// broker of an older release (Generation is 0) will overwrite its file without keeping a
+	// version. So store a version on its behalf.
 	for _, f := range others {
 		if f.Generation != 0 {
 			continue
@@ -162,8 +168,8 @@ func (w *Writer) putLoss(ctx context.Context, loss *Loss, others []*File) error 
 	return err
 }
 
-// addGeneration stores w.last as a new generation, unless the previous generation has the same
-// content.
+// addGeneration stores the latest backup as a new numbered version, unless the previous version has
+// the same content.
 func (w *Writer) addGeneration(ctx context.Context) error {
 	fingerprint, err := w.last.fingerprint()
 	if err != nil {
@@ -199,8 +205,8 @@ func (w *Writer) putChecked(ctx context.Context, g Generation, value any) error 
 	return w.put(ctx, g.Key(w.o.Bucket.Prefix()), content)
 }
 
-// thin deletes this broker's surplus generations, and then the copies of the schemas that no
-// remaining generation refers to. w.last must already be stored.
+// thin prunes this broker's old backup versions. It then deletes the saved registry schemas that no
+// remaining version refers to. The latest backup, w.last, must already be in the store.
 func (w *Writer) thin(ctx context.Context) error {
 	if w.untilThin > 0 {
 		return nil
@@ -210,9 +216,9 @@ func (w *Writer) thin(ctx context.Context) error {
 		return err
 	}
 	own := all[w.o.Broker]
-	// If the listing lacked the newest generation, the copy of the schemas that only this
-	// generation refers to would look unused, and would be deleted. So delete nothing unless the
-	// listing is current.
+	// Delete nothing unless the store's listing ends with the backup that this broker wrote last.
+	// Backups refer to separate objects that contain the registry's schemas. If the listing lacked
+	// the newest backup, its schema object could look unused and be deleted.
 	if own.lastNumber() != w.number {
 		w.number = max(w.number, own.lastNumber())
 		w.fingerprint = ""

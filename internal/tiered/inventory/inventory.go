@@ -39,8 +39,8 @@ type Stored struct {
 	Key
 	Log, Indexes, Manifest int64     // size of each object, or Absent
 	Modified               time.Time // modification time of the newest object
-	// Foreign is true if the segment's keys also match a longer prefix that another cluster has
-	// claimed.
+	// Foreign is true if the segment may belong to another cluster in the same bucket. Its object
+	// keys match both this prefix and that cluster's longer one, such as "prod" and "prod2".
 	Foreign bool
 	// Archived is true if one of the objects is in an archive storage class.
 	Archived bool
@@ -178,9 +178,10 @@ func (inv *Inventory) add(key Key, kind layout.Kind, object objstore.Object) {
 	}
 }
 
-// markForeign marks the segments that also lie below one of the given prefixes of other clusters.
-// This can happen if a prefix does not end with a slash: below "prod", topic "a" of the prefix
-// "prod2" looks like a topic "2a".
+// markForeign marks the segments whose object keys also match the bucket prefix of another cluster.
+// This can happen if a prefix does not end with a slash. For example, a cluster with the prefix
+// "prod2" stores topic "a" under "prod2a". To a cluster with the prefix "prod", that looks like its
+// own topic "2a".
 func (inv *Inventory) markForeign(bucket *layout.Bucket, prefixes []string) {
 	for _, stored := range inv.Segments {
 		folder := bucket.TopicPrefix(stored.Partition.Topic, stored.Partition.TopicID)

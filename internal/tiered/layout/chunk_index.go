@@ -121,9 +121,14 @@ func (c *chunkIndex) setEnds(z *zstdCodec, frame []byte) error {
 	return nil
 }
 
-// encodeSizes encodes chunk sizes in the format of Aiven's plugin. The count comes first, and the
-// size of the last chunk comes last. Any other sizes lie in between, as their minimum, a width in
-// bytes, and the difference of each size from that minimum.
+// encodeSizes encodes chunk sizes in the format of Aiven's tiered storage plugin:
+//   - uint32: the number of chunks
+//   - uint32: the base, which is the smallest size apart from the last chunk
+//   - byte: the width of each of the following values, in bytes
+//   - for each chunk but the last: its size minus the base
+//   - uint32: the size of the last chunk
+//
+// If there is only one chunk, the base and the width are omitted.
 func encodeSizes(sizes []int64) []byte {
 	out := binary.BigEndian.AppendUint32(nil, uint32(len(sizes)))
 	others := sizes[:len(sizes)-1]

@@ -18,8 +18,8 @@ import (
 func (b *Bucket) Manifest(ctx context.Context, s tiered.Segment) (*Manifest, error) {
 	key := b.Keys(s).Manifest
 	data, err := b.readManifest(ctx, key)
-	// Fall back to the configured prefix, where Aiven's plugin looks for the manifest regardless of
-	// the custom metadata.
+	// A segment's custom metadata can name another key prefix than the configured one. Aiven's
+	// plugin ignores that for the manifest, so try the configured prefix too.
 	configured := b.configuredKeys(s).Manifest
 	if errors.Is(err, objstore.ErrNotFound) && configured != key {
 		key = configured
@@ -110,8 +110,9 @@ func (o *Opened) MemoryBytes() int64 {
 	return int64(size)
 }
 
-// readIndexes reads from the first wanted index to the end of the object, and sets the trailer if
-// there is one.
+// readIndexes downloads the wanted indexes of a remote segment, which all share one object. It
+// reads on to the end of that object, where gregor stores checksums, and keeps those in o.trailer
+// if they are present.
 func (o *Opened) readIndexes(ctx context.Context, wanted []Index) (log.SegmentIndexes, error) {
 	var indexes log.SegmentIndexes
 	key := o.keys.Indexes

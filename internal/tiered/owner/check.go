@@ -19,8 +19,9 @@ import (
 const (
 	firstPause   = 250 * time.Millisecond
 	longestPause = 30 * time.Second
-	// claimWarningDelay is how long a starting broker waits for another broker to claim the prefix
-	// before it reports a problem.
+	// claimWarningDelay is how long a starting broker tolerates a bucket prefix without an owner
+	// before it reports a problem. Another broker may be about to register the cluster as the
+	// owner.
 	claimWarningDelay = 20 * time.Second
 )
 
@@ -35,8 +36,8 @@ func (g *Guard) checkUntilPassed(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		// When tiered storage is enabled by a rolling restart, the broker that claims the prefix
-		// may be the last to restart.
+		// A bucket prefix without an owner is no problem at first. One broker registers the cluster
+		// as the owner, and it may come last in the rolling restart that enables tiered storage.
 		isEarly := errors.Is(err, ErrNotYet) && (time.Since(began) < claimWarningDelay || !g.Needed())
 		if err == nil || isForeign(err) || isEarly || errors.Is(err, ErrClusterUnknown) {
 			g.Board.Clear(health.RemoteStoreUnusable, "")
@@ -118,7 +119,8 @@ func (g *Guard) expectListed(ctx context.Context, key string) error {
 	return err
 }
 
-// replace tests a conditional overwrite, which a takeover of the prefix needs.
+// replace tests that the store supports conditional overwrites. They are needed to transfer the
+// bucket prefix to another cluster.
 func (g *Guard) replace(ctx context.Context, key string, content []byte) error {
 	_, version, err := g.Store.Load(ctx, key)
 	if err != nil {

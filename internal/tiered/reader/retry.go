@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// attempts is how often the store is asked before a read fails.
+	// attempts is the number of tries before a read from the remote store fails.
 	attempts = 3
 	// attemptPause is the pause before the second attempt. It doubles for the third.
 	attemptPause = 50 * time.Millisecond
@@ -35,14 +35,14 @@ const (
 
 var errStalled = errors.New("the store does not answer")
 
-// timeoutFor returns the timeout of the first attempt at a step that sends the given requests and
-// downloads the given bytes.
+// timeoutFor returns the timeout for the first attempt at a read from the remote store. The
+// arguments are the number of requests and the number of bytes that the read needs.
 func timeoutFor(requests int, bytes int64) time.Duration {
 	return time.Duration(requests)*stallTime + time.Duration(bytes/slowestBytesPerSecond)*time.Second
 }
 
-// retry calls attempt until it succeeds, at most attempts times. An attempt calls progress after
-// each step to restart its timeout.
+// retry calls the attempt function until it succeeds, or until the tries are used up. The function
+// can restart its timeout by calling progress after each step.
 func retry(ctx context.Context, timeout time.Duration, attempt func(ctx context.Context, progress func()) error) error {
 	return retryFor(ctx, 0, timeout, attempt)
 }
@@ -99,9 +99,9 @@ func (f failure) again(err error, now time.Time) failure {
 	return failure{err: err, count: f.count + 1, until: now.Add(backoff.Doubled(minBackoff, maxBackoff, f.count))}
 }
 
-// badRead counts how often the read of one offset has found a damaged batch. The data is downloaded
-// up to attempts times before the read fails. Reads of other offsets are unaffected, because their
-// batches may be intact.
+// badRead counts the downloads in which the batch at one offset was damaged. The read is retried
+// until the count reaches the attempts constant, and then fails. Reads of other offsets are
+// unaffected, because their batches may be intact.
 type badRead struct {
 	times int
 	failure

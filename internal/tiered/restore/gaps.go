@@ -8,9 +8,10 @@ import (
 	"gregor/internal/tiered/backup"
 )
 
-// checkGaps requires the user's confirmation if the store lacks segments, as an incomplete copy of
-// a bucket does. Segments cannot be added after the restore: the next backup saves the higher log
-// start, and new records reuse the offsets of a missing end.
+// checkGaps requires the user's confirmation if the remote store lacks segments, for example
+// because a bucket was copied incompletely. Missing segments cannot be added after the restore:
+//   - If the oldest segments are missing, the next backup saves the higher log start offset.
+//   - If the newest segments are missing, new records reuse their offsets.
 func (r *restorer) checkGaps(plan *Plan, due []*candidate) {
 	var incomplete []string
 	for i, t := range plan.Topics {
@@ -37,9 +38,9 @@ func (r *restorer) checkGaps(plan *Plan, due []*candidate) {
 	}
 }
 
-// missingEnds returns the ranges before Start and after End that were in the store at the last
-// backup. The range before Start counts only if retention cannot have deleted it, or if no segment
-// is left.
+// missingEnds returns the offset ranges that the remote store had at the last backup, but now lacks
+// at the beginning or the end of the partition. Retention also removes the beginning. So a missing
+// beginning is reported only if the topic keeps its records forever, or if no segment is left.
 func (p *Partition) missingEnds(saved *backup.Saved) []Range {
 	if saved == nil {
 		return nil

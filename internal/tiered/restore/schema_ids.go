@@ -23,9 +23,12 @@ func (h *history) state() *subjects.State {
 	return machine.State()
 }
 
-// usedIDs returns, for each context, the highest schema id that the given clusters may have
-// assigned. It adds one margin per cluster, because each cluster may have been restored from the
-// same copy and have saved nothing since.
+// usedIDs returns, for each registry context, the highest schema id that the given clusters may
+// have assigned.
+//
+// A cluster may have assigned up to schemaIDMargin ids that no backup shows. That margin is added
+// once per cluster, because each cluster may have been restored from the same backup, and have
+// written no schemas to the store since.
 func usedIDs(sources []schemasSource, clusters []*backup.Cluster) map[string]int32 {
 	if len(sources) == 0 && len(clusters) > 0 && !slices.ContainsFunc(clusters, mayHaveGivenIDs) {
 		return nil
@@ -43,13 +46,14 @@ func usedIDs(sources []schemasSource, clusters []*backup.Cluster) map[string]int
 			}
 		}
 	}
-	// Add at least one margin, because an Apache Kafka cluster leaves no backup.
+	// Add schemaIDMargin at least once, even if no former cluster is known. The former cluster may
+	// have run Apache Kafka, which leaves no backup.
 	return subjects.WithMargin(highest, int64(max(len(clusters), 1))*schemaIDMargin)
 }
 
 // mayHaveGivenIDs reports whether a cluster may have assigned schema ids. It is false only if every
-// broker's backup shows that no registry ran. Enabling a registry requires a restart, and a broker
-// writes a backup when it starts.
+// broker's backup shows that no registry ran. A backup would not miss a registry: enabling one
+// requires a restart, and a broker writes a backup when it starts.
 func mayHaveGivenIDs(c *backup.Cluster) bool {
 	return len(c.Files) == 0 || len(c.Unreadable) > 0 || slices.ContainsFunc(c.Files, func(f *backup.File) bool { return !f.NoRegistry })
 }

@@ -24,23 +24,28 @@ const (
 	// longestSilence limits the wait for the owner's next backup. If the wait would be longer, the
 	// user must confirm with --force that the owner has stopped.
 	longestSilence = 10 * time.Minute
-	// longestIntervalMs keeps the interval in a backup from overflowing a duration.
+	// longestIntervalMs caps the backup interval that is read from a backup file, so that it cannot
+	// overflow a time.Duration.
 	longestIntervalMs = 365 * 24 * 3600 * 1000
 )
 
 // ErrOwnerRuns reports that a takeover was refused because the owner is still running.
 var ErrOwnerRuns = errors.New("the cluster that owns the prefix still runs")
 
-// Ownership describes the owner of a prefix, from the perspective of the cluster that wants to take
-// it over.
+// Ownership describes the cluster that may write below a bucket prefix, as seen by another cluster
+// that wants to take the prefix over.
 type Ownership struct {
 	Claim      owner.Claim
-	Unreadable bool // the claim is damaged
+	Unreadable bool // the object that names the owner is damaged
 	Ours       bool
-	Behind     bool // this cluster has the owner's ids, but is a clone or is outdated
-	// LastSign is the time of the owner's last backup, or of its claim.
+	// Behind is true if this cluster has the same ids as the owner, but an older state. It was
+	// started from copies of the owner's disks, or has lost its newest data.
+	Behind bool
+	// LastSign is the owner's last sign of life: the time of its last backup, or else the time at
+	// which it became the owner.
 	LastSign time.Time
-	// Silence is how much longer the owner must write nothing before it counts as stopped.
+	// Silence is the remaining time to wait for a new backup from the owning cluster. If none
+	// appears, that cluster counts as stopped.
 	Silence time.Duration
 }
 
@@ -65,14 +70,15 @@ func (o Ownership) Sentence() string {
 	return sentence
 }
 
-// place combines a prefix with the cluster that wants to own it.
+// place combines a key prefix in the remote store with the cluster that wants to own it.
 type place struct {
 	store   objstore.Store
 	prefix  string
 	cluster owner.Cluster
 	say     func(string)
 
-	check    func(context.Context, owner.Claim) error // returns nil if the cluster owns the claim
+	// check returns nil if the given ownership object names this cluster as the owner.
+	check    func(context.Context, owner.Claim) error
 	newToken func(context.Context) (catalog.Token, error)
 }
 
@@ -126,8 +132,8 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 	if err != nil {
 		return o, err
 	}
-	// Consider the backups of all other clusters, because the claim may be damaged or missing, and
-	// only an owner writes backups.
+	// Find the owner's newest backup. The object that names the owner may be damaged or missing, so
+	// look at the backups of all other clusters. Only an owner writes backups.
 	o.LastSign = o.Claim.Since
 	var interval time.Duration
 	for _, c := range clusters {
@@ -139,7 +145,9 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 		}
 	}
 	if interval == 0 && !o.Claim.Free() {
-		interval = o.Claim.Lease // a new owner writes its first backup within about one lease
+		// The owner has no backup yet. It writes the first one within about Claim.Lease, which is
+		// the time for which its brokers cache the ownership check.
+		interval = o.Claim.Lease
 	}
 	if interval > 0 {
 		silence := interval*3/2 + writeSlack
@@ -148,10 +156,13 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 	return o, nil
 }
 
-// awaitStop returns nil if the cluster that owns the prefix has stopped. Missing backups do not
-// prove that, because a running owner's backups may be failing. So if this cluster is a clone,
-// which operators easily mistake for the original, awaitStop also tests the owner's brokers with
-// [owner.Challenge].
+// awaitStop returns nil if the cluster that owns the bucket prefix has stopped. It first checks
+// that the owner writes no more backups. That is no proof, because the backups of a running cluster
+// may be failing.
+//
+// A stronger check follows if this cluster was started from copies of the owner's disks, because
+// operators easily mistake such a clone for the original. awaitStop then writes a request into the
+// store, to which any running broker of the owner reacts ([owner.Challenge]).
 func (p place) awaitStop(ctx context.Context, o Ownership) error {
 	err := p.awaitSilence(ctx, o)
 	if err != nil || !o.Behind {
@@ -170,8 +181,9 @@ func (p place) challenge(ctx context.Context) (owner.Answer, error) {
 	return inventory.RetryValue(ctx, func() (owner.Answer, error) { return owner.Challenge(ctx, p.store, p.prefix) })
 }
 
-// awaitSilence waits until the owner's next backup is overdue. It returns ErrOwnerRuns as soon as
-// the owner writes a backup.
+// awaitSilence checks that the cluster that owns the bucket prefix has stopped. A running cluster
+// writes backups periodically, so awaitSilence waits until the next one is overdue. It returns
+// ErrOwnerRuns as soon as a new backup appears.
 func (p place) awaitSilence(ctx context.Context, before Ownership) error {
 	if before.Silence > longestSilence {
 		return fmt.Errorf("cluster %s owns the prefix, and writes its backups so rarely that it takes %s to see whether it still runs. "+
@@ -198,17 +210,19 @@ func (p place) awaitSilence(ctx context.Context, before Ownership) error {
 	return nil
 }
 
-// takeOver makes the cluster the owner, and waits until no broker of the former owner can begin
-// another write or deletion. It reports whether the former owner may have changed the store during
-// the call.
+// takeOver makes this cluster the owner of the bucket prefix. It then waits until no broker of the
+// former owner can begin another write or deletion. It reports whether the former owner may have
+// changed the store during the call.
 func (p place) takeOver(ctx context.Context, force bool) (changed bool, err error) {
 	o, err := p.ownership(ctx)
 	if err != nil {
 		return false, err
 	}
-	// The former owner's brokers trust their last read of the claim for one lease. Until that lease
-	// has expired, they could delete a segment that the restore relies on. The new claim stores the
-	// old lease, so a run that follows an interrupted run can wait for the remaining time.
+	// The former owner's brokers cache their ownership check for the duration Claim.Lease. Wait
+	// that long, because until then they could delete a segment that the restore needs.
+	//
+	// If this cluster is already the owner, an earlier run may have been interrupted during that
+	// wait. The ownership object keeps the former owner's duration, so wait for what is left of it.
 	wait := min(o.Claim.Lease-time.Since(o.Claim.Since), o.Claim.Lease)
 	if !o.Ours {
 		wait = o.Claim.Lease
@@ -231,9 +245,9 @@ func (p place) replace(ctx context.Context, o Ownership, force bool) error {
 			return err
 		}
 	}
-	// Write the marker before the claim. Once the cluster is the owner, its brokers write backups
-	// that lack the unrestored topics. Without the marker, a later restore would treat such a topic
-	// list as complete.
+	// Mark this cluster as restored before making it the owner. As soon as it is the owner, its
+	// brokers write backups, and these lack the topics that are not restored yet. The marker object
+	// tells a later restore that their topic list may be incomplete.
 	err := p.mark(ctx, owner.RestoredName, "This cluster has taken the prefix over from another one.\n")
 	if err != nil {
 		return err
@@ -241,11 +255,13 @@ func (p place) replace(ctx context.Context, o Ownership, force bool) error {
 	return p.writeClaim(ctx, o.Claim)
 }
 
-// writeClaim replaces the claim, unless somebody else has taken the prefix over since old was read.
+// writeClaim writes the object that names this cluster as the owner of the bucket prefix. The old
+// argument is that object as last read. writeClaim fails if another cluster has taken over since.
 func (p place) writeClaim(ctx context.Context, old owner.Claim) error {
 	token, err := p.newToken(ctx)
-	// Only a takeover from a cluster with the same ids requires a token. In other cases, a user who
-	// may not write to the catalog creates a claim without a token, as older releases do.
+	// The token is a record in __remote_log_metadata that tells a cluster from its clones, which
+	// have the same ids. So it is required only if the old owner has this cluster's ids. Otherwise
+	// a user who may not write to that topic takes over without a token, as older releases do.
 	mayLackToken := errors.Is(err, kerr.TopicAuthorizationFailed) && old.Cluster != p.cluster
 	if err != nil && !mayLackToken {
 		return err
@@ -257,11 +273,14 @@ func (p place) writeClaim(ctx context.Context, old owner.Claim) error {
 			return nil // this attempt or an earlier attempt has succeeded
 		}
 		if errors.Is(err, owner.ErrNotOwner) && now.Cluster == old.Cluster && now.Since.Equal(old.Since) {
-			old = now // same owner, but a newer version of the claim, so retry
+			// The owner is unchanged, but has rewritten the ownership object. Retry with its new
+			// version.
+			old = now
 			return err
 		}
 		if errors.Is(err, owner.ErrNotOwner) && now.Cluster == p.cluster {
-			return p.check(ctx, now) // a broker or another run of the command may have been first
+			// A broker, or another run of this command, may have just made this cluster the owner.
+			return p.check(ctx, now)
 		}
 		if errors.Is(err, owner.ErrNotOwner) {
 			lost = err
@@ -272,8 +291,9 @@ func (p place) writeClaim(ctx context.Context, old owner.Claim) error {
 	return errors.Join(err, lost)
 }
 
-// stayReader writes the read-only marker if the prefix is unclaimed. Without the marker, the
-// brokers could claim the prefix once their catalog lists its segments.
+// stayReader keeps a cluster that is restored with --read-only from becoming the owner of the
+// bucket prefix. If the prefix has no owner, the brokers could take it as soon as the restore has
+// registered its segments. So stayReader writes a marker object that forbids this.
 func (p place) stayReader(ctx context.Context) error {
 	o, err := p.ownership(ctx)
 	if err != nil || !o.Claim.Free() {

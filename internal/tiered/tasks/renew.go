@@ -11,20 +11,25 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// A leader that finds a lost copy starts a renewal: it probes the copies of all its local records,
-// and uploads the records of each lost copy again. It then deletes the lost copy, which readers
-// would otherwise still select. The ownership check prevents a broker with the wrong store from
-// doing this.
+// A leader that finds a missing or damaged remote segment starts a repair pass, called a renewal:
 //
-// A copy may only appear to be lost. So it is deleted only in favor of copies that were finished
-// later. Two brokers that both believe they are the leader therefore cannot each delete the copy
-// that the other relies on.
+//  1. It checks every remote segment whose records it still has on disk.
+//  2. It uploads the records of each bad segment again.
+//  3. It deletes the bad segment, which readers would otherwise still select.
+//
+// To a broker that is configured with the wrong store, all segments look missing. The check that
+// the cluster owns the bucket prefix keeps such a broker from replacing them.
+//
+// A segment may look bad although it is intact. So it is deleted only if its replacements were
+// finished later than it was. Two brokers that both believe they are the leader therefore cannot
+// delete each other's uploads.
 
-// renewal is the state of one pass that probes the copies of all local records, and replaces lost
-// copies.
+// renewal is the state of one repair pass over a partition's remote segments. The pass checks each
+// remote segment whose records are still on the local disk, and uploads it again if it is missing
+// or damaged.
 type renewal struct {
-	view catalog.View     // the catalog at the start of the renewal
-	left []tiered.Segment // the segments of view that remain to be probed
+	view catalog.View     // the remote segments at the start of the repair pass
+	left []tiered.Segment // the remote segments that remain to be checked
 }
 
 // noteLost handles a remote segment that is missing or damaged. On the leader, it schedules a pass
@@ -33,8 +38,8 @@ func (t *Tasks) noteLost(p *partition, l *log.Log, f facts, s tiered.Segment, ca
 	if !f.role.Leads {
 		return cause
 	}
-	// A lost segment that cannot be uploaded again is found at every retry, but should trigger the
-	// check of all other segments only once.
+	// Schedule a check of all remote segments. If s cannot be uploaded again, every retry ends up
+	// here, so do that only the first time.
 	if canRenew(l, f, s) || p.lastLost != s.ID {
 		p.renewalDue.Store(true)
 		t.copies.add(p.id)
@@ -46,11 +51,13 @@ func (t *Tasks) noteLost(p *partition, l *log.Log, f facts, s tiered.Segment, ca
 	return cause
 }
 
-// canRenew reports whether sealed local segments contain all records of s that the log still needs.
+// canRenew reports whether the remote segment s can be uploaded again. All its records that the log
+// still needs must be in sealed local segments.
 func canRenew(l *log.Log, f facts, s tiered.Segment) bool {
 	last, _ := l.FirstSealedSegments(f.lineage.ValidEnd(s)-1, 1)
-	// Deleting s could make an earlier gap look intentional, and raise the log start past it. See
-	// startAfterDeletions.
+	// Do not replace s if the remote segments have a gap. Replacing s records its deletion, and a
+	// gap before a deleted segment can look intentional. startAfterDeletions could then raise the
+	// log start offset past the gap.
 	hasGap := !firstGap(f, f.lineage.Start).isEmpty()
 	return !hasGap && hasRecordsOfLog(f, s) && max(s.First, f.lineage.Start) >= f.localStart && len(last) > 0 && last[0].End <= f.stable
 }
@@ -80,8 +87,9 @@ func (t *Tasks) renewNext(ctx context.Context, p *partition, l *log.Log, f facts
 	return true, err
 }
 
-// renew uploads the next local segment that overlaps a lost copy. Once new copies cover all its
-// records, it deletes the lost copy.
+// renew performs one step in replacing a missing or damaged remote segment. It uploads the next
+// local segment that contains some of its records. Once all its records are uploaded again, it
+// deletes the old remote segment.
 func (t *Tasks) renew(ctx context.Context, p *partition, l *log.Log, f facts, lost tiered.Segment, cause error) error {
 	end, err := t.renewedEnd(ctx, p.copier.renewal, f, lost)
 	if err != nil {
@@ -94,8 +102,9 @@ func (t *Tasks) renew(ctx context.Context, p *partition, l *log.Log, f facts, lo
 		}
 		return t.tryCopy(ctx, p, l, f, next[0])
 	}
-	// Confirm the leadership before deleting the old copy. A newer leader may have seen the
-	// replacement unfinished, and be about to delete it. See withoutRenewals.
+	// Make sure that this broker still leads before it deletes the old remote segment. A new leader
+	// may have seen the replacement as an unfinished upload, and be about to delete it. Then both
+	// would be gone. See withoutRenewals.
 	if err := t.awaitMetadata(ctx); err != nil || p.currentReplica().Role() != f.role {
 		return err
 	}
@@ -106,8 +115,9 @@ func (t *Tasks) renew(ctx context.Context, p *partition, l *log.Log, f facts, lo
 	return t.deleteSegments(ctx, p.id, f.view, []tiered.Segment{lost})
 }
 
-// renewedEnd returns the offset up to which a lost remote segment has been uploaded again. It
-// counts only segments that this broker uploaded during the pass r, and that can be read back.
+// renewedEnd returns the offset up to which the records of a missing or damaged remote segment have
+// been uploaded again. An upload counts only if this broker made it during the repair pass r, and
+// if it can be read back.
 func (t *Tasks) renewedEnd(ctx context.Context, r *renewal, f facts, lost tiered.Segment) (int64, error) {
 	end := max(lost.First, f.lineage.Start)
 	for s := range f.view.From(f.lineage, end) {

@@ -16,17 +16,19 @@ import (
 )
 
 const (
-	// maxDeletedTopics bounds the deleted topics that are remembered. Each is needed only until the
-	// catalog has recorded it.
+	// maxDeletedTopics limits the ids of deleted topics that are kept in memory. An id is needed
+	// only until the deletion is recorded in __remote_log_metadata.
 	maxDeletedTopics = 100_000
-	// forgottenAfter is how long a deletion may stay unfinished before a broker other than the
-	// partition's leader completes it.
+	// forgottenAfter is how long the deletion of a remote segment may stay unfinished. After that,
+	// a broker other than the partition's leader completes it.
 	forgottenAfter = 5 * time.Minute
-	// ownerTimeout limits the ownership check that precedes recording a topic's deletion.
+	// ownerTimeout limits the check that this cluster owns the bucket prefix. That check runs
+	// before a deleted topic's remote segments are marked for deletion.
 	ownerTimeout = 2 * time.Second
 
-	// Unfinished multipart uploads are aborted soon after the start, and then a few times a day.
-	// uploadAge is their minimum age, which no running upload reaches.
+	// Abandoned multipart uploads are aborted soon after the broker starts, and then a few times a
+	// day. An upload counts as abandoned if it is older than uploadAge, because no upload runs that
+	// long.
 	firstAbort    = 10 * time.Minute
 	abortInterval = 6 * time.Hour
 	uploadAge     = 24 * time.Hour
@@ -41,7 +43,9 @@ type sweeper struct {
 	deletedOrder []metadata.UUID
 	fresh        []metadata.UUID         // topics deleted since the last sweep
 	purged       map[metadata.UUID]int64 // topics purged from the trash, with their deletion time in ms
-	unknown      map[string]time.Time    // missing topics with segments but no known deletion, and since when
+	// unknown contains the topics that have remote segments and are missing from the metadata, but
+	// are not known to have been deleted. The value is when that was first noticed.
+	unknown map[string]time.Time
 }
 
 // progress records how many segments a deleted partition has left, and when that number last
@@ -144,13 +148,17 @@ func (t *Tasks) sweepCatalog(ctx context.Context) {
 	}
 }
 
-// sweep queues the deletions that no partition leader will perform. It returns the progress of the
-// deleted partitions that still have segments. before is the result of the previous call.
+// sweep queues the deletions of remote segments that no partition leader will perform, such as
+// those of deleted topics. For each deleted partition that still has segments, it returns how many
+// are left. The before argument is the result of the previous call.
 func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress) map[tiered.Partition]progress {
 	notOwner := sync.OnceValue(func() error { return t.notOwner(ctx) })
-	// A cluster that does not own the prefix forgets topic deletions immediately. markDeleted may
-	// run much later, when this broker stands in for another broker or after a restore has added
-	// segments. By then the cluster may be the owner, and would delete the objects.
+	// If another cluster owns the bucket prefix, deleting a topic here must not delete its remote
+	// segments. So forget such topic deletions right away.
+	//
+	// markDeleted checks the ownership too, but may run much later: when this broker takes over
+	// another broker's work, or after a restore has added segments. By then this cluster may own
+	// the prefix, and would delete the segments.
 	for _, id := range t.sweeper.takeFresh() {
 		if notOwner() != nil {
 			t.sweeper.forgetDeleted(id)
@@ -164,7 +172,8 @@ func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress)
 	for _, view := range views {
 		id := view.Partition()
 		if marked[id.TopicID] && !t.sweeper.sawDeleted(id.TopicID) {
-			t.sweeper.noteDeleted([]metadata.UUID{id.TopicID}) // one marked partition implies the whole topic
+			// If __remote_log_metadata marks one partition as deleted, the whole topic was deleted.
+			t.sweeper.noteDeleted([]metadata.UUID{id.TopicID})
 		}
 		leads := t.o.Catalog.Leads(id)
 		if !t.isDeleted(id, view) {
@@ -181,14 +190,16 @@ func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress)
 			last = progress{segments: view.Len(), since: time.Now()}
 		}
 		deleting[id] = last
-		// The leader of the catalog partition is responsible. But it may have missed the deletion
-		// or run Apache Kafka, so other brokers take over if there is no progress for an interval.
+		// The segments should be deleted by the broker that leads their partition of
+		// __remote_log_metadata. But that broker may have missed the topic's deletion, or may be an
+		// Apache Kafka broker. So the others take over after one interval without progress.
 		if !leads && time.Since(last.since) < t.o.Interval {
 			continue
 		}
 		if !marked[id.TopicID] && t.reachable(id) == nil {
-			// Record the topic's deletion here, because a hanging store could block the deletion
-			// queue. If this fails, the deletion step retries and reports the error.
+			// Record in __remote_log_metadata right away that the topic was deleted. The queued
+			// task would do that too, but a hanging object store could block the queue. An error
+			// can be ignored, because the queued task tries again and reports it.
 			_ = t.markDeleted(ctx, id, notOwner())
 			marked[id.TopicID] = true
 		}
@@ -217,12 +228,12 @@ func (t *Tasks) readCatalog() (views []catalog.View, marked map[metadata.UUID]bo
 	return views, marked
 }
 
-// markDeleted records in the catalog that a partition's topic was deleted, so that the deletion
-// survives restarts and store outages.
+// markDeleted records in __remote_log_metadata that a partition's topic was deleted. Its remote
+// segments are then deleted even after a restart or an outage of the store.
 //
-// If notOwner is non-nil, the objects belong to another cluster, and a recorded deletion would
-// remove them after a later takeover. In that case markDeleted forgets the deletion, and returns
-// notOwner.
+// The notOwner argument is non-nil if the segments belong to another cluster. markDeleted then
+// forgets the deletion, and returns that error. A recorded deletion would remove the segments if
+// this cluster became their owner later.
 func (t *Tasks) markDeleted(ctx context.Context, id tiered.Partition, notOwner error) error {
 	if notOwner != nil {
 		t.sweeper.forgetDeleted(id.TopicID)
@@ -231,8 +242,8 @@ func (t *Tasks) markDeleted(ctx context.Context, id tiered.Partition, notOwner e
 	return writeCatalog(ctx, func(ctx context.Context) error { return t.o.Catalog.MarkDeleted(ctx, id) })
 }
 
-// notOwner returns an error only if another cluster is known to own the prefix. It returns nil if
-// the store fails.
+// notOwner returns an error if another cluster is known to own the bucket prefix. If the object
+// store fails, the owner is unknown, and notOwner returns nil.
 func (t *Tasks) notOwner(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, ownerTimeout)
 	defer cancel()

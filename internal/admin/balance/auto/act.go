@@ -24,7 +24,8 @@ const turnedOff = objection(EnableKey + " was turned off")
 
 var errNoRoom = errors.New("it has no replica that another disk can take; add disks or brokers, lower the retention, or delete other files")
 
-// act executes a decision, logs the outcome, and reports the outcome to the policy.
+// act performs the action that the balancing policy has chosen. It logs the outcome, and reports it
+// back to the policy.
 func (w *worker) act(d policy.Decision) {
 	result, err := w.execute(d)
 	if w.ctx.Err() != nil {
@@ -67,8 +68,8 @@ func (w *worker) act(d policy.Decision) {
 	w.withPolicy(func(p *policy.Policy, _ *metadata.Image) { p.Finished(w.nowMs(), settings, d, outcome, failure) })
 }
 
-// execute plans and runs the moves for a decision. It also returns an error if the run succeeded
-// without solving the problem that led to the decision.
+// execute plans and performs the replica moves that the balancing policy has asked for. It returns
+// an error if the moves fail, or if they succeed but the original problem remains.
 func (w *worker) execute(d policy.Decision) (run.Result, error) {
 	g, err := w.prepare(d)
 	if err != nil {
@@ -84,7 +85,9 @@ func (w *worker) execute(d policy.Decision) (run.Result, error) {
 		if !announced && (len(p.Moves) > 0 || d.Action == policy.CleanUp) {
 			announced = true
 			if len(p.Moves) > 0 {
-				delete(w.lastFailure, d.Action) // Once moves begin, log their failure even if it repeats.
+				// A failure that equals the previous one is normally not logged. Now that moves
+				// begin, forget the previous failure, so that the next one is logged in any case.
+				delete(w.lastFailure, d.Action)
 			}
 			w.announce(d, p)
 		}
@@ -111,8 +114,9 @@ func hasEmptyBroker(c *plan.Cluster, ids []int32) bool {
 	return slices.ContainsFunc(plan.Loads(c), func(l plan.Load) bool { return l.Replicas == 0 && slices.Contains(ids, l.Broker) })
 }
 
-// allow implements run.Options.Allow. It permits new moves only if the policy has no objection, and
-// if c, the run's own view of the cluster, shows at most one broker down.
+// allow returns an error if a running rebalance must not start more replica moves. That is the case
+// if the balancing policy now objects to d, or if more than one broker is down in c. It implements
+// run.Options.Allow.
 func (w *worker) allow(d policy.Decision, c *plan.Cluster) error {
 	reason := turnedOff
 	w.withPolicy(func(p *policy.Policy, _ *metadata.Image) { reason = objection(p.Objection(d)) })

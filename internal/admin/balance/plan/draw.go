@@ -5,15 +5,15 @@ import (
 	"math"
 )
 
-// sampleSize returns how many candidates are compared for one step. To bound the planning time, the
-// sample shrinks as the cluster and the number of needed steps grow.
+// sampleSize returns how many candidate moves the planner compares before it picks one. To bound
+// the planning time, it compares fewer if the cluster is large or needs many moves.
 func (m *model) sampleSize() int {
 	forCluster := min(max(6_000_000/max(len(m.replicas), 1), 4), 32)
 	return min(forCluster, max(1_200_000/max(m.neededSteps, 1), 1))
 }
 
-// draw returns a number from 0 to n-1. The numbers look random, but each round of each plan gets
-// the same sequence.
+// draw returns a pseudo-random number from 0 to n-1. The sequence is the same in every planning
+// pass, so that plans are reproducible.
 func (m *model) draw(n int) int {
 	m.draws++
 	x := m.draws * 0x9e3779b97f4a7c15 // SplitMix64
@@ -87,8 +87,9 @@ func (m *model) sample(from, to *bin, n int) []step {
 	return steps
 }
 
-// closest returns the allowed move between two brokers or disks whose replica size is closest to
-// wanted, and within [least, most].
+// closest picks a replica to move from one broker or disk to another. It considers the replicas
+// that may move there and whose size in bytes is within [least, most]. Of those, it picks the one
+// whose size is nearest to the wanted argument.
 func (m *model) closest(from, to *bin, wanted, least, most float64) (step, bool) {
 	var best step
 	distance := math.Inf(1)

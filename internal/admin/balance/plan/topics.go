@@ -2,32 +2,37 @@ package plan
 
 import "math"
 
-// brokersPerCountedReplica is the threshold for topic.counts: a topic keeps per-broker counts if it
-// has at least one replica per this many brokers. Smaller topics are counted on demand, to save
-// memory in clusters with many topics and brokers.
+// brokersPerCountedReplica decides which topics cache their replica count for each broker. A topic
+// does so if replicas*brokersPerCountedReplica >= brokers. Smaller topics are counted on demand, to
+// save memory in clusters with many topics and brokers.
 const brokersPerCountedReplica = 8
 
 type topic struct {
 	firstPartition, endPartition int32
 	firstReplica, endReplica     int32
 
-	selected bool    // selected is set if the goal lets the topic's partitions move.
-	factor   int     // factor is the final replication factor, or 0 if not selected.
-	counts   []int32 // counts is the replica count per broker, or nil for a small topic.
+	selected bool // selected is set if the goal lets the topic's partitions move.
+	// factor is the replication factor after the plan, or 0 if the plan may not move this topic.
+	factor int
+	counts []int32 // counts is the replica count per broker, or nil for a small topic.
 
 	differences *Differences
 
-	replicas float64   // replicas is the number of replicas to divide among open brokers.
-	parts    []float64 // parts is each broker's fraction of the replicas, or nil if not selected.
-	// wasUneven is set if some broker was far from its share of the topic at the start of the
-	// round.
+	// replicas is the number of replicas to divide among the brokers that may receive replicas.
+	replicas float64
+	// parts is the fraction of the topic's replicas that each broker should have. It is nil if the
+	// plan may not move this topic.
+	parts []float64
+	// wasUneven is set if, when this planning pass began, some broker had far more or far fewer
+	// replicas of the topic than its fair share.
 	wasUneven bool
 	// unevenPrice is the number of bytes worth copying to bring a broker one replica closer to its
 	// share of the topic.
 	unevenPrice float64
 
-	// keepsRule caches that topicPenalty returned 0, which means that the topic is spread evenly
-	// enough. Any change to the replicas or to the acceptable ranges clears it.
+	// keepsRule is true if the topic is known to be spread evenly enough, so that topicPenalty need
+	// not check again. It is cleared when a replica of the topic moves, or when the brokers' fair
+	// shares are recomputed.
 	keepsRule bool
 }
 
@@ -55,7 +60,8 @@ func (m *model) setTopicShares() {
 		}
 		t.unevenPrice = math.Round(bytes / float64(t.endPartition-t.firstPartition) / 8)
 		t.keepsRule = false
-		t.wasUneven = false // Make topicPenalty use the wider tolerance; see ruleGauge.
+		// Clear the flag before computing it, because topicPenalty is stricter while it is set.
+		t.wasUneven = false
 		t.wasUneven = m.topicPenalty(t) > 0
 	}
 }
@@ -94,17 +100,19 @@ func (t *topic) evenGauge(b *broker, count int) gauge {
 	g := gauge{value: float64(count)}
 	g.setCountShare(t.replicas * t.parts[b.index])
 	if t.counts == nil {
-		g.low = 0 // sumTopicPenalties skips brokers without replicas of a small topic.
+		// A small topic has no minimum per broker. That matches sumTopicPenalties, which visits
+		// only the brokers that have replicas of such a topic.
+		g.low = 0
 	}
 	return g
 }
 
-// ruleGauge widens the acceptable range of g, a result of evenGauge, so that a slightly uneven
-// topic causes no moves. The range stays narrow if the topic was already too uneven.
+// ruleGauge widens g, the range of how many replicas of the topic a broker should have. A slightly
+// uneven topic then causes no moves. If the topic was already too uneven, g is returned unchanged.
 //
-// The tolerance covers Kafka's own placement of a new topic. That placement is round-robin, and
-// each full round gives every broker t.factor replicas. The last round is incomplete, so brokers
-// can differ by up to t.factor replicas.
+// The wider range accepts Kafka's own round-robin placement of a new topic. Each full round gives
+// every broker as many replicas as the replication factor. The last round may be incomplete, so
+// brokers can differ by up to that number.
 func (t *topic) ruleGauge(g gauge) gauge {
 	if !t.wasUneven {
 		factor := float64(t.factor)

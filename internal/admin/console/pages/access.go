@@ -23,7 +23,8 @@ type question struct {
 	op   kmsg.ACLOperation
 }
 
-// questions returns a question for each operation that applies to a resource.
+// questions returns the permissions to check for a resource: one for each ACL operation that
+// applies to its type.
 func questions(kind kmsg.ACLResourceType, name string) (all []question) {
 	ops := []kmsg.ACLOperation{kmsg.ACLOperationDescribe}
 	configs := []kmsg.ACLOperation{kmsg.ACLOperationDescribe, kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs}

@@ -33,9 +33,10 @@ func (r *Request) paceFields() []view.Field {
 	}
 }
 
-// queried returns a URL query parameter with surrounding spaces trimmed. Actions also read a plan's
-// settings from the query, so that a run uses the settings of its preview, and the audit log
-// records them as part of the URL.
+// queried returns a URL query parameter with surrounding spaces trimmed.
+//
+// The request that executes a plan also takes the plan's settings from the URL. It thus uses the
+// same settings as the preview page, and the audit log records them as part of the URL.
 func (r *Request) queried(name string) string { return strings.TrimSpace(r.Query.Get(name)) }
 
 func (r *Request) runOptions() (run.Options, error) {

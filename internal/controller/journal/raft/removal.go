@@ -9,12 +9,16 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A voter can receive its own removal before the removal is committed, because an Apache Kafka
-// leader replicates it to the removed voter. The change can still fail. For example, with voters 1,
-// 2 and 3, leader 1 sends the removal of voter 3 only to voter 3, and crashes. Voter 2 still counts
-// three voters, and once it leads, it overwrites the removal. If voter 3 had become an observer,
-// the quorum would lack a voter that later elections may need. So until it knows that its removal
-// is committed, a voter keeps voting and accepting entries, but does not campaign.
+// A removed voter keeps voting and accepting entries until it knows that its removal is committed.
+// It does not campaign in that time.
+//
+// The reason is that an Apache Kafka leader sends the removal to the removed voter before the
+// commit, when the change can still fail. For example, with voters A, B and C:
+//
+//  1. Leader A sends the removal of C only to C, and crashes.
+//  2. B still counts three voters. Once it leads, it overwrites the removal.
+//
+// If C had already become an observer, the quorum would lack a voter that later elections may need.
 
 // removalPending reports whether the newest change in the log removes this node, and is not known
 // to be committed.
@@ -33,19 +37,21 @@ func opensAsVoter(o *Options, l *metalog.Log) bool {
 		return false
 	}
 	state, _, err := metalog.ReadQuorumState(o.FS, o.logDir())
-	// An observer stores only committed batches, so if it wrote this log, this node's removal is
-	// committed. A read error is left for OpenObserver to report.
+	// The log contains this node's removal from the quorum, but the node may still vote until that
+	// removal is committed. An observer stores only committed batches. So if the node last ran as
+	// an observer, the removal is committed. A read error is left for OpenObserver to report.
 	return err == nil && !state.Observer
 }
 
-// isRemovedAt reports whether a committed voter set at the given offset, which excludes this node,
-// proves that this node is no longer a voter. A set older than the local voter set proves nothing,
-// because it may predate this node's addition.
+// isRemovedAt reports whether this node has been removed from the quorum. The caller has learned
+// that the voter set committed at the given offset lacks this node. That proves nothing if the set
+// is older than the local voter set, because the node may have been added since.
 func (e *eventLoop) isRemovedAt(offset int64) bool {
 	switch {
 	case e.removalPending(), e.voters.Find(e.o.NodeID) != nil && !e.voters.Has(e.o.NodeID, e.o.DirectoryID):
-		// The local voter set removes this node or names its former disk, so the commit of that
-		// same set is proof enough.
+		// The local voter set already excludes this node: it removes the node, or lists it with the
+		// directory id of a former disk. So no newer set is needed as proof. It is enough that the
+		// local set is committed.
 		return offset >= e.voters.Offset
 	case e.voters.Find(e.o.NodeID) == nil, e.voters.Version == 0:
 		return true
@@ -87,9 +93,11 @@ func (e *eventLoop) askWhetherLeftOut() {
 	}
 }
 
-// hasOnlyResponses reports whether the request contains only Raft responses. A response echoes the
-// requester's directory id, and may arrive after the requester has become an observer. Unlike other
-// messages, it therefore does not show that the sender counts the receiver as a voter.
+// hasOnlyResponses reports whether all Raft messages in r are responses.
+//
+// A Raft message normally shows that its sender counts the receiver as a voter. A response does
+// not. It only echoes the directory id from the request, and may arrive after the requester has
+// become an observer.
 func (r *MessageRequest) hasOnlyResponses() bool {
 	for _, data := range r.Messages {
 		var m pb.Message

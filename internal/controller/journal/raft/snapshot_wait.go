@@ -16,13 +16,13 @@ const (
 	observerSilence = 2 * time.Second
 )
 
-// awaitObservers gives active observers time to fetch the log up to end, before a snapshot is taken
-// at that offset. Afterwards an observer would have to download the whole snapshot, even if it
-// lacked only one batch. Also, a broker of an older release does not notice topic deletions in a
-// snapshot, and would keep the topic's logs as strays.
+// awaitObservers delays a snapshot at the given end offset, so that active observers can first
+// fetch the log up to there. There are two reasons:
+//   - After the snapshot, an observer that lacks only one batch must download the whole snapshot.
+//   - A broker of an older release does not notice topic deletions in a snapshot, and would keep
+//     the logs of those topics as strays.
 //
-// It polls instead of using await, because a notify for each fetch would wake the long polls of all
-// observers.
+// It polls, because signaling each fetch would also wake the long polls of all observers.
 func (e *Engine) awaitObservers(ctx context.Context, end int64) {
 	if e.isStepped() {
 		return

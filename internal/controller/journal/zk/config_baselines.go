@@ -14,17 +14,18 @@ import (
 	"gregor/internal/metadata"
 )
 
-// baselinesPath is the parent of the baselines. The baseline of a user or a broker records the
-// values in its znode that the controller already knows, because a controller wrote them or a tool
-// announced them.
+// baselinesPath is the parent znode of the baselines. Each config znode of a user or a broker has a
+// baseline, which records the values in that znode that the controller already knows. These are the
+// values that a controller wrote, or that a tool announced with a change notification.
 //
-// Apache Kafka's kafka-configs reads such a znode, changes some values, and writes all values back.
-// But the znode is only a copy, which after a crash may lag behind the metadata for days. If all
-// its values counted, the tool would bring a deleted credential back. So only the differences from
-// the baseline count as the tool's change. The controller writes a znode and its baseline in one
-// multi.
+// Baselines show what a tool has really changed. Apache Kafka's kafka-configs reads a config znode,
+// changes some values, and writes all values back. But the znode is only a copy of the metadata,
+// and after a crash it may be stale for days. Applying all its values could bring a deleted
+// credential back. So the controller applies only those that differ from the baseline.
 //
-// Once all baselines are written, the data of baselinesPath is head.BaselinesSince.
+// The controller writes a config znode and its baseline in one transaction. Once all baselines are
+// written, baselinesPath contains the epoch since which controllers have kept them up to date
+// (head.BaselinesSince).
 const baselinesPath = ownPath + "/baselines"
 
 func baselinePath(p string) string { return baselinesPath + "/" + flatName(p) }
@@ -87,10 +88,12 @@ func (f fingerprints) after(change configChange) fingerprints {
 // baseline records which values in the znode of a user or a broker the controller already knows.
 // See baselinesPath.
 type baseline struct {
-	// path is the znode of the user or the broker, not the znode that stores the baseline.
+	// path is the config znode of the user or broker. The hashes of its settings are stored in
+	// another znode, at baselinePath(path).
 	path   string
 	prints fingerprints
-	// zxid identifies the last write of the baseline. It is 0 if the baseline does not exist.
+	// zxid identifies the last write to the znode that stores these hashes. It is 0 if that znode
+	// does not exist.
 	zxid    int64
 	version int32
 }
@@ -104,14 +107,15 @@ func (s *session) readBaseline(ctx context.Context, p string) (baseline, error) 
 	b.zxid = n.stat.Mzxid
 	b.version = n.stat.Version
 	if b.prints, err = zkdata.ParseConfig(n.data); err != nil {
-		// The mirror repairs the invalid baseline when it next compares this znode.
+		// Treat unreadable hashes as empty. They are rewritten the next time the znode p is
+		// compared with the metadata.
 		b.prints = fingerprints{}
 	}
 	return b, nil
 }
 
-// update returns the operation that stores next in the baseline. The result is empty if nothing
-// changes.
+// update returns the operation that replaces the stored hashes of a znode's settings with next. The
+// operation is empty if they are equal.
 func (b baseline) update(s *session, next fingerprints) mirrorOp {
 	if b.prints.equal(next) {
 		return mirrorOp{path: b.path}
@@ -119,8 +123,8 @@ func (b baseline) update(s *session, next fingerprints) mirrorOp {
 	return b.rewrite(s, next)
 }
 
-// updateIfUnchanged is like update, but the operation fails with a conflict if the baseline has
-// been written since it was read.
+// updateIfUnchanged returns an operation that replaces the stored hashes of a znode's settings with
+// next. The operation fails with a conflict if the hashes have been written since b was read.
 func (b baseline) updateIfUnchanged(s *session, next fingerprints) mirrorOp {
 	o := b.update(s, next)
 	if b.prints != nil {
@@ -129,7 +133,8 @@ func (b baseline) updateIfUnchanged(s *session, next fingerprints) mirrorOp {
 	return o
 }
 
-// rewrite is like update, but writes the baseline even if the fingerprints are unchanged.
+// rewrite returns the operation that replaces the stored hashes of a znode's settings with next,
+// even if they are equal.
 func (b baseline) rewrite(s *session, next fingerprints) mirrorOp {
 	o := mirrorOp{path: b.path}
 	data := zkdata.ConfigJSON(next)
@@ -151,15 +156,20 @@ func (b baseline) rewrite(s *session, next fingerprints) mirrorOp {
 	return o
 }
 
-// baselineUpdate contains the two writes of a baseline that surround the append of an announced
-// change to the metadata log.
+// baselineUpdate contains the ZooKeeper writes for accepting a tool's change to a config znode.
+// They update the stored hashes of the values that the controller knows. The steps are:
 //
-// After a crash between the two writes, it is unknown whether the log contains the change. So
-// beforeLog sets the changed keys to unknownPrint. The next controller then applies whatever the
-// znode contains for these keys, even if a tool has meanwhile restored the old values.
+//  1. beforeLog marks the changed keys as unknown.
+//  2. The controller appends the change to the metadata log.
+//  3. afterLog stores the hashes of the new values.
+//
+// After a crash between steps 1 and 3, the log may or may not contain the change. The keys are
+// still marked as unknown, so the next controller applies whatever the znode has for them. That
+// works even if a tool has meanwhile restored the old values.
 type baselineUpdate struct{ beforeLog, afterLog ops }
 
-// unknownPrint is a fingerprint that matches no value.
+// unknownPrint replaces the hash of a setting whose value is uncertain. It equals no real hash, so
+// every value counts as changed.
 const unknownPrint = "unknown"
 
 func (b baseline) updateWith(s *session, change configChange, next fingerprints) baselineUpdate {
@@ -174,15 +184,15 @@ func (b baseline) updateWith(s *session, change configChange, next fingerprints)
 	return baselineUpdate{beforeLog: before, afterLog: between.update(s, next).ops}
 }
 
-// writeBaseline performs the operations in step, which update the record of the known values (the
-// baseline) of the user or broker whose znode is p.
+// writeBaseline sends the operations in step to ZooKeeper. They update the baseline of the config
+// znode p, which records the values in p that the controller already knows.
 func (f *fence) writeBaseline(ctx context.Context, p string, step ops) error {
 	if step == nil {
 		return nil
 	}
 	err := f.write(ctx, step...)
-	// Do not fail if an ACL forbids the write. The change notification would then stay in
-	// ZooKeeper, and be applied repeatedly.
+	// Tolerate an ACL that forbids the write. If this returned an error, the tool's config change
+	// notification would stay in ZooKeeper, and be applied again and again.
 	if isStuck(err) {
 		return f.s.distrust(ctx, p)
 	}
@@ -192,10 +202,12 @@ func (f *fence) writeBaseline(ctx context.Context, p string, step ops) error {
 	return nil
 }
 
-// ensureBaselines rebuilds all baselines from the metadata if a controller of an older release has
-// been active since they were written. Such a controller leaves no record of the values that it
-// mirrored, so the znodes below /config are assumed to be up to date. The caller must hold
-// m.ordering.
+// ensureBaselines rebuilds the baselines if they may be outdated. A baseline records which values
+// in a user's or broker's znode below /config the controller already knows.
+//
+// Controllers of older releases write those znodes without updating the baselines. If such a
+// controller has been active, all baselines are rebuilt from the metadata. This assumes that the
+// znodes match the metadata. The caller must hold m.ordering.
 func (m *Mirror) ensureBaselines(f *fence) error {
 	since := strconv.Itoa(int(f.baselinesSince))
 	parent, err := f.s.find(m.ctx, baselinesPath)
@@ -229,17 +241,20 @@ func (w *mirrorWrite) createBaselines(image *metadata.Image, since string) error
 	return w.flush()
 }
 
-// startEmptyBaselines creates an empty set of baselines if the log is being rebuilt in an empty
-// ZooKeeper. Otherwise ensureBaselines would assume that the znodes below /config are up to date,
-// and the first change by Apache Kafka's kafka-configs would delete all other settings of that user
-// or broker.
+// startEmptyBaselines handles a metadata log that is rebuilt in an empty ZooKeeper. It records that
+// no controller has written any config znodes of users or brokers yet.
+//
+// Without that record, the controller would assume that those znodes contain all settings. If
+// Apache Kafka's kafka-configs then wrote a znode with one setting, it would seem to have deleted
+// all other settings of that user or broker.
 func (f *fence) startEmptyBaselines(ctx context.Context, h *head, knowsCluster bool) error {
 	if h.BaselinesSince != 0 {
 		return nil
 	}
 	signsOfCopy := []string{topicConfigsPath}
-	// If ZooKeeper lacks the cluster's id, these znodes do not come from a controller: a tool has
-	// written them in preparation for the first start.
+	// Config znodes of users and brokers show that a controller has been here only if ZooKeeper
+	// also has the cluster id. Without that id, a tool has written them in preparation for the
+	// first start.
 	if knowsCluster {
 		signsOfCopy = append(signsOfCopy, usersPath, brokerConfigsPath, changesPath)
 	}

@@ -164,8 +164,8 @@ func (s *session) ensure(ctx context.Context, p string, data []byte) error {
 	return create()
 }
 
-// ensureShared creates a znode above the chroot, and its parents. They are open, because other
-// clusters may have their paths there.
+// ensureShared creates a znode above the chroot, and its parents. Their ACL allows everybody
+// everything, because other clusters may need to create their own chroots below them.
 func (s *session) ensureShared(ctx context.Context, full string) error {
 	create := func() error {
 		_, err := ask(ctx, s, func() (string, error) { return s.conn.Create(full, nil, 0, openACL) })

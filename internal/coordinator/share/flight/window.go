@@ -25,10 +25,10 @@ import (
 	"gregor/internal/coordinator/sharestate"
 )
 
-// Rules are the settings of a share group that a window follows.
+// Rules are the share group's settings for locking and redelivering records.
 type Rules struct {
 	LockMs        int64 // share.record.lock.duration.ms
-	MaxLocks      int64 // share.partition.max.record.locks: the width of the window
+	MaxLocks      int64 // share.partition.max.record.locks: the most offsets in flight
 	MaxDeliveries int16 // share.delivery.count.limit
 	Renew         bool  // share.renew.acknowledge.enable
 	DeadLetters   bool  // the group has a dead-letter queue
@@ -81,8 +81,9 @@ func New(start int64, batches []sharestate.Batch) *Window {
 	return w
 }
 
-// within yields the spans that cover the offsets from first to last. It extends the window to last
-// if necessary, and splits spans at both bounds.
+// within yields the runs of records that cover exactly the offsets [first, last]. It splits a run
+// that crosses either bound. If the range reaches beyond the window of in-flight records, it
+// extends the window.
 func (w *Window) within(first, last int64) iter.Seq[*span] {
 	return func(yield func(*span) bool) {
 		first = max(first, w.start)
@@ -149,8 +150,8 @@ func (w *Window) cutAll(offsets []int64) {
 	w.spans = slices.Replace(w.spans, from, to, pieces...)
 }
 
-// compact advances the start past the records that are done, and merges adjacent spans with equal
-// conditions.
+// compact advances the start offset past the records that need no more deliveries. It also merges
+// adjacent offset ranges with the same state, delivery count and lock.
 func (w *Window) compact() {
 	kept := w.spans[:0]
 	for _, s := range w.spans {
@@ -193,7 +194,9 @@ func (w *Window) Changes() sharestate.State {
 			continue
 		}
 		b := sharestate.Batch{First: s.first, Last: s.last, State: s.state, Deliveries: s.deliveries}
-		if s.state == sharestate.Acquired { // released, and acquired again before this call
+		// These records were released, and were acquired again before the release was stored. Locks
+		// are never stored, so store their state as of the release.
+		if s.state == sharestate.Acquired {
 			b.State, b.Deliveries = sharestate.Available, s.deliveries-1
 		}
 		s.unsaved = false

@@ -20,7 +20,7 @@ type Directory struct {
 	ID        metadata.UUID `json:"id"`
 	ZooKeeper bool          `json:"zooKeeper"`
 
-	// The following fields come from the node state, which Apache Kafka and older releases do not
+	// The following fields come from gregor-node.json, which Apache Kafka and older releases do not
 	// write.
 	Seen           journal.Mark    `json:"seen"`
 	NextProducerID int64           `json:"nextProducerId"`
@@ -49,7 +49,8 @@ type Replica struct {
 	SizeBytes      int64         `json:"sizeBytes"`
 	Stray          bool          `json:"stray"` // the log was set aside, because the metadata did not list the replica
 
-	Trashed       bool `json:"trashed,omitempty"`       // the log is stray because its topic was deleted
+	// Trashed is true if the log was set aside because its topic was deleted.
+	Trashed       bool `json:"trashed,omitempty"`
 	HasOpenTxn    bool `json:"hasOpenTxn,omitempty"`    // a transaction lacks its marker
 	Tiered        bool `json:"tiered,omitempty"`        // the log has had tiered storage
 	StartsEarlier bool `json:"startsEarlier,omitempty"` // the first leader epoch starts before the first local segment
@@ -58,10 +59,10 @@ type Replica struct {
 // Kind says where a copy of the metadata comes from.
 type Kind string
 
-// The kinds of copies.
+// The sources from which a recovery reads the cluster's metadata.
 const (
-	// Replaced is the copy that the recovery replaces: this controller's log, or the one in
-	// ZooKeeper.
+	// Replaced is the metadata log that the recovery replaces: either this controller's own log, or
+	// the log in ZooKeeper.
 	Replaced Kind = "replaced"
 	// OtherLog is the metadata log of another voter or of a broker.
 	OtherLog Kind = "log"
@@ -75,22 +76,24 @@ const (
 // Copy is the cluster's metadata as read from one source, such as a node's metadata log or a
 // snapshot file.
 type Copy struct {
-	Path      string          `json:"path"`
-	Kind      Kind            `json:"kind"`
-	ClusterID string          `json:"clusterId"` // "" if the cluster is unknown
-	Directory metadata.UUID   `json:"directory"` // the id of the log directory that contains the copy
+	Path      string `json:"path"`
+	Kind      Kind   `json:"kind"`
+	ClusterID string `json:"clusterId"` // "" if the cluster is unknown
+	// Directory is the id of the log directory that contains this copy of the metadata.
+	Directory metadata.UUID   `json:"directory"`
 	Image     *metadata.Image `json:"-"`
 	ChangedMs int64           `json:"changedMs"` // the timestamp of the last record
 
-	// Marks identify the batches of the log, in order. The list has no gaps from the offset
-	// MarksFrom on. The timestamp of a control batch is zero.
-	Marks       []journal.Mark  `json:"marks"`
-	MarksFrom   int64           `json:"marksFrom"`
-	IsCommitted bool            `json:"isCommitted"` // the log is an observer's, so all of it is committed
-	Deleted     []metadata.UUID `json:"deleted"`     // the topics whose deletion the copy records
+	// Marks lists the offset, epoch and timestamp of the metadata log's batches, in order. From the
+	// offset MarksFrom on, no batch is left out. The timestamp of a control batch is zero.
+	Marks       []journal.Mark `json:"marks"`
+	MarksFrom   int64          `json:"marksFrom"`
+	IsCommitted bool           `json:"isCommitted"` // the log is an observer's, so all of it is committed
+	// Deleted lists the topics that were deleted according to this copy of the metadata.
+	Deleted []metadata.UUID `json:"deleted"`
 
-	// HighestOffset and HighestEpoch are the highest values that the copy's files mention. If the
-	// files are damaged, the image ends before them.
+	// HighestOffset and HighestEpoch are the highest values found in any file of this copy of the
+	// metadata. If the files are damaged, Image ends at an earlier offset.
 	HighestOffset int64 `json:"highestOffset"`
 	HighestEpoch  int32 `json:"highestEpoch"`
 
@@ -100,7 +103,8 @@ type Copy struct {
 	Damage       []string        `json:"damage"`
 }
 
-// IsEmpty reports whether the copy lacks even the first records of a cluster.
+// IsEmpty reports whether this copy of the metadata lacks even the feature levels, which are the
+// first records of every cluster.
 func (c *Copy) IsEmpty() bool { return len(c.Image.Features()) == 0 }
 
 // Records returns the encoded records of an image.

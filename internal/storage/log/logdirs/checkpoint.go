@@ -31,7 +31,8 @@ func (d *Dirs) checkpoint(dir *logDir) error {
 	return err
 }
 
-// checkpointLowered writes the two checkpoints whose offsets a truncation must lower.
+// checkpointLowered writes the recovery point checkpoint and the cleaner checkpoint. A log
+// truncation must lower the offsets in both.
 func (d *Dirs) checkpointLowered(dir *logDir) error {
 	if err := d.writeCheckpoint(dir, logfile.RecoveryPointCheckpoint); err != nil {
 		return err
@@ -117,8 +118,9 @@ func (d *Dirs) syncNewNames(dir *logDir, list []placed, offsets []int64) error {
 // noneWritten is the value of logDir.written while the content of the checkpoint files is unknown.
 var noneWritten = [logfile.CheckpointKinds]int{-1, -1, -1, -1}
 
-// rewriteCheckpoints writes all checkpoints unconditionally. It is needed because writeCheckpoint
-// only counts the logs that are not open, and so misses that one such log has replaced another.
+// rewriteCheckpoints writes all checkpoint files, even if they seem unchanged. It is needed when
+// one closed log has replaced another. writeCheckpoint would miss that change, because it compares
+// only the number of closed logs, and not their offsets.
 func (d *Dirs) rewriteCheckpoints(dir *logDir) error {
 	dir.checkpoints.Lock()
 	dir.written = noneWritten
@@ -129,8 +131,8 @@ func (d *Dirs) rewriteCheckpoints(dir *logDir) error {
 // checkpoints are the checkpoint files of a directory.
 type checkpoints [logfile.CheckpointKinds]logfile.OffsetCheckpoint
 
-// readCheckpoints reads the files of offsets. A damaged file is logged and ignored: then the
-// recovery takes longer, as with Apache Kafka.
+// readCheckpoints reads the offset checkpoint files of a log directory. A damaged file is logged
+// and ignored. Log recovery then takes longer, as in Apache Kafka.
 func (d *Dirs) readCheckpoints(dir *logDir) (c checkpoints, err error) {
 	for kind := range logfile.CheckpointKind(logfile.CheckpointKinds) {
 		c[kind], err = logfile.ReadOffsetCheckpoint(d.fs, filepath.Join(dir.path, kind.File()))
@@ -143,10 +145,10 @@ func (d *Dirs) readCheckpoints(dir *logDir) (c checkpoints, err error) {
 	return c, nil
 }
 
-// adoptCheckpoints records the content of the checkpoint files, so that startup rewrites only the
-// files that differ from the loaded logs. It does so only after a clean stop, because otherwise a
-// file may not be durable. A checkpoint without entries is always rewritten, because its file may
-// be missing or damaged.
+// adoptCheckpoints remembers what the checkpoint files contain, so that startup need not rewrite
+// files that are up to date. Two kinds of files are rewritten anyway:
+//   - all files after an unclean stop, because they may not be durable
+//   - a checkpoint without entries, because its file may be missing or damaged
 func (d *Dirs) adoptCheckpoints(dir *logDir, c checkpoints) {
 	dir.checkpoints.Lock()
 	defer dir.checkpoints.Unlock()

@@ -22,8 +22,9 @@ func lostIDAdvice(noted [16]byte) string {
 		"partition.metadata, and restart the broker; if you write the id of a deleted topic that is not in the trash, the broker deletes the records"
 }
 
-// restoreLostIDs calls restoreLostID for each log if the power may have failed. It must run before
-// anything reads the topic ids. It ignores errors of single logs, because openWith tries again.
+// restoreLostIDs repairs the logs whose partition.metadata may have been lost in a power failure.
+// It must run before anything reads the topic ids. It ignores the errors of single logs, because
+// the repair is tried again when each log is opened.
 func (d *Dirs) restoreLostIDs(dir *logDir, keys []ident.TopicPartition, c checkpoints) (err error) {
 	if dir.clean || dir.sameBoot && !dir.pagesLost {
 		return nil
@@ -35,15 +36,19 @@ func (d *Dirs) restoreLostIDs(dir *logDir, keys []ident.TopicPartition, c checkp
 	return err
 }
 
-// restoreLostID rewrites a partition.metadata that a power failure has lost, from the log's line in
-// the file of new ids (see new_ids.go). A log without an id and without a line belongs to the topic
-// of its name.
+// restoreLostID rewrites a log's partition.metadata after a power failure has lost it. The topic id
+// comes from .gregor_new_ids, which backs up the ids of new logs. If that file has no entry for the
+// log, the log belongs to the topic of its name.
 //
-// The line applies if its timestamp matches the file. Otherwise the log may be a copy of the
-// recorded log, or an older release, which writes no lines, may have recreated the topic during a
-// rollback. The second case is ruled out if the metadata still has the recorded id. If not, either
-// guess could give one topic the records of another, so restoreLostID returns errIDInDoubt and
-// changes nothing.
+// An entry also records when partition.metadata was written. If the time on disk matches, the entry
+// describes this log. If it differs, there are two explanations:
+//   - The log was copied, and the recorded id is right.
+//   - The topic was recreated during a rollback to an older release, which writes no entries. Then
+//     the recorded id is wrong.
+//
+// If the cluster metadata still has the recorded id, the topic was not recreated, and the id is
+// restored. Otherwise a guess could give one topic the records of another. So restoreLostID returns
+// errIDInDoubt and changes nothing.
 func (d *Dirs) restoreLostID(b brokenLog) error {
 	noted, found := b.dir.lastNewIDs[filepath.Base(b.path)]
 	if !found || b.offsets[logfile.RecoveryPointCheckpoint] > 0 || !vfs.Exists(d.fs, b.path) {
@@ -53,8 +58,8 @@ func (d *Dirs) restoreLostID(b brokenLog) error {
 		return err
 	}
 	if s, err := logfile.Summarize(d.fs, b.path); err != nil || s.End <= s.Start {
-		// An id is recorded only before a log's first append. This log is empty, so the recorded id
-		// may belong to an earlier log of the same name.
+		// A log's topic id need not reach .gregor_new_ids until its first append. This log is
+		// empty, so the entry there may still belong to an earlier log of the same name.
 		return err
 	}
 	file := filepath.Join(b.path, logfile.PartitionMetadataFile)
@@ -84,9 +89,10 @@ func timeOfIDFile(fsys vfs.FS, file string) (time.Time, error) {
 	return info.ModTime(), nil
 }
 
-// noteLostID handles a log that is set aside after it has lost its topic id. It adds instructions
-// for restoring the id to the log's AsideNote, because .gregor_new_ids will soon drop the recorded
-// id.
+// noteLostID tries to restore the lost topic id of a log that is being moved out of service. If the
+// id is uncertain, it adds the likely id and instructions for the operator to the note that is
+// stored with the log. The note is needed because .gregor_new_ids, the backup of the id, will soon
+// drop this log.
 func (d *Dirs) noteLostID(l *removedLog) error {
 	err := d.restoreLostID(brokenLog{path: l.path, dir: l.dir, offsets: l.offsets})
 	if !errors.Is(err, errIDInDoubt) {
@@ -116,7 +122,8 @@ func (d *Dirs) pruneNewIDs(dir *logDir) {
 // records.
 func (d *Dirs) forgetNewIDs(dir *logDir) {
 	if !dir.notSynced.Load() && !d.hasBroken(dir) {
-		// A leftover file is harmless, because later lines override earlier ones.
+		// A failed removal is harmless. If a log's name is reused, its new topic id is appended to
+		// the file and overrides the old entry.
 		_ = logio.RemoveFile(d.fs, filepath.Join(dir.path, logfile.NewIDsFile))
 	}
 }

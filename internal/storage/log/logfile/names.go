@@ -52,13 +52,15 @@ const (
 	SegmentListFile = ".gregor_segments"        // lists the segments at the last clean stop
 	HoleFile        = "gregor-removed-segments" // lists the missing segments of a partition
 	DamagedFile     = "gregor-damaged-segments" // lists the damaged segments of a partition
-	RemoteNoteFile  = "gregor-remote-part"      // holds the RemoteNote of a partition
+	RemoteNoteFile  = "gregor-remote-part"      // describes the part of a log in the remote store
 	TxnChecksumFile = "gregor-txn-checksums"    // holds the checksums of a partition's transaction indexes
 	SuccessorsFile  = ".gregor_successors"      // records which segment followed each sealed segment
-	ScrubFile       = ".gregor_scrub"           // holds the progress of the scrub
+	ScrubFile       = ".gregor_scrub"           // progress of the background check for damage
 	ProbeFile       = ".gregor_probe"           // is created briefly to test that a directory is writable
-	SetAsideFile    = "gregor-set-aside.json"   // holds the AsideNote of a -stray directory
-	TopicNameFile   = "gregor-topic-name"       // holds the topic of a -future directory with a shortened name
+	SetAsideFile    = "gregor-set-aside.json"   // says why a -stray directory was set aside
+	// TopicNameFile holds the full topic name if it had to be shortened in the name of a -future
+	// directory.
+	TopicNameFile = "gregor-topic-name"
 
 	// MetadataTopicDir is the directory of the metadata log. The journal manages it, so it is not
 	// loaded as a partition.

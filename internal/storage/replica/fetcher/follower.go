@@ -15,7 +15,7 @@ type Follower interface {
 	// Assignment returns which partition is followed, and from which leader. The result never
 	// changes.
 	Assignment() Assignment
-	// IsCurrent reports whether this Follower still is the role of its replica.
+	// IsCurrent reports whether the replica still follows this leader in this leader epoch.
 	IsCurrent() bool
 	// IsTiered reports whether the log has tiered storage enabled, or still has remote records.
 	IsTiered() bool
@@ -40,8 +40,9 @@ type Follower interface {
 	// RestartAtLeaderStart empties the log and restarts it at leaderStart, if the log ends below
 	// that offset.
 	RestartAtLeaderStart(leaderStart int64) error
-	// SkipsCopiedRecords reports whether a log at this position skips all records that are in the
-	// remote tier.
+	// SkipsCopiedRecords reports whether the follower should start fetching after the records in
+	// the remote store, even if the leader still has them on disk (KIP-1023). Only an empty log
+	// does so.
 	SkipsCopiedRecords(at Position) bool
 	// StartAfterTier makes the log continue after a remote segment. It works in the background, and
 	// calls done.
@@ -66,16 +67,18 @@ type Position struct {
 	Start     int64      // Start is the log start offset.
 	Dir       ident.UUID // Dir is the id of the log directory.
 
-	// InHole is set if segments were removed from the log, and Offset is the first missing offset.
+	// InHole is set if the follower is refilling a gap that removed segments have left in its log.
+	// Offset is then the first missing offset.
 	InHole bool
 }
 
 // TierStart identifies the remote segment after which a follower's log continues.
 type TierStart struct {
 	LogStart int64 // LogStart is the leader's log start offset.
-	Offset   int64 // Offset is the first offset to fetch. The segment contains Offset-1.
-	Epoch    int32 // Epoch is the leader epoch of the record at Offset-1.
-	Skipped  int64 // Skipped is the number of offsets below Offset that the leader still has on disk.
+	// Offset is the first offset to fetch from the leader. The remote segment contains Offset-1.
+	Offset  int64
+	Epoch   int32 // Epoch is the leader epoch of the record at Offset-1.
+	Skipped int64 // Skipped is the number of offsets below Offset that the leader still has on disk.
 }
 
 // ErrorClass determines how a fetcher reacts to the failure of one partition.

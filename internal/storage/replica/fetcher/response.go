@@ -78,12 +78,11 @@ func (m *Machine) fetched(s *sentRequest, r *kmsg.FetchResponse, now time.Time) 
 	return nil
 }
 
-// each calls do for every partition in a response that answers the partition's current position.
+// each calls the do function for every partition in the response r, except where r is outdated.
 //
-// Two fetches can be in flight, so the second response may answer a position that the first
-// response has already advanced or truncated. Applying it would append records twice, or truncate
-// by an outdated comparison. So a partition is skipped if its position is still queued, or was sent
-// in a later request than s.
+// Two fetches can be in flight with the same fetch offset. Once the first response has changed the
+// log, applying the second would append records twice, or truncate wrongly. So a partition is
+// skipped if its new fetch offset still waits to be sent, or was sent after the request s.
 func (m *Machine) each(s *sentRequest, r *kmsg.FetchResponse, do func(*followedPartition, *kmsg.FetchResponseTopicPartition)) {
 	for i := range r.Topics {
 		t := &r.Topics[i]
@@ -103,9 +102,9 @@ func (m *Machine) each(s *sentRequest, r *kmsg.FetchResponse, do func(*followedP
 // writesAtOnce is how many logs are written at the same time if each write waits for the disk.
 const writesAtOnce = 16
 
-// writeInParallel appends the records of all partitions with flush.messages concurrently, because
-// each append waits for an fsync. It returns the results; the other partitions are written later,
-// one after the other.
+// writeInParallel appends the fetched records of those partitions whose appends wait for an fsync
+// (flush.messages). It runs these appends concurrently, and returns their results. The other
+// partitions are written later, one after the other.
 func (m *Machine) writeInParallel(s *sentRequest, r *kmsg.FetchResponse) map[*followedPartition]error {
 	if m.o.Inline {
 		return nil
@@ -176,7 +175,9 @@ func (m *Machine) fetchedPartition(fp *followedPartition, p *kmsg.FetchResponseT
 	}
 }
 
-// appended handles the result of AppendFetched, and queues the new position if it may have changed.
+// appended handles the result of appending fetched records to a follower's log. If the log's
+// offsets may have changed, it queues the partition, so that the next fetch reports them to the
+// leader.
 func (m *Machine) appended(fp *followedPartition, p *kmsg.FetchResponseTopicPartition, err error, now time.Time) {
 	if err != nil {
 		m.fail(fp, err, now)

@@ -22,8 +22,8 @@ type Summary struct {
 
 	EndOffset int64
 	LastEpoch int32
-	// Contradicts is true if the log has a different batch at the offset of the mark passed to
-	// Inspect.
+	// Contradicts is true if the log conflicts with the committed batch that the caller of Inspect
+	// expects: it has a different batch at that offset.
 	Contradicts bool
 
 	// Voters is the newest voter set in the log, whether committed or not. It is empty for a static
@@ -130,8 +130,8 @@ func (i *inspection) readSegment(base int64) error {
 			return err
 		}
 		if err != nil || b.BaseOffset() != next || b.IsControl() && b.CheckCRC() != nil {
-			// The log is committed up to the mark, so an invalid batch before the mark cannot be a
-			// torn write.
+			// The log is known to be committed up to i.mark.Offset. An invalid batch at or below
+			// that offset is therefore damage, and not a write that a crash interrupted.
 			i.Damaged = i.Damaged || i.EndOffset <= i.mark.Offset && !i.mark.IsZero()
 			return nil
 		}

@@ -63,8 +63,8 @@ func (h *Hosts) Init(servers []string) error { h.addrs = servers; return nil }
 // Len returns the number of servers.
 func (h *Hosts) Len() int { return len(h.addrs) }
 
-// Next returns the next server to try. If pause is true, the library first fails all pending
-// requests and sleeps for a second.
+// Next returns the next server to try. If pause is true, the ZooKeeper client library first fails
+// all pending requests and sleeps for a second.
 func (h *Hosts) Next() (server string, pause bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -97,8 +97,8 @@ func (h *Hosts) Connected() {
 // in the new session.
 type Dialer struct {
 	dial func(ctx context.Context, addr string) (net.Conn, error)
-	// limit is the longest read timeout. The library would wait ten times as long for the response
-	// to its handshake.
+	// limit caps every read timeout. Without it, the ZooKeeper client library would wait ten times
+	// as long for the response to its handshake.
 	limit time.Duration
 
 	lastZxid atomic.Int64
@@ -126,7 +126,7 @@ func NewDialer(dial func(context.Context, string) (net.Conn, error), limit time.
 // only one second.
 const MinDialTimeout = 2 * time.Second
 
-// Dial opens a connection for the library. It fails after Deny or Close.
+// Dial opens a connection for the ZooKeeper client library. It fails after Deny or Close.
 func (d *Dialer) Dial(_, addr string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(d.ctx, max(timeout, MinDialTimeout))
 	defer cancel()
