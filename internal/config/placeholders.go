@@ -43,9 +43,9 @@ func (k *Key) isOfListeners() bool {
 // jaasValue matches the value of an option in a login configuration.
 var jaasValue = regexp.MustCompile(`=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;]+))`)
 
-// placeholderIn returns an error if name is a security setting, and its value text still contains a
-// placeholder after the providers have been applied. static contains the definitions of the
-// providers.
+// placeholderIn returns an error if name is a security setting whose value still contains a ${...}
+// placeholder after the config providers have been applied. The providers are defined in the static
+// map.
 func placeholderIn(static map[string]string, name, text string) error {
 	k := keyOf(name)
 	if k == nil || !k.isSecurity() || !strings.ContainsAny(text, "${") || slices.Contains(splitList(static[literalKeysKey]), name) {

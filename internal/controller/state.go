@@ -30,8 +30,8 @@ type hardState struct {
 	mutationLimits quota.Limits // the clients' controller_mutation_rate quotas
 	// placer is built on demand, and reset to nil when a broker changes.
 	placer *placer
-	// trashRules is computed on demand, and reset to nil when a registration or the trash retention
-	// changes.
+	// trashRules caches how long deleted topics are kept in the trash. It is reset to nil when a
+	// node's registration or the retention setting changes.
 	trashRules *trashRules
 }
 
@@ -167,8 +167,8 @@ type softState struct {
 	disks map[int32]diskFaults
 	// warnAtMs is the earliest time for the next warning about leaderless partitions.
 	warnAtMs int64
-	// proofDueMs is the time from which proveMetadataEnd must append a new record to prove that
-	// this controller is still active.
+	// When a broker asks where the metadata log ends, the controller appends a record to prove that
+	// it is still active. From proofDueMs on, such a request needs a new record.
 	proofDueMs int64
 }
 
@@ -222,9 +222,9 @@ func (s *softState) lowestOffset(h *hardState) int64 {
 	return lowest
 }
 
-// nextExpiry returns the broker whose session expires first, and the milliseconds until then. inMs
-// is 0 or negative if the session has expired. broker is -1 if no session was last renewed before
-// nowMs.
+// nextExpiry returns the broker whose session expires first, and the milliseconds until then. That
+// time is 0 or negative if the session has expired. The broker is -1 if there are no sessions, or
+// if all were renewed at nowMs or later.
 func (s *softState) nextExpiry(nowMs, sessionMs int64) (broker int32, inMs int64) {
 	broker, oldest := int32(-1), nowMs
 	for id, it := range s.sessions {

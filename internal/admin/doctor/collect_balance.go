@@ -14,12 +14,14 @@ import (
 
 // balance contains the plan that gregor balance would make, and the moves in progress.
 type balance struct {
-	plan    *plan.Plan
-	running [2][]run.Move // running is sampled at the start and the end of the interval.
+	plan *plan.Plan
+	// running holds two snapshots of the replica moves in progress, taken one sampling interval
+	// apart.
+	running [2][]run.Move
 }
 
-// lookTimeouts is the time limit for run.Look, in multiples of --timeout-ms. Unlike the other
-// checks, run.Look retries failed requests.
+// lookTimeouts is the time limit for reading the cluster's state with run.Look, as a multiple of
+// --timeout-ms. It is longer than for the other checks, because run.Look retries failed requests.
 const lookTimeouts = 2
 
 // balance computes the same plan as gregor balance, so that the doctor never recommends a command

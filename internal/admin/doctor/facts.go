@@ -53,8 +53,8 @@ type broker struct {
 	reportedProblems bool
 	foreign          bool // foreign is set if the address leads to another cluster's broker.
 	settings         settings
-	// ends holds the last stable offsets of the partitions that the broker leads, read before the
-	// first sample.
+	// ends holds the last stable offsets of the partitions that the broker leads. The doctor
+	// samples the broker's state twice, and reads these offsets before the first sample.
 	ends     map[ident.TopicPartition]int64
 	refusals map[string]string // refusals holds the 503 responses of /health and /ready.
 	clock    *clockOffset      // The offset of the broker's clock, or nil if unknown.

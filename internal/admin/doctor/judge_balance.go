@@ -20,7 +20,8 @@ const (
 	minReplicasOff = 10
 	minLeadersOff  = 10
 	minBytesOff    = 1 << 30
-	minIdleOff     = 2 // minIdleOff replaces minReplicasOff for an empty broker.
+	// A broker without replicas is reported if its fair share is at least minIdleOff replicas.
+	minIdleOff = 2
 )
 
 // minMoveInterval is the shortest sampling interval in which a healthy move is expected to show
@@ -72,8 +73,9 @@ func differs(has, share, least int64) bool {
 	return gap >= least && 3*gap > share
 }
 
-// stalled returns all moves if none of them made progress between the samples. A single idle move
-// is not reported, because it may be waiting for its turn at the shared throttle.
+// stalled compares two snapshots of the running replica moves. If no move has made progress in
+// between, it returns them all. A single idle move is not reported, because it may be waiting for
+// its turn at the shared throttle.
 func stalled(samples [2][]run.Move) affected {
 	later := map[ident.TopicPartition]run.Move{}
 	for _, m := range samples[1] {

@@ -40,7 +40,8 @@ func (x *Index) candidates(f *Filter) []*metadata.AccessControlEntryRecord {
 	return found
 }
 
-// eachSelected calls look with the rules of each pattern that a filter may select.
+// eachSelected finds the resource patterns that f may match, and passes the ACL rules of each to
+// the look callback.
 func (p *patterns) eachSelected(f *Filter, look func(rules) bool) {
 	if f.ResourceName == nil {
 		p.literal.Root().Walk(func(_ []byte, r rules) bool { return look(r) })

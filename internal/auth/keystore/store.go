@@ -64,7 +64,7 @@ type keyEntry struct {
 	// own is the certificate that the store assigns to the key. It is nil if the store assigns
 	// none.
 	own *certificate
-	// certificates are the candidates for the key's chain.
+	// certificates are the certificates from which the key's certificate chain is built.
 	certificates []*certificate
 	// unknownToJava marks an unencrypted key in a PKCS12 store, which Java ignores.
 	unknownToJava bool

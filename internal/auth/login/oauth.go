@@ -42,9 +42,11 @@ func (s settings) onLoopback() bool {
 	})
 }
 
-// forChecker returns the settings for validating client tokens. If a listener-specific setting
-// selects the unsecured handler, the unprefixed settings for signed tokens are hidden. As in Kafka,
-// those settings then apply only to the other listeners.
+// forChecker returns the settings for validating client tokens.
+//
+// A listener may opt into unsigned tokens, by selecting the unsecured handler in a
+// listener-prefixed setting. The result then omits the broker-wide settings for signed tokens. As
+// in Kafka, those apply only to the other listeners.
 func (s settings) forChecker() oauth.Settings {
 	name, handler := s.text(oauth.ServerHandler)
 	if name == oauth.ServerHandler || !oauth.IsUnsecuredHandler(handler) {
@@ -58,8 +60,8 @@ func (s settings) forChecker() oauth.Settings {
 	}
 }
 
-// lookup implements [oauth.Settings]. It reads Java's properties without a listener prefix, because
-// they apply to the whole process.
+// lookup implements [oauth.Settings]. Java system properties apply to the whole process, so they
+// are looked up without the listener prefix.
 func (s settings) lookup(key string) (string, bool) {
 	if config.IsJava(key) {
 		return s.v.Text(key)

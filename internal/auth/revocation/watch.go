@@ -11,10 +11,11 @@ import (
 // watchEvery is how often the peer certificate of an open connection is checked for revocation.
 const watchEvery = 10 * time.Second
 
-// Watch periodically rechecks the peer of an open connection with the Checker that current returns.
-// It calls revoked once if the certificate is revoked, but not if its status is unknown. No
-// goroutine runs between checks. The caller must call stop when the connection closes, and may do
-// so from revoked.
+// Watch periodically checks whether the peer certificate of an open connection has been revoked. If
+// so, it calls the revoked callback once. An unknown status does not count as revoked. Each check
+// gets its Checker by calling current(). No goroutine runs between checks.
+//
+// The caller must call stop when the connection closes, and may do so from within the callback.
 func Watch(current func() *Checker, chains [][]*x509.Certificate, revoked func(*RevokedError)) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &watch{current: current, peer: Peer{Chains: chains}, revoked: revoked}

@@ -58,8 +58,8 @@ type part struct {
 	err       error
 	options   replica.ReadOptions
 	inSession *sessionPartition // the session's entry; nil without a session
-	// positions is the session's count of position updates for this partition at the time of the
-	// read. If the count has changed since, the answer is stale.
+	// positions is how many times the client had updated this partition's fetch position in the
+	// session when the read began. If the count has changed since, the result of the read is stale.
 	positions  int32
 	awaitsTier bool // the records are in the remote tier, and the last read could not return them
 	role       role // the replica's leader and epoch before the read, to detect a change

@@ -64,8 +64,8 @@ func (p *poll) count(w *watch, partition *replica.Partition, offset int64, maxBy
 	return w.tally.Load().update()
 }
 
-// partWaiter waits on one partition of a request without a session. It copies offset and maxBytes
-// from the part, because Wake may still be called after the request has ended and its parts were
+// partWaiter waits for records in one partition, for a Fetch without a session. It has its own copy
+// of offset and maxBytes, because Wake may be called after the request has ended and its memory was
 // reused.
 type partWaiter struct {
 	watch

@@ -64,7 +64,8 @@ func (c *Cluster) Add(a Addition) (n *Node, notes []string, err error) {
 	return n, notes, nil
 }
 
-// draft is a candidate file for a new broker, derived from the file of the existing broker model.
+// draft is a candidate configuration file for a new broker. It is derived from the file of an
+// existing broker, which is in the model field.
 type draft struct {
 	*Node
 	model *Node
@@ -162,9 +163,11 @@ func (d draft) separateFiles(neighbours []*Node) {
 	})
 }
 
-// portsFor maps each port of model, the broker being copied, to a port for the new broker. For each
-// listener it starts at the port that the cluster's first broker uses (or at a.Port), and skips the
-// ports of other nodes on the same machine.
+// portsFor chooses the ports of a new broker whose settings are copied from the broker model. The
+// result maps each old port to its replacement.
+//
+// For each listener, the search starts at the port that the cluster's first broker uses, or at
+// a.Port. It skips the ports of other nodes on the same machine.
 func (c *Cluster) portsFor(a Addition, model *Node, neighbours []*Node) map[int]int {
 	keys := append([]string{"listeners"}, httpKeys...)
 	taken := map[int]bool{}

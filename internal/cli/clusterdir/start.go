@@ -12,12 +12,12 @@ import (
 	"gregor/internal/config"
 )
 
-// Follow corrects the paths in a node's file if its directory was copied or renamed, and reports
-// the change to say. Commands call it before they use a node's data. overrides are the key=value
-// pairs from the command line.
+// Follow corrects the paths in a node's configuration file if its directory was copied or renamed,
+// and prints a message about the change. Commands call it before they use a node's data. The
+// overrides argument holds the key=value pairs from the command line.
 //
-// The correction is saved, so that a copy whose data is deleted later does not fall back to the
-// original's data.
+// The correction is saved in the file. Otherwise, if the copied data were deleted later, the node
+// would fall back to the data in the original directory.
 func Follow(file string, overrides []string, say io.Writer) error {
 	c, n := openMoved(file)
 	if n == nil || setsAny(overrides, "log.dirs") {
@@ -39,7 +39,8 @@ func Follow(file string, overrides []string, say io.Writer) error {
 	case err == nil:
 		fmt.Fprintln(say, n.RelocationText(former))
 	case before.isOfEarlierRelease() && (exists(former) || slices.ContainsFunc(before.Dirs(), exists)):
-		// The node may have been running with these paths all along.
+		// Only warn. An earlier release wrote the file, and the old paths still exist, so the node
+		// may have been using them ever since the directory was copied.
 		fmt.Fprintln(say, "Warning: the node keeps using the data that its file names.", err)
 	default:
 		return err
@@ -60,8 +61,9 @@ func (c *Cluster) saveRelocated(n *Node, former string) error {
 	return nil
 }
 
-// openMoved opens a node file that gregor generated, if its whole directory has since been copied
-// or renamed. Otherwise it returns nil. It leaves the reporting of an invalid file to the caller.
+// openMoved opens a node's configuration file, if gregor generated the file and its whole directory
+// has since been copied or renamed. Otherwise it returns nil. The caller must report an invalid
+// file.
 func openMoved(file string) (*Cluster, *Node) {
 	file, _ = filepath.Abs(file)
 	for _, kind := range []Kind{Secured, Plain} {

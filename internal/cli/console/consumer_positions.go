@@ -125,8 +125,9 @@ func (p *positions) lose(partitions map[string][]int32) {
 	}
 }
 
-// found returns the saved position of a lost partition that was assigned again, unless the group
-// has committed a later offset meanwhile.
+// found is called when a partition is assigned to the consumer. If the consumer lost that partition
+// earlier, it returns the position that the consumer had reached. It returns false if the group's
+// committed offset is already there or beyond.
 func (p *positions) found(topic string, partition int32, committed int64) (kgo.EpochOffset, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

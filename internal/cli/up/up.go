@@ -76,8 +76,8 @@ func (s *start) parse(args []string) (err error) {
 	if s.dir, err = filepath.Abs(s.data.Value()); err != nil {
 		return err
 	}
-	// If --data is only a link to the former path, keep using the former path, because the tiered
-	// store is next to it.
+	// The data directory may have been created under another path, with its tiered store next to
+	// it. If --data is only a link to that path, use that path, so that the store is found.
 	if former := s.leftStore(); tool.SameFile(former, s.dir) {
 		s.dir = former
 	}
@@ -97,8 +97,9 @@ func (s *start) layOut() (*layout, error) {
 	return nil, nil
 }
 
-// logDirs returns log.dirs for a single broker. Earlier releases split a path at its commas. If
-// they have formatted those directories, logDirs keeps using them.
+// logDirs returns log.dirs for a single broker. If --data contains commas, earlier releases treated
+// it as a list of directories. If those directories are already formatted, logDirs keeps using
+// them.
 func (s *start) logDirs() string {
 	parts := config.SplitDirs(s.dir)
 	if len(parts) < 2 || exists(s.dir, logfile.MetaPropertiesFile) ||

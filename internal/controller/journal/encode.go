@@ -23,9 +23,9 @@ func Encode(epoch int32, offset, timestampMs int64, values [][]byte) (record.Bat
 // Decode converts a stored batch to the form that a Handler receives. It does not verify the
 // checksum. The values of the result may point into raw.
 //
-// Decode refuses a compressed batch that expands beyond MaxBatchBytes. That locks no cluster out of
-// its log: neither gregor nor Apache Kafka compresses metadata, and an uncompressed batch of any
-// size is accepted.
+// Decode refuses a compressed batch that expands beyond MaxBatchBytes. Real metadata logs are not
+// affected, because neither gregor nor Apache Kafka compresses metadata. An uncompressed batch of
+// any size is accepted.
 func Decode(raw record.Batch) (Batch, error) {
 	b := Batch{
 		Offset: raw.BaseOffset(), LastOffset: raw.LastOffset(), Epoch: raw.LeaderEpoch(),

@@ -11,13 +11,15 @@ import (
 // The functions of this file match regular expressions against topics. They run in jobs, outside
 // the event loop, so they must not modify shared data.
 
-// The work of a job is measured in steps, the unit in which package pattern counts the cost of
-// matching. A job that reaches its step limit finishes the current topic name, and then ends.
+// Subscription regexes are matched against topic names in background jobs. The CPU cost of a job is
+// counted in steps, as defined by package pattern. A job that reaches its step limit finishes the
+// current topic name, and then ends.
 const (
 	shortJobSteps = 150_000 // enough for 10,000 topics and a usual expression
 	longJobSteps  = 2_000_000
 
-	stepsPerJobCost = 4  // steps in one unit of coordinator.Job.Cost
+	// stepsPerJobCost converts regex matching steps to the unit of coordinator.Job.Cost.
+	stepsPerJobCost = 4
 	stepsPerTopic   = 3  // cost of iterating to the next topic
 	stepsPerACL     = 25 // cost of checking whether a client may describe a topic
 )
@@ -29,29 +31,36 @@ type matching struct {
 	accepted bool             // the expression has passed validation, or the group already stores it
 	program  *pattern.Program // nil if not compiled yet, or too large to cache
 
-	found   *topicList // the matching topics; the pointer changes only when the names change
-	version int64      // the TopicsVersion of found; 0 until the first scan has finished
-	scan    *scan      // the unfinished scan of a newer version, or nil
+	found *topicList // the matching topics; the pointer changes only when the names change
+	// version is the Cluster.TopicsVersion at which the matching topics were computed, or 0 if they
+	// never were.
+	version int64
+	// scan is the progress of matching the regex against a newer list of topics, or nil.
+	scan *scan
 }
 
 // topicList is an immutable, sorted list of topic names.
 type topicList struct{ names []string }
 
-// scan matches the topics of one version of the cluster, in the order of their names. Topics that
-// change meanwhile have a higher version, so the next scan finds them.
+// scan is one pass that matches a regex against the topic names in a metadata snapshot, in sorted
+// order. Topics that change during the pass are handled by the next one.
 type scan struct {
 	topics  Topics
 	version int64
-	all     bool     // whether to scan all topics of the cluster
-	changed []string // the sorted names to scan if all is false
+	all     bool // whether to scan all topics of the cluster
+	// changed lists the topic names to match, sorted. It is ignored if all topics are scanned.
+	changed []string
 
 	next    string   // the name at which the scan resumes
 	matches []string // the matching names found so far
 }
 
-// advance does one job's worth of matching, and returns the new state. A short job does nothing if
-// compiling the expression would exceed its limit. advance returns an error only for an expression
-// that is not accepted yet, and is invalid or too costly.
+// advance matches the regex against more topic names, up to a CPU budget, and returns the new
+// state. The long argument selects a larger budget. With the small budget, advance does nothing if
+// the regex is too costly to compile.
+//
+// It returns an error if a new regex is invalid or too costly. A regex that was accepted earlier
+// never causes an error.
 func (x matching) advance(ctx context.Context, cluster *Cluster, long bool) (matching, error) {
 	limit := shortJobSteps
 	if long {
@@ -80,8 +89,8 @@ func (x matching) advance(ctx context.Context, cluster *Cluster, long bool) (mat
 		if isCacheable(program, x.regex) {
 			x.program = program
 		} else if long {
-			// The program is not cached, so each job must compile it again. Spend at least as many
-			// steps on matching as on compiling.
+			// The compiled regex is too large to cache, so each job must compile it again. Let the
+			// job spend at least as much work on matching as on compiling.
 			limit = max(limit, parseSteps+parsed.CompileSteps())
 		}
 	}
@@ -93,7 +102,8 @@ func (x matching) advance(ctx context.Context, cluster *Cluster, long bool) (mat
 	return x.finish(&s), nil
 }
 
-// finish returns x updated with the result of a finished scan.
+// finish returns x with an updated list of matching topics, once s has finished checking topic
+// names against the regex.
 func (x matching) finish(s *scan) matching {
 	x.found = s.result(x.found)
 	x.version = s.version
@@ -115,7 +125,9 @@ func isCacheable(program *pattern.Program, regex string) bool {
 	return program.Size() <= 1000+2*len(regex)
 }
 
-// nextScan returns a copy of the unfinished scan, or else a new one.
+// nextScan returns the pass over the topic names that should run next. That is a copy of the
+// unfinished pass, if there is one. Otherwise it is a new pass over the topics that may have
+// changed.
 func (x matching) nextScan(cluster *Cluster) scan {
 	if x.scan != nil {
 		s := *x.scan
@@ -162,8 +174,8 @@ func (s *scan) remaining() iter.Seq[string] {
 	}
 }
 
-// result merges a finished scan into the previous list of matching topics. If nothing has changed,
-// it returns the same pointer.
+// result returns the list of topics that match the regex, by applying the findings of s to the
+// previous list. If nothing has changed, it returns the previous list itself.
 func (s *scan) result(before *topicList) *topicList {
 	replaced := before.names
 	if !s.all {
@@ -180,21 +192,25 @@ func (s *scan) result(before *topicList) *topicList {
 type regexView struct {
 	regex     string
 	access    access
-	checkedMs int64      // when all topics were last checked
-	checked   *topicList // the topics that were checked
-	hidden    []string   // the sorted topics that the member may not describe
+	checkedMs int64 // when all topics were last checked
+	// checked lists the topics for which the member's permission has been checked.
+	checked *topicList
+	hidden  []string // the sorted topics that the member may not describe
 }
 
 // access contains the inputs of a permission check. Cached permissions are invalid once any input
 // changes.
 type access struct {
 	principal, host string
-	version         int64 // Cluster.AccessVersion
+	// version is the value of Cluster.AccessVersion, which changes whenever ACLs change.
+	version int64
 }
 
-// with returns a copy of the view with permissions for all topics in list. It calls the permission
-// check sees only for topics that the view has not checked yet. ok is false if there are too many
-// unchecked topics for a short job, unless long is set.
+// with returns a copy of v that knows which topics in list the client may describe. The sees
+// callback checks the ACLs of one topic, and is called only for topics that are new to v.
+//
+// If long is false, the work is limited: with gives up and returns false if there are too many new
+// topics.
 func (v regexView) with(list *topicList, sees func(string) bool, long bool) (next *regexView, ok bool) {
 	if sees != nil && v.checked != list {
 		added := namesWithout(list.names, v.checked.names)

@@ -5,26 +5,33 @@ import (
 	"slices"
 )
 
-// When a topic is created, every regular expression becomes stale, and starting a job costs far
-// more than matching one name. So the first heartbeat that finds its expression stale also starts a
-// sweep, which updates all expressions of the shard in a few jobs. The heartbeats of other groups
-// then need a job only if their matching topics have changed. A sweep is only an optimization: an
-// expression that it skips is updated at its next heartbeat.
+// When a topic is created, it must be matched against every subscription regex. Matching runs in
+// background jobs, and starting a job costs far more than matching one name.
+//
+// So the first heartbeat that notices the new topic starts a sweep: a few jobs that update the
+// regexes of all groups in this partition of __consumer_offsets. The heartbeats of other groups
+// then need a job only if their matching topics have changed.
+//
+// A sweep is only an optimization. A regex that it skips is updated at its group's next heartbeat.
 
 const (
 	minSweepIntervalMs = 1000
-	minSweepSize       = 3    // a shard with fewer expressions does not sweep
-	sweepJobSize       = 1000 // maximum number of expressions in one job
+	// minSweepSize is the smallest number of subscription regexes that are updated together.
+	minSweepSize = 3
+	sweepJobSize = 1000 // maximum number of expressions in one job
 
-	sweepSteps     = shortJobSteps / 10 // maximum number of steps for one expression
-	stepsPerChange = 20                 // cost of sorting and looking up one changed topic
+	// sweepSteps limits the work for one regex in a job that updates many regexes.
+	sweepSteps     = shortJobSteps / 10
+	stepsPerChange = 20 // cost of sorting and looking up one changed topic
 )
 
-// sweeper lists the expressions of all groups of a shard, and tracks the progress of sweeps.
+// sweeper lists the subscription regexes of all groups in one partition of __consumer_offsets. When
+// topics change, these regexes are all updated in one pass, called a sweep.
 type sweeper struct {
 	expressions []*expression
 	running     bool
-	version     int64 // the TopicsVersion at which the last sweep began
+	// version is the value of Cluster.TopicsVersion when the last update of all regexes began.
+	version     int64
 	notBeforeMs int64
 }
 
@@ -52,8 +59,9 @@ func (m *Machine) startSweep() {
 	m.sweepFrom(0)
 }
 
-// sweepFrom starts a job for the expressions from index first on. It ends the sweep if no
-// expressions remain.
+// sweepFrom starts a background job that matches changed topics against the next batch of
+// subscription regexes, beginning at the given index. If no regexes remain, it marks the pass as
+// finished.
 func (m *Machine) sweepFrom(first int) {
 	s := &m.regexWork.sweeper
 	if first >= len(s.expressions) {
@@ -69,9 +77,10 @@ func (m *Machine) sweepFrom(first int) {
 	})
 }
 
-// catchUp matches recently changed topics against the given expressions, in order, until the budget
-// of a short job is used up. It returns the new state of the expressions that it has reached, at
-// least one. An expression that needs more than sweepSteps is returned unchanged.
+// catchUp matches recently changed topics against the given regexes, in order. It stops when it has
+// used up its CPU budget, shortJobSteps. It returns the new state of the regexes that it has
+// reached, which are at least one. A regex that alone costs more than sweepSteps is returned
+// unchanged.
 func catchUp(ctx context.Context, all []matching, cluster *Cluster) (after []matching) {
 	steps := 0
 	for _, x := range all {
@@ -92,13 +101,15 @@ func catchUp(ctx context.Context, all []matching, cluster *Cluster) (after []mat
 	return after
 }
 
-// swept is the result of a job that sweepFrom has started: the matches of some regular expressions
-// before and after catchUp.
+// swept is the result of a background job that matches changed topics against several subscription
+// regexes. It holds each regex's matching topics from before and after the job.
 type swept struct {
 	first       int
 	expressions []*expression
 	before      []matching
-	after       []matching // the updated matchings; may be shorter than before
+	// after holds the updated entries. It is shorter than the before slice if the job ran out of
+	// CPU budget.
+	after []matching
 }
 
 func (s swept) apply(m *Machine) {

@@ -5,16 +5,17 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// write appends a record of a consumer, share or streams group, and applies it to the group at
-// once. It cannot leave that to Apply, because a heartbeat writes several records, and each depends
-// on the state after the previous record. Apply later skips these records. A write cannot be
-// undone, so the caller must have finished all checks.
+// write appends a record of a consumer, share or streams group, and immediately applies it to the
+// in-memory group. This cannot be undone, so the caller must have finished all checks.
+//
+// Other kinds of records are applied later, by Machine.Apply. That would be too late here: a
+// heartbeat writes several records, and each depends on the state after the previous one.
 func (m *Machine) write(r records.Record) {
 	m.out.Append(records.Encode(r))
 	m.applyEpoch(r, false)
 }
 
-// erase is like write, but appends the tombstone for the key of r.
+// erase appends a tombstone for the key of r, and applies it to the in-memory state.
 func (m *Machine) erase(r records.Record) {
 	m.out.Append(records.Tombstone(r))
 	m.applyEpoch(r, true)

@@ -45,7 +45,8 @@ type entry struct {
 	topic     string
 	partition int32
 	offset    *offset // nil for a tombstone
-	// stored is set for the record of a classic group, and is nil for its tombstone.
+	// stored is the group metadata, if the record describes a classic group. It is nil for a
+	// tombstone.
 	stored *stored
 	// record is set for the record of a consumer, share or streams group.
 	record records.Record
@@ -179,7 +180,8 @@ func groupTombstone(group string) coordinator.Record {
 	return coordinator.Record{Key: groupKey(group), ProducerID: coordinator.NoProducer}
 }
 
-// groupRecord returns the record of the current generation.
+// groupRecord returns the __consumer_offsets record that stores a classic group's current
+// generation and members.
 func groupRecord(id string, l *live) coordinator.Record {
 	v := kmsg.GroupMetadataValue{
 		Version: groupValueVersion, ProtocolType: l.protocolType, Generation: l.generation, Protocol: l.protocol,

@@ -1,34 +1,40 @@
 package group
 
-// A stall is a period in which the machine could not process heartbeats: a decision or an append
-// was slow, or the process or the whole computer was paused. Heartbeats then wait in the inbox, in
-// socket buffers, or behind an unanswered request. To avoid expiring live members, the clock of the
-// machine's timers stops during a stall, so each member has as much time left afterwards as before.
+// A stall is a period in which the coordinator could not process heartbeats. For example, an event
+// or an append was slow, or the whole process was paused. Heartbeats then wait in the event queue,
+// in socket buffers, or behind an unanswered request.
 //
-// The machine detects a stall as a long gap between two decisions. To distinguish a stall from
-// idleness, it asks for a tick every clockCheckMs while any member has a deadline.
+// To avoid expiring live members, the clock of the coordinator's timers stops during a stall. Each
+// member has as much time left afterwards as before.
+//
+// The coordinator detects a stall as a long gap between two events. To tell a stall from idleness,
+// it wakes up every clockCheckMs while any member has a deadline.
 const (
 	clockCheckMs = 500
-	// maxGapMs is the longest gap between two decisions that does not count as a stall.
+	// maxGapMs is the longest time between two events for which the event loop does not count as
+	// stalled.
 	maxGapMs = clockCheckMs + 250
-	// If a stall begins within stallSeriesMs of the previous stall, the machine's clock advances by
-	// clockCheckMs instead of standing still. So a dead member is eventually removed even if the
-	// event loop stalls all the time. A live member still gets two turns of the loop for each
-	// second of its timeout.
+	// stallSeriesMs handles an event loop that stalls again and again. Normally a stall does not
+	// count against the members' timeouts, so a dead member would then never expire. Therefore a
+	// stall that begins within stallSeriesMs of the previous one counts as clockCheckMs. A live
+	// member still gets two turns of the loop for each second of its timeout.
 	stallSeriesMs = 1000
 )
 
-// stalls measures how long a machine was stalled. All times are read from the shard's monotonic
-// clock.
+// stalls measures for how long the coordinator's event loop was unable to run. All times come from
+// a monotonic clock.
 type stalls struct {
-	lostMs    int64 // total duration of the stalls since the election
-	decidedMs int64 // time of the last decision
+	lostMs int64 // total duration of the stalls since the election
+	// decidedMs is when the event loop last processed an event.
+	decidedMs int64
 	lastEndMs int64 // end of the last stall; 0: none
 }
 
-// note records the time of a decision. If the gap since the previous decision was a stall, note
-// returns the time lost. checked is true if the machine had asked for a tick within clockCheckMs;
-// otherwise a gap is just idleness.
+// note records that the event loop is processing an event at nowMs. If the loop was stalled since
+// the previous event, note returns the time lost.
+//
+// The checked argument is true if a timer should have woken the loop within clockCheckMs. Without
+// such a timer, a long gap only means that the loop was idle.
 func (s *stalls) note(nowMs int64, checked bool) (lostMs int64) {
 	beganMs := s.decidedMs
 	s.decidedMs = nowMs
@@ -54,8 +60,9 @@ func (m *Machine) setNow(monotonicMs int64) {
 	m.now = monotonicMs - m.stalls.lostMs
 }
 
-// needsClockChecks reports whether any timer other than the offset expiry is set. If not, stalls
-// are harmless, and the machine need not wake up to detect them.
+// needsClockChecks reports whether the coordinator must wake up periodically to detect stalls of
+// its event loop. That is unnecessary if the only timer is the one for expiring offsets, because a
+// stall then cannot cause a member to time out.
 func (m *Machine) needsClockChecks() bool {
 	if m.expiry.isSet() {
 		return len(m.timers) > 1

@@ -12,8 +12,8 @@ type timer struct {
 
 func (t *timer) isSet() bool { return t.index != 0 }
 
-// timers is the heap of a machine's timers. It is soft state: a newly elected machine sets all
-// timers again.
+// timers is a heap of timers, ordered by deadline. Timers are not persisted: a newly elected
+// coordinator sets them all again.
 type timers []*timer
 
 func (h timers) Len() int           { return len(h) }

@@ -22,11 +22,16 @@ import (
 // wrong topic name.
 const resweepMs = 20
 
-// trashSweep tracks the progress of sweepTrash, which moves offsets to another topic name when
-// their topic enters or leaves the trash. It is lost in a failover.
+// trashSweep tracks the progress of moving committed offsets when a topic enters or leaves the
+// trash. While a topic is in the trash, its offsets are stored under the name "__trash-<topic id>".
+// The progress is kept only in memory.
 type trashSweep struct {
-	version int64           // the TrashVersion for which all groups were visited; -1 after an election
-	pending map[string]bool // groups that must be visited again, because they may have misplaced offsets
+	// version is the value of Cluster.TrashVersion when the offsets of all groups were last
+	// checked. It is -1 in a newly elected coordinator.
+	version int64
+	// pending holds the groups that may still store offsets under the wrong topic name, and so must
+	// be checked again.
+	pending map[string]bool
 	running bool
 	next    timer
 }
@@ -66,18 +71,21 @@ func (m *Machine) homeOf(topic string, o *offset) string {
 	switch {
 	case m.cluster.trashedTopic(o.topicID) != nil:
 		return parked
-	// Drop the offset of a trashed topic only if the metadata records the topic's permanent
-	// deletion. A metadata snapshot of an older release omits the trash, so a topic that is merely
-	// missing may still come back. Its offset is left to expire.
+	// The offset belongs to a topic that was in the trash. Drop it only if the metadata records the
+	// topic's permanent deletion. A topic that is merely missing may still come back, because the
+	// metadata snapshots of older releases omit the trash. The offset of such a topic is left to
+	// expire.
 	case topic == parked && m.cluster.WasDeleted(o.topicID):
 		return ""
 	}
-	return topic // the topic id is unknown; isOutdated hides the offset
+	// The metadata has no topic with this id. Leave the offset where it is; it is hidden from
+	// clients.
+	return topic
 }
 
-// misplaced returns the offsets of a group that are stored under the wrong topic name, each mapped
-// to the right name. An offset counts as misplaced until its move is committed, because OffsetFetch
-// sees the move only then.
+// misplaced returns the committed offsets of a group that must move to another topic name, because
+// their topic has entered or left the trash. It maps each to its new name. An offset is included
+// until the records that move it are committed, because OffsetFetch sees the move only then.
 func (m *Machine) misplaced(group string) map[place]string {
 	found := map[place]string{}
 	check := func(p place, o *offset) {
@@ -101,8 +109,9 @@ func (m *Machine) misplaced(group string) map[place]string {
 	return found
 }
 
-// sweepTrash moves misplaced offsets to the right topic names. It visits all groups if the trash
-// has changed, and otherwise only the pending groups.
+// sweepTrash moves committed offsets to another topic name after their topic has entered or left
+// the trash. If the trash has changed since the last call, it checks all groups. Otherwise it
+// checks only the groups that may have unfinished moves.
 func (m *Machine) sweepTrash() {
 	s := &m.trashSweep
 	if s.running || m.cluster == nil || m.cluster.Trashed == nil {
@@ -132,16 +141,20 @@ func (m *Machine) sweepSoon() {
 	}
 }
 
-// noteMisplaced makes sweepTrash visit a group again, because the group may have just stored an
-// offset under the wrong topic name. The last sweep may already have passed the group.
+// noteMisplaced schedules another check of a group's offsets. The group may have just stored an
+// offset under the old name of a topic that has entered or left the trash, and the last check may
+// have run too early to see it.
 func (m *Machine) noteMisplaced(group string) {
 	addTo(&m.trashSweep.pending, group)
 	m.sweepSoon()
 }
 
-// moveOffsets moves each offset of a group that is stored under the wrong topic name one step
-// towards the right name. An offset always moves by way of parkedName, which is unique to its topic
-// id, so two topics that have swapped their names cannot block each other.
+// moveOffsets moves a group's committed offsets to the right topic name, after topics have entered
+// or left the trash.
+//
+// An offset always goes to the name "__trash-<topic id>" first. If its topic exists, a later call
+// moves it on to the topic's name. This way, two topics that have swapped names cannot block each
+// other.
 func (m *Machine) moveOffsets(group string) (work int) {
 	delete(m.trashSweep.pending, group)
 	misplaced := m.misplaced(group)
@@ -149,8 +162,9 @@ func (m *Machine) moveOffsets(group string) (work int) {
 		addTo(&m.trashSweep.pending, group)
 		o := m.offsets[group].get(p.topic, p.partition).seen(true)
 		home := place{group, m.homeOf(p.topic, o), p.partition}
-		// Wait for open transactions to end. The tombstone would delete a transaction's offset,
-		// although the transaction may still commit its output.
+		// Do not move an offset while an open transaction has a pending commit for it. The move
+		// writes a tombstone, which would delete the pending offset too, although the transaction
+		// may still commit.
 		if home == p || len(m.inTransactions[group][p]) > 0 {
 			continue
 		}
@@ -159,23 +173,26 @@ func (m *Machine) moveOffsets(group string) (work int) {
 		case p.topic != parked:
 			m.copyOffset(p, *o, parked, o.topicID)
 		case isTaken:
-			// The destination still holds the offset of another topic, which must be moved away
-			// first.
+			// Another topic had this name before, and its offset is still stored under the name.
+			// That offset must be moved away first.
 			continue
 		case home.topic != "" && !m.hasOffsetOf(home, o.topicID):
 			m.copyOffset(p, *o, home.topic, o.topicID)
 		}
-		// The copy precedes the tombstone. If a failover keeps only the copy, the offset exists
-		// twice, and the next sweep finishes the move. The opposite order could lose the offset.
+		// Delete the offset under its old name only after writing it under the new name. If a
+		// failover loses the tombstone, the offset exists twice, and the next coordinator finishes
+		// the move. The opposite order could lose the offset.
 		m.out.Divisible = true
 		m.out.Append(offsetTombstone(group, p.topic, p.partition))
 	}
 	return m.offsets[group].count()
 }
 
-// hasOffsetOf reports whether p, the destination of a move, already has an offset for the topic
-// with the given id. That offset is at least as new as the offset being moved: either a failover
-// interrupted the move, or a coordinator without support for the trash accepted a commit.
+// hasOffsetOf reports whether p already holds a committed offset for the topic with the given id.
+// It is called before an offset is moved back to p after its topic has left the trash.
+//
+// An existing offset is at least as new as the one being moved. Either it was left by a move that a
+// failover interrupted, or a coordinator without support for the trash accepted it as a new commit.
 func (m *Machine) hasOffsetOf(p place, id metadata.UUID) bool {
 	o := m.offsets[p.group].get(p.topic, p.partition).seen(true)
 	return o != nil && o.topicID == id
@@ -190,9 +207,10 @@ func (m *Machine) copyOffset(from place, o offset, name string, id metadata.UUID
 	m.out.Append(offsetRecord(from.group, name, from.partition, &o))
 }
 
-// movingTopics returns the topic names from or to which offsets of a group are about to move.
-// Requests for these topics get a retriable error. Otherwise a commit could overwrite the only
-// offset of a topic in the trash, and a consumer that found no offset would skip or repeat records.
+// movingTopics returns the topic names for which a group's offsets are about to move, because a
+// topic has entered or left the trash. Requests for these topics get a retriable error. Otherwise:
+//   - A commit for a new topic could overwrite the offset of a trashed topic with the same name.
+//   - A consumer of a restored topic could find no offset, and skip or repeat records.
 func (m *Machine) movingTopics(group string) (names map[string]bool) {
 	s := &m.trashSweep
 	if m.cluster == nil || m.cluster.Trashed == nil || s.version == m.cluster.TrashVersion && !s.pending[group] {

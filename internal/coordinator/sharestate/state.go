@@ -62,9 +62,9 @@ type State struct {
 	Batches     []Batch // sorted; offsets between them were never delivered
 }
 
-// withPosition returns s updated with the leader epoch, start offset and completed count of the
-// write w. The epoch and the start offset never decrease, so a late or repeated write cannot undo
-// progress.
+// withPosition returns s with its LeaderEpoch, StartOffset and Completed updated from w, a newly
+// written state. The epoch and the start offset never decrease, so a late or repeated write cannot
+// undo progress.
 func (s State) withPosition(w State) State {
 	if w.StartOffset >= s.StartOffset || w.StartOffset == Unknown {
 		s.Completed = w.Completed
@@ -75,7 +75,7 @@ func (s State) withPosition(w State) State {
 }
 
 // combine merges batches into a sorted list without overlaps, and drops the offsets before start.
-// Where batches overlap, the batch with the most progress wins.
+// Where batches overlap, the higher delivery count wins, and then the later delivery state.
 func combine(batches []Batch, start int64) (out []Batch) {
 	slices.SortFunc(batches, func(a, b Batch) int { return cmp.Compare(a.First, b.First) })
 	var open []Batch // the batches that cover the current offset
@@ -105,7 +105,8 @@ func combine(batches []Batch, start int64) (out []Batch) {
 	}
 }
 
-// compareProgress orders two states of one record. Kafka merges by the same rule.
+// compareProgress compares how far the delivery of a record has advanced: first by delivery count,
+// then by delivery state. Kafka uses the same order to merge overlapping state batches.
 func compareProgress(a, b Batch) int {
 	return cmp.Or(cmp.Compare(a.Deliveries, b.Deliveries), cmp.Compare(a.State, b.State))
 }

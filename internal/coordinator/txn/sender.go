@@ -74,8 +74,10 @@ type markerDelivery struct {
 	failingSince time.Time
 }
 
-// marker is the marker of a transaction for one partition. As a special case, an entry of
-// sender.retries without a partition means that sender.report must be retried.
+// marker is the commit or abort marker of a transaction for one partition.
+//
+// The retry queue may also contain a marker without a partition. It means that all markers are
+// written, and that only the notification of the coordinator must be retried.
 type marker struct {
 	delivery *markerDelivery
 	to       ident.TopicPartition
@@ -116,11 +118,13 @@ func (s *sender) send(partition, epoch int32, m *Markers) {
 		key := senderKey{partition, m.TransactionalID}
 		if old := s.pending[key]; old != nil {
 			if old.epoch == epoch && len(old.remaining) > 0 {
-				// The shard has reloaded in the same epoch, and sends its markers again. This is
-				// the same transaction, because a transaction cannot complete while markers remain.
-				// Continue the old delivery: with two deliveries, one could complete the
-				// transaction while a marker of the other is still in flight. Keep the new pointer,
-				// which the new machine expects in markersWritten.
+				// The coordinator has reloaded its state within the same epoch, and sends its
+				// markers again. This must be the same transaction, because a transaction cannot
+				// complete while markers remain.
+				//
+				// Continue the old delivery. With two deliveries, one could complete the
+				// transaction while a marker of the other is still in flight. Store m, because the
+				// reloaded coordinator expects that pointer in the markersWritten event.
 				old.markers = m
 				return
 			}
@@ -175,7 +179,9 @@ func (s *sender) route(p marker) {
 	present, wait := s.trash.StoreEnd(p.delivery.key.partition, p.delivery.markers, p.to)
 	p.topicID = present
 	switch {
-	case wait, !exists && present != [16]byte{}: // the topic may have been restored between Leader and StoreEnd
+	// If the two lookups above disagree on whether the topic exists, it may have been restored from
+	// the trash in between. Retry in that case too.
+	case wait, !exists && present != [16]byte{}:
 		s.retryBecause(p, "the topic was deleted, and the controller has yet to store the end of the transaction")
 	case !exists:
 		s.logger.Info("no transaction marker needed: the partition was deleted",
@@ -333,9 +339,9 @@ func (s *sender) delivered(p marker) {
 	}
 }
 
-// report notifies the machine that all markers of a transaction are written. It retries until the
-// machine has handled the event, or this broker is no longer the coordinator. The caller must hold
-// mu.
+// report tells the coordinator's state machine that all markers of a transaction are written. It
+// retries until the event has been handled, or this broker is no longer the coordinator. The caller
+// must hold mu.
 func (s *sender) report(x *markerDelivery) {
 	if x.dropped {
 		return

@@ -18,8 +18,10 @@ const (
 // outgoing is an encoded response. A Fetch response also has parts, which are file ranges with
 // records, each followed by more encoded bytes.
 type outgoing struct {
-	buf   []byte // pooled buffer that holds head and the bytes in parts
-	head  []byte // the encoded bytes before the first part; empty if there is no response
+	buf []byte // pooled buffer that holds head and the bytes in parts
+	// head is the beginning of the encoded response, which is sent before the elements of parts. It
+	// is empty if there is no response.
+	head  []byte
 	parts []wire.Part
 }
 
@@ -35,11 +37,13 @@ type slot struct {
 // slotID is the number of a request on its connection.
 type slotID uint64
 
-// replyQueue sends the responses of a connection in the order of the requests. The reader adds a
-// slot for each request. Any goroutine finishes a slot, in any order. The goroutine that has the
-// right to write takes finished responses from the front. Only one goroutine has this right at a
-// time: the reader, before it waits for more requests; or, if a response is finished while the
-// reader waits, a worker that writes until nothing is ready.
+// replyQueue sends the responses of a connection in the order of the requests. The goroutine that
+// reads the requests adds a slot for each. Any goroutine may put a response into its slot, in any
+// order.
+//
+// One goroutine at a time writes the finished responses at the front of the queue:
+//   - The reading goroutine does so before it waits for more requests.
+//   - If a response is finished during that wait, a worker writes until nothing is ready.
 type replyQueue struct {
 	pool        *wire.Pool
 	mu          sync.Mutex
@@ -48,13 +52,16 @@ type replyQueue struct {
 	bytes       int
 	taken       int // bytes of the responses that are being written
 	closed      bool
-	// corked is set while the reader is processing requests, and will itself write the finished
-	// responses before it waits. writing is set while a goroutine has the right to write. draining
-	// is set once drain was called.
+	// These flags track the connection's activity:
+	//   - corked: the reading goroutine is processing requests. It will write the finished
+	//     responses itself before it waits for more.
+	//   - writing: a goroutine is writing responses, so no other may.
+	//   - draining: a graceful shutdown has begun.
 	corked, writing, draining bool
 
 	room sync.Cond // signalled when the reader may continue, or when the queue closes
-	idle sync.Cond // signalled when the condition of drain or waitUntilClosed may have changed
+	// idle wakes the goroutines that wait for all responses to be sent, or for the queue to close.
+	idle sync.Cond
 }
 
 func (q *replyQueue) init(pool *wire.Pool) {
@@ -65,8 +72,9 @@ func (q *replyQueue) init(pool *wire.Pool) {
 
 func (q *replyQueue) at(id slotID) *slot { return &q.slots[id&slotID(len(q.slots)-1)] }
 
-// add reserves the next slot for a request's response, and corks the queue: finished responses are
-// left for the reader to write. The reader must call uncork before it waits.
+// add reserves the next slot for a request's response. It is called by the goroutine that reads
+// requests, which thereby takes on the duty to write finished responses. That goroutine must call
+// uncork before it waits.
 func (q *replyQueue) add(parks bool) slotID {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -119,19 +127,21 @@ func (q *replyQueue) finish(id slotID, out outgoing) (kept, write bool) {
 	if q.draining {
 		q.idle.Broadcast()
 	}
-	// No finished response is left unsent. If it is not at the front, it is written together with
-	// the earlier responses. If the reader is still processing requests (q.corked), uncork finds
-	// it. If a goroutine is writing, its next call of take finds it, because take clears q.writing
-	// under the same lock. In all other cases the caller must write.
+	// The caller must write this response, unless another goroutine is sure to do so:
+	//   - An earlier response is pending. This response is then written together with that one.
+	//   - The reading goroutine is still processing requests (q.corked). It writes before it waits.
+	//   - A goroutine is writing. Before it stops, it looks for more responses under this lock.
 	if id == q.first && !q.corked && !q.writing {
 		q.writing, write = true, true
 	}
 	return true, write
 }
 
-// uncork records that the reader is about to wait. If write is true, the reader has become the
-// connection's only writer, and must call Conn.write first. If full is true, too many responses are
-// pending, and the reader must not read more requests.
+// uncork records that the goroutine that reads requests is about to wait. The results tell that
+// goroutine what to do:
+//   - write: responses are ready, and it must first send them with Conn.write. No other goroutine
+//     will write meanwhile.
+//   - full: too many responses are pending, so it must not read more requests.
 func (q *replyQueue) uncork() (write, full bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -147,9 +157,12 @@ func (q *replyQueue) uncork() (write, full bool) {
 
 func (q *replyQueue) frontDone() bool { return q.first < q.next && q.at(q.first).done }
 
-// take moves finished responses to dst, until dst is full or their size exceeds limit. It also
-// releases the memory accounting for the previous batch, which the caller has written. If nothing
-// is ready or the connection is closed, ok is false, and the caller loses the right to write.
+// take moves finished responses to dst, until dst is full or their size exceeds limit. The caller
+// must have sent the responses from its previous call, which now stop counting against the memory
+// limit.
+//
+// If nothing is ready or the connection is closed, ok is false. The caller must then stop writing,
+// because another goroutine may take over.
 func (q *replyQueue) take(dst []outgoing, limit int) (_ []outgoing, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -255,8 +268,9 @@ func (q *replyQueue) drain() {
 	}
 }
 
-// busy reports whether drain must keep waiting: the reader or a writer is active, or a request is
-// unfinished. Requests that wait for other clients ([API.Parks]) do not count.
+// busy reports whether a graceful shutdown must keep waiting for this connection, because requests
+// are still being read, handled or answered. Requests that wait for other clients, such as
+// JoinGroup, do not count.
 func (q *replyQueue) busy() bool {
 	if q.corked || q.writing || q.frontDone() {
 		return true

@@ -26,9 +26,11 @@ type InitialVoter struct {
 	DirectoryID [16]byte
 }
 
-// Directory formats dir for a node. If the quorum keeps its voters in the metadata log, the
-// metadata directory also gets the list of the initial voters, and the directory id that this list
-// assigns to the node. first is the result of [FirstRecords].
+// Directory formats dir for a node.
+//
+// In a dynamic quorum, the metadata directory also gets the list of initial voters, and takes its
+// directory id from that list. The argument named first holds the initial metadata records, as
+// returned by [FirstRecords].
 func Directory(disk vfs.FS, v *config.Values, dir, clusterID string, nodeID int32, voters []InitialVoter, first [][]byte) error {
 	if dir != v.MetadataDir() || len(voters) == 0 && len(first) == 0 {
 		return logfile.Format(disk, dir, clusterID, nodeID)
@@ -61,8 +63,8 @@ func Directory(disk vfs.FS, v *config.Values, dir, clusterID string, nodeID int3
 	return logfile.FormatAs(disk, dir, clusterID, nodeID, own)
 }
 
-// otherEndpoints returns the node's advertised controller listeners, without the listener named
-// except.
+// otherEndpoints returns the node's advertised controller listeners, except the one with the given
+// name.
 func otherEndpoints(v *config.Values, except string) (endpoints []journal.Endpoint) {
 	ls, err := v.Listeners()
 	if err != nil {
@@ -76,9 +78,9 @@ func otherEndpoints(v *config.Values, except string) (endpoints []journal.Endpoi
 	return endpoints
 }
 
-// FirstRecords returns the initial metadata records of a new cluster: the default feature levels of
-// metadataVersion, overridden by features, and the SCRAM users. It returns nil if a node would
-// write the same records by default.
+// FirstRecords returns the initial metadata records of a new cluster, which set the feature levels
+// and create the SCRAM users. A feature that is not in the features map gets its default level for
+// metadataVersion. The result is nil if a node would write the same records by default.
 func FirstRecords(
 	metadataVersion int16, features map[string]int16, users []*metadata.UserScramCredentialRecord,
 ) (values [][]byte, err error) {

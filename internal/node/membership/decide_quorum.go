@@ -68,7 +68,7 @@ func (s *situation) onlyVoter() bool {
 	return s.Settings.Alone || s.bootstrapsFromItself() && (s.own.Meta == nil && !s.own.MetadataLog.Used || s.lostLogOfOnlyVoter())
 }
 
-// lostLogOfOnlyVoter reports whether the metadata log is gone, and the node state shows that this
+// lostLogOfOnlyVoter reports whether the metadata log is gone, and gregor-node.json shows that this
 // node was the only voter.
 func (s *situation) lostLogOfOnlyVoter() bool {
 	return !s.own.hasMetadata() && s.past != nil && s.state.Voter && len(s.state.Voters) == 1
@@ -136,9 +136,11 @@ func (s *situation) matchingControllers() (matching []peer.Identity) {
 // or the controllers. It returns "" if there is none yet.
 //
 // A single misconfigured controller must not draw a new node into the wrong cluster. So the node
-// adopts an id that a majority of the controllers report. Without a majority, it adopts an id only
-// if it has tried all controllers, the responses agree on the id, and a responding controller has
-// no conflicting list of voters.
+// adopts an id that a majority of the controllers report. Without a majority, all of these must
+// hold:
+//   - The node has tried to reach every controller.
+//   - All responses agree on the id.
+//   - At least one response does not contradict this node's list of voters.
 func (s *situation) agreedClusterID() string {
 	if s.clusterID != "" {
 		return s.clusterID
@@ -169,8 +171,8 @@ func (s *situation) agreedClusterID() string {
 
 func majorityOf(n int) int { return n/2 + 1 }
 
-// ownVoterAddress returns the address at which other nodes reach this voter. ok is true if the
-// start must check which process responds there.
+// ownVoterAddress returns the address at which other nodes reach this voter. If ok is true, the
+// node must connect to that address during startup, to check which process responds there.
 func (s *situation) ownVoterAddress() (own Peer, ok bool) {
 	if s.Joined != "" || !s.Settings.Roles.Controller {
 		return own, false
@@ -186,9 +188,9 @@ func (s *situation) ownVoterAddress() (own Peer, ok bool) {
 	return own, false
 }
 
-// ownAddressMustMatch reports whether this node must be the one that responds at its address in the
-// list of voters. That is not required of a single node, which works with any address, or of a
-// dynamic voter, which may have moved.
+// ownAddressMustMatch reports whether the address that the voter list gives for this node must
+// really lead to this node. There are two exceptions: a single node works with any address, and a
+// voter of a dynamic quorum may have moved to a new address.
 func (s *situation) ownAddressMustMatch() bool { return s.isStaticVoter() && !s.Settings.Alone }
 
 func ownAddressNotAsked(s *situation) *Finding {
@@ -199,9 +201,9 @@ func ownAddressNotAsked(s *situation) *Finding {
 	return because("waiting for an answer at %s, to see whether another process has this node's place", own.Addr)
 }
 
-// otherProcessAtOwnAddress matches if another process responds at this voter's address. Two
-// processes with one id could vote twice in an election, and a copy of the only voter would be a
-// second leader.
+// otherProcessAtOwnAddress returns a finding if another process responds at this voter's address.
+// Two processes with one id could vote twice in an election. If the quorum has only one voter, both
+// would become leader.
 func otherProcessAtOwnAddress(s *situation) *Finding {
 	own, ok := s.ownVoterAddress()
 	who, answers := s.heard(own.Addr)
@@ -237,14 +239,15 @@ func (s *situation) foreignControllers() []Peer {
 	return slices.DeleteFunc(s.controllers(), func(p Peer) bool { return s.mismatch(p) == "" })
 }
 
-// mostControllersForeign matches if so many controllers have an unexpected identity that no quorum
-// can remain. Only then is this node taken to be the misconfigured one, because a single wrong node
-// must not stop the others. Contact with a leader of its own cluster proves that the node is
-// configured correctly.
+// mostControllersForeign detects that this node is configured with the wrong controllers. It counts
+// the controller addresses that respond with an unexpected cluster, node id or role. It returns a
+// finding only if the remaining controllers are too few for a quorum, because a single wrong node
+// must not stop the others. A node that has had contact with a leader of its own cluster is known
+// to be configured correctly.
 //
-// The addresses of dynamic voters come from the metadata log, and may be stale. Only a leader can
-// correct them, and its election may need this node. So such an address counts only if the settings
-// name it too, and another cluster responds there.
+// In a dynamic quorum, the addresses come from the metadata log, and may be stale. Only a leader
+// can correct them, and its election may need this node. So such an address counts only if the
+// settings name it too, and another cluster responds there.
 func mostControllersForeign(s *situation) *Finding {
 	foreign := slices.DeleteFunc(s.foreignControllers(), func(p Peer) bool {
 		return !s.isOtherCluster(s.Answers[p.Addr].ClusterID) || !s.Settings.namesController(p.Addr)
@@ -285,13 +288,15 @@ func someControllersForeign(s *situation) *Finding {
 		advise("correct the settings or the directories of that node, or its address in the controller.quorum settings of this one")
 }
 
-// calledByExistingCluster matches if this node is about to create a cluster, but a node of an
-// existing cluster has contacted it.
+// calledByExistingCluster returns a finding if this node is about to create a cluster, but a node
+// of an existing cluster has contacted it.
 //
 // An empty disk does not show whether this is a first start or the disk was lost. But after a loss,
-// the nodes of the old cluster keep connecting. If this node would generate a cluster id, every
-// caller counts, because the caller's id must differ. If the operator has set the id, new nodes may
-// have it too, so only callers that have already run in that cluster count.
+// the nodes of the old cluster keep connecting. Which nodes count as evidence depends on the
+// cluster id:
+//   - If this node would generate the id, every node counts, since none can know the new id yet.
+//   - If the operator has set the id, other new nodes may have it too. Then only nodes that have
+//     already run in that cluster count.
 func calledByExistingCluster(s *situation) *Finding {
 	if !s.foundsAlone() {
 		return nil

@@ -27,8 +27,8 @@ type RegistrationOptions struct {
 	BrokerAddr func(id int32) (string, error)
 	// LostZooKeeper reports whether the broker no longer receives metadata, and so must be fenced.
 	LostZooKeeper func() bool
-	// WriteBarrier is the fallback for controllers whose heartbeat responses do not report the end
-	// of the metadata log.
+	// WriteBarrier finds the end of the metadata log by committing a harmless write. It is used if
+	// the controller's heartbeat responses do not report the end.
 	WriteBarrier WriteBarrier
 	// Obstacle returns why there is no connection to the active controller, or "".
 	Obstacle func() string
@@ -38,7 +38,8 @@ type RegistrationOptions struct {
 	// Announced are extra entries for the registration's list of supported features. They only
 	// inform other nodes about this broker, and the controller never finalizes a level for them.
 	Announced []string
-	// Standing detects stalled metadata. If it is nil, the broker always trusts its metadata.
+	// Standing holds the callbacks with which the broker detects that it no longer gets metadata
+	// updates. If it is nil, the broker always trusts its metadata.
 	Standing *Standing
 }
 
@@ -80,8 +81,8 @@ func (m *Member) registrationRequest(dirs *logdirs.Dirs, announced []string) *km
 	req.BrokerID, req.ClusterID = m.id.NodeID, m.id.ClusterID
 	req.IncarnationID = ident.NewUUID()
 	if !m.imported.IsZero() {
-		// Reuse the incarnation that the migration has registered, so that the broker stays in its
-		// ISRs.
+		// The migration from Apache Kafka has already registered this broker. Reuse that
+		// incarnation id, so that the broker stays in its ISRs.
 		req.IncarnationID = m.imported
 	}
 	for _, a := range m.o.Listeners.Advertised() {

@@ -16,12 +16,12 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// CheckAdvertised connects to the advertised addresses of this broker, as a client would.
-//
-// If nobody answers, or a server that does not know the request, it only warns: with NAT or
-// containers the address may work only from outside. If another broker answers, the configuration
-// is certainly wrong, because clients would send it the requests for this broker. Then the node
-// stops.
+// CheckAdvertised connects to the advertised addresses of this broker, as a client would, and asks
+// who is there.
+//   - If nobody answers, or the server does not understand the request, it only warns. With NAT or
+//     containers, the address may work only from outside.
+//   - If another broker answers, the node stops. The configuration is certainly wrong, because
+//     clients would send this broker's requests to the other one.
 func (m *Member) CheckAdvertised() {
 	ctx := m.ctx
 	for _, l := range m.o.Listeners.Advertised() {

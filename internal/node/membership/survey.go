@@ -26,8 +26,9 @@ type Directory struct {
 	ForMetadata bool  // the settings put the metadata log here
 	Err         error // why the directory is unreadable; if set, the fields below are empty
 
-	Meta     *logfile.MetaProperties // nil if meta.properties is missing
-	State    *NodeState              // nil if the file is missing or damaged
+	Meta *logfile.MetaProperties // nil if meta.properties is missing
+	// State is the content of gregor-node.json, or nil if that file is missing or damaged.
+	State    *NodeState
 	StateErr error
 
 	// Topics are the sorted names of the topics with a partition in this directory. Partitions that
@@ -61,9 +62,11 @@ func SurveyDisks(fsys vfs.FS, v *config.Values) Disks {
 	return disks
 }
 
-// changed returns a log directory whose meta.properties has changed since the survey, or "". The
-// node itself may have formatted the metadata directory since, so that directory is compared with
-// metadataID instead.
+// changed returns a log directory whose meta.properties has changed since SurveyDisks read it, or
+// "".
+//
+// The metadata directory is a special case, because this node may have formatted it meanwhile. It
+// counts as changed only if its directory id is not metadataID.
 func (disks Disks) changed(fsys vfs.FS, metadataID [16]byte) string {
 	for _, d := range disks {
 		if !d.ForLogs || d.Err != nil {
@@ -83,8 +86,8 @@ func (disks Disks) changed(fsys vfs.FS, metadataID [16]byte) string {
 	return ""
 }
 
-// with applies read to a copy of d, and returns the copy. After an error it discards everything
-// that was read, and sets Err.
+// with returns a copy of d that the read callback has filled in. If the callback fails, the result
+// has Err set, and contains nothing that was read from the directory.
 func (d Directory) with(fsys vfs.FS, read func(*Directory, vfs.FS) error) Directory {
 	if d.Err != nil {
 		return d
@@ -118,9 +121,11 @@ func (d *Directory) readMetadataLog(fsys vfs.FS, seen journal.Mark) (err error) 
 	return err
 }
 
-// topicsIn returns the topics that have a partition in dir. An unrelated directory may be named
-// like a partition. So topicsIn returns nil unless at least one candidate contains a segment or a
-// topic id, or is empty, as it can be after a power failure.
+// topicsIn returns the topics that have a partition in dir.
+//
+// An unrelated subdirectory may be named like a partition. So the result is nil unless at least one
+// of them looks real: it contains a segment or partition.metadata, or is unreadable, or is empty,
+// as it can be after a power failure.
 func topicsIn(fsys vfs.FS, dir string, entries []fs.DirEntry) (topics []string) {
 	isPartition := false
 	for _, e := range entries {
@@ -153,8 +158,8 @@ func (disks Disks) first(holds func(d *Directory) bool) *Directory {
 	return nil
 }
 
-// state returns the newest node state of the directories, or an empty state if there is none. The
-// caller must not modify it.
+// state returns the content of the newest gregor-node.json in any of the directories, or an empty
+// state if there is none. The caller must not modify it.
 func (disks Disks) state() *NodeState {
 	newest := &NodeState{Sequence: -1}
 	for _, d := range disks {

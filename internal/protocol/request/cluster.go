@@ -90,8 +90,8 @@ type Quorum struct {
 // DescribeQuorum returns the leader, the voters and the observers of the metadata log.
 func DescribeQuorum(ctx context.Context, to kmsg.Requestor, errorOf ErrorFunc) (Quorum, error) {
 	partitions := []kmsg.DescribeQuorumRequestTopicPartition{{Partition: 0}}
-	// Version 1 adds the fetch times of the replicas. The version must be set for a [Controller]
-	// requestor, which does not negotiate versions as a connection does.
+	// Version 1 adds the fetch times of the replicas. Set it explicitly: a connection would
+	// negotiate the version, but a request that is sent through a [Controller] is not negotiated.
 	req := kmsg.DescribeQuorumRequest{Version: 1}
 	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: ident.MetadataTopic, Partitions: partitions}}
 	resp, err := req.RequestWith(ctx, to)

@@ -126,8 +126,8 @@ func keywordOf(constant value) string {
 	return strings.ToLower(keyword)
 }
 
-// The difference between the end of a range in a descriptor and the range's last number. Message
-// ranges have an exclusive end, and enum ranges an inclusive end.
+// A descriptor stores the number ranges of a message with an exclusive end, and those of an enum
+// with an inclusive end. Subtracting these constants from the end gives the last number of a range.
 const (
 	exclusiveEnd = 1
 	inclusiveEnd = 0

@@ -44,9 +44,9 @@ type wireReader struct {
 	meter  *schema.Meter // set only when the data is a schema's descriptor
 }
 
-// split decodes a message into the values of its known fields, sorted by field number. The wire
-// format allows a message field to occur several times, so parts contains all occurrences, which
-// are merged.
+// split decodes a message into the values of its known fields, sorted by field number. Protobuf
+// allows a nested message to be encoded in several pieces, which the decoder must merge. The parts
+// argument lists these pieces.
 func (r *wireReader) split(m *message, parts []datum, depth int) ([]datum, error) {
 	if depth > schema.MaxDepth {
 		return nil, fmt.Errorf("the data is nested deeper than %d levels", schema.MaxDepth)
@@ -99,9 +99,11 @@ func (r *wireReader) appendField(found []datum, l *layout, data []byte) (_ []dat
 	switch s := d.slot; {
 	case s == nil:
 	case wireType == protowire.StartGroupType && s.body() != nil:
-		// Accept the group encoding for any message field, because a group registered through a
-		// descriptor is stored as a message. A group has no length prefix, so it is scanned again
-		// for each enclosing group; charge for that work.
+		// Accept Protobuf's group encoding for any message field. If a schema was registered as a
+		// binary descriptor, its groups are stored as messages.
+		//
+		// A group has no length prefix, so its bytes are scanned once for each enclosing group.
+		// Count that work against the limit on the number of values.
 		r.values += size / 16
 		found = append(found, d)
 	case wireType == s.wireType():
@@ -174,7 +176,7 @@ func valuesOf(found []datum, number int) []datum {
 	return found[start:end]
 }
 
-// slotsOf yields the fields that are set in the result of split.
+// slotsOf yields each field that has a value in found, once. The values must be sorted by field.
 func slotsOf(found []datum) iter.Seq[*slot] {
 	return func(yield func(*slot) bool) {
 		for i, d := range found {

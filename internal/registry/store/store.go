@@ -18,16 +18,17 @@ import (
 )
 
 const (
-	// lease is how long Recent may serve a state without asking the leader again, measured from the
-	// start of the read that produced the state. A write that Recent must not miss is acknowledged
-	// only this long after its commit. So by the time the client has the response, every state
-	// without the write has expired.
+	// lease is how long Store.Recent may serve its cached state without asking the topic's leader
+	// again. It counts from the start of the read that produced the state.
+	//
+	// If a write must be visible on all brokers, its acknowledgement is delayed by the same time.
+	// When the client gets the response, every cached state without the write has expired.
 	lease = 20 * time.Millisecond
 	// outageTimeout is how long reading the topic may fail or hang before Recent stops waiting, and
 	// returns the last known state.
 	outageTimeout = time.Second
-	// firstLoadTimeout is how long Recent waits for the first state. Recent applies it itself, so
-	// that callers need no timer on their fast path.
+	// firstLoadTimeout is how long Store.Recent waits for the topic to be loaded after startup.
+	// Because of this timeout, callers need not create a timer for every request.
 	firstLoadTimeout = 5 * time.Second
 )
 
@@ -63,11 +64,14 @@ type Store struct {
 	start   sync.Once
 	running sync.WaitGroup
 
-	wanted    chan struct{} // signals that a caller is waiting for a new read of the topic
-	rounds    atomic.Uint64 // the number of rounds (reads up to the topic's end) started so far
-	view      atomic.Pointer[view]
-	pending   atomic.Pointer[pendingRound] // nil from a successful round until the next round starts
-	lastRound time.Time                    // when the last round started; used only by the goroutine of run
+	wanted chan struct{} // signals that a caller is waiting for a new read of the topic
+	rounds atomic.Uint64 // the number of rounds (reads up to the topic's end) started so far
+	view   atomic.Pointer[view]
+	// pending describes the read of the topic that is running or keeps failing. It is nil once the
+	// read has succeeded.
+	pending atomic.Pointer[pendingRound]
+	// lastRound is when the last read of the topic started. Only the reading goroutine uses it.
+	lastRound time.Time
 
 	// writing serializes this broker's writes. A write holds it while it waits for or has the
 	// leader's permission to append.
@@ -75,13 +79,15 @@ type Store struct {
 	saved   atomic.Pointer[savedIDs]
 }
 
-// view is the immutable result of one round, which is a read of the topic up to its high watermark.
-// Its state contains everything that was committed when the round began.
+// view is the immutable result of reading the schemas topic up to its high watermark. Its state
+// contains everything that was committed when the read began.
 type view struct {
-	state          *subjects.State // nil until the topic has been read
-	leadership     Leadership
-	end            int64 // state reflects all records below this offset
-	hasOtherWriter bool  // a copy of reader.hasOtherWriter
+	state      *subjects.State // nil until the topic has been read
+	leadership Leadership
+	end        int64 // state reflects all records below this offset
+	// hasOtherWriter is true if another program has written to the topic, so another schema
+	// registry may be active.
+	hasOtherWriter bool
 	round          uint64
 	began          time.Time
 	replaced       chan struct{} // closed when there is a newer view
@@ -140,9 +146,9 @@ func (s *Store) Current(ctx context.Context) (*subjects.State, error) {
 	return v.state, err
 }
 
-// Recent is like Current, but usually does not wait, and the state may lack newly registered ids
-// (see subjects.Decision.OnlyNewID). While the leader is unreachable, it returns the last known
-// state.
+// Recent returns the registry's state, usually without waiting. Unlike the result of Current, it
+// may lack schema ids that were just registered. While the leader of the schemas topic is
+// unreachable, it returns the last known state.
 func (s *Store) Recent(ctx context.Context) (*subjects.State, error) {
 	v := s.view.Load()
 	if v.state == nil {

@@ -76,10 +76,12 @@ func (l *Log) epochsOf(list []*segment, end int64) (found []logfile.EpochStart, 
 // startAfter returns the log start offset, given its checkpointed value and the base offset of the
 // first segment.
 //
-// The checkpoint has no checksum, and a value that is too high would delete records. A new start
-// offset is written to the leader epochs before it is checkpointed, so a checkpoint above the first
-// epoch's start is not trusted. On a follower, a valid checkpoint can get ahead of
-// SaveFollowedStart, but the leader then sends the start offset again.
+// The checkpoint has no checksum, and a value that is too high would delete records. So the value
+// is compared with leader-epoch-checkpoint, which is updated first when the start offset rises. A
+// value above the start of the first epoch is not trusted.
+//
+// A follower updates leader-epoch-checkpoint with a delay, so a valid value may be rejected there.
+// That is harmless, because the leader sends the start offset again.
 func (l *Log) startAfter(checkpointed, base int64) int64 {
 	if known := l.epochs.entries(); len(known) > 0 && checkpointed > known[0].Start && checkpointed > base {
 		start := max(known[0].Start, base)
@@ -90,8 +92,9 @@ func (l *Log) startAfter(checkpointed, base int64) int64 {
 	return max(checkpointed, base)
 }
 
-// compareEpochs compares the start of each epoch with the batches around it, once, and rebuilds the
-// epochs if they do not match. It ignores damaged batches, which the scrub finds.
+// compareEpochs verifies the entries of leader-epoch-checkpoint against the batches around the
+// start of each epoch, and rebuilds the entries if they do not match. One successful check is
+// enough. Damaged batches are left to the periodic scrub.
 func (l *Log) compareEpochs() error {
 	seen := l.revision()
 	list, known, end := *l.segments.Load(), l.epochs.entries(), l.end.Load()
@@ -104,7 +107,9 @@ func (l *Log) compareEpochs() error {
 		if err != nil {
 			return err
 		}
-		deleted := i == 0 && e.Start <= l.start.Load() // Batches below the log start need not match.
+		// The first leader epoch may really have begun below the log start offset. So the deleted
+		// batch before e.Start may have the same epoch.
+		deleted := i == 0 && e.Start <= l.start.Load()
 		fit = fit && (before < e.Epoch || deleted) && (at < 0 || at >= e.Epoch)
 	}
 	if fit {

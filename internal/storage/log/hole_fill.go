@@ -25,10 +25,11 @@ import (
 // refill tracks the progress of fetching removed segments from the leader. Log.structure guards it.
 type refill struct {
 	ranges []Hole // ranges lists the missing offsets in order. Each range ends at a segment's base.
-	// patch is the temporary log that collects the records of ranges[0]. It is nil until the leader
-	// has sent records.
-	patch    *Log
-	unsynced int // unsynced counts the bytes appended to the patch since its last flush.
+	// patch is the temporary log that collects the fetched records for the first gap. It is nil
+	// until the leader has sent records.
+	patch *Log
+	// unsynced counts the bytes appended to the temporary log since its last flush.
+	unsynced int
 
 	// If the fetched records have filled the disk, the next attempt waits until wantFree bytes are
 	// free, or until retryAt.
@@ -37,8 +38,8 @@ type refill struct {
 }
 
 // patchRetryDelay is the longest wait before missing segments are fetched again, after an attempt
-// has filled the disk. A timeout is needed because a changed quota or reserve does not show in the
-// free bytes.
+// has filled the disk. Waiting only for more free bytes would not do: the operator may instead
+// raise a disk quota, or lower the reserved space.
 const patchRetryDelay = 5 * time.Minute
 
 // patchSyncBytes is the number of bytes between two flushes while missing segments are fetched. It
@@ -60,9 +61,12 @@ func (l *Log) NextMissing() (offset int64, lastEpoch int32, found bool) {
 	return h.From, l.EpochForOffset(h.From - 1), found
 }
 
-// FillHole stores complete batches that were fetched at the offset NextMissing from the leader of
-// leaderEpoch. It ignores batches after the missing range. It returns ErrNoFit if the leader's
-// records differ from the records that this log had, and otherwise the errors of AppendFetched.
+// FillHole stores batches that a follower has fetched to replace removed segments. The batches must
+// be complete, and come from a fetch at the offset that NextMissing returned. The leaderEpoch
+// argument is the epoch of the leader that sent them. Batches after the missing range are ignored.
+//
+// It returns ErrNoFit if the leader's records differ from those that this log had. Other errors are
+// as for AppendFetched.
 func (l *Log) FillHole(records []byte, leaderEpoch int32) error {
 	l.structure.Lock()
 	defer l.structure.Unlock()
@@ -96,15 +100,18 @@ func (l *Log) FillHole(records []byte, leaderEpoch int32) error {
 	return err
 }
 
-// postponePatch discards a patch that has filled the disk, and delays the next attempt. It does not
-// make room by deleting the segments that the patch would replace: they may be the last copy, since
-// a patch does not survive a restart.
+// postponePatch handles a disk that has filled up while missing segments were fetched from the
+// leader. It discards the fetched records, and delays the next attempt.
+//
+// It does not make room by deleting the old segments that these records would replace. Those may be
+// the last copy, because a restart discards the fetched records too.
 func (l *Log) postponePatch() {
 	patch := l.refill.patch
 	if patch == nil || patch.Size() == 0 {
 		return
 	}
-	free, _, _ := l.fs.FreeBytes(l.dir) // After an error, retryAt still ends the wait.
+	// The error can be ignored: even if wantFree is wrong, fetching resumes at retryAt.
+	free, _, _ := l.fs.FreeBytes(l.dir)
 	l.refill.wantFree = free + 2*patch.Size()
 	l.refill.retryAt = l.now().Add(patchRetryDelay)
 	l.discardPatch()
@@ -123,10 +130,12 @@ func (l *Log) checkRoomForPatch() error {
 	return fmt.Errorf("%w: the removed segments of %s do not fit on its disk; free some space, or move the replica", ErrNoSpace, l.dir)
 }
 
-// rangeToFetch returns the first missing range, extended over the compacted segments that follow
-// it. Compaction may have removed tombstones and markers from these segments whose records the
-// leader still has in the missing range. Keeping the segments would bring back deleted keys and
-// aborted records.
+// rangeToFetch returns the offsets to fetch from the leader next: the first gap in the log, plus
+// the compacted segments that follow it.
+//
+// These segments must be replaced too. Compaction may have removed tombstones and transaction
+// markers from them, while the leader still has the affected records in the gap. Fetching only the
+// gap would then bring back deleted keys and aborted records.
 func (l *Log) rangeToFetch() (Hole, error) {
 	missing := l.refill.ranges[0]
 	list := *l.segments.Load()
@@ -141,13 +150,14 @@ func (l *Log) rangeToFetch() (Hole, error) {
 	return missing, nil
 }
 
-// batchesFor returns the length of the prefix of records that lies in the missing range, and
-// whether that prefix completes the range.
+// batchesFor checks the batches that the leader has sent to fill a gap in the log. It returns how
+// many leading bytes belong in the gap, and whether they fill it completely.
 //
-// An offset and a leader epoch identify a batch, so a batch whose epoch matches this log's leader
-// epochs is the batch that was removed. The epochs before the first segment are no longer known, so
-// they only have to be in order. If the records after the range diverge from the leader's, the next
-// regular fetch detects that.
+// An offset and a leader epoch identify a batch. So a fetched batch equals the removed one if this
+// log has recorded the same epoch for its offset. Before the first segment, no epochs are recorded,
+// so a batch's epoch only must not exceed the oldest known epoch.
+//
+// If the records after the gap diverge from the leader's, the next regular fetch detects that.
 func (l *Log) batchesFor(missing Hole, records []byte, leaderEpoch int32) (bytes int, complete bool, err error) {
 	epochs := l.epochs.entries()
 	followsRemotePart := l.StartOffset() < missing.From && missing.From < l.LocalStartOffset()
@@ -175,8 +185,8 @@ func (l *Log) batchesFor(missing Hole, records []byte, leaderEpoch int32) (bytes
 	return bytes, complete, nil
 }
 
-// beginPatch creates the patch, a temporary log that collects the missing records starting at the
-// offset from. first is the base offset of the leader's first batch.
+// beginPatch creates the temporary log that collects missing records from the leader. Its arguments
+// are the first missing offset, and the base offset of the first batch that the leader has sent.
 func (l *Log) beginPatch(from, first int64) error {
 	if from <= l.StartOffset() { // the log start may be inside a batch
 		from = min(from, first)
@@ -207,7 +217,8 @@ func (l *Log) beginPatch(from, first int64) error {
 	return nil
 }
 
-// producersBefore returns the state of the producers at the beginning of a missing range.
+// producersBefore returns the producer state as of offset, which is the first offset of a gap left
+// by removed segment files.
 func (l *Log) producersBefore(offset int64) (*producer.Table, error) {
 	list := *l.segments.Load()
 	list = list[:floor(list, offset)+1]
@@ -229,7 +240,8 @@ func (l *Log) producersBefore(offset int64) (*producer.Table, error) {
 	return ps, err
 }
 
-// appendToPatch appends the batches in runs that fit into a segment.
+// appendToPatch appends batches from the leader to the temporary log that collects the records of
+// removed segments. If they exceed the segment size, it appends them in several parts.
 func (l *Log) appendToPatch(records []byte) error {
 	patch := l.refill.patch
 	_, err := patch.AppendFollower(records)
@@ -239,7 +251,9 @@ func (l *Log) appendToPatch(records []byte) error {
 	if errors.Is(err, ErrUnexpectedOffset) {
 		return fmt.Errorf("%w: %w", ErrNoFit, err)
 	}
-	patch.SetHighWatermark(patch.EndOffset()) // This lets the patch forget ended transactions.
+	// Advance the high watermark, so that the temporary log stops tracking transactions that have
+	// ended.
+	patch.SetHighWatermark(patch.EndOffset())
 	l.refill.unsynced += len(records)
 	if err != nil || l.refill.unsynced < patchSyncBytes {
 		return err
@@ -287,11 +301,13 @@ func (l *Log) LeaveMissingToTier(offset int64) (done bool, err error) {
 	if err := l.checkUsable(); err != nil || !found || offset <= h.From || !l.remote.confirmed.Load() {
 		return false, err
 	}
-	// Handle only the first range, because the leader has checked only the records before it for
-	// divergence.
+	// The log may have several gaps. Handle only the first, because the leader has checked only the
+	// records before that gap for divergence.
 	next := l.refill.ranges[0].To
 	if _, err := l.readSnapshot(next); err != nil || l.StartOffset() > h.From {
-		return false, nil // the producers or the leader epochs of the remote part are unknown
+		// The log lacks the producer state or the leader epochs of the records that would be left
+		// to remote storage.
+		return false, nil
 	}
 	l.discardPatch()
 	l.mu.Lock()
@@ -306,8 +322,8 @@ func (l *Log) LeaveMissingToTier(offset int64) (done bool, err error) {
 	return true, l.missNothingBelow(min(offset, next))
 }
 
-// missNothingBelow removes the offsets below offset from the missing ranges, in memory and on disk.
-// Log.structure is held.
+// missNothingBelow gives up on refetching the missing records below offset. It updates the log's
+// list of gaps in memory and on disk. Log.structure is held.
 func (l *Log) missNothingBelow(offset int64) error {
 	var ranges []Hole
 	for _, r := range l.refill.ranges {

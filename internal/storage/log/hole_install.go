@@ -9,11 +9,14 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// installPatch moves the segments of a complete patch into the log. Log.structure is held.
+// installPatch fills a gap in the log, once all missing records have been fetched into a temporary
+// log. It moves the segments of the temporary log into this log. Log.structure is held.
 //
-// After a crash at any step, Open finds either a complete log, or a hole that begins at the same
-// offset. The hole file names only the patch's first segment, and that segment is moved last. Each
-// segment's indexes and leader epochs are durable before its records appear.
+// After a crash at any step, Open finds either a complete log, or a gap that begins at the same
+// offset:
+//   - The file that records the gap names only the first new segment, and that segment is moved
+//     last.
+//   - Each segment's indexes and leader epochs are durable before its records appear.
 func (l *Log) installPatch(missing Hole) error {
 	patch := l.refill.patch
 	if err := l.compareOpenTxns(patch, missing.To); err != nil {
@@ -49,10 +52,12 @@ func (l *Log) installPatch(missing Hole) error {
 	return l.writeFailed(l.trySaveRemoteNote())
 }
 
-// compareOpenTxns returns ErrNoFit unless the log's producer snapshot at end contains every
-// transaction that is open at the end of the patch. If a recovery has rebuilt the later segments'
-// indexes without the missing records, these indexes lack aborts, and consumers would get aborted
-// records.
+// compareOpenTxns checks the records in patch, which were fetched to fill a gap in the log. Every
+// transaction that they leave open must appear in the log's producer snapshot at the end of the
+// gap. Otherwise it returns ErrNoFit.
+//
+// The check fails if a recovery has rebuilt the transaction indexes of the later segments while the
+// records were missing. Those indexes lack aborts, so consumers would get aborted records.
 func (l *Log) compareOpenTxns(patch *Log, end int64) error {
 	entries, err := l.readSnapshot(end)
 	if logio.Retriable(err) {
@@ -69,8 +74,9 @@ func (l *Log) compareOpenTxns(patch *Log, end int64) error {
 	return nil
 }
 
-// prepareForPatch durably merges the patch's leader epochs into the log's, and marks the log as not
-// compacted from the offset from on.
+// prepareForPatch prepares the log to take over the segments of patch, a temporary log with records
+// that were fetched again from the leader. It durably merges the leader epochs of the two logs. It
+// also marks all records at or above the given offset as not compacted.
 func (l *Log) prepareForPatch(patch *Log, from int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -87,7 +93,8 @@ func (l *Log) prepareForPatch(patch *Log, from int64) error {
 	return l.epochs.store(epochsFrom(merged, min(from, l.start.Load())))
 }
 
-// moveIn moves the files of a segment of the patch into the log's directory, durably.
+// moveIn durably moves the files of a refetched segment from the temporary log's directory into
+// this log's directory.
 func (l *Log) moveIn(s *segment) error {
 	for _, suffix := range [...]string{logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix, logfile.SnapshotSuffix} {
 		if err := l.fs.Rename(s.path(suffix), logfile.SegmentPath(l.dir, s.base, suffix)); err != nil && !logio.IsNotExist(err) {
@@ -103,13 +110,14 @@ func (l *Log) moveIn(s *segment) error {
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return err
 	}
-	// Sync the patch's directory too. If a power failure restored the old name, removing the patch
-	// could shrink the file that the log now uses.
+	// Sync the temporary log's directory too. Otherwise the file could have both names after a
+	// power failure. Cleaning up the temporary log could then truncate a file that this log uses.
 	return l.fs.SyncDir(s.dir)
 }
 
-// publishPatch adds the moved segments to the log's list. Like segments loaded by Open, they are
-// verified before their first read.
+// publishPatch makes the segments that were fetched to fill a gap visible to readers. Their files
+// must already be in the log's directory. Like segments loaded by Open, they are verified before
+// their first read.
 func (l *Log) publishPatch(patch *Log, from int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

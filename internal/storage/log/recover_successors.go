@@ -28,8 +28,8 @@ type successorsFileState struct {
 	lines int
 }
 
-// spareSuccessorLines is the number of lines, beyond two per segment, at which the successors file
-// is rewritten.
+// logfile.SuccessorsFile accumulates obsolete lines. It is rewritten when it has more than
+// 2*segments + spareSuccessorLines lines.
 const spareSuccessorLines = 32
 
 // saveSuccessors records in logfile.SuccessorsFile which segment follows each durable sealed
@@ -74,15 +74,16 @@ func (l *Log) saveSuccessors() {
 	l.successors = state
 }
 
-// forgetSuccessors removes the successors file, so that the next Open does not report a resolved
-// hole again. The caller must sync the directory.
+// forgetSuccessors removes the file that records which segment follows which. Otherwise the next
+// Open would report missing segments that have already been dealt with. The caller must sync the
+// directory.
 func (l *Log) forgetSuccessors() error {
 	l.successors = successorsFileState{}
 	return logio.RemoveFile(l.fs, filepath.Join(l.dir, logfile.SuccessorsFile))
 }
 
-// missingSuccessors returns the base offsets of the segments that the successors file shows to be
-// missing from the middle of list.
+// missingSuccessors returns the base offsets of the segments that are missing from the middle of
+// list. It finds them in logfile.SuccessorsFile, which records which segment follows which.
 func (l *Log) missingSuccessors(list []*segment) (bases []int64) {
 	if len(list) < 2 {
 		return nil

@@ -19,12 +19,12 @@ type txnIndex struct {
 	loaded    bool
 	unwritten int  // number of entries at the end that are not yet in the file
 	dirty     bool // changed since the last sync
-	// verified is true if list is known to match the batches. While the list is not loaded, it
-	// means that the file can be trusted if its checksum equals sum.
+	// verified is true if the index is known to agree with the segment's batches. If the index is
+	// not in memory, this holds only as long as the file's checksum equals the sum field.
 	verified bool
 	sum      uint32
-	// saved is this index's entry in gregor-txn-checksums, from Open until useSavedChecksum
-	// consumes it.
+	// saved is the checksum that the file gregor-txn-checksums had for this index when the log was
+	// opened. It is kept only until useSavedChecksum has used it.
 	saved txnChecksum
 }
 
@@ -36,7 +36,7 @@ func (x *txnIndex) checksum() uint32 {
 	return crc32.Checksum(logfile.EncodeTxnIndex(x.list), logfile.Castagnoli)
 }
 
-// unload releases the memory of a list that is on disk.
+// unload frees the in-memory entries of the index, unless they have unsaved changes.
 func (x *txnIndex) unload() {
 	if x.loaded && !x.dirty {
 		*x = txnIndex{verified: x.verified, sum: x.checksum()}
@@ -60,9 +60,11 @@ func (x *txnIndex) load(fsys vfs.FS, path string, base int64) error {
 	return nil
 }
 
-// ready loads the index before an abort marker is written, because add must not fail after that
-// write. It empties a damaged file, and leaves the index unverified, so that it is rebuilt before
-// any reader uses it.
+// ready loads the index into memory. Call it before writing an abort marker, because adding the
+// index entry must not fail once the marker is in the log.
+//
+// A damaged index file is emptied. The index then stays unverified, so it is rebuilt before any
+// reader uses it.
 func (x *txnIndex) ready(fsys vfs.FS, path string, base int64) error {
 	err := x.load(fsys, path, base)
 	if errors.Is(err, ErrCorrupt) {
@@ -73,9 +75,10 @@ func (x *txnIndex) ready(fsys vfs.FS, path string, base int64) error {
 	return err
 }
 
-// add appends an entry to the list and to the file. It tolerates a temporary write error: the next
-// add or sync writes the entry, and until the segment is sealed and synced, recovery rebuilds its
-// index after a crash.
+// add appends an entry to the index, in memory and on disk.
+//
+// It ignores a temporary write error, because the next add or sync writes the entry. A crash before
+// then is harmless: recovery rebuilds the index of a segment that was not yet sealed and synced.
 func (x *txnIndex) add(fsys vfs.FS, path string, base int64, t logfile.AbortedTxn) error {
 	if err := x.ready(fsys, path, base); err != nil {
 		return err

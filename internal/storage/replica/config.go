@@ -36,9 +36,9 @@ func (m *Manager) Reconfigure() {
 	m.workers.run(jobs, m.o.DiskTimeout)
 }
 
-// readConfig computes a topic's configuration. It must not run in a disk worker: the broker's
-// defaults always come from the newest image, and a delayed worker would combine them with older
-// overrides.
+// readConfig computes a topic's configuration from the broker's defaults and the topic's overrides.
+// It must not be queued behind disk I/O. The defaults always come from the newest metadata, so a
+// delayed call would combine them with outdated overrides.
 func (m *Manager) readConfig(t *topic, image *metadata.Image) {
 	overrides := image.Config(metadata.TopicConfig, t.name)
 	c, err := m.o.TopicConfig(t.name, overrides)
@@ -60,9 +60,10 @@ func (m *Manager) readConfig(t *topic, image *metadata.Image) {
 }
 
 // setConfig applies a topic's configuration to its replicas. It normally does so at once, even on a
-// hung disk, so that retention does not resume with the old settings when the disk recovers. A
-// change that switches tiered storage needs the disk, and is queued for the disk's workers. Later
-// changes queue behind it.
+// hung disk, so that retention does not resume with the old settings when the disk recovers.
+//
+// Turning tiered storage on or off needs disk I/O, so such a change is queued. Later changes queue
+// behind it.
 func (m *Manager) setConfig(jobs *round, t *topic, image *metadata.Image) {
 	m.readConfig(t, image)
 	c := t.config
@@ -99,8 +100,8 @@ func (p *Partition) pauseRetention() {
 func (m *Manager) configChanged(p *Partition) {
 	p.noteTiered()
 	m.watchAgain(p) // a lower min.insync.replicas may commit records
-	// Disabling tiered storage moves the log start, and a restore makes reads fail, so waiting
-	// fetches must read again.
+	// Wake the waiting fetches, because their result may have changed. Disabling tiered storage
+	// moves the log start offset, and reads fail while a topic is being restored.
 	p.wakeAll()
 }
 

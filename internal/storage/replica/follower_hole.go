@@ -12,10 +12,11 @@ import (
 // the first missing offset, so the leader does not add it to the ISR before the hole is filled. The
 // records after the hole stay in place.
 //
-// The records after the hole are set aside and fetched again only if a response shows that the
-// leader's records do not fit into the hole. A leader in the metadata is not reason enough: after a
-// cluster stop that leader may never return, and the operator may have removed the same segments on
-// every broker.
+// A fetch response may show that the leader's records do not fit into the hole. Only then does the
+// follower set aside the records after the hole, and fetch them again.
+//
+// Doing so before the leader has responded would be unsafe. After a stop of the whole cluster, the
+// leader may never return. Or the operator may have removed the same segments on every broker.
 
 // fillHole writes fetched records into the hole of the log. If they do not fit, it truncates the
 // log at the hole.
@@ -37,9 +38,9 @@ func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderSta
 	return f.truncateAtHole(l)
 }
 
-// leaveHoleToTier handles a log with missing segments whose next missing record the leader has only
-// in the remote tier. It tries to keep the local records after the missing range, and returns false
-// if the whole log must be replaced instead.
+// leaveHoleToTier is called when a follower fetches the records of removed segments, but the leader
+// has them only in remote storage. It tries to leave them there, and to keep the local records
+// after the gap. It returns false if the whole log must be replaced instead.
 func (f *follower) leaveHoleToTier(at fetcher.TierStart, state log.RemoteState) (done bool, err error) {
 	l, release, err := f.lockLog()
 	if err != nil {
@@ -66,8 +67,8 @@ func (f *follower) truncateAtHole(l *log.Log) error {
 	return l.ForgetHole()
 }
 
-// acceptHole gives up the missing records of a replica that becomes the leader. A leader's log
-// defines the partition, so the hole can no longer be filled.
+// acceptHole is called when a replica becomes the leader. If segment files were removed from its
+// log, it stops trying to get those records back, because a leader has nobody to fetch them from.
 func (p *Partition) acceptHole(m *Manager, l *log.Log) {
 	h, found := l.Hole()
 	if !found {

@@ -78,10 +78,12 @@ func (p *Partition) following(o *ReadOptions) *log.Log {
 	return p.log.Load()
 }
 
-// readFollower serves a client from a follower, up to the high watermark that this replica knows.
-// An offset that the leader has committed but this replica does not have is out of range here; then
-// the client asks the leader and keeps its position (KIP-392). handled is false if this broker does
-// not follow.
+// readFollower serves a consumer's fetch from a follower (KIP-392), up to the high watermark that
+// the follower knows. The handled result is false if this broker is not a follower of the
+// partition.
+//
+// An offset that the follower does not have yet is out of range, even if the leader has committed
+// it. The consumer then retries the same offset at the leader.
 func (p *Partition) readFollower(o *ReadOptions) (res ReadResult, handled bool, err error) {
 	r := p.role.Load()
 	l := p.following(o)

@@ -11,10 +11,13 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// rivalWindow resolves conflicts if the backups of several brokers describe the same item, such as
-// a partition. Among the entries saved within rivalWindow of the newest entry, the highest epoch or
-// offset wins, because an isolated broker keeps writing stale entries with new timestamps. Older
-// entries always lose, because a cluster with rebuilt metadata may repeat epochs and offsets.
+// rivalWindow helps to choose an entry if the backups of several brokers describe the same item,
+// such as a partition.
+//
+// The timestamp alone cannot decide, because an isolated broker keeps writing stale entries with
+// new timestamps. Nor can the epoch or offset, because a cluster with rebuilt metadata may repeat
+// them. So the highest epoch or offset wins, but only among the entries saved within rivalWindow of
+// the newest one.
 const rivalWindow = time.Hour
 
 // Backup is the merged content of the files of all brokers and clusters.
@@ -23,12 +26,14 @@ type Backup struct {
 	NextProducerID int64
 	Topics         map[metadata.UUID]*Saved
 	Schemas        []*SavedSchemas // one entry for each cluster with a schemas topic, oldest first
-	// CompleteAt is the time of the last topic list that is known to be complete. The list of a
-	// restored cluster does not qualify. A topic that has only older segments and is missing from
-	// Topics was deleted before this time.
+	// CompleteAt is the time of the last backup that is known to list all topics. The backups of a
+	// cluster that was itself restored do not count.
+	//
+	// If a topic is missing from Topics, and all its remote segments are older than CompleteAt,
+	// then the topic was deleted.
 	CompleteAt time.Time
 	Unreadable []error
-	// AbsentBrokers lists the brokers that have no generation for the time passed to [ReadAt].
+	// AbsentBrokers lists the brokers that have no backup for the time passed to [ReadAt].
 	AbsentBrokers []int32
 }
 
@@ -38,11 +43,12 @@ type Saved struct {
 	At     time.Time
 	Logs   map[int32]Log // keyed by partition
 	Groups []Group       // sorted by id, with only the offsets in this topic
-	// FormerLogs contains the logs that the previous cluster saved, if the topic was restored
-	// before.
+	// FormerLogs is set if this topic was itself restored from another cluster's backup. It is like
+	// Logs, but comes from that backup.
 	FormerLogs map[int32]Log
-	// Schemas is the schemas topic of the topic's cluster, or else of the most recent earlier
-	// cluster that had schemas. It may be nil.
+	// Schemas is the backup of the schema registry's topic, from the same cluster as this topic. If
+	// that cluster had no schemas, it comes from the most recent earlier cluster that had some. It
+	// may be nil.
 	Schemas *SavedSchemas
 
 	// The remaining fields are shared by all topics of a cluster.
@@ -61,7 +67,8 @@ func Merge(clusters []*Cluster) *Backup {
 			written = append(written, c)
 		}
 	}
-	// The clusters owned the prefix one after another, so later clusters override earlier clusters.
+	// These clusters used the same location in the remote store, one after another. Add their
+	// backups oldest first, so that the later ones win.
 	slices.SortFunc(written, func(c, d *Cluster) int { return c.LastWritten().Compare(d.LastWritten()) })
 	for _, c := range written {
 		b.add(c)
@@ -127,7 +134,7 @@ func (b *Backup) add(c *Cluster) {
 }
 
 // dateDeletions sets the deletion time of each deleted topic to the earliest time at which a broker
-// noticed the deletion. All generations before that time still contain the topic.
+// noticed the deletion. All backups from before that time still contain the topic.
 func dateDeletions(topics map[ID]*Saved, files []*File) {
 	for _, f := range files {
 		for _, t := range f.Topics {
@@ -241,8 +248,9 @@ func (s *Saved) addOffset(g Group, o Offset) {
 	last.Offsets = append(last.Offsets, o)
 }
 
-// best returns the highest-ranked entry among the entries within rivalWindow of the newest entry.
-// If ranks are equal, the newer entry wins.
+// best chooses among entries that the backups of several brokers have for the same item, such as a
+// partition. It ignores entries that are more than rivalWindow older than the newest one. Of the
+// rest, the highest rank (an epoch or an offset) wins. If ranks are equal, the newer entry wins.
 func best[T any](rivals []T, measure func(T) (at time.Time, rank int64)) T {
 	winner := slices.MaxFunc(rivals, func(a, b T) int {
 		atA, _ := measure(a)

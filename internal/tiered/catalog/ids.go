@@ -6,11 +6,13 @@ import (
 	"gregor/internal/metadata"
 )
 
-// idIndex finds the segments of a partition by id, because an update record contains no offset.
+// idIndex finds a partition's remote segments by id. It is needed because the records that update a
+// segment's state contain its id, but no offset.
 //
 // A map from ids to first offsets would need up to 57 bytes per segment, almost as much as the
-// segment itself. So byHash is keyed by a 32-bit hash of the id, and collided holds the few ids
-// whose hash is already in use. Neither map is built while all segments fit into one leaf.
+// segment's own metadata. So the byHash map is keyed by a 32-bit hash of the id. The few ids whose
+// hash is already taken go into the collided map. Neither map is built while all segments fit into
+// one leaf of the partition's segment tree.
 type idIndex struct {
 	byHash   map[uint32]packedOffset
 	collided map[metadata.UUID]int64

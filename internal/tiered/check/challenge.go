@@ -10,16 +10,19 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// writerTimeout is how long the check waits for newly started brokers to be listed as writers in
-// the store's ownership object (see [owner.Claim]).
+// writerTimeout is how long the check waits for newly started brokers to register in the remote
+// store. They do so in the object that records which cluster owns the store ([owner.Claim]).
 const writerTimeout = 4 * owner.DefaultLease
 
-// challengeOwner guards against deleting segments on behalf of a clone of the cluster that owns the
-// store. To a clone, the newest segments of the original look like orphans.
+// challengeOwner makes sure that the checked cluster is not a clone of the cluster that owns the
+// remote store. A clone does not know the original's newest segments, so they would be deleted as
+// orphans.
 //
-// It asks the owner's brokers to write a new ownership token, which a clone lacks, so that either
-// this call or the next checkOwner fails for a clone. A missing answer proves nothing, since the
-// original may be stopped, and is accepted only if the brokers' release is too old to answer.
+// It asks the owner's brokers to write a new ownership token. A clone does not have that token, so
+// it fails either this call or the next checkOwner.
+//
+// Getting no answer is an error, because the original cluster may just be stopped. The exception is
+// a cluster whose release is too old to answer.
 func (c *Check) challengeOwner(ctx context.Context) error {
 	deadline := time.Now().Add(writerTimeout)
 	for {
@@ -39,9 +42,10 @@ func (c *Check) challengeOwner(ctx context.Context) error {
 	}
 }
 
-// checkRolledBack detects a clone if the cluster was downgraded to a release that writes no
-// ownership tokens. Every clone made since the downgrade has the last token too, so checkRolledBack
-// compares the newest segments in the store with the catalog instead.
+// checkRolledBack checks that the cluster is not a clone of the cluster that owns the remote store.
+// It is used after a downgrade to a release that does not renew the ownership token. The token then
+// proves nothing, because a clone made since the downgrade has it too. Instead, the newest segments
+// in the store are compared with the cluster's remote segment metadata.
 func (c *Check) checkRolledBack(ctx context.Context) error {
 	claim, err := owner.Read(ctx, c.bucket.Store(), c.Prefix)
 	if err != nil || !claim.HadWriters() {

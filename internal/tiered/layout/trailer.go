@@ -42,11 +42,15 @@ func checksum(data []byte) uint32 { return crc32.Checksum(data, castagnoli) }
 // In an encrypted segment the values are encrypted too, because checksums reveal information about
 // the plain text.
 type trailer struct {
-	facts       uint32
-	indexes     [indexCount]uint32
-	blocks      []uint32
-	committed   []int64 // see [Opened.Committed]
-	laterEpochs []int32 // see [Opened.LaterEpochs]
+	facts   uint32
+	indexes [indexCount]uint32
+	blocks  []uint32
+	// committed lists the producer ids whose transactions are open at the end of the segment, and
+	// were committed later.
+	committed []int64
+	// laterEpochs lists the leader epochs that followed the segment in the log from which it was
+	// uploaded.
+	laterEpochs []int32
 }
 
 // factsChecksum returns a checksum of the segment description in a manifest. It does not cover the
@@ -100,7 +104,8 @@ func decodeTrailer(data []byte, s *sealer, recordBytes int64) (*trailer, error) 
 	for i := range t.blocks {
 		t.blocks[i] = next()
 	}
-	// Both lists are optional: a list whose count is missing is empty.
+	// Two optional lists follow: producer ids, and then leader epochs. If the data ends before a
+	// list, that list is empty.
 	if len(values) >= 4 {
 		t.committed, values, err = binlist.Cut[int64](values)
 	}

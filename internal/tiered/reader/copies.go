@@ -10,11 +10,13 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// A leader may crash after it has uploaded a lost segment again, but before the catalog marks the
-// new copy as finished. If such a copy can be opened, it is complete, because its manifest was
-// written last. So reads can fall back to that copy.
+// If the remote store loses a segment, the leader uploads it again. The leader may crash before it
+// records that this upload has finished. Reads can still use the new upload if it can be opened:
+// its manifest is written last, so it must be complete.
 
-// copiesOf yields the segments, in any state, that contain the lineage's records in [from, end).
+// copiesOf yields the remote segments that contain the offsets [from, end), whatever their upload
+// state. It skips segments whose leader epochs differ from those of the log, which are given by
+// lineage.
 func copiesOf(view catalog.View, lineage catalog.Lineage, from, end int64) iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {
 		for s := range view.Holding(from) {
@@ -25,10 +27,12 @@ func copiesOf(view catalog.View, lineage catalog.Lineage, from, end int64) iter.
 	}
 }
 
-// useAnyCopy calls use with finished, the segment that the catalog lists as fully uploaded. If that
-// segment is missing or damaged at offset, it tries the other uploads of the same records. It never
-// waits for the retry of another upload that has already failed: if all were lost, the read would
-// wait for each in turn and never fail.
+// useAnyCopy passes a remote segment to the use callback. It starts with the finished argument, a
+// segment that is recorded as fully uploaded. If that segment is missing or damaged at offset, it
+// tries the other uploads of the same records.
+//
+// If one of those has already failed and is waiting for a retry, it is skipped. Otherwise, if all
+// uploads were lost, the read would wait for each in turn and never fail.
 func (r *Reader) useAnyCopy(finished tiered.Segment, offset int64, others iter.Seq[tiered.Segment],
 	use func(tiered.Segment) (log.Pending, error)) (log.Pending, error) {
 	pending, err := use(finished)
@@ -46,9 +50,11 @@ func (r *Reader) useAnyCopy(finished tiered.Segment, offset int64, others iter.S
 	return pending, err
 }
 
-// seemsLost reports whether pending and err, the result of reading a segment, show that the segment
-// is missing or damaged, or that the read waits to retry after such a failure. Damage in parts that
-// the read does not need is ignored.
+// seemsLost reports whether a read shows that a segment is missing from the remote store, or is
+// damaged there. The pending and err arguments are the results of that read.
+//
+// If the read is still waiting, seemsLost checks the earlier failures to read the segment. It
+// ignores damage in parts that this read does not need.
 func (r *Reader) seemsLost(described tiered.Segment, offset int64, pending log.Pending, err error) bool {
 	if pending == nil {
 		return layout.IsLost(err)

@@ -15,7 +15,8 @@ const (
 	maxRunBytes = 4 << 20
 )
 
-// download is a running job that loads pages with one request.
+// download is one running request to the remote store, which loads part of a segment into the
+// cache.
 type download struct {
 	job      *job
 	contents *contents
@@ -36,8 +37,9 @@ func (r *Reader) startNeededDownload(j *job, now time.Time) bool {
 	return r.startDownload(j, now, lease)
 }
 
-// startDownload starts a download if it can free enough memory without evicting unread pages that
-// are younger than lease. It reports whether the job was started or is no longer needed.
+// startDownload starts a download if it can make enough room in the cache. Cached pages that nobody
+// has read yet are evicted only if they are older than the lease argument. It returns true if the
+// download was started, or is no longer needed.
 func (r *Reader) startDownload(j *job, now time.Time, lease time.Duration) bool {
 	s := j.segment
 	first, after := r.runOf(j)
@@ -90,8 +92,9 @@ func (r *Reader) startDownload(j *job, now time.Time, lease time.Duration) bool 
 	return true
 }
 
-// runOf returns the page range [first, after) that a job downloads. The range covers all needed
-// pages that are not cached, and extends over the following uncached pages up to j.run bytes.
+// runOf returns the range [first, after) of a segment's cache pages that j downloads. The range
+// covers all pages that the read needs and that are not cached. To read ahead, it then continues
+// over further uncached pages, up to a total of about j.run bytes.
 func (r *Reader) runOf(j *job) (first, after int64) {
 	s := j.segment
 	if s.contents == nil {
@@ -163,9 +166,9 @@ func (r *Reader) endDownload(d *download, err error) {
 	defer r.mu.Unlock()
 	now := time.Now()
 	s := d.job.segment
-	// A consumer that receives local records with each fetch never waits for a download. If it
-	// fetches rarely, its pages could be evicted every time before it returns, so keep these pages
-	// longer.
+	// A consumer that also reads local partitions gets its response at once, and collects the
+	// downloaded records with a later fetch. If it fetches rarely, they could be evicted from the
+	// cache every time before it returns. So keep them longer.
 	isForSlowConsumer := s.lostUnread && !d.job.isAhead && d.job.waiters.Load() == 0
 	for _, p := range d.held {
 		p.holders--

@@ -54,9 +54,11 @@ func (r *restorer) isLater(saved *backup.SavedSchemas) bool {
 	return !r.At.IsZero() && saved.Copy != nil && saved.Copy.At.UnixMilli() > r.At.UnixMilli()
 }
 
-// withoutLaterTopics removes the topics that were created after Options.At. Older releases and
-// Apache Kafka write no backup generations, so a topic that the backup of that time lacks is kept
-// if it has an earlier segment.
+// withoutLaterTopics removes the topics that were created after Options.At, the time to restore.
+//
+// A topic may have existed then and still be missing from the backup of that time, because older
+// releases and Apache Kafka keep no history of backups. So such a topic is kept if it has a remote
+// segment from before that time.
 func (r *restorer) withoutLaterTopics(ctx context.Context, plan *Plan, all []*candidate) ([]*candidate, error) {
 	unsaved := slices.DeleteFunc(slices.Clone(all), func(c *candidate) bool { return c.saved != nil })
 	err := r.readManifests(ctx, unsaved)
@@ -94,8 +96,9 @@ func (r *restorer) hasEarlierSegment(c *candidate) bool {
 	return false
 }
 
-// keepingAll derives a topic's description from a later backup. It removes the retention limits and
-// any later deletion, because these may be the mistake that the restore is meant to undo.
+// keepingAll returns the description of a topic for a restore to the given time, when only a later
+// backup has the topic. It makes retention unlimited, and ignores a deletion of the topic after
+// that time. Either may be the mistake that the restore is meant to undo.
 func keepingAll(later *backup.Saved, at time.Time) *backup.Saved {
 	saved := &backup.Saved{Topic: later.Topic, Defaults: later.Defaults, GroupSettings: later.GroupSettings}
 	saved.Settings = map[string]string{}
@@ -108,10 +111,12 @@ func keepingAll(later *backup.Saved, at time.Time) *backup.Saved {
 	return saved
 }
 
-// segmentsAt returns the segments that had been uploaded by the given time, and the later segments
-// that continue the same history without a gap. Without the later segments, healthy partitions
-// would lose records just because another partition must be restored to an earlier time. saved is
-// the backup of the log at that time, or nil.
+// segmentsAt selects the remote segments for restoring a partition to the given time. The saved
+// argument is the backup of the log at that time, or nil. The results are:
+//   - earlier: the segments that had been uploaded by then.
+//   - continuing: later segments that follow them without a gap or a truncation. Without these, a
+//     healthy partition would lose records just because another partition must be restored to an
+//     earlier time.
 func segmentsAt(all []tiered.Segment, at time.Time, saved *backup.Log) (earlier, continuing []tiered.Segment) {
 	var later []tiered.Segment
 	for _, s := range slices.SortedStableFunc(slices.Values(all), resume.CompareNewest) {
@@ -143,15 +148,15 @@ func segmentsAt(all []tiered.Segment, at time.Time, saved *backup.Log) (earlier,
 	return earlier, continuing
 }
 
-// isSameCopy reports whether one local segment was copied twice, as happens when the first copy
-// seems to have failed or to be lost.
+// isSameCopy reports whether a and b are two uploads of the same local segment. A segment is
+// uploaded again if the first upload seems to have failed or to be lost.
 func isSameCopy(a, b tiered.Segment) bool {
 	return a.First == b.First && a.Last == b.Last && a.Size == b.Size &&
 		a.MaxTimestamp == b.MaxTimestamp && slices.Equal(a.Epochs, b.Epochs)
 }
 
-// fillsHole reports whether s contains an offset that no segment in others contains, as the
-// replacement of a lost copy does.
+// fillsHole reports whether s contains an offset that none of the other segments contains. That
+// happens if s was uploaded to replace a segment that the remote store had lost.
 func fillsHole(s tiered.Segment, others []tiered.Segment) bool {
 	next := s.First
 	for _, other := range others {
@@ -162,16 +167,20 @@ func fillsHole(s tiered.Segment, others []tiered.Segment) bool {
 	return next <= s.Last
 }
 
-// continues reports whether s continues the history of the previous segment, last, and of the saved
-// log. Both last and saved may be nil.
+// continues reports whether the remote segment s can be the next segment of a restored log. It must
+// follow the previous segment (last) without a gap. It must not overwrite records of that segment,
+// or of the log that the backup describes (saved). Both last and saved may be nil.
 func continues(s tiered.Segment, last *tiered.Segment, saved *backup.Log) bool {
-	// Compare with saved.Copied instead of saved.End. A leader that resumed at the end of the
-	// copied records has overwritten only records that no restore could recover.
+	// Check only the records that had been uploaded (saved.Copied), and not the whole log
+	// (saved.End). It does not matter if a new leader has overwritten the rest, because no restore
+	// could recover those records.
 	if saved != nil && replaces(s, saved.Copied, saved.LeaderEpoch) {
 		return false
 	}
 	if last == nil {
-		return true // retention may have deleted all segments from the chosen time
+		// There is no previous segment. Retention may have deleted all that existed at the time to
+		// restore.
+		return true
 	}
 	// Segments of different brokers may overlap, because replicas roll at different offsets. The
 	// same broker copies an offset twice only if it has lost track of the first copy.
@@ -180,17 +189,18 @@ func continues(s tiered.Segment, last *tiered.Segment, saved *backup.Log) bool {
 		!replaces(s, last.Last+1, resume.LastEpoch(*last))
 }
 
-// replaces reports whether s has records of a leader epoch above epoch at offsets below end, which
-// means that a later leader overwrote these offsets.
+// replaces reports whether segment s shows that a later leader has overwritten records below the
+// given end offset. That is so if a leader epoch newer than the given one starts below that offset.
 func replaces(s tiered.Segment, end int64, epoch int32) bool {
 	return slices.ContainsFunc(s.Epochs, func(e logfile.EpochStart) bool { return e.Epoch > epoch && e.Start < end })
 }
 
-// segmentsOfTime returns the segments of the history that a partition had at Options.At.
+// segmentsOfTime returns the remote segments from which a partition is restored as it was at
+// Options.At.
 //
-// A restored log starts at the first leader epoch stored with its last segment. A segment that was
-// copied after a mistaken DeleteRecords would therefore hide the deleted records again, even if
-// their objects were recovered. In that case the result ends before that segment.
+// A restored log takes its start offset from the leader epochs stored with its last segment. If
+// that segment was uploaded after a mistaken DeleteRecords, it would hide the deleted records
+// again, even if their objects were recovered. So the result ends before the first such segment.
 func (r *restorer) segmentsOfTime(ctx context.Context, source partitionSource) (segments []tiered.Segment, err error) {
 	earlier, continuing := segmentsAt(source.segments, r.At, source.saved)
 	hidesEarlier := func(last tiered.Segment) bool {

@@ -19,8 +19,8 @@ func CatalogLoss(image *metadata.Image, p tiered.Partition) int32 {
 	return max(topic.Partitions[catalog.PartitionFor(p, int32(len(topic.Partitions)))].CleanSince(), 0)
 }
 
-// remotePart returns the part of the log's lineage below the local start. Local records need no
-// repair, because they are copied again if the catalog lacks them.
+// remotePart returns the log's offset range and leader epochs, cut off at the local start offset.
+// Only that part can need repair: records that are still on disk are simply uploaded again.
 func (a *attempt) remotePart() catalog.Lineage {
 	part := a.local
 	part.End = min(part.End, a.Log.LocalStartOffset())
@@ -32,10 +32,12 @@ func hasGap(view catalog.View, history catalog.Lineage) bool {
 	return end < history.End
 }
 
-// fillGaps adds the stored segments of a serving leader back to the catalog, after the catalog may
-// have lost records, for example with another broker's disk.
+// fillGaps repairs the remote segment metadata of a partition that this broker already leads. It
+// finds the segments that are in the remote store but not in the metadata, and adds them again. The
+// metadata topic can lose records, for example if another broker's disk fails.
 func (a *attempt) fillGaps(ctx context.Context) error {
-	// Read the log's range before the catalog, so that an intact catalog covers the whole range.
+	// Read the log's offset range first, and the remote segment metadata afterwards. In the
+	// opposite order, a segment that moved to the remote store in between would look like a gap.
 	part := a.remotePart()
 	view, err := a.currentView(ctx)
 	if err != nil || !hasGap(view, part) {

@@ -13,35 +13,38 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// The catalog proves that a segment was copied once, but not that this broker's store contains it
-// now. The bucket may be wrong or emptied, a lifecycle rule may have archived an object, or the
-// catalog may have been restored from a backup. So each replica probes the copies of a local
-// segment immediately before it deletes that segment, and never reuses the result of a probe.
+// The remote segment metadata proves that a segment was uploaded once, but not that the remote
+// store still has it. The bucket may be wrong or emptied, a lifecycle rule may have archived an
+// object, or the metadata may have been restored from a backup. So immediately before a replica
+// deletes a local segment, it test-reads the remote copies. This is called a probe. Its result is
+// never reused.
 //
-// An offload step handles one segment, and sends all its other requests before the probe. So no
-// request lies between the probe and the deletion, and ProbeValidity can be met however slow the
-// store and the catalog are.
+// The deletion must follow within ProbeValidity. To make that possible however slow requests are,
+// segments are handled one at a time, and the probe is the last request before each deletion.
 
 const (
-	// probeTimeout limits the probe of one remote segment.
+	// probeTimeout limits the time for checking that one remote segment is readable.
 	probeTimeout = 2 * time.Minute
-	// ProbeValidity is the maximum time between a successful probe of a segment's copies and the
-	// deletion of the local segment.
+	// ProbeValidity limits the time between checking that the remote store has a segment's records,
+	// and deleting the local segment.
 	ProbeValidity = 5 * time.Second
 )
 
 var errStaleProbe = fmt.Errorf("the local disk has not deleted a segment within %v of the look at its copy, so that look is repeated",
 	ProbeValidity)
 
-// hasOffloadWork reports whether offloadStep should run for a replica. Besides deleting local
-// segments, that step test-reads one remote segment per replica after the broker starts, so that
-// the operator learns early of a wrong store or an outdated catalog.
+// hasOffloadWork reports whether offloadStep has work to do for a replica. Mainly, that function
+// deletes local segments that have been uploaded.
+//
+// After the broker starts, it also test-reads one remote segment per replica. So the operator
+// learns early if the remote store is the wrong one, or the segment metadata is outdated.
 func (t *Tasks) hasOffloadWork(p *partition, l *log.Log, f facts, copied int64) bool {
 	isDue := t.dueEnd(p, l, f) > f.localStart
 	return f.mode == copying && (isDue || !p.hasProbed.Load() && l.Copied() > f.localStart || hasCopiesAfterGap(f, copied))
 }
 
-// offloadStep deletes the first local segment if it is copied and exceeds local retention.
+// offloadStep deletes the oldest local segment if it has been uploaded to the remote store and
+// exceeds local retention.
 func (t *Tasks) offloadStep(ctx context.Context, id tiered.Partition) (more bool, err error) {
 	p := t.partition(id)
 	if p == nil {
@@ -63,12 +66,13 @@ func (t *Tasks) offloadStep(ctx context.Context, id tiered.Partition) (more bool
 	return false, t.closeGap(ctx, p, l, f, copied)
 }
 
-// offloadBelow deletes the local segment that ends at end, if its copies are in the store and are
-// not about to be deleted.
+// offloadBelow deletes the local segment with the given end offset. It first checks that the remote
+// store has the segment's records, and that they are not about to be deleted there.
 func (t *Tasks) offloadBelow(ctx context.Context, p *partition, l *log.Log, f facts, end int64) (more bool, err error) {
 	view, err := t.viewOfOwner(ctx, p)
 	if err != nil {
-		return false, cmp.Or(t.probeBelow(ctx, p, l, f, end), err) // report a lost copy in preference to err
+		// If the remote store has also lost one of the segments, report that instead of err.
+		return false, cmp.Or(t.probeBelow(ctx, p, l, f, end), err)
 	}
 	f.view = view
 	if undisputedEnd(f, copiedEnd(f)) < end {
@@ -78,14 +82,15 @@ func (t *Tasks) offloadBelow(ctx context.Context, p *partition, l *log.Log, f fa
 	if err := t.probeBelow(ctx, p, l, f, end); err != nil {
 		return false, err
 	}
-	// The probe may have taken minutes, during which a deletion of these copies may have begun.
-	// Check the in-memory catalog again, which needs no request.
+	// Checking the remote store may have taken minutes, and a deletion of these remote segments may
+	// have begun meanwhile. So look at their metadata again. It is in memory, and needs no request.
 	f.view, err = t.o.Catalog.View(p.id)
 	if err != nil || len(openNotices(f.view)) > 0 || !slices.EqualFunc(copies, copiesBelow(f, end), isSameSegment) {
 		return err == nil, nil
 	}
-	// The log checks LastEpoch and Until when it deletes. So it keeps the segment if the records
-	// were replaced since the probe, or if a slow disk has made the probe stale.
+	// The check of the remote store may be outdated by the time the log deletes the segment. So the
+	// log keeps the segment if its records were replaced meanwhile (LastEpoch), or if a slow disk
+	// has delayed the deletion for too long (Until).
 	seen := log.SeenCopies{End: end, LastEpoch: f.lineage.EpochAt(end - 1), Until: time.Now().Add(ProbeValidity)}
 	n, err := l.DeleteSeen(seen)
 	if n == 0 && err == nil && time.Now().After(seen.Until) {
@@ -95,12 +100,16 @@ func (t *Tasks) offloadBelow(ctx context.Context, p *partition, l *log.Log, f fa
 }
 
 // viewOfOwner returns the partition's current remote segments, with all pending deletions applied.
-// It fails unless this cluster owns the prefix, because only the owner's catalog records deletions.
+// It fails unless this cluster owns its key prefix in the remote store, because only the owner's
+// metadata records deletions.
 //
-// The view is taken after the local segment has exceeded local retention. So it contains every
-// earlier announcement that the remote segments will be deleted (see notice.go), even on a follower
-// that missed the disabling of tiering. A later announcement means that the operator disabled
-// tiering while the records were already beyond local retention.
+// It is called before a local segment is deleted, when that segment has already exceeded local
+// retention. The operator may be disabling tiering, which is announced in the segment metadata
+// before the remote segments are deleted (see notice.go):
+//   - An earlier announcement is in the result, even on a follower that has missed the config
+//     change.
+//   - A later announcement does not matter, because the records were already beyond local
+//     retention.
 func (t *Tasks) viewOfOwner(ctx context.Context, p *partition) (catalog.View, error) {
 	if err := t.o.Guard.Allow(ctx); err != nil {
 		return catalog.View{}, err
@@ -111,9 +120,9 @@ func (t *Tasks) viewOfOwner(ctx context.Context, p *partition) (catalog.View, er
 	return t.currentView(ctx, p.id)
 }
 
-// probeBelow probes the copies of the local records below end. Overlapping copies must all be
-// intact, because a reader may choose any of them. The oldest copy is probed last, because a
-// lifecycle rule would remove that copy first.
+// probeBelow checks that the remote store can serve the local records below the end offset. If
+// remote segments overlap, all must be intact, because a reader may choose any of them. The oldest
+// segment is checked last, because a lifecycle rule of the bucket would remove it first.
 func (t *Tasks) probeBelow(ctx context.Context, p *partition, l *log.Log, f facts, end int64) error {
 	for _, s := range slices.Backward(copiesBelow(f, end)) {
 		err := t.probe(ctx, s)
@@ -128,7 +137,8 @@ func (t *Tasks) probeBelow(ctx context.Context, p *partition, l *log.Log, f fact
 	return nil
 }
 
-// copiesBelow returns the finished copies of the local records below an offset.
+// copiesBelow returns the fully uploaded remote segments that contain the local records below the
+// end offset.
 func copiesBelow(f facts, end int64) (copies []tiered.Segment) {
 	for s := range f.view.From(f.lineage, f.localStart) {
 		if s.First >= end {

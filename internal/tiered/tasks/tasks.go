@@ -57,23 +57,35 @@ type partition struct {
 	id      tiered.Partition
 	replica atomic.Pointer[Replica]
 
-	seen    observation  // the replica's state when watchReplicas last saw a change
-	awaited atomic.Int64 // last stable offset at which Tasks.survey must run again, or 0
-	planDue atomic.Bool  // the remote segments to delete must be computed again
+	seen observation // the replica's state when watchReplicas last saw a change
+	// When the last stable offset reaches awaited, the replica is checked again for due uploads and
+	// deletions. Zero means that no such check is needed.
+	awaited atomic.Int64
+	planDue atomic.Bool // the remote segments to delete must be computed again
 
-	hasProbed  atomic.Bool // this process has successfully probed a copy of local records
+	// hasProbed is true once this process has verified that the remote store can serve some of this
+	// replica's local records.
+	hasProbed  atomic.Bool
 	renewalDue atomic.Bool // the store has lost a segment whose records are local; see renew.go
 	grace      grace
 
-	newestCopy atomic.Pointer[metadata.UUID] // the id of the last copy that this process has begun
+	// newestCopy is the id of the last remote segment that this process has begun to upload.
+	newestCopy atomic.Pointer[metadata.UUID]
 
-	plannedAt time.Time     // when deletions were last planned; used only by survey steps
-	lastLost  metadata.UUID // the last copy that was found lost; used only by offload steps
-	copier    copier        // used only by copy steps
+	// plannedAt is when the remote segments to delete were last computed. Only Tasks.survey uses
+	// it.
+	plannedAt time.Time
+	// lastLost is the id of the last segment that was found missing or damaged in the remote store.
+	// Only offloadStep uses it.
+	lastLost metadata.UUID
+	// copier is the state that is kept between uploads. Only the upload task uses it.
+	copier copier
 
-	mu          sync.Mutex // no other lock is acquired while mu is held
-	findings    findings
-	noticesSeen map[metadata.UUID]time.Time // when each pending deletion announcement was first seen
+	mu       sync.Mutex // no other lock is acquired while mu is held
+	findings findings
+	// noticesSeen records when this broker first saw each pending notice. A notice is an entry in
+	// the remote segment metadata, which announces that remote segments are about to be deleted.
+	noticesSeen map[metadata.UUID]time.Time
 }
 
 // observation contains the properties of a replica that are cheap to poll. After any change, the
@@ -85,7 +97,8 @@ type observation struct {
 	start, localStart int64
 	dueEnd            int64
 	segments          int
-	loaded            bool // the partition's catalog records are loaded
+	// loaded is true once the partition's remote segment metadata has been loaded.
+	loaded bool
 }
 
 // New starts the tasks. The caller must call Close.
@@ -120,8 +133,8 @@ func New(o Options) *Tasks {
 	return t
 }
 
-// Close cancels all running steps, and waits for them. The next leader cleans up interrupted
-// copies.
+// Close cancels all running tasks, and waits for them. A partition's next leader cleans up after
+// interrupted uploads.
 func (t *Tasks) Close() {
 	t.unwatch()
 	t.stop()
@@ -163,8 +176,8 @@ func (t *Tasks) diskOf(id tiered.Partition) *vfs.Watchdog {
 
 func (p *partition) currentReplica() Replica { return *p.replica.Load() }
 
-// watchReplicas queues a survey, which looks for due uploads and deletions, whenever a replica
-// changes, and for every replica at each interval.
+// watchReplicas schedules the checks for segments that are due for upload or deletion. A replica is
+// checked whenever it changes, and also once per Options.Interval.
 func (t *Tasks) watchReplicas(ctx context.Context) {
 	interval := time.NewTicker(t.o.Interval)
 	defer interval.Stop()
@@ -222,8 +235,8 @@ func (t *Tasks) listReplicas() {
 	}
 }
 
-// observe queues a check for due uploads and deletions if the replica has changed, or if always is
-// set.
+// observe schedules a check for segments that are due for upload or deletion. It does so if the
+// replica has changed, or if the always argument is true.
 func (t *Tasks) observe(p *partition, always bool) {
 	replica := p.currentReplica()
 	_, err := t.o.Catalog.View(p.id)
@@ -250,8 +263,9 @@ func (t *Tasks) observe(p *partition, always bool) {
 	}
 }
 
-// reachable fails immediately if the catalog partition responsible for id is unavailable. Steps
-// call it first, so that one leaderless catalog partition cannot tie up all workers.
+// reachable returns an error, without waiting, if the remote segment metadata of partition id is
+// unavailable. Background tasks call it first, so that one leaderless partition of the metadata
+// topic cannot tie up all workers.
 func (t *Tasks) reachable(id tiered.Partition) error {
 	return ofCluster(t.o.Catalog.Reachable(id))
 }
@@ -283,7 +297,8 @@ func (t *Tasks) record(ctx context.Context, state tiered.State, segments ...tier
 	return writeCatalog(ctx, func(ctx context.Context) error { return t.o.Catalog.Update(ctx, updates...) })
 }
 
-// writeCatalog is like withTimeout, but its error names the catalog's topic.
+// writeCatalog runs a write to __remote_log_metadata with a timeout, and adds the name of that
+// topic to any error.
 func writeCatalog(ctx context.Context, write func(context.Context) error) error {
 	if err := withTimeout(ctx, write); err != nil {
 		return fmt.Errorf("cannot write to %s: %w", ident.RemoteLogTopic, err)

@@ -12,7 +12,7 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// maxRounds limits how often a broker is emptied if it keeps receiving new replicas.
+// maxRounds limits the number of attempts to empty a broker that keeps receiving new replicas.
 const maxRounds = 20
 
 // decommission holds the state of one call of Execute.
@@ -66,8 +66,8 @@ func Execute(ctx context.Context, client run.Client, t Task, o run.Options) (Out
 	default:
 		err = d.emptyDirectory(ctx)
 	}
-	// A move copies only the leader's local records. If the remote store has lost older records,
-	// the disk of a former replica may hold their last copy.
+	// A reassignment copies only the records on the leader's disk. If the remote store has lost
+	// older records, the disk of a former replica may hold their last copy.
 	if err == nil && slices.ContainsFunc(p.Cluster.Topics, func(t plan.Topic) bool { return t.Tiered }) {
 		d.conclude(
 			"Keep the disks until gregor tiered check finds no missing segment. They may have the last copy of records that the remote store has lost.")
@@ -107,8 +107,8 @@ func (d *decommission) removeNodes(ctx context.Context, p *Preview) error {
 		if err != nil {
 			return err
 		}
-		// Check the trash again, because a topic may have been deleted before its replicas were
-		// moved.
+		// Check again whether the leaving nodes hold logs of topics in the trash. A topic may have
+		// been deleted during the decommission, before its replicas were moved.
 		err = d.timing.checkTrash(ctx, d.client, d.task.Nodes, d.dir)
 		if err != nil {
 			return err
@@ -204,8 +204,8 @@ func (d *decommission) cordonRunning(ctx context.Context) error {
 	})
 }
 
-// takeCordonsBack removes the cordons that this call has set. It is used after a refusal that
-// Prepare could not foresee, such as run.ErrBusy.
+// takeCordonsBack removes the cordons that this decommission has set. It is used if the
+// decommission is refused after it has begun, for example because another rebalance is running.
 func (d *decommission) takeCordonsBack(ctx context.Context) {
 	for _, id := range d.cordoned {
 		said, err := takeCordonBack(ctx, d.client, id, d.task.LogDir)
@@ -216,9 +216,9 @@ func (d *decommission) takeCordonsBack(ctx context.Context) {
 	}
 }
 
-// staysEmpty reports whether two counts, one interval apart, both find no replica left. One count
-// is not enough: the controller learns of a cordon only with the next heartbeat, and the responding
-// broker may have stale metadata.
+// staysEmpty reports whether the leaving brokers or directory have no replicas, both now and after
+// a pause. One check is not enough: the controller learns of a cordon only with the next heartbeat,
+// and the responding broker may have stale metadata.
 func (d *decommission) staysEmpty(ctx context.Context) (bool, error) {
 	left, err := d.replicasLeft(ctx)
 	if err != nil {

@@ -22,7 +22,8 @@ type Broker struct {
 	// HidesStore is set if the broker has a remote store for tiered topics, but does not reveal
 	// which store.
 	HidesStore bool
-	// HidesSettings is set if the user may read only the broker's topic defaults.
+	// HidesSettings is set if the user may not read the broker's settings, except for the defaults
+	// that topics inherit.
 	HidesSettings bool
 }
 
@@ -35,8 +36,8 @@ type Dir struct {
 	Offline  bool
 }
 
-// NearlyFull reports whether the file system is so full that Relieve and Even move replicas away
-// from it.
+// NearlyFull reports whether the file system is so full that replicas should be moved off it. Plans
+// with the goal Relieve or Even do so.
 func (d Dir) NearlyFull() bool {
 	return d.Total > 0 && d.Free >= 0 && float64(d.Total-d.Free) > nearlyFull*float64(d.Total)
 }
@@ -51,8 +52,9 @@ type Topic struct {
 	MinISR     int         // min.insync.replicas
 	Partitions []Partition // Partitions is indexed by partition number.
 	Tiered     bool
-	// Differences is nil if no move between running brokers would change how the topic's records
-	// are retained.
+	// Differences records which running brokers would retain the topic's records differently,
+	// because their settings differ. Moving a replica between such brokers is unsafe. It is nil if
+	// all moves are safe.
 	Differences *Differences
 }
 

@@ -227,8 +227,8 @@ func (p profile) addListeners(endpoints []metadata.Endpoint, settings map[string
 	}
 }
 
-// add adds the settings named in forms to the profile. Each value comes from the first prefix under
-// which the setting is set, or else from its default.
+// add adds a broker's effective value of each setting that is a key of the forms map. It looks the
+// setting up with each of the prefixes in turn, and falls back to the setting's default.
 func (p profile) add(forms map[string]form, settings map[string]string, prefixes ...string) {
 	for name, f := range forms {
 		value := ""

@@ -22,7 +22,7 @@ import (
 )
 
 // registryTimeout is the total time that one Decoder may spend fetching schemas. It is longer than
-// the time budget of a cluster.Scan.
+// the time that the console allows for reading records (see cluster.Scan).
 const registryTimeout = 2500 * time.Millisecond
 
 // Auto names the decoder that guesses the format.
@@ -56,7 +56,9 @@ type Decoder struct {
 	types          recordjson.Types
 	schemas        *serde.Serde // schemas is nil without a registry.
 
-	fetching    context.Context // Once fetching ends, only cached schemas are used.
+	// fetching is the context for requests to the registry. Once it is done, only cached schemas
+	// are used.
+	fetching    context.Context
 	stop        context.CancelFunc
 	unavailable error
 }
@@ -95,8 +97,9 @@ func (d *Decoder) Decode(r record.Record) (key, value Part) {
 	return d.part(d.keyAs, serde.Key(d.topic, r.Key, r.Headers), key), d.part(d.valueAs, serde.Value(d.topic, r.Value, r.Headers), value)
 }
 
-// part decodes a key or value with the chosen decoder. asInternal is the result of d.internal, or
-// the zero Part if the topic is not internal.
+// part decodes a key or value with the decoder named by choice. For an internal topic such as
+// __consumer_offsets, asInternal is the same data, already decoded in that topic's format. For
+// other topics it is zero.
 func (d *Decoder) part(choice string, in serde.Part, asInternal Part) (p Part) {
 	isInternal := asInternal.Used != "" || asInternal.Err != nil
 	switch {

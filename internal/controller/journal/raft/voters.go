@@ -27,8 +27,8 @@ func raftIDs(s metalog.VoterSet) []uint64 {
 	return ids
 }
 
-// confChanges returns the single-voter steps that take the Raft library from the voter set s to the
-// set to. Additions come first, so that the set is never empty.
+// confChanges returns the Raft configuration changes that turn the first voter set into the second.
+// Each change adds or removes one voter. Additions come first, so that the set is never empty.
 func confChanges(s, to metalog.VoterSet) (steps []*pb.ConfChangeSingle) {
 	for _, v := range to.Voters {
 		if s.Find(v.ID) == nil {

@@ -20,9 +20,10 @@ import (
 // to apply the change. The limit is needed because the broker's disk may hang.
 const brokerWait = 4 * time.Second
 
-// confirmEmptied reads the request znodes at paths, schedules the deletion of each finished request
-// once, and returns the unfinished requests in order. The parameter empty is the data that marks a
-// request as finished.
+// confirmEmptied reads the admin requests that tools have written to the znodes at paths, and
+// returns the unfinished ones in order. A request is finished if its data equals the empty
+// argument. Finished znodes are deleted in the background, which tells the tool that its change is
+// in effect.
 func (m *Mirror) confirmEmptied(f *fence, paths []string, empty string) (open []requestZnode, err error) {
 	requests, err := m.readRequests(f, paths)
 	if err != nil {

@@ -14,17 +14,19 @@ import (
 // fence is a leader's permission to write. Each election creates a new fence, which is immutable.
 //
 // A leader cannot know that it still leads: it may be paused, or its request delayed, while another
-// node is elected. So ZooKeeper decides. Every election writes /controller_epoch, and every fenced
-// write is a multi that checks the version which that znode had after the writer's own election.
-// ZooKeeper orders all multis and applies each atomically. A write therefore either precedes the
-// next election, and the new leader sees it, or fails as a whole. No clock or timeout is involved.
+// node is elected. So ZooKeeper decides, without any clock or timeout:
+//   - Every election writes /controller_epoch. The winner remembers the znode's new version.
+//   - Every write is an atomic multi operation that also checks this version.
+//
+// So a write either precedes the next election, and the new leader sees it, or it fails as a whole.
 type fence struct {
 	s            *session
 	epoch        int32
 	epochVersion int32 // version of controllerEpochPath
 
-	// baselinesSince is the epoch since which all leaders have maintained baselinesPath. It is
-	// copied from head.BaselinesSince at the election.
+	// baselinesSince is the epoch since which all leaders have kept /gregor/baselines up to date.
+	// That tree records what the controller last wrote to each config znode. The value is read from
+	// the head znode at the election.
 	baselinesSince int32
 }
 
@@ -57,7 +59,8 @@ func (f *fence) put(ctx context.Context, p string, data []byte) error {
 	return fmt.Errorf("znode %s: %w", f.s.c.path(p), cmp.Or(f.verify(ctx), err))
 }
 
-// putAll is like put, but writes the same data to several children of parent.
+// putAll writes the same data to the znodes at paths, and creates those that are missing. All must
+// be children of parent.
 func (f *fence) putAll(ctx context.Context, parent string, paths subtrees, data []byte) error {
 	if len(paths) == 0 {
 		return nil
@@ -88,8 +91,8 @@ func (f *fence) putAll(ctx context.Context, parent string, paths subtrees, data 
 	return f.writeAll(ctx, writes, func(o mirrorOp) error { return f.put(ctx, o.path, data) })
 }
 
-// writeAll groups writes into few multis. If a multi fails, writeAll passes each of its writes to
-// the fallback function alone.
+// writeAll sends the writes to ZooKeeper in batches, each as one multi operation. If a batch fails,
+// writeAll falls back to calling alone(w) for each write w in it.
 func (f *fence) writeAll(ctx context.Context, writes []mirrorOp, alone func(mirrorOp) error) error {
 	var batch opBatch
 	for i, o := range writes {

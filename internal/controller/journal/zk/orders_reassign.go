@@ -97,9 +97,9 @@ func (o *reassignOrders) start(list []ordered) error {
 	return nil
 }
 
-// isReassigning reports whether the partition is still moving to the replicas in p. It returns
-// false if somebody has since chosen other replicas. The request must then leave the znode, or the
-// next controller would undo that choice.
+// isReassigning reports whether the partition is still moving to the replicas that p requests. It
+// returns false if somebody has since chosen other replicas. The caller must then remove p from
+// /admin/reassign_partitions, or the next controller would undo that choice.
 func isReassigning(image *metadata.Image, p ordered) bool {
 	if image == nil {
 		return true // no metadata yet

@@ -14,10 +14,14 @@ import (
 	"gregor/internal/base/words"
 )
 
-// protectingPath exists while an open cluster is being protected, so that the work resumes after a
-// crash. Its first line is ordersRemoved once the requests that were written below the open /admin
-// are removed. Each further line is the path of such a request that cannot be removed yet. Older
-// releases execute no request below /admin while there are such lines.
+// protectingPath is a znode that exists while ACLs are being set on a cluster that had none. It
+// lets that work resume after a crash.
+//
+// Anybody could have written the existing requests below /admin, so they must be removed. The
+// znode's data tracks that:
+//   - The first line is set to ordersRemoved when the removal is done.
+//   - Each further line is the path of a request that cannot be removed yet. While there are such
+//     lines, older releases execute no request below /admin.
 const (
 	protectingPath = ownPath + "/protecting"
 	ordersRemoved  = "the requests below /admin are removed"
@@ -31,8 +35,9 @@ var kafkaRoots = []string{
 	"/isr_change_notification", "/log_dir_event_notification", "/brokers",
 }
 
-// kafkaChildren lists Kafka's children of the top-level znodes that other applications may share,
-// as in /config/application. Without a chroot, the ACLs of all other children are left alone.
+// kafkaChildren lists, for some top-level znodes, the children that belong to Kafka. Without a
+// chroot, other applications may have children there too, such as /config/application. Their ACLs
+// are left alone.
 var kafkaChildren = map[string][]string{
 	adminPath:   {"delete_topics", "reassign_partitions", "preferred_replica_election"},
 	configsPath: {"topics", "clients", "users", "brokers", "ips", "changes", "client-metrics", "groups"},
@@ -41,11 +46,12 @@ var kafkaChildren = map[string][]string{
 	"/feature":  {}, "/migration": {}, controllerPath: {},
 }
 
-// aclRequests limits the concurrent requests of an aclChange, to leave room for the requests of the
-// log.
+// aclRequests limits the concurrent ZooKeeper requests for changing ACLs, so that they do not crowd
+// out the requests for the metadata log.
 const aclRequests = 3
 
-// aclChange is one pass over the znodes of a cluster that protects or opens them.
+// aclChange is one pass over a cluster's znodes to change their ACLs. It either restricts access,
+// or opens the znodes to everybody.
 type aclChange struct {
 	s   *session
 	ctx context.Context
@@ -56,10 +62,12 @@ type aclChange struct {
 	// own identities. Otherwise only ACLs that grant too much to everybody are replaced, and an
 	// operator's additions stay.
 	replace bool
-	// replaceIn is like replace, but applies only to the given trees.
+	// replaceIn lists subtrees in which every ACL is overwritten, even if the replace field is
+	// false.
 	replaceIn subtrees
-	// hasLog is true if the cluster has gregor's metadata log. Kafka's znodes are then only a copy,
-	// so a znode whose ACL cannot be changed may be deleted.
+	// hasLog is true if ZooKeeper holds gregor's metadata log. The znodes in Kafka's layout are
+	// then only a copy of that log. So if the ACL of such a znode cannot be changed, the znode may
+	// be deleted.
 	hasLog bool
 
 	mu sync.Mutex
@@ -69,8 +77,8 @@ type aclChange struct {
 // ACLResult says what has happened to the znodes of a cluster. Paths include the chroot.
 type ACLResult struct {
 	Changed int
-	// Deleted lists the znodes that were deleted because they excluded the brokers, or posed as a
-	// broker's registration.
+	// Deleted lists the znodes that were deleted because their ACL locked the brokers out, or
+	// because they posed as a broker's registration.
 	Deleted []string
 	// Dropped lists the requests below /admin that were deleted because anybody could have written
 	// them.
@@ -84,24 +92,27 @@ type ACLResult struct {
 
 // protection describes how far the znodes of a cluster have been protected with ACLs.
 type protection struct {
-	// logOpen is true if /gregor is open, so that brokers without a login may be using the cluster.
+	// logOpen is true if the ACL of /gregor is unrestricted. The cluster may then have brokers that
+	// do not authenticate to ZooKeeper.
 	logOpen bool
 	// ordersOpen is true if existing requests below /admin may come from unauthorized clients.
 	ordersOpen bool
 	unfinished bool
-	// closing is true if a broker or a tool has found /admin open, and has not yet removed the
-	// requests there.
+	// closing is true if a broker or a tool has found that everybody could write to /admin, and has
+	// not yet removed the untrusted requests there.
 	closing bool
-	// leftOrders lists the requests that may come from unauthorized clients, but cannot be removed.
+	// leftOrders lists the znodes below /admin that unauthorized clients may have written, and that
+	// cannot be removed.
 	leftOrders []string
 }
 
-// readProtection reads how far the cluster is protected.
+// readProtection finds out how far the cluster's znodes have been secured with ACLs.
 //
-// It reads the ACLs first, and protectingPath afterwards. protect creates protectingPath before it
-// changes an ACL, and changes its data only after it has removed the requests below /admin. So if
-// ordersOpen is false, every request that is read later comes from an authorized client, except for
-// leftOrders.
+// If the result has ordersOpen false, every request that is later read from /admin comes from an
+// authorized client, except for those in leftOrders. This relies on the order of operations:
+//   - The node that sets the ACLs first creates the marker znode at protectingPath. It updates the
+//     marker only after it has removed the untrusted requests.
+//   - readProtection reads the ACLs first, and the marker afterwards.
 func (s *session) readProtection(ctx context.Context) (st protection, err error) {
 	for _, p := range []string{ownPath, adminPath, deleteTopicsPath} {
 		found, err := s.getACL(ctx, p)
@@ -121,7 +132,8 @@ func (s *session) readProtection(ctx context.Context) (st protection, err error)
 		return st, nil
 	}
 	marker, err := s.find(ctx, protectingPath)
-	// An unreadable protectingPath is no error here, because markOrdersOpen will replace it.
+	// While the cluster had no ACLs, anybody could have created this znode and made it unreadable.
+	// That is no error, because the znode is replaced when the ACLs are set.
 	if st.ordersOpen && errors.Is(err, gozk.ErrNoAuth) {
 		return protection{ordersOpen: true, unfinished: true, closing: true}, nil
 	}
@@ -133,15 +145,17 @@ func (s *session) readProtection(ctx context.Context) (st protection, err error)
 	return st, err
 }
 
-// begin makes this client the owner of ownPath, so that new znodes are protected from now on.
+// begin starts to secure the cluster, by restricting the ACL of /gregor to this client's
+// identities. From then on, new znodes are created with restricted ACLs.
 func (c *aclChange) begin(st protection) error {
 	if st.ordersOpen {
 		if err := c.s.ensure(c.ctx, protectingPath, nil); err != nil {
 			return err
 		}
 	}
-	// Changes that were announced while the whole cluster was open are valid. Forget any earlier
-	// protection of /config, so that they are not dropped.
+	// The cluster had no ACLs until now, so pending config change notifications are legitimate,
+	// whoever wrote them. Remove any marker left from an earlier time with ACLs, because it would
+	// cause these notifications to be dropped.
 	if st.logOpen {
 		if _, err := c.s.removeTree(c.ctx, configsClosedPath); err != nil && !isStuck(err) {
 			return err
@@ -154,7 +168,8 @@ func (c *aclChange) begin(st protection) error {
 		return err
 	}
 	c.owners, c.replace = c.s.c.currentOwners(), true
-	// Write protectingPath again, because until now anybody could create, change or delete it.
+	// Rewrite the znode that tracks the progress of setting the ACLs. Until now anybody could
+	// create, change or delete it.
 	return c.markOrdersOpen(st)
 }
 
@@ -173,7 +188,8 @@ func (c *aclChange) walkAll() error {
 	if err != nil {
 		return err
 	}
-	// Check /config before the walk, which would erase the evidence that it was open.
+	// Check first whether everybody can write to /config. The loop below replaces the ACLs, and
+	// afterwards there is no way to tell.
 	if err := c.guardConfigs(); err != nil {
 		return err
 	}
@@ -186,8 +202,9 @@ func (c *aclChange) walkAll() error {
 	return c.guardConfigs()
 }
 
-// guardConfigs calls keepConfigsClosed if this pass restricts the ACLs of a gregor cluster. It
-// ignores znodes that this client may not change, because the method walk reports them.
+// guardConfigs repairs the ACLs of the /config znodes if everybody can write to them. It acts only
+// when access to a gregor cluster is being restricted. It ignores znodes that this client may not
+// change, because aclChange.walk reports them.
 func (c *aclChange) guardConfigs() error {
 	if !c.hasLog || c.owners == nil {
 		return nil
@@ -199,8 +216,8 @@ func (c *aclChange) guardConfigs() error {
 	return err
 }
 
-// roots returns the trees that belong to the cluster. For a cluster of Apache Kafka, it omits
-// /gregor if that znode may be the chroot of a separate gregor cluster.
+// roots returns the paths of the ZooKeeper subtrees that belong to the cluster. If the cluster runs
+// Apache Kafka, /gregor may be the chroot of a separate gregor cluster. It is then left out.
 func (c *aclChange) roots() ([]string, error) {
 	roots := slices.Concat([]string{usersPath, brokerConfigsPath, adminPath}, kafkaRoots)
 	if !c.hasLog {
@@ -265,8 +282,8 @@ func (c *aclChange) change(p string) (*gozk.Stat, error) {
 	}
 	if path.Dir(p) == brokerIDsPath {
 		if found.stat.EphemeralOwner != 0 {
-			// Keep the ACL of a registration, because it shows whether that broker has
-			// zookeeper.set.acl.
+			// This is the registration of a running broker. Keep its ACL, which shows whether that
+			// broker has enabled zookeeper.set.acl.
 			return found.stat, nil
 		}
 		if c.hasLog && c.owners != nil {
@@ -307,12 +324,13 @@ func (c *aclChange) mayRemove(p string) bool {
 	return c.hasLog && c.replaces(p) && slices.ContainsFunc(dispensable, func(prefix string) bool { return strings.HasPrefix(p, prefix) })
 }
 
-// removeOrReport handles a znode that cannot be protected. It deletes the znode if mayRemove allows
-// that, and otherwise adds it to Locked. The deletion can succeed because it depends only on the
-// ACL of the parent.
+// removeOrReport handles a znode whose ACL cannot be restricted. It deletes the znode if that is
+// safe, and otherwise lists it in c.Locked. Deleting may be possible even so, because ZooKeeper
+// checks only the parent's ACL for a deletion.
 func (c *aclChange) removeOrReport(p string) error {
-	// Mark the znode as distrusted even if it is deleted below. Otherwise the next change by Apache
-	// Kafka's kafka-configs would delete the credentials that are missing from the znode.
+	// Make the controller ignore the znode's data until it has rewritten the znode. This is needed
+	// even if the znode is deleted below. Apache Kafka's kafka-configs could recreate it without
+	// the existing credentials, and the controller would then delete those credentials.
 	if c.hasLog {
 		if err := c.s.distrust(c.ctx, p); err != nil {
 			return err
@@ -360,7 +378,8 @@ func (c *aclChange) protectParent() error {
 	found, err := c.s.getACL(c.ctx, "/")
 	switch {
 	case errors.Is(err, gozk.ErrNoAuth):
-		return nil // an unreadable root is not open
+		// This client may not read the root, so somebody has already restricted it.
+		return nil
 	case err != nil:
 		return err
 	case c.s.c.chroot != "":
@@ -380,8 +399,9 @@ func (c *aclChange) protectParent() error {
 	return nil
 }
 
-// openParent undoes protectParent, and also the protection of the root by Apache Kafka's
-// zookeeper-security-migration. own contains the identities of this client.
+// openParent gives everybody full access to the chroot, or to ZooKeeper's root if there is no
+// chroot. This undoes a restriction made by gregor or by Apache Kafka's
+// zookeeper-security-migration. The own argument lists the identities of this client.
 func (c *aclChange) openParent(own []gozk.ACL) error {
 	found, err := c.s.getACL(c.ctx, "/")
 	if err == nil && !sameACL(found.acl, openACL) {

@@ -8,9 +8,10 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// sweepUncommitted deletes the znodes of the log whose numbers are above head.Last. They are chunks
-// of a batch that an earlier leader did not commit, and never can, because the election has fenced
-// it. A new leader must call sweepUncommitted before its first write, which reuses these numbers.
+// sweepUncommitted deletes the numbered znodes beyond the committed end of the metadata log. They
+// are chunks of a batch that an earlier leader did not finish. That leader is now fenced, so it can
+// never commit them. A new leader must call sweepUncommitted before its first write, which reuses
+// these numbers.
 func (e *Engine) sweepUncommitted(f *fence) error {
 	stat, err := f.s.exists(e.ctx, logPath)
 	if stat == nil {
@@ -35,9 +36,9 @@ func (e *Engine) sweepUncommitted(f *fence) error {
 	return f.deleteAll(e.ctx, behind)
 }
 
-// sweepOld deletes the znodes of the log before head.First, and all snapshots to which the head
-// does not refer. A follower that is still reading them finds a znode missing, and starts again
-// from the new head.
+// sweepOld deletes the znodes of obsolete metadata log entries and snapshots. The head znode says
+// which are still needed. A follower that is still reading the old ones finds a znode missing, and
+// starts over by reading the head znode.
 func (e *Engine) sweepOld(ctx context.Context, f *fence) error {
 	var h head
 	if err := e.perform(ctx, func(context.Context) error { h = e.head; return nil }); err != nil {

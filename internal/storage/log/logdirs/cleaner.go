@@ -85,8 +85,9 @@ func (p *cleanerPool) run() {
 			}
 			running++
 			go func() {
-				// Await returns if the disk hangs, which frees this thread's slot for the other
-				// disks.
+				// If the disk hangs, Await returns without waiting for the compaction. The
+				// compaction then no longer counts against log.cleaner.threads, so other disks are
+				// still cleaned.
 				target.dir.watchdog.Await(func() { p.clean(target, dirt, cfg) })
 				done <- struct{}{}
 			}()
@@ -221,7 +222,7 @@ func (p placed) compactionFailure() *cleanFailure {
 	return f
 }
 
-// failed records and logs a failed compaction. The argument under must be the log's state from
+// failed records and logs a failed compaction. The caller must capture the log's CleanConditions
 // before the attempt, so that a change during the attempt leads to a retry.
 func (p *cleanerPool) failed(target placed, under log.CleanConditions, config CleanerConfig, err error) {
 	l := target.l

@@ -12,21 +12,22 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// The controller decides whether a broker's logs are complete from how the broker's last run ended.
-// This file determines that. A clean shutdown marker or a boot id is not enough, because the
-// operator may have removed, copied or restored files while the broker was down.
+// This file determines how the broker's previous run ended. The controller uses the result to
+// decide whether the broker's logs are complete. A clean shutdown marker or an unchanged boot id
+// does not prove that, because the operator may have removed, copied or restored files while the
+// broker was down.
 
 // lastRun summarizes how the previous process ended, over all directories.
 type lastRun struct {
 	stopEpoch   int64 // stopEpoch is the broker epoch of the last stop if that was clean, or -1.
 	intactSince int64 // intactSince is the broker epoch since which no record was lost, or -1.
-	// notedSince is the broker epoch stored in each .gregor_run, for the next start to report as
-	// IntactSince.
+	// notedSince is the broker epoch that this process has stored in each .gregor_run file. If the
+	// next start finds the logs intact, it reports that nothing was lost since this epoch.
 	notedSince atomic.Int64
 }
 
-// dirHistory holds the evidence about the previous process in one directory, and the files that
-// leave such evidence for the next process.
+// dirHistory holds what the files of one log directory show about how the previous broker process
+// ended. It also holds the files that record the same for the next start.
 type dirHistory struct {
 	noBoot    bool  // noBoot is true if the lock file contained no boot id.
 	isNew     bool  // isNew is true if there was no recovery point checkpoint.
@@ -41,11 +42,12 @@ type dirHistory struct {
 	unconfirmed bool
 	// atStop lists the segments at the last clean stop, by directory name. It is nil after startup.
 	atStop map[string]logfile.SegmentList
-	// identities holds the file identity of each log's partition.metadata from before the log was
-	// loaded; see logIdentity. It is nil after startup.
+	// identities holds a fingerprint of each log's partition.metadata file, taken before the log
+	// was loaded. The fingerprint changes if the file is replaced by a copy. The map is nil after
+	// startup.
 	identities map[ident.TopicPartition]string
-	// lastRunFile appends to the previous process's .gregor_run, in which startup records that it
-	// found records missing; see noteChanged.
+	// lastRunFile is the .gregor_run file that the previous process left. If startup finds that
+	// records are missing, it appends a note to this file.
 	lastRunFile runFile
 	run         runFile
 	// lastNewIDs holds the topic ids of the logs that were never flushed. It is read only if the
@@ -53,13 +55,14 @@ type dirHistory struct {
 	lastNewIDs map[string]idLine
 	newIDs     newIDs
 
-	// epochsShowStart is true if each log's leader epochs begin at its start offset; see
-	// leaveEmptyList.
+	// epochsShowStart is true if each log's leader-epoch-checkpoint is known to begin at the log
+	// start offset. Startup can then use that file to detect removed segments.
 	epochsShowStart bool
 	overdueEpochs   overdueEpochs
 
-	// unrecovered holds the paths of the unopened logs that keep writeBoot from recording the boot
-	// id. Dirs.mu guards it.
+	// unrecovered holds the paths of the logs that could not be opened, and so still need crash
+	// recovery. While there are any, the machine's current boot id is not written to the directory.
+	// Dirs.mu guards it.
 	unrecovered map[string]bool
 }
 
@@ -73,8 +76,8 @@ func (d *Dirs) PreviousBrokerEpoch() int64 { return d.last.stopEpoch }
 // no file has been replaced by a copy, and no log is missing, torn or shortened.
 func (d *Dirs) IntactSince() int64 { return d.last.intactSince }
 
-// SetBrokerEpoch sets the epoch of the broker's registration, for PreviousBrokerEpoch and
-// IntactSince of the next start.
+// SetBrokerEpoch records the epoch of the broker's registration. The next start uses it to tell the
+// controller whether the logs have stayed intact.
 func (d *Dirs) SetBrokerEpoch(epoch int64) {
 	d.brokerEpoch.Store(epoch)
 	if since := d.last.notedSince.Load(); epoch < 0 || since >= 0 && since <= epoch {
@@ -86,18 +89,22 @@ func (d *Dirs) SetBrokerEpoch(epoch int64) {
 	}
 }
 
-// noteChanged records that the logs are no longer intact, in memory and in the previous run file.
+// noteChanged records that the logs of this directory may have lost records. It stores that in
+// memory, and in the .gregor_run file that the previous process left.
 //
 // It must be called before recovery removes the evidence of a loss. Otherwise this process could be
-// killed in between, and the next start would report the logs as intact. The run file is not
-// invalidated up front, so that a kill during a start that found no loss delays no election.
+// killed in between, and the next start would report the logs as intact.
+//
+// Marking the file at the beginning of every start would be safe too. But then a kill during
+// startup would look like data loss, and delay leader elections.
 func (h *dirHistory) noteChanged() {
 	h.changed.Store(true)
 	h.lastRunFile.setSince(-1)
 }
 
-// compareWithCheckpoints marks the directory as changed if a loaded log has lost records. It also
-// warns if the log ends below its recovery point, which no crash can cause.
+// compareWithCheckpoints checks whether a loaded log has lost records, and if so, records that its
+// directory is not intact. It also warns if the log ends below its recovery point, which no crash
+// can cause.
 func (d *Dirs) compareWithCheckpoints(dir *logDir, l *log.Log, offsets logfile.Offsets) {
 	end, point := l.EndOffset(), offsets[logfile.RecoveryPointCheckpoint]
 	if end < point {
@@ -110,17 +117,18 @@ func (d *Dirs) compareWithCheckpoints(dir *logDir, l *log.Log, offsets logfile.O
 	}
 }
 
-// evaluateLastRun computes PreviousBrokerEpoch and IntactSince once all logs are loaded, and writes
-// a new .gregor_run in each directory.
+// evaluateLastRun decides whether the last stop was clean, and since which broker epoch the logs
+// have lost nothing. It then writes a new .gregor_run file in each directory. All logs must be
+// loaded.
 func (d *Dirs) evaluateLastRun(unclean bool) {
 	dirs := d.dirsIdentity()
 	stopEpoch, since := d.dirs[0].stopEpoch, int64(-1)
 	if r := d.dirs[0].lastRun; r != nil {
 		since = r.since
 	}
-	// The controller applies the result to all replicas of the broker, and may elect one of them
-	// because of it. So every directory must agree: a single disk that was restored or shortened
-	// makes the whole run count as unclean.
+	// The controller may elect any replica of this broker because the broker reports that it has
+	// lost nothing. So that must be true of every directory. If a single disk was restored from a
+	// backup or has lost records, the whole run counts as unclean.
 	for _, dir := range d.dirs {
 		whole := !unclean && dir.offline() == nil && !dir.changed.Load() && !d.hasBroken(dir)
 		if !whole || !dir.clean || dir.stopEpoch != stopEpoch {
@@ -158,9 +166,9 @@ func (d *Dirs) dirsIdentity() string {
 	return strings.Join(words, ",")
 }
 
-// readIdentities caches the logIdentity of each log in a directory. Comparing these with the
-// identities that the previous process stored in .gregor_run reveals logs that were replaced by
-// copies.
+// readIdentities caches a fingerprint of each partition directory in dir. The previous process has
+// stored its own fingerprints in .gregor_run. A difference shows that a partition directory was
+// replaced by a copy, for example from a backup.
 func (d *Dirs) readIdentities(dir *logDir, keys []ident.TopicPartition, threads int) {
 	words := make([]string, len(keys))
 	logio.Parallel(len(keys), threads, func(i int) { words[i] = logIdentity(d.fs, dir.pathOf(keys[i])) })
@@ -179,8 +187,9 @@ func (d *Dirs) identityAtStart(dir *logDir, key ident.TopicPartition) string {
 	return logIdentity(d.fs, dir.pathOf(key))
 }
 
-// logIdentities returns the logIdentity of each log in a directory, by name, to be stored in
-// .gregor_run.
+// logIdentities returns a fingerprint for each partition directory in dir, by name. A fingerprint
+// changes if the directory is replaced by a copy. The result is stored in .gregor_run, so that the
+// next start can detect that.
 func (d *Dirs) logIdentities(dir *logDir) map[string]string {
 	logs := make(map[string]string, len(dir.identities))
 	for _, p := range d.current() {
@@ -194,15 +203,18 @@ func (d *Dirs) logIdentities(dir *logDir) map[string]string {
 		}
 	}
 	for _, b := range d.closedLogs(dir) {
-		// Dirs.reopen records the real identity if the log is opened later.
+		// This log is not open, so store a placeholder. Dirs.reopen replaces it if the log is
+		// opened later.
 		logs[filepath.Base(b.path)] = missingIdentity
 	}
 	return logs
 }
 
-// isMovedIn reports whether the previous process certainly did not have the log b in this
-// directory. After a clean stop the checkpoints list all logs, and after a kill the run file does.
-// A directory without checkpoints never had a log.
+// isMovedIn reports whether the log b was certainly put into this directory while the broker was
+// down. The logs that the directory had before are known in three cases:
+//   - After a clean stop, the checkpoint files list them.
+//   - After a kill, .gregor_run lists them.
+//   - A directory without checkpoint files never had a log.
 func (dir *logDir) isMovedIn(b brokenLog) bool {
 	if b.offsets != noOffsets || b.writtenByThisProcess {
 		return false

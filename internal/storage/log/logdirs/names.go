@@ -21,8 +21,8 @@ type nameLocks struct {
 	held map[ident.TopicPartition]chan struct{} // Each channel is closed when its lock is released.
 }
 
-// lock locks all names atomically. It holds none of them while it waits, so callers cannot
-// deadlock, whatever the order of the names.
+// lock locks all the given partitions at once. It holds none of the locks while it waits, so
+// callers cannot deadlock, in whatever order they list the partitions.
 func (n *nameLocks) lock(names ...ident.TopicPartition) (unlock func()) {
 	names = slices.Clone(names)
 	for i := range names {

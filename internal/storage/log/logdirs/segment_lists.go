@@ -11,13 +11,15 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// The file logfile.SegmentListFile lets a start detect segments that an operator has removed; see
-// recover_removed.go in package log. After a clean stop it lists the segments. While the broker
-// runs it is empty, which promises that each log's stored leader epochs begin at or after its first
-// segment.
+// The file logfile.SegmentListFile lets startup detect segments that an operator has removed; see
+// recover_removed.go in package log. It has two forms:
+//   - After a clean stop, it lists the segments.
+//   - While the broker runs, it is empty. That promises that no leader-epoch-checkpoint begins
+//     before its log's first segment. So if one does, segments were removed.
 //
-// On a full disk, retention must delete segments even if it cannot store the epochs. The empty file
-// is then removed until the epochs are stored, so that a crash does not lead to a false report.
+// On a full disk, retention must delete segments even if it cannot update leader-epoch-checkpoint.
+// The empty file is then removed until the update succeeds, so that a crash does not lead to a
+// false report.
 
 // overdueEpochs tracks the logs of a directory that could not store their leader epochs.
 type overdueEpochs struct {
@@ -30,9 +32,10 @@ type overdueEpochs struct {
 	withdrawn bool
 }
 
-// countOverdueEpochs adds change to the number of logs that could not store their leader epochs. An
-// empty logfile.SegmentListFile tells the next start that the stored epochs are current, so that
-// file is removed while the number is positive, and restored afterwards.
+// countOverdueEpochs adjusts the count of logs that could not write their leader-epoch-checkpoint.
+//
+// While the count is positive, logfile.SegmentListFile is removed, because that file tells the next
+// start that all these checkpoints are current. It is created again when the count returns to zero.
 func (d *Dirs) countOverdueEpochs(dir *logDir, change int) {
 	o := &dir.overdueEpochs
 	o.mu.Lock()
@@ -42,7 +45,8 @@ func (d *Dirs) countOverdueEpochs(dir *logDir, change int) {
 	switch {
 	case o.logs > 0 && !o.withdrawn:
 		o.withdrawn = d.fs.Remove(path) == nil
-		// If the sync fails, a start may wrongly report removed segments, which deletes nothing.
+		// The error can be ignored. At worst, the next start wrongly reports that segments were
+		// removed, and that causes no data loss.
 		_ = d.fs.SyncDir(dir.path)
 	case o.logs == 0 && o.withdrawn:
 		o.withdrawn = false
@@ -88,8 +92,9 @@ func (d *Dirs) takeSegmentLists(dir *logDir) error {
 	if dir.clean {
 		dir.atStop = logfile.DecodeSegmentLists(b, dir.stopEpoch)
 	}
-	// Record missing segments in each partition's directory before removing the file. If this
-	// process is killed before it loads a log, the next start has neither the marker nor the lists.
+	// The file that lists the expected segments is about to be removed. If a partition lacks some
+	// of its segments, first record that in the partition's own directory. Otherwise the loss would
+	// go unnoticed if this process were killed before it loads that log.
 	names := slices.Sorted(maps.Keys(dir.atStop))
 	logio.Parallel(len(names), d.loadThreads(dir, len(names)), func(i int) {
 		d.keepListOfHole(filepath.Join(dir.path, names[i]), dir.atStop[names[i]])
@@ -97,8 +102,9 @@ func (d *Dirs) takeSegmentLists(dir *logDir) error {
 	return logio.RemoveFile(d.fs, path)
 }
 
-// keepListOfHole writes logfile.HoleFile into a partition's directory if any segment listed at the
-// last stop (had) is missing there. It ignores errors, because log.Open repeats the comparison.
+// keepListOfHole compares a partition's directory with the list of segments that it had at the last
+// stop. If segments are missing, it records them in logfile.HoleFile in that directory. It ignores
+// errors, because log.Open repeats the comparison.
 func (d *Dirs) keepListOfHole(path string, had logfile.SegmentList) {
 	entries, _ := d.fs.ReadDir(path)
 	present := map[int64]bool{}
@@ -121,9 +127,9 @@ func (d *Dirs) keepListOfHole(path string, had logfile.SegmentList) {
 	}
 }
 
-// leaveEmptyList creates the empty segment list, which tells the next start that each log's stored
-// leader epochs begin at its start offset. It ignores errors, after which the next start merely
-// cannot detect removed segments.
+// leaveEmptyList creates logfile.SegmentListFile as an empty file. That tells the next start that
+// each log's leader-epoch-checkpoint begins at the log start offset, and so can be used to detect
+// removed segments. Errors are ignored, because they only disable that detection.
 func (d *Dirs) leaveEmptyList(dir *logDir) {
 	if dir.epochsShowStart || dir.offline() != nil {
 		return

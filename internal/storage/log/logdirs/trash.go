@@ -10,9 +10,11 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// The logs of a topic in the trash are stray logs. They are the only set-aside data that is removed
-// when space runs out. The metadata decides whether a topic is in the trash, because the note on
-// disk is not updated when the topic is restored.
+// When a deleted topic goes to the trash, its logs stay on disk as stray logs. Unlike other stray
+// logs, they are removed when disk space runs out.
+//
+// Only the cluster metadata can tell whether a topic is still in the trash, because the files on
+// disk are not updated when the topic is restored.
 
 // Trash gives access to the deleted topics in the metadata. Its methods are called with locks held,
 // and must not block.
@@ -27,8 +29,9 @@ type Trash interface {
 // SetTrash allows logs in the trash to be removed when a disk runs out of space.
 func (d *Dirs) SetTrash(t Trash) { d.notOpen.trash.Store(&t) }
 
-// MoveToTrash is like MarkStrays, but for the logs of deleted topics. Restore brings these logs
-// back even if they are empty, because the empty log is the only proof that no records were lost.
+// MoveToTrash sets the logs of deleted topics aside as stray logs, so that the topics can be
+// restored. Restore brings these logs back even if they are empty, because an empty log is the only
+// proof that the partition has lost no records.
 func (d *Dirs) MoveToTrash(names ...ident.TopicPartition) error {
 	defer d.moving.lock(names...)()
 	return d.setAside(logfile.ReasonTrash, names...)
@@ -55,18 +58,21 @@ type trashedLog struct {
 	path      string
 }
 
-// wantedBytes returns the free space below which topics are evicted from the trash. It is at least
-// the default reserve, because a disk with a smaller reserve could fill up between two checks.
+// wantedBytes returns how much disk space should stay free. If less is free, deleted topics are
+// purged from the trash. Even if the operator configures a small reserve of free space, the result
+// is at least the default reserve, because the disk could otherwise fill up between two checks.
 func (dir *logDir) wantedBytes(reserve, total int64) int64 {
 	if dir.noSpace.Load() != nil {
-		reserve += reserve / 4 // watchSpace needs this much before it accepts records again.
+		// A directory that has filled up accepts records again only once 125% of the reserve is
+		// free.
+		reserve += reserve / 4
 	}
 	return max(reserve, min(total/reserveShare, maxReserve))
 }
 
-// evictTrash removes topics from the trash, oldest first, until the disk has wanted free bytes. It
-// returns the new free bytes. An append that triggers the eviction waits for it instead of being
-// refused.
+// evictTrash permanently removes topics from the trash, oldest first, until the disk's free bytes
+// reach the wanted argument. It returns the new number of free bytes. An append that triggers the
+// eviction waits for it instead of being refused.
 func (d *Dirs) evictTrash(dir *logDir, free, wanted int64) int64 {
 	trash := d.notOpen.trash.Load()
 	if free >= wanted || trash == nil {

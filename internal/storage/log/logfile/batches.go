@@ -65,8 +65,9 @@ func IsZeroed(f io.ReaderAt, from, to int64) bool {
 	return true
 }
 
-// FindBatch searches byte by byte, from the position from, for an intact batch whose base offset is
-// at least minOffset and fits into a segment that begins at base.
+// FindBatch searches the file positions [from, size) byte by byte for an intact batch. The batch's
+// base offset must be at least minOffset, and must be valid in a segment with the given base
+// offset.
 func FindBatch(f io.ReaderAt, from, size, minOffset, base int64) (at, offset int64, found bool, err error) {
 	s := record.NewScanner(f, ScanChunk)
 	defer s.Close()

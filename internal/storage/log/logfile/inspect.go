@@ -18,8 +18,9 @@ type Inspection struct {
 	LatestEpoch    int32 // LatestEpoch is the newest leader epoch, or -1.
 	NextProducerID int64 // NextProducerID is above every producer id found in the log.
 	SizeBytes      int64
-	Tiered         bool // Tiered is true if the log's RemoteNote confirms that it uses tiered storage.
-	StartsEarlier  bool // the leader epochs begin below the first segment
+	// Tiered is true if the log's gregor-remote-part file confirms that it uses tiered storage.
+	Tiered        bool
+	StartsEarlier bool // the leader epochs begin below the first segment
 
 	openTxns map[int64]bool // openTxns holds the ids of the producers with an open transaction.
 }
@@ -139,8 +140,8 @@ func (in *Inspection) noteTxn(producerID int64, isOpen bool) {
 	}
 }
 
-// readBatches adds the batches of a segment to the result, up to the first invalid batch. It uses
-// the index to skip batches below the offset from.
+// readBatches updates the Inspection from the batches of a segment, up to the first invalid batch.
+// It uses the segment's index to skip the offsets below the from argument.
 func (in *Inspection) readBatches(fsys vfs.FS, dir string, base, from int64) error {
 	f, err := fsys.Open(SegmentPath(dir, base, LogSuffix))
 	if err != nil {

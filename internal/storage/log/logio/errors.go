@@ -118,8 +118,9 @@ func IsDiskFailure(err error) bool {
 	return errors.As(err, &path) || errors.As(err, &errno) || errors.Is(err, vfs.ErrFault)
 }
 
-// MayConcernOneLog reports whether an error of the system is about a name or a file, and not about
-// the disk. If the log directory still works, only the log with that file has failed.
+// MayConcernOneLog reports whether an OS error is specific to one path, as ENOENT or EACCES is, and
+// does not indicate a failed disk. If the log directory still works, only the log with that file
+// has failed.
 func MayConcernOneLog(err error) bool {
 	for _, target := range [...]error{fs.ErrNotExist, fs.ErrExist, fs.ErrPermission, syscall.ENAMETOOLONG, syscall.ENOTDIR, syscall.EISDIR,
 		syscall.ELOOP, syscall.EFBIG, syscall.EMLINK, syscall.EXDEV} {

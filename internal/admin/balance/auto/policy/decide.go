@@ -23,10 +23,12 @@ const (
 // Survey contains the results of querying all running brokers.
 type Survey struct {
 	FullDirs []string // FullDirs lists nearly full directories, such as "/data of broker 2".
-	// Urgent is set if a directory is so full that a failure to relieve it must be reported as a
-	// problem.
-	Urgent    bool
-	Leftovers bool // Leftovers is set if a run has left throttles or marks in the cluster.
+	// Urgent is set if a directory is so full that a failure to move replicas off it must be
+	// reported as a problem.
+	Urgent bool
+	// Leftovers is set if a rebalance has left replication throttles or its gregor.balance.*
+	// settings in the cluster.
+	Leftovers bool
 	// Obstacle explains why a running broker could not be surveyed. It is empty if all were
 	// surveyed.
 	Obstacle string
@@ -36,11 +38,14 @@ type Survey struct {
 type Decision struct {
 	Action  Action
 	Brokers []int32 // Brokers lists the brokers to fill, or the single broker to replace.
-	Urgent  bool    // Urgent is a copy of Survey.Urgent if Action is Relieve.
+	// Urgent is true if the action moves replicas off a disk that is so full that a failure must be
+	// reported as a problem.
+	Urgent bool
 	// Reason explains the action. If Action is None, Reason explains why needed work must wait, or
 	// is empty. The text stays the same as long as its cause does.
 	Reason string
-	// Blocked describes the problems that need the operator, keyed by the name of the blocked work.
+	// Blocked describes the problems that only the operator can solve. Each key names what is
+	// blocked, such as "replace broker 3".
 	Blocked map[string]string
 
 	atMs int64
@@ -82,9 +87,10 @@ func (p *Policy) Decide(nowMs int64, s Settings, survey Survey) Decision {
 			w.atMs = nowMs
 			return w.Decision
 		}
-		// Explain why the work is waiting, with two exceptions. A failed task has already logged
-		// its failure. A cleanup is rarely needed, because most throttles belong to a live run,
-		// which removes them itself.
+		// Report why the action has to wait, with two exceptions:
+		//   - The action has failed before. That failure is already in the log.
+		//   - The action removes leftover replication throttles. Most throttles turn out to belong
+		//     to a rebalance that is still running, and that will remove them itself.
 		if d.Reason == "" && w.Action != CleanUp && !p.attempts[w.task()].hasFailed() {
 			d.Reason = w.Reason + ", but " + wait
 		}
@@ -111,8 +117,8 @@ func (p *Policy) whyWait(nowMs int64, s Settings, survey Survey, w work) string 
 	case p.moving && w.Action != Replace:
 		return "partitions are being reassigned"
 	case w.Action == Relieve && p.movedMs > 0 && nowMs-p.movedMs-s.IntervalMs < s.DeleteDelayMs:
-		// Until the old copies are deleted, a relieved disk looks as full as before, and would be
-		// relieved a second time.
+		// After replicas have moved off a full disk, their old files remain for a while. The disk
+		// still looks full, so even more replicas would be moved off it.
 		return "the old copies of the replicas that have moved must first be deleted (log.segment.delete.delay.ms)"
 	case nowMs-max(p.changedMs, p.reassignedMs) < stableMs:
 		return "brokers, controller and reassignments must first stay unchanged for " + formatMs(stableMs)
@@ -149,9 +155,9 @@ func relief(survey Survey) []work {
 	return []work{{Decision: Decision{Action: Relieve, Reason: reason, Urgent: survey.Urgent}}}
 }
 
-// fills returns the Fill actions that are needed. All brokers that are ready share the first
-// action, so that no replica is copied twice. Each broker that must still wait gets an entry of its
-// own.
+// fills returns the actions that move replicas onto empty brokers. One action covers all brokers
+// that can be filled now, so that no replica is copied twice. It is followed by one entry for each
+// broker that must first stay up for longer.
 func (p *Policy) fills(nowMs int64, s Settings) []work {
 	var ready []int32
 	var later []work
@@ -183,9 +189,10 @@ func (p *Policy) fills(nowMs int64, s Settings) []work {
 	return append([]work{w}, later...)
 }
 
-// leftEmpty returns a placeholder for each broker that is deliberately left empty. A placeholder
-// never starts; it only makes the log explain why the broker is not filled. That helps when a new
-// broker has inherited the state Emptied from an earlier broker with the same id.
+// leftEmpty returns a dummy work item for each broker that is deliberately left without replicas.
+// The item never runs. It only causes a log message that explains why the broker gets no replicas.
+// That helps when a new broker has inherited balance.auto.state=emptied from an earlier broker with
+// the same id.
 func (p *Policy) leftEmpty() (never []work) {
 	const why = "they were moved away on purpose, or its filling was cancelled (balance.auto.state=emptied); gregor balance fills it"
 	for _, b := range p.brokers {
@@ -203,7 +210,7 @@ func cleanup(survey Survey) []work {
 	return []work{{Decision: Decision{Action: CleanUp, Reason: "an earlier run has left its throttles"}}}
 }
 
-// maxDoublings is how often a waiting period can double.
+// maxDoublings is the maximum number of times that a waiting period is doubled.
 const maxDoublings = 6
 
 // doubled returns ms doubled the given number of times, but at most maxDoublings times. The result

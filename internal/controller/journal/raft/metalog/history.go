@@ -11,9 +11,9 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// RecoveryEpochGap is the minimum distance between the epoch of a log built by gregor recover and
-// all earlier epochs. A leader's snapshot that is this far ahead does not continue the local log,
-// so a node sets its log aside before it installs that snapshot.
+// RecoveryEpochGap is the minimum amount by which `gregor recover` raises the leader epoch when it
+// rebuilds the metadata log. So if a leader's snapshot is this many epochs ahead, it belongs to a
+// rebuilt log. A node sets its own log aside before it installs such a snapshot.
 const RecoveryEpochGap = 1000
 
 // BatchID identifies a batch precisely enough to detect that two nodes have different histories.
@@ -92,8 +92,9 @@ func (l *Log) IDAt(end int64) BatchID {
 	return l.At(min(l.IndexUpTo(end-1)+1, l.LastIndex())).id()
 }
 
-// Contradicts reports whether b, a batch of another node, conflicts with this log in a way that
-// Raft rules out. committed is the offset before which this log is known to be committed.
+// Contradicts reports whether b, a batch of another node, conflicts with this log in a way that is
+// impossible under Raft. All records of this log below the committed offset must be known to be
+// committed.
 func (l *Log) Contradicts(b BatchID, committed int64) bool {
 	// An epoch has one leader, which writes each offset once. So Raft rules out a conflict within
 	// one epoch, even in the uncommitted tail.
@@ -105,8 +106,9 @@ func (l *Log) Contradicts(b BatchID, committed int64) bool {
 	return committed > 0 && l.IDAt(min(b.End, committed)).Excludes(b)
 }
 
-// Lacks reports whether the log definitely does not contain the batch m. It returns false if the
-// snapshot may include the batch and no segment is left to check.
+// Lacks reports whether the log definitely does not contain the batch that m identifies. If a
+// snapshot has replaced that part of the log and its segments are deleted, Lacks may be unable to
+// tell, and then returns false.
 func (l *Log) Lacks(m journal.Mark) bool {
 	if m.IsZero() {
 		return false
@@ -123,8 +125,10 @@ func (l *Log) Lacks(m journal.Mark) bool {
 }
 
 // ProvenEnd returns an offset before which the log is certainly committed, without asking a leader.
-// It infers the offset from the snapshot, from the order of the entries, and from the parameter
-// seen, which identifies a committed batch.
+// These are known to be committed:
+//   - the records in the snapshot
+//   - the first batch of an epoch, if metadata records follow it
+//   - the batch that the seen argument identifies
 func (l *Log) ProvenEnd(seen journal.Mark) int64 {
 	end := l.snapshot.End
 	epoch, firstEnd := l.snapshot.Epoch, int64(0)
@@ -134,7 +138,8 @@ func (l *Log) ProvenEnd(seen journal.Mark) int64 {
 			epoch, firstEnd = at.Epoch, at.End()
 		case !at.control:
 			// In both gregor and Apache Kafka, a leader writes metadata records only after the
-			// first batch of its epoch is committed. So this entry proves that commit.
+			// first batch of its epoch is committed. This batch has metadata records, so the log is
+			// committed at least up to firstEnd.
 			end = max(end, firstEnd)
 		}
 	}
