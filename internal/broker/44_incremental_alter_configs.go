@@ -104,11 +104,15 @@ func (n *node) checkBrokerAlteration(res *kmsg.IncrementalAlterConfigsRequestRes
 	return n.checkBrokerProps(res.ResourceName, props, named)
 }
 
-// checkBrokerProps validates props, the complete dynamic configuration of the broker with the given
-// name, or the cluster-wide defaults if name is empty. named contains the keys that the request
-// changes.
+// checkBrokerProps validates a change of a broker's dynamic configuration. The arguments are:
+//
+//   - name: the broker's id, or "" for the cluster-wide defaults
+//   - props: the complete dynamic configuration after the change
+//   - named: the keys that the request changes
 func (n *node) checkBrokerProps(name string, props map[string]string, named map[string]bool) error {
-	if name != "" && n.isBroker { // a controller accepts changes for every broker
+	// A broker accepts changes only for its own id, whereas a controller accepts them for any
+	// broker.
+	if name != "" && n.isBroker {
 		if err := n.checkNodeID(name, "Node", "Unexpected broker id, expected %d, but received %s"); err != nil {
 			return err
 		}

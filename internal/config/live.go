@@ -71,11 +71,12 @@ func (l *Live) Update(defaults, own map[string]string) error {
 		l.current.Store(next)
 		return nil
 	}
-	// While the ${...} in a dynamic security setting cannot be resolved, subscribers fall back to
-	// the static value, which may admit clients that the dynamic value keeps out. So the listener
-	// must be blocked before any subscriber sees the setting disappear, and must stay blocked until
-	// every subscriber has seen it return. To achieve both, the previously and the newly blocked
-	// listeners are all blocked during the callbacks.
+	// A dynamic security setting may contain a ${...} that cannot be resolved. Subscribers then
+	// fall back to the static value, which may admit more clients. So the affected listener must
+	// refuse connections for as long as any subscriber uses that fallback.
+	//
+	// Subscribers are updated one by one. Until all are done, block every listener that is affected
+	// in either the old or the new configuration.
 	blocked := next.blockedListeners()
 	l.blocked.Store(new(append(old.blockedListeners(), blocked...)))
 	l.current.Store(next)

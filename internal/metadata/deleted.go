@@ -38,12 +38,12 @@ func (i *Image) DeletedTopics() iter.Seq[UUID] { return i.deleted.inOrder.values
 // list.
 func (d *Delta) HasDeletions() bool { return d.deletions }
 
-// deleteTopic applies a RemoveTopicRecord: it moves the topic into the trash, or remembers its id
-// as deleted.
+// deleteTopic applies a RemoveTopicRecord. It either moves the topic into the trash, from which it
+// can be restored, or adds its id to the list of permanently deleted topics.
 //
-// It does not remember a topic that was restored from the remote store. The next restore would
-// reuse the id, and metadata from a backup taken between the deletion and that restore would then
-// cause the topic's records to be removed.
+// A topic that was once restored from the remote store is never added to that list, because it may
+// be restored again under the same id. If the metadata were then rolled back to a backup that lists
+// the id as deleted, brokers would erase the restored records.
 func (d *Delta) deleteTopic(r *RemoveTopicRecord) error {
 	switch t := d.next.TopicByID(r.TopicID); {
 	case t == nil:
@@ -56,7 +56,8 @@ func (d *Delta) deleteTopic(r *RemoveTopicRecord) error {
 	return d.removeTopic(r)
 }
 
-// markRestored sets Topic.Restored. The topic may be nil.
+// markRestored notes that the topic was re-created from the remote store, with its earlier id. The
+// topic may be nil.
 func (d *Delta) markRestored(topic *Topic) {
 	if topic != nil && !topic.Restored {
 		t, _ := d.ownTopic(topic.ID) // the topic exists, so this cannot fail

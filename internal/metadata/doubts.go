@@ -12,13 +12,14 @@ func (p *Partition) PresentSince() int32 {
 	return max(p.RecoveredEpoch, p.Comeback.LeaderEpoch)
 }
 
-// doubtedEpoch returns the leader epoch below which an open transaction may have missed its marker,
-// so that its coordinator must be asked for the result. It returns 0 if there is no such doubt.
+// doubtedEpoch returns the latest leader epoch at which the partition may have missed transaction
+// markers, or 0 if there is none. A transaction from an earlier epoch that looks open in the log
+// may really have ended, so its coordinator must be asked.
 func (p *Partition) doubtedEpoch() int32 {
 	c := p.Comeback
-	// The first election after a restore from the trash is recorded as unclean, even if nothing was
-	// lost. So ignore that election, unless transaction results were lost or the operator has
-	// accepted a loss.
+	// When a deleted topic is restored, its first election is recorded as unclean even if nothing
+	// was lost. Ignore that election, unless the outcomes of transactions were lost or the operator
+	// has accepted a loss.
 	if c != nil && !c.EndsLost && !c.LossAccepted && p.UncleanEpoch() <= c.LeaderEpoch+1 {
 		return max(p.RecoveredEpoch, c.DoubtedEpoch)
 	}

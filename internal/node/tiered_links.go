@@ -94,10 +94,12 @@ func (t *tiering) CheckCopies(ctx context.Context, topicID [16]byte, partition i
 	return p.reader.CheckCopies(ctx, id, from, end)
 }
 
-// lateDeletions returns the reasons why a broker may delete remote segments of the partition
-// without announcing it: the topic's tiered storage may have been turned off, or a replica runs a
-// release that does not announce deletions. Such a release is recognized by its lack of support for
-// deletion.protection, which was added at the same time.
+// lateDeletions reports whether a broker might delete remote segments of the partition without
+// announcing that first. There are two possible reasons:
+//
+//   - Tiered storage may have been turned off for the topic.
+//   - A replica runs a release that does not announce deletions. These are the same releases that
+//     lack support for deletion.protection, so that is what is checked.
 func lateDeletions(image *metadata.Image, id tiered.Partition) (late tasks.LateDeletions) {
 	// Look the topic up by id, because a deleted topic may be restored under another name.
 	topic := image.TopicByID(id.TopicID)
@@ -148,9 +150,12 @@ func (t *tiering) Publish(delta *metadata.Delta, image *metadata.Image) {
 	p.publishForBackup(delta, image)
 }
 
-// deletedTopics returns the topics whose remote segments must be deleted because of a delta. It
-// returns nil for a delta that comes from a snapshot: those deletions may date from before this
-// cluster owned its prefix in the remote store, so the background tasks examine them separately.
+// deletedTopics returns the topics that a metadata change deletes, and whose remote segments must
+// be deleted too.
+//
+// It returns nil if the change comes from loading a snapshot. Those topics may have been deleted
+// before this cluster became the owner of the remote store, so the background tasks examine them
+// separately.
 func deletedTopics(before *metadata.Image, delta *metadata.Delta) []metadata.UUID {
 	if delta.FromSnapshot() {
 		return nil

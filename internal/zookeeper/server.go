@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	// waitingBytes is the maximum size of all requests that wait for an answer. A connection
-	// without a waiting request may still send one (ZooKeeper's largeRequestMaxBytes).
+	// waitingBytes limits the total size of all unanswered requests, like ZooKeeper's
+	// largeRequestMaxBytes. Even at the limit, each connection may have one unanswered request.
 	waitingBytes = 100 << 20
 
 	acceptPause = 10 * time.Millisecond
@@ -41,7 +41,7 @@ type Server struct {
 	limiter      *requestLimiter
 	inbox        chan event
 	durable      atomic.Int64  // last transaction on disk
-	synced       chan struct{} // signals the event loop that durable has advanced
+	synced       chan struct{} // tells the event loop that more transactions are on disk
 	quit         chan struct{} // closed to stop the server
 	done         chan struct{} // closed when the server has stopped
 	counters     counters

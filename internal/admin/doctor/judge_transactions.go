@@ -63,8 +63,8 @@ func hanging(f *facts) (list affected) {
 	return list
 }
 
-// timeOnMs returns the time at which the checks started, by the broker's clock if its offset is
-// known.
+// timeOnMs returns the time at which the checks started, converted to the clock of broker b. If the
+// difference between the clocks is unknown, it uses this machine's clock.
 func (f *facts) timeOnMs(b *broker) int64 {
 	if b.clock != nil {
 		return f.Time.Add(b.clock.atLeast).UnixMilli()

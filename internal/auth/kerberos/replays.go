@@ -27,9 +27,10 @@ func (r *Replays) add(authenticator []byte, now time.Time, skew time.Duration) e
 	key := [16]byte(sum[:])
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	// An authenticator is valid from skew before its timestamp to skew after it, so for 2*skew in
-	// total. Each period lasts longer than that, and an entry survives one whole further period in
-	// r.previous. So no entry is forgotten while it could still be replayed.
+	// Entries are kept in two maps. Once the current map is older than 2*skew, it becomes the
+	// previous map, and the old previous map is dropped. So every entry is kept for at least
+	// 2*skew. That is enough, because an authenticator is accepted only within the clock skew on
+	// either side of its timestamp.
 	if now.Sub(r.began) > 2*skew {
 		r.began, r.current, r.previous = now, map[[16]byte]bool{}, r.current
 	}

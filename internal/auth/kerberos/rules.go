@@ -15,8 +15,10 @@ const rulesKey = "sasl.kerberos.principal.to.local.rules"
 // rule is a parsed RULE:[parts:format](pattern)s/from/to/g/L. Everything after the square brackets
 // is optional. The zero value is the rule DEFAULT.
 type rule struct {
-	parts   int    // number of components to match: 1 for ann@REALM, 2 for kafka/host@REALM
-	format  string // $0 is the realm, $1 the first part
+	parts int // number of components to match: 1 for ann@REALM, 2 for kafka/host@REALM
+	// format builds the text to match from a principal. For kafka/host@REALM, $0 is REALM and $1 is
+	// kafka.
+	format  string
 	pattern *javaregex.Pattern
 	replace func(text, to string) (string, error)
 	to      string

@@ -9,8 +9,8 @@ import (
 
 const oidPBMAC1 = "1.2.840.113549.1.5.14"
 
-// Limits for the size of a PBMAC1 key (RFC 9579). With a shorter key, a MAC could be forged without
-// the password.
+// These limit the size of a PBMAC1 key (RFC 9579). With a key below the minimum, a MAC could be
+// forged without the password.
 const (
 	minMACKeyBytes = 20
 	maxMACKeyBytes = 64

@@ -9,14 +9,19 @@ import (
 	"gregor/internal/metadata"
 )
 
-// scramModels chooses, for an unknown user name, the real user whose iteration count and salt
-// format the decoy imitates.
+// scramModels helps to hide which SCRAM users exist. A login with an unknown name gets a fake
+// challenge (see [sasl.Decoy]), which imitates the iteration count and salt format of a real user.
+// scramModels chooses that user.
 //
-// It uses rendezvous hashing: each real user gives the name a score, and the highest score wins. So
-// iteration counts have the same distribution among unknown names as among real users, and all
-// nodes choose the same user. Adding or changing a user affects only that user's share of the
-// names. The scores depend on the cluster id, which unauthenticated clients do not know, and on no
-// password; see [sasl.Decoy].
+// It uses rendezvous hashing: the name gets a score for each real user, and the highest score wins.
+// This has three effects:
+//
+//   - Iteration counts are distributed among unknown names as they are among real users.
+//   - All nodes choose the same user.
+//   - Adding or changing a user affects only the names for which that user wins.
+//
+// The scores depend on the cluster id, which unauthenticated clients do not know. They do not
+// depend on any password.
 type scramModels struct {
 	known atomic.Pointer[scramModelList]
 }
@@ -32,8 +37,8 @@ type scramModel struct {
 	user *metadata.UserScramCredentialRecord
 }
 
-// choose returns the real user whose credential is imitated if name is unknown, or nil if the
-// mechanism has no users.
+// choose picks the real user on whom the fake SCRAM challenge for an unknown user name is modelled.
+// It returns nil if the mechanism has no users.
 func (m *scramModels) choose(image *metadata.Image, mechanism int8, name string) (chosen *metadata.UserScramCredentialRecord) {
 	seed := seedOf(name)
 	var highest uint64

@@ -173,9 +173,9 @@ func filesAt(location string) (paths []string, err error) {
 	return paths, err
 }
 
-// readFile reads the CRLs in a file. before is the result of the previous read, and is returned if
-// the file is unchanged. If inDirectory is set, files of other kinds, such as certificates and
-// keys, are ignored.
+// readFile reads the CRLs in a file. If the file is unchanged, it returns the result of the
+// previous read, which the caller passes in. If the file was found by listing a directory
+// (inDirectory), it may be a certificate or a key instead, and is then ignored.
 func readFile(path string, before *file, inDirectory bool) *file {
 	if before == nil {
 		before = &file{}

@@ -35,8 +35,9 @@ var current = sync.OnceValue(func() build {
 	return recorded(strings.TrimSpace(versionFile), info)
 })
 
-// recorded combines the release number with the state of the repository that the go command has
-// recorded in info, which may be nil.
+// recorded returns the version and commit of this binary. It combines the release number with the
+// Git information that `go build` has embedded, giving for example 1.2.0+g1a2b3c4.dirty. The info
+// argument may be nil.
 func recorded(number string, info *debug.BuildInfo) build {
 	// In a program that imports gregor, info describes the repository of that program.
 	settings := map[string]string{}

@@ -2,8 +2,8 @@ package health
 
 import "time"
 
-// AutomaticBalancingBlocked means that automatic balancing cannot proceed. The subject is
-// "brokers", or the name of the blocked work.
+// AutomaticBalancingBlocked means that automatic balancing cannot proceed. The problem is reported
+// under the name of the blocked task, or under "brokers".
 const AutomaticBalancingBlocked Kind = "automatic_balancing_blocked"
 
 // automaticKinds are the problems of automatic balancing.
@@ -11,7 +11,8 @@ func automaticKinds() []Description {
 	return []Description{{
 		Kind:     AutomaticBalancingBlocked,
 		Severity: Warning,
-		// A dead broker blocks the work for a few seconds, until the controller fences it.
+		// Do not warn at once: a dead broker blocks balancing for a few seconds, until the
+		// controller fences it.
 		GracePeriod: 15 * time.Second,
 		AlertAfter:  5 * time.Minute,
 		Summary:     "Automatic balancing is on, but cannot do its work.",

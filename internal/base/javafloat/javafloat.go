@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Format returns the text of a number of 32 or 64 bits, such as 1.0, 1.5E10, NaN or -Infinity.
-// Magnitudes below 10^-3 and from 10^7 get an exponent.
+// Format formats a 32-bit or 64-bit float as Java does, for example as 1.0, 1.5E10, NaN or
+// -Infinity. It uses an exponent if the magnitude is below 10^-3, or at least 10^7.
 func Format(f float64, bits int) string {
 	return strings.Trim(string(AppendJSON(nil, f, bits)), `"`)
 }

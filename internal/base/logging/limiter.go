@@ -13,25 +13,23 @@ const (
 	// which a [Limiter] reports how many lines it has suppressed.
 	LimitInterval = time.Minute
 
-	// maxShares and maxLines limit the budgets (shares) and the remembered log lines in each of a
-	// Limiter's two tables, which keeps a table at a few megabytes. A single client cannot fill a
-	// table: it gets one budget for each class of lines, and the program defines at most a few
-	// hundred classes.
+	// These limits keep each table of a Limiter at a few megabytes. maxShares limits the tracked
+	// pairs of a client and a kind of line. maxLines limits the remembered lines. A single client
+	// cannot fill a table, because there are at most a few hundred kinds of lines.
 	maxShares = 10_000
 	maxLines  = 50_000
-	// minShare is the number of distinct lines that a client may log in each class, even if the
-	// Limiter's table has reached maxLines.
+	// minShare is how many different lines of each kind a client may always cause to be logged. It
+	// applies even when the limit for all clients together, maxLines, is reached.
 	minShare = 3
 )
 
-// Limiter limits the rate of log lines that clients can trigger. Each pair of a source (a client)
-// and a class (a kind of line) has its own budget, called a share. So a flood suppresses neither
-// the lines of other sources nor other classes from the same source. Every suppressed line is
-// counted and reported.
+// Limiter limits the rate of log lines that clients can trigger. Each client (the source) has a
+// separate budget for each kind of line (the class). So a flood of one kind from one client
+// suppresses nothing else. Every suppressed line is counted and reported.
 //
-// The shares of users and of anonymous addresses are in separate tables, so clients without a login
-// cannot crowd out users. When a table is full, all further sources use one common share for each
-// class.
+// The budgets of logged-in users and of anonymous addresses are in separate tables, so anonymous
+// clients cannot crowd out users. When a table is full, all further clients share one budget for
+// each class.
 type Limiter struct {
 	size   int
 	report func(LeftOut)
@@ -48,8 +46,8 @@ type Limiter struct {
 	reporting sync.Mutex
 }
 
-// LeftOut counts the suppressed lines of one source and class. It excludes repetitions that Allow
-// has already returned in its count.
+// LeftOut counts the suppressed log lines of one kind from one client. It does not include
+// repetitions whose count was already logged with a later occurrence of the line.
 type LeftOut struct {
 	Source  Source
 	Class   string
@@ -71,7 +69,7 @@ type share struct {
 	// lines contains the recently written lines. The key is a hash of the text, because a client
 	// can make the text very long.
 	lines map[uint64]line
-	// spent is the total cost that Spend has charged since the last sweep.
+	// spent is how many lines Spend has counted against this budget in the current minute.
 	spent  int
 	excess int
 }
@@ -81,9 +79,9 @@ type line struct {
 	repeats int // repeats counts the occurrences since the line was last written.
 }
 
-// NewLimiter returns a Limiter that allows size lines a minute for each source and class. It passes
-// the counts of suppressed lines to report, which must not call the Limiter. The caller must call
-// Close.
+// NewLimiter returns a Limiter that allows the given number of lines a minute for each client and
+// kind of line. The report function receives the counts of suppressed lines, and must not call the
+// Limiter. The caller must call Close.
 func NewLimiter(size int, report func(LeftOut)) *Limiter {
 	return &Limiter{size: size, report: report, seed: maphash.MakeSeed()}
 }
@@ -97,9 +95,11 @@ func NewLogLimiter(log *slog.Logger) *Limiter {
 	})
 }
 
-// Allow reports whether a line may be written now. Each distinct text is allowed once a minute,
-// within the budget of its source and class. times is the number of occurrences since the line was
-// last written. class must come from a fixed set of strings.
+// Allow reports whether a line may be logged now. The same text is allowed once a minute. The
+// number of different texts is limited too, separately for each source and class of message. The
+// class must come from a fixed set of strings.
+//
+// The times result counts the occurrences of the line since it was last logged.
 func (l *Limiter) Allow(source Source, class, text string) (times int, ok bool) {
 	hash, now := maphash.String(l.seed, text), time.Now()
 	l.mu.Lock()
@@ -126,8 +126,8 @@ func (l *Limiter) Allow(source Source, class, text string) (times int, ok bool) 
 	return known.repeats + 1, true
 }
 
-// Spend is like Allow, but does not suppress repetitions. The event counts as the given number of
-// lines (cost) against the budget of the source and class.
+// Spend reports whether an event may be logged, and if so counts it as cost lines against the limit
+// for its source and class. Unlike Allow, it does not suppress repetitions.
 func (l *Limiter) Spend(source Source, class string, cost int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -181,8 +181,8 @@ func (l *Limiter) Close() {
 	l.Reset()
 }
 
-// sweep forgets the expired lines, or every line if all is set, and reports the counts of
-// suppressed lines.
+// sweep forgets the lines that were logged long enough ago, and reports how many lines were
+// suppressed. If the argument is true, it forgets every line.
 func (l *Limiter) sweep(all bool) {
 	l.reporting.Lock()
 	defer l.reporting.Unlock()
@@ -209,8 +209,8 @@ func (t *table) sweep(now time.Time, all bool) (reports []LeftOut) {
 		s.spent, s.excess = 0, 0
 		for hash, known := range s.lines {
 			keep := LimitInterval
-			// Remember a line with suppressed repetitions for one more interval. If the line occurs
-			// again, Allow returns the number of repetitions, and no separate report is needed.
+			// If repetitions of a line were suppressed, remember the line twice as long. Should it
+			// occur again, the count is logged with it, and needs no separate report.
 			if known.repeats > 0 {
 				keep *= 2
 			}

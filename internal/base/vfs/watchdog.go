@@ -18,10 +18,11 @@ const (
 )
 
 // Watchdog detects that the disk of a directory hangs. It probes the disk five times per timeout,
-// by writing and syncing one byte. The disk counts as hung when a single system call of a probe has
-// not returned within the timeout, and until a later probe finishes in time. So a long queue of
-// other work or the sync of a large file is not a hang, and neither is a call that returns an
-// error.
+// by writing and syncing one byte.
+//
+// The disk counts as hung once a single system call of a probe takes longer than the timeout. It
+// counts as healthy again when a later probe finishes in time. A long queue of other work, the slow
+// sync of a large file and an I/O error do not count as hangs.
 //
 // A nil Watchdog is valid, and never reports a hang.
 type Watchdog struct {

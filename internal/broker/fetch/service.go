@@ -43,9 +43,9 @@ type Request interface {
 	Ahead() int
 	// Release frees the request's buffer. The request body must not be used afterwards.
 	Release()
-	// OnEnd registers functions that must not block: closed is called if the connection closes,
-	// draining if the server shuts down. If that has already happened, OnEnd calls the function at
-	// once.
+	// OnEnd registers two callbacks, which must not block. The first is called when the connection
+	// closes, and the second when the server shuts down. If the event has already happened, its
+	// callback is called at once.
 	OnEnd(closed, draining func())
 	// Resume runs a task on a worker, which may block until the client has read the response. It
 	// returns false if the server is closed, and with it the connection.

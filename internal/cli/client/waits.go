@@ -94,8 +94,8 @@ func whyNoLeader(t kmsg.MetadataResponseTopic, running []kmsg.MetadataResponseBr
 	return ""
 }
 
-// note records why the tool is waiting. It prints each cause once, when the wait has lasted longer
-// than the duration quiet. An empty cause means that the wait is over.
+// note records why the tool is waiting, and prints each cause once. The quiet argument is how long
+// the wait must last before anything is printed. An empty cause means that the wait is over.
 func (w *waitReporter) note(what awaited, cause string, quiet time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

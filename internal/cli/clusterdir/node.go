@@ -119,7 +119,8 @@ func (n *Node) Set(key, value string) {
 	})
 }
 
-// change replaces the value of each property with to(key, value).
+// change calls the given function for each property, and replaces the property's value with the
+// result.
 func (n *Node) change(to func(key, value string) string) {
 	text, _ := properties.Edit(n.Text(), func(key, old string) (string, bool) {
 		value := to(key, old)
@@ -134,8 +135,8 @@ func (n *Node) Remove(keys ...string) {
 	n.setText(text)
 }
 
-// RemoveComment removes the comment lines that have the suffix end, and reports whether it found
-// any.
+// RemoveComment removes the comment lines that end with the given text, and reports whether it
+// found any.
 func (n *Node) RemoveComment(end string) bool {
 	before := n.text
 	n.setText(regexp.MustCompile(`(?m)^#.*`+regexp.QuoteMeta(end)+`\n`).ReplaceAllString(n.text, ""))
@@ -148,9 +149,12 @@ const (
 	startEnds   = "End of the lines of gregor up."
 )
 
-// SetForStart replaces the block of key=value settings that gregor up writes at each start. The
-// block comes last, so it overrides the operator's settings without deleting them. owned lists all
-// keys that gregor up may write; any other key in the old block is preserved.
+// SetForStart replaces the block of key=value lines that `gregor up` writes into the node's
+// properties file at each start. The block comes last, so it overrides the operator's settings
+// without deleting them.
+//
+// The owned argument lists all keys that `gregor up` may write. Any other key in the old block is
+// preserved.
 func (n *Node) SetForStart(owned, settings []string) {
 	before, rest, _ := strings.Cut(n.text, paragraph(startBegins, nil))
 	previous, after, _ := strings.Cut(rest, paragraph(startEnds, nil))

@@ -64,7 +64,7 @@ func (s *shareConsumer) printAndAcknowledge(fetches kgo.Fetches, out *bufio.Writ
 		switch err := s.format(out, records[i]); {
 		case err == nil:
 			outcomes = append(outcomes, s.printed)
-		case out.Flush() != nil: // the output has failed, not the record
+		case out.Flush() != nil: // the output cannot be written, so the record is not at fault
 			failed = err
 		case s.skips(err):
 			fmt.Fprintf(s.io.Err, "ERROR Error processing message, rejecting this message: %v\n", err)

@@ -74,8 +74,9 @@ func runLinks(dir string, names []string, remove bool, io tool.IO) error {
 	return err
 }
 
-// withoutConfluents drops the names without .sh that other files already use, because Confluent's
-// tools may be installed in the same directory.
+// withoutConfluents returns the link names that do not collide with Confluent's tools, which may be
+// installed in the same directory. Those tools have no .sh suffix. So a name such as kafka-topics
+// is dropped, with a warning, if another file already has it.
 func withoutConfluents(program, dir string, names []string, io tool.IO) (free []string) {
 	for _, name := range names {
 		file := filepath.Join(dir, name)

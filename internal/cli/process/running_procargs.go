@@ -6,9 +6,15 @@ import (
 	"strings"
 )
 
-// readProcArgs takes Args and Program from kern.procargs2 of macOS, unless the data is incomplete.
-// The data has the number of arguments, the path that was executed, padding, the arguments and the
-// environment. This file has no build tag, so that its test runs everywhere.
+// readProcArgs sets p.Args and p.Program from the result of the macOS sysctl kern.procargs2. It
+// does nothing if the data is incomplete. The data contains, in order:
+//
+//   - the number of arguments
+//   - the path of the executable, followed by padding
+//   - the arguments
+//   - the environment
+//
+// This file has no build tag, so that its test runs everywhere.
 func (p *Running) readProcArgs(data []byte) {
 	if len(data) < 4 {
 		return

@@ -37,8 +37,10 @@ func (o *options) connect(warnings io.Writer) (*registry.Client, error) {
 	return client.Registry(props, warnings)
 }
 
-// inheritSecurity applies the TLS and login settings for brokers to the registry connection. It
-// requires HTTPS and, if bootstrap.servers is set, a registry on one of those hosts.
+// inheritSecurity reuses the tool's TLS and SASL settings for its connection to the schema
+// registry. It fails unless the registry's URL uses HTTPS. If bootstrap.servers is set and does not
+// include the registry's host, it only prints a warning, so that the password is not sent to
+// another machine.
 func inheritSecurity(props map[string]string, warnings io.Writer) (map[string]string, error) {
 	urls, bootstrap := props[client.RegistryURLKey], props["bootstrap.servers"]
 	protocol := strings.ToUpper(props["security.protocol"])

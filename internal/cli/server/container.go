@@ -18,8 +18,8 @@ import (
 // wait for.
 const containerStarted = "Transitioning from RECOVERY to RUNNING. Kafka Server started"
 
-// ContainerCommand returns the command `gregor container`, which the image runs. It calls serve
-// before the broker starts.
+// ContainerCommand returns the command `gregor container`, which the container image runs. The
+// serve function is called before the broker starts, to apply process-wide settings.
 func ContainerCommand(serve func()) tool.Command {
 	return tool.Command{
 		Name: "container", Summary: "Start a broker from the variables of Apache Kafka's container image.", NoArgs: true, Raw: true,

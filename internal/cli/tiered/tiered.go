@@ -141,8 +141,8 @@ func storeOfBrokers(ctx context.Context, cluster admin.Client) (setup.Storage, e
 		return setup.Storage{}, errors.New("the brokers do not show their key for the store. " +
 			advice + ", or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}
-	// Prefer the key from the environment. The brokers' credentials file or role is not available
-	// on this machine.
+	// If the environment has an AWS access key, use it instead of the brokers' credential settings.
+	// These may name a file or a role that is not available on this machine.
 	if hasOwnKey {
 		delete(props, "rsm.config.storage.aws.access.key.id")
 		delete(props, "rsm.config.storage.aws.credentials.file")

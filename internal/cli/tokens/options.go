@@ -119,7 +119,7 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 	return f.describeTokens(ctx, cluster, owners)
 }
 
-// principal is a user as "User:ann".
+// principal is a Kafka principal. For "User:ann", the kind is User and the name is ann.
 type principal struct{ kind, name string }
 
 func (p principal) String() string { return p.kind + ":" + p.name }

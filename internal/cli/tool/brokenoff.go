@@ -8,7 +8,7 @@ import (
 	"gregor/internal/base/neterr"
 )
 
-// BrokenOff is the message for errors that satisfy IsBrokenOff.
+// BrokenOff is the message that a tool prints if its connection is lost during a request.
 const BrokenOff = "The connection ended without an answer. The server has stopped or hangs, " +
 	"or its listener requires TLS or SASL: check security.protocol in the --command-config file."
 

@@ -23,15 +23,15 @@ import (
 type storeNote struct {
 	// Data is the path of the data directory that last used the store.
 	Data string `json:"data"`
-	// Unclaimed is set if up has copied the store, and the cluster has not yet claimed ownership of
-	// the copy.
+	// Unclaimed is set if `gregor up` has made this store by copying another one, and has not yet
+	// made the cluster its owner with `gregor tiered claim`.
 	Unclaimed bool `json:"unclaimed"`
 }
 
 func noteFile(store string) string { return filepath.Join(store, "gregor", "up.json") }
 
-// readNote reads gregor/up.json from a tiered store. If the file is missing or invalid it returns
-// the zero value, so that up neither rejects the store nor claims ownership of it.
+// readNote reads gregor/up.json from a tiered store. If the file is missing or invalid, it returns
+// the zero value. `gregor up` then uses the store without trying to change its owner.
 func readNote(store string) (note storeNote) {
 	text, _ := os.ReadFile(noteFile(store))
 	_ = json.Unmarshal(text, &note)
@@ -51,10 +51,13 @@ func (n storeNote) write(store string) error {
 	return err
 }
 
-// checkLeftover returns an error if the data directory was just moved next to a tiered store that
-// another cluster left behind. In such a store, up.json names the data directory's current path,
-// whereas in a store that moved with the data it would name the former path. up.json is updated
-// only after a successful start, by which time the brokers have recorded the new path too.
+// checkLeftover returns an error if the data directory was just moved, and the tiered store next to
+// its new location belongs to another cluster.
+//
+// The store's up.json names the data directory that last used it. Suppose that the data has moved
+// from A to B. A store that moved along with it still names A. A store that already names B was
+// left behind by other data. Later starts cause no false alarm: by the time up.json is changed to
+// B, the brokers have recorded B too, and no move is detected.
 func (s *start) checkLeftover() error {
 	former := s.formerDir()
 	if former == "" || tool.SameFile(former, s.dir) || !tool.SameFile(readNote(s.store()).Data, s.dir) {
@@ -65,11 +68,13 @@ func (s *start) checkLeftover() error {
 		former, s.store(), s.dir, former+clusterdir.StoreSuffix, noteFile(s.store()))
 }
 
-// adoptStore updates up.json in the tiered store once the brokers are serving. If the store is a
-// copy that this cluster does not own yet, adoptStore runs `gregor tiered claim` in the background
-// until stop is called. connect contains that tool's connection options. Forcing the claim is safe:
-// no other cluster writes to the copy, and any segments that the claim gives up remain in the
-// original store.
+// adoptStore records in the remote store's up.json which data directory uses the store. It is
+// called once the brokers are serving.
+//
+// The store may be a copy that this cluster does not own yet. In that case adoptStore runs `gregor
+// tiered claim --force` in the background, with the connection options in connect, until stop is
+// called. Forcing is safe: no other cluster writes to the copy, and any segments that the command
+// abandons remain in the original store.
 func (s *start) adoptStore(ctx context.Context, connect []string, say func(string)) (stop func()) {
 	if !s.tiered.Seen() {
 		return func() {}

@@ -48,8 +48,8 @@ func (f *consumerFlags) run(ctx context.Context, io tool.IO) error {
 	c.events.print(newEvent("startup_complete"))
 	cl.AddConsumeTopics(f.topic.Value())
 	err = c.consume(ctx, grace, cl)
-	// Kafka's tool prints shutdown_requested when its process begins to end. Without a signal, that
-	// is after shutdown_complete.
+	// Print the events in the same order as Kafka's tool. After a signal, shutdown_requested comes
+	// before shutdown_complete. Otherwise it comes after it.
 	interrupted := ctx.Err() != nil
 	if interrupted {
 		c.events.print(newEvent("shutdown_requested"))
@@ -98,8 +98,8 @@ func (c *consumer) configure(props map[string]string) (opts []kgo.Opt, err error
 	return opts, nil
 }
 
-// consume polls until ctx ends. Commits use the longer-lived context grace, so that the records of
-// the last poll are committed even after Ctrl-C.
+// consume polls until ctx ends. Offset commits use the second context, which outlives ctx, so that
+// the records of the last poll are committed even after Ctrl-C.
 func (c *consumer) consume(ctx, grace context.Context, cl *kgo.Client) error {
 	if err := client.CheckAccess(ctx, cl, c.io.Err); err != nil {
 		return err
@@ -142,7 +142,7 @@ func fatalError(fetches kgo.Fetches) error {
 	for _, e := range fetches.Errors() {
 		switch {
 		case errors.Is(e.Err, kerr.FencedMemberEpoch), errors.Is(e.Err, kerr.RebalanceInProgress):
-			// The client rejoins the group.
+			// These errors are not fatal, because the client rejoins the group by itself.
 		case errors.Is(e.Err, kerr.OffsetOutOfRange), strings.Contains(e.Err.Error(), "no prior committed offset"):
 			return client.FetchError(e.Topic, e.Partition,
 				errors.New("the group has no valid offset, and --reset-policy is none. Use earliest or latest."))

@@ -84,8 +84,9 @@ func (m *Machine) acceptStarts(
 	return rt
 }
 
-// planReset marks the partitions of starts as initializing in l, and returns the work that stores
-// their new start offsets.
+// planReset prepares to reset a share group's start offsets. The starts argument has the new
+// offsets, by topic and partition. planReset notes in l that these partitions are being
+// initialized, and returns the changes that the share coordinators must make.
 func (m *Machine) planReset(g *epochGroup, l stateLedger, starts map[records.UUID]map[int32]int64) Work {
 	w := Work{Group: g.id, Reset: true}
 	for _, id := range sortedIDs(starts) {
@@ -114,7 +115,9 @@ func (m *Machine) deleteShareOffsets(
 	case len(g.members) > 0:
 		return fail(kerr.NonEmptyGroup, notEmptyText)
 	}
-	chosen := map[records.UUID]bool{} // by id, because a topic in the trash may have the same name
+	// Identify the topics by id. A deleted topic that can still be restored may have the same name
+	// as a live one.
+	chosen := map[records.UUID]bool{}
 	for _, t := range req.Topics {
 		if topic := m.cluster.Topics.Topic(t.Topic); topic != nil {
 			chosen[topic.ID] = true

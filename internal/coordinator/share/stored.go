@@ -27,7 +27,8 @@ type storedState struct {
 const batchesPerWrite = 5000
 
 // ask sends a request to the share coordinator, and translates its error. It retries while the
-// coordinator is unavailable, so the window and its locks survive a failover of the coordinator.
+// coordinator is unavailable, so that consumers keep their acquired records during a coordinator
+// failover.
 func (p *partition) ask(op sharestate.Op, leaderEpoch int32, s sharestate.State) (sharestate.State, error) {
 	s.StateEpoch = p.stored.epoch
 	s.LeaderEpoch = leaderEpoch
@@ -37,7 +38,8 @@ func (p *partition) ask(op sharestate.Op, leaderEpoch int32, s sharestate.State)
 		p.stored.confirmedMs = p.m.clock.MonotonicMs()
 		return r.State, nil
 	case r.Err == kerr.FencedLeaderEpoch && p.replica.Leadership().Epoch > leaderEpoch:
-		// This broker may also lead the newer epoch.
+		// The request had an old leader epoch, but this broker may be the leader in the new epoch
+		// too. So report outdated state, and not a lost leadership.
 		return s, errStale
 	case r.Err == kerr.FencedLeaderEpoch:
 		return s, replica.ErrNotLeader
@@ -55,7 +57,8 @@ func (p *partition) ask(op sharestate.Op, leaderEpoch int32, s sharestate.State)
 	return s, flight.Refusal{Err: kerr.UnknownServerError, Text: r.Text}
 }
 
-// load reads the state from the share coordinator, and creates the window.
+// load reads the partition's state from the share coordinator, and rebuilds the in-memory state of
+// the in-flight records from it.
 func (p *partition) load() error {
 	s, err := p.ask(sharestate.Read, p.leaderEpoch, sharestate.State{})
 	if err != nil {
@@ -113,12 +116,16 @@ func (p *partition) firstOffset() (int64, error) {
 	return found.Offset, err
 }
 
-// store sends the requests of a round to the share coordinator.
+// store writes the partition's pending changes to the share coordinator. When necessary, it also
+// checks that the stored state has not been replaced in the meantime. That check takes two
+// requests:
 //
-// Comparing the state takes two requests. The summary reveals a reset, a deletion, and most cases
-// of a recreated group. If a recreated state happens to have the same epoch and start offset, the
-// write reveals it: the coordinator refuses even an empty write to a state that no leader has read.
-// The summary comes first, because Apache Kafka's coordinator would accept that write.
+//  1. Reading the state's summary detects an offset reset, a deletion, and most cases of a
+//     recreated group.
+//  2. A write, even an empty one, detects a recreated group that happens to have the same epoch and
+//     start offset. gregor's coordinator refuses writes to a state that no leader has read.
+//
+// The summary must come first, because Apache Kafka's coordinator would accept the write.
 func (p *partition) store(r round) error {
 	isNewEpoch := r.leaderEpoch != p.leaderEpoch
 	isOverdue := p.m.clock.MonotonicMs()-p.stored.confirmedMs >= idleTime.Milliseconds()
@@ -151,9 +158,11 @@ func (p *partition) compareSummary() error {
 	return nil
 }
 
-// write stores changes, in several requests if they are large. It sends a request even if there are
-// no changes. A failure halfway is safe: no acknowledgement has been confirmed, and each stored
-// batch is valid without the others.
+// write stores state changes at the share coordinator, in several requests if they are large. It
+// sends a request even if there are no changes.
+//
+// A failure halfway is safe. No consumer has been told yet that its acknowledgement succeeded, and
+// each stored batch is valid without the others.
 func (p *partition) write(changes sharestate.State) error {
 	rest := changes.Batches
 	for {
@@ -170,14 +179,17 @@ func (p *partition) write(changes sharestate.State) error {
 	}
 }
 
-// continueIn registers a new leader epoch of this broker with the coordinator. It returns an error
-// unless the window, with its locks and delivery counts, is still valid.
+// continueIn tells the share coordinator that this broker now leads the partition in a newer epoch.
+// It returns nil if the acquisition locks and delivery counts in memory are still valid. Otherwise
+// the partition must be loaded again.
 //
-// Another broker may have led in an intermediate epoch that this replica never saw. But a leader
-// reads the state before it delivers or stores anything, and that read fences all earlier epochs.
-// So if our read in the old epoch succeeds, no other leader has acted so far. After our read in the
-// new epoch, no intermediate leader can store anything. If such a leader stored something between
-// our two reads, the results differ, and the partition is loaded again.
+// They are invalid if another broker has acted as the leader in between. Every leader reads the
+// state before it acts, and that read fences all earlier epochs. So continueIn reads the state
+// twice:
+//
+//  1. It reads in the old epoch. Success proves that no other leader has acted so far.
+//  2. It reads in the new epoch. From then on, no leader in between can store anything.
+//  3. It compares the results, which differ if such a leader stored something between the reads.
 func (p *partition) continueIn(leaderEpoch int32) error {
 	before, err := p.ask(sharestate.Read, p.leaderEpoch, sharestate.State{})
 	if err != nil {

@@ -5,25 +5,25 @@ import (
 	"slices"
 )
 
-// history records the outcomes of a producer's earlier transactions, so that the coordinator can
-// repeat them to a partition leader whose log has lost their markers (docs/decisions, number 44).
-// Which fields are used depends on the transaction version.
+// history records whether a producer's earlier transactions committed or aborted. If a partition
+// has lost their markers, its leader can learn the outcomes from the coordinator (docs/decisions,
+// number 44). Which fields are used depends on the transaction version.
 type history struct {
-	committed epochRange // version 2: the latest unbroken range of epochs that committed
-	commits   positions  // version 1: the last commit marker in each log
-	aborts    positions  // version 1: the last abort marker in each log
+	committed epochRange // transaction version 2: the latest consecutive epochs that committed
+	commits   positions  // transaction version 1: the last commit marker in each log
+	aborts    positions  // transaction version 1: the last abort marker in each log
 }
 
-// These limit the number of marker positions in a history, because every record of the
-// transactional id contains the whole history. Aborts get more room: they are rare, and forgetting
-// an abort can expose aborted records to consumers.
+// These limit how many positions of commit and abort markers are remembered for a producer. The
+// limits are needed because each of its records in __transaction_state repeats all positions.
+// Aborts get more room: they are rare, and forgetting one can expose aborted records to consumers.
 const (
 	maxCommits = 100
 	maxAborts  = 1000
 )
 
-// inNextEpoch returns the history without its marker positions, which are valid only within one
-// producer epoch.
+// inNextEpoch returns the part of h that stays valid when the producer's epoch is bumped. It keeps
+// the range of epochs that committed, and drops the log positions of commit and abort markers.
 func (h history) inNextEpoch() history { return history{committed: h.committed} }
 
 // withCommitOf returns h with epoch added to the committed epochs. It is used for transaction
@@ -54,8 +54,8 @@ func (h history) hasAbortAfter(p Position) bool {
 	return slices.ContainsFunc(h.aborts.decode(), p.precedes)
 }
 
-// hasOnlyCommitsAfter reports whether the history has a commit marker, but no abort marker, after p
-// in the same log.
+// hasOnlyCommitsAfter looks at the producer's known markers that follow position p in the same log.
+// It reports whether they include a commit and no abort.
 func (h history) hasOnlyCommitsAfter(p Position) bool {
 	return slices.ContainsFunc(h.commits.decode(), p.precedes) && !h.hasAbortAfter(p)
 }

@@ -15,10 +15,11 @@ import (
 // Machine is the transaction coordinator of one partition of __transaction_state. It implements
 // [coordinator.Machine].
 //
-// Its hard state is rebuilt from the log: the stored part of each transaction. lastEpoch is soft
-// state. The stored states show which transactions are open or being ended. The machine does not
-// track the delivery of markers. It sends all markers of a transaction once, when the decision to
-// end it is committed, and again after an election.
+// After a failover, the machine learns from the log which transactions are open or being ended. A
+// producer's previous epoch (lastEpoch) is kept only in memory, and is lost.
+//
+// The machine does not track the delivery of markers. It sends all markers of a transaction when
+// the decision to end it is committed, and again after an election.
 type Machine struct {
 	config func() Config
 	logger *slog.Logger
@@ -27,7 +28,8 @@ type Machine struct {
 	// holdsUpRestore reports whether the restore of a deleted topic waits for a transaction to end.
 	// See Trash.HoldsUpRestore.
 	holdsUpRestore func(producerID int64, partitions []ident.TopicPartition) bool
-	// presentStint looks up the Stint of a partition in the current metadata. See Options.Stint.
+	// presentStint returns since when a partition has been in the metadata without a break. A
+	// partition may miss transaction markers while it is absent.
 	presentStint func(ident.TopicPartition) Stint
 
 	txns     map[string]*transaction
@@ -75,7 +77,7 @@ func (m *Machine) Apply(_ int64, r coordinator.Record) {
 		t = &transaction{id: id, lastEpoch: noProducerEpoch}
 		m.txns[id] = t
 	}
-	if m.abortAt != 0 { // the record comes from a decision, and not from loading
+	if m.abortAt != 0 { // loading is over, so this coordinator has just written the record
 		t.changedNow(s, m.now.MonotonicMs)
 	}
 	t.stored = *s
@@ -90,7 +92,8 @@ func (m *Machine) Apply(_ int64, r coordinator.Record) {
 // Mark does nothing: this log has no transactions.
 func (m *Machine) Mark(int64, coordinator.Marker) {}
 
-// Committed does nothing: the shard delays replies until they are committed.
+// Committed does nothing. The code that runs this machine already holds back each reply until its
+// records are committed.
 func (m *Machine) Committed(int64) {}
 
 // Elected sends the markers of transactions whose end was decided but not completed.

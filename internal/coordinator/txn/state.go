@@ -35,9 +35,10 @@ func stateNamed(name string) (State, bool) {
 	return State(i), i >= 0
 }
 
-// validPrevious lists the possible previous states for each state. With transactions version 2, a
-// transaction without partitions may be aborted although it never started, because its client
-// cannot know whether it has.
+// validPrevious lists, for each state, the states from which it may be entered.
+//
+// PrepareAbort may also follow a state without an open transaction. With transaction version 2, a
+// client cannot always know whether its transaction has started, so it may abort one that has not.
 var validPrevious = map[State][]State{
 	Empty:          {Empty, CompleteCommit, CompleteAbort},
 	Ongoing:        {Ongoing, Empty, CompleteCommit, CompleteAbort},

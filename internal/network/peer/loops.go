@@ -24,7 +24,8 @@ func (c *Conn) write() {
 			c.mu.Unlock()
 			return
 		}
-		// If a caller of Send is writing, it wakes this goroutine again if bytes remain afterwards.
+		// Send may be writing to the socket itself right now. If so, it wakes this goroutine again
+		// in case it leaves bytes unsent.
 		if c.writing || len(c.out) == 0 {
 			c.mu.Unlock()
 			continue
@@ -64,8 +65,8 @@ func (c *Conn) writeAll(v net.Buffers) error {
 			return err
 		}
 	}
-	// Clear the deadline, because direct writes never block and need none. If the connection has
-	// ended, the reader reports the error.
+	// Clear the deadline: when Send writes to the socket itself, it never blocks and needs none.
+	// The error is ignored, because the reading goroutine reports a closed connection.
 	_ = c.net.SetWriteDeadline(time.Time{})
 	return nil
 }

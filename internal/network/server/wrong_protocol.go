@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// unsupportedError reports a request whose key or version is not in the table.
+// unsupportedError reports a request whose API key or version this server does not support.
 type unsupportedError struct {
 	key, version int16
 	size         int // length of the request in bytes
@@ -44,8 +44,9 @@ func describeInvalid(err error) string {
 	}
 	var request *unsupportedError
 	if errors.As(err, &request) && request.key == 0 && request.version == 0 && (request.size == 44 || request.size == 45) {
-		// The first request of a ZooKeeper session has protocol version 0, where Kafka has the API
-		// key and version, and a password of 16 bytes.
+		// This is how ZooKeeper's connect request looks when it is parsed as a Kafka request. Its
+		// protocol version, 0, lies where Kafka has the API key and version. With the usual 16-byte
+		// password it is 44 or 45 bytes long.
 		return "the client speaks ZooKeeper's protocol, but this port serves Kafka's"
 	}
 	return "invalid request"

@@ -14,9 +14,11 @@ import (
 // session. That controller would fence the healthy brokers, and leave its own broker as the last
 // member of every ISR. To prevent this, the controller resigns before the brokers' sessions expire.
 //
-// A change of the controller is always safe, but it restarts all sessions, and so delays the
-// fencing of dead brokers. Missing heartbeats are therefore not enough to resign, nor is a broker's
-// znode, which outlives the broker. The controller sends Hello to the silent brokers, and each
+// Resigning is always safe, but it restarts all sessions, which delays the fencing of dead brokers.
+// So the controller first wants proof that the silent brokers are healthy. A broker's znode is no
+// proof, because it outlives the broker.
+//
+// The controller therefore sends each broker a Hello, which is a gregor-specific request. The
 // broker reads from ZooKeeper before it responds. A broker that is dead, paused, cut off or still
 // loading its logs cannot do that.
 
@@ -24,12 +26,12 @@ const (
 	// minWitnesses is how many brokers must prove to be healthy before a controller that gets no
 	// heartbeats resigns. With a single broker, the network fault could be on either side.
 	minWitnesses = 2
-	// silentTicks is how many timer ticks without a heartbeat make the controller probe the
-	// brokers. Together they last toleratedSilence. Counting ticks instead of time keeps a pause of
-	// this process from looking like silence of the other brokers.
+	// After silentTicks timer ticks without any heartbeat, the controller checks whether the
+	// brokers are alive. It counts ticks instead of measuring time, so that a pause of its own
+	// process does not look like silence of the brokers. toleratedSilence gives the total duration.
 	silentTicks = 8
-	// settledTicks is for how many ticks another controller must stay active before this node
-	// assumes that the brokers can reach it. An unreachable controller resigns much sooner.
+	// Once another controller has stayed active for settledTicks ticks, this node assumes that the
+	// brokers can reach it. An unreachable controller would have resigned much sooner.
 	settledTicks = 4 * silentTicks
 )
 
@@ -38,9 +40,10 @@ type silence struct {
 	self   int32
 	leader int32
 	ticks  int // ticks since the last leader change, heartbeat or probe
-	// resigned is set when this controller resigns, and keeps it from resigning again, so that
-	// unreachable controllers do not rotate forever. It is cleared when a broker reaches this
-	// controller, or when another controller stays active for settledTicks.
+	// resigned is set when this controller resigns because no broker reaches it. It prevents a
+	// second resignation, so that unreachable controllers do not pass the role around forever. It
+	// is cleared when a broker reaches this controller, or when another controller has stayed
+	// active for settledTicks ticks.
 	resigned bool
 }
 
@@ -71,10 +74,12 @@ func (z *zooKeeper) heardFrom(broker int32) {
 	}
 }
 
-// toleratedSilence returns how long the controller may receive no heartbeat before it probes the
-// brokers. The result must exceed the heartbeat interval. It must also leave a margin to the
-// session timeout, because it counts from the newest heartbeat, while the oldest session was
-// renewed up to one interval earlier.
+// toleratedSilence returns how long the controller may go without any heartbeat before it checks
+// whether the brokers are alive.
+//
+// The result must be longer than the heartbeat interval. It must also be well below the session
+// timeout: the wait starts at the last heartbeat of any broker, when the session of another broker
+// may already be one interval closer to expiry.
 func toleratedSilence(session, heartbeat time.Duration) time.Duration {
 	return max(session/2, heartbeat+heartbeat/4, 100*time.Millisecond)
 }
@@ -107,8 +112,8 @@ func (z *zooKeeper) resignWhenUnreachable(ctx context.Context) {
 	}
 }
 
-// hasWitnesses reports whether at least minWitnesses brokers confirm within limit that they could
-// become the controller.
+// hasWitnesses asks the other brokers whether they could become the controller. It reports whether
+// enough of them (minWitnesses) say yes within the time limit.
 func (z *zooKeeper) hasWitnesses(ctx context.Context, limit time.Duration) bool {
 	self := z.o.Member.ID()
 	brokers := slices.Collect(z.controller.Committed().Brokers())
@@ -140,9 +145,11 @@ func (z *zooKeeper) hasWitnesses(ctx context.Context, limit time.Duration) bool 
 	return witnesses.Load() >= minWitnesses
 }
 
-// answerHello answers a Hello request. If the sender is the active controller, the response also
-// states whether this broker could take over. That check may block for a second, which delays no
-// other request, because each Hello has its own connection.
+// answerHello answers Hello, the request with which gregor nodes identify each other. If the active
+// controller asks, the response also says whether this broker could become the controller.
+//
+// Finding that out may block for a second. No other request is delayed, because each Hello has its
+// own connection.
 func (z *zooKeeper) answerHello(from peer.Identity) peer.Identity {
 	who := z.o.Member.Answer(from)
 	if from.NodeID >= 0 && from.NodeID != who.NodeID && from.NodeID == z.controller.Leader() {

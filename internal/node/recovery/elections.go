@@ -312,9 +312,12 @@ func describeElection(plan *Plan, p *leaderless) bool {
 	return true
 }
 
-// describeDivergence warns that unavailable replicas may have different records at offsets that the
-// winner w has too. That can affect w's uncommitted records, and also its committed records if an
-// unclean election may have followed them.
+// describeDivergence adds warnings to the plan about electing the replica w. An unavailable replica
+// may hold different records than w at the same offsets, and these would be lost. That is possible
+// in two cases:
+//
+//   - An unclean election may have happened since w received its last record.
+//   - w has records above its high watermark.
 func describeDivergence(plan *Plan, p *leaderless, w *replica) {
 	if w.end > 0 && max(w.epoch, 0) < w.cleanSince {
 		add(&plan.Losses, "%s: any records that were written after the last one of broker %d, even below offset %d. "+

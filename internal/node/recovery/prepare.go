@@ -138,8 +138,8 @@ func (r *recovery) rebuild(first []metadata.Versioned) (*rebuild.Result, error) 
 		return nil, err
 	}
 	r.plan.Found, r.plan.Steps, r.plan.Losses = result.Found, result.Changes, result.Losses
-	// A dedicated controller has no partitions. So an empty result is credible only if the sources
-	// include a broker's directory.
+	// Finding no metadata and no topics may mean that the cluster is empty. Believe that only if a
+	// broker's log directory was searched, because a dedicated controller never stores partitions.
 	hasSeenBroker := r.Config.Roles().Broker || len(r.Directories)+len(r.Empty) > len(r.own)
 	if result.Chosen == nil && result.Image.NumTopics() == 0 && !hasSeenBroker {
 		return nil, errNoSource
@@ -152,9 +152,9 @@ var errNoSource = errors.New(
 
 const exportAdvice = "On another machine, `gregor recover --config FILE --export OUT` writes a file for --from"
 
-// notNeeded returns the error for a recovery whose sources add nothing to the existing metadata.
-// Such a recovery would be harmful: by raising the offsets, it would make brokers accept stale
-// metadata that they rightly refuse now.
+// notNeeded returns the error for a recovery that has found nothing beyond the existing metadata.
+// Going ahead would be harmful. A recovery raises the offsets of the metadata log, so stale
+// metadata would look new, and brokers that rightly refuse it now would accept it.
 func notNeeded(where string, result *rebuild.Result) error {
 	unseen := ""
 	if len(result.Unseen) > 0 {
@@ -186,9 +186,9 @@ func (r *recovery) addLastSteps() {
 	add(&r.plan.Next, "When all is well, remove on each node what was set aside: %s", logfile.RemoveSetAsideCommand)
 }
 
-// locked calls change while this process holds the locks of the node's directories. If create is
-// not empty, it is the path of a directory to create first. Other directories are skipped if they
-// have no lock file.
+// locked locks the node's log directories, runs the change function, and unlocks them. It skips
+// directories that have no lock file. The create argument may name one directory that is created
+// first and always locked.
 func (r *recovery) locked(create string, change func() error) error {
 	if create != "" {
 		if err := vfs.MakeDir(r.FS, create); err != nil {
@@ -211,9 +211,9 @@ func (r *recovery) locked(create string, change func() error) error {
 		}
 		locks = append(locks, lock)
 	}
-	// The plan was made without locks. A node that has run since then may have committed metadata
-	// that the plan would overwrite. Under the locks no node can start, so this check stays valid
-	// until change returns.
+	// Check that the directories have not changed since the plan was made, when they were not
+	// locked. A node may have run in between, and committed metadata that the plan would overwrite.
+	// From here on, the locks keep any node from starting.
 	if r.fingerprint() != r.unchanged {
 		return fmt.Errorf("%w: this node's directories have changed since they were read; stop it, and run the command again", ErrRunning)
 	}

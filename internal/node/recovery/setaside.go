@@ -101,8 +101,9 @@ func (r *removal) readDirectories(o Options) error {
 			r.readSnapshot(file, d)
 		}
 	}
-	// Read the metadata log after the node states, so that the log of a running node cannot appear
-	// older than its state.
+	// Read the metadata log only after the gregor-node.json files, which record how far the log has
+	// got. The node may be running, so in the opposite order the log could seem to have lost its
+	// newest records.
 	if !o.Config.OnZooKeeper() {
 		c, err := loadMetadataLog(r.fs, filepath.Join(o.Config.MetadataDir(), metalog.TopicDir), rebuild.Replaced, "")
 		if err == nil && c.Covers(r.own) {
@@ -181,16 +182,19 @@ func (r *removal) whyNeeded(a aside) string {
 	return ""
 }
 
-// isFromBeforeRecovery reports whether a stray log was last written before a recovery raised its
-// partition's leader epoch. A reassignment copies a replica before it removes it, but a replica
-// that a recovery has left out may have the only copy of some records.
+// isFromBeforeRecovery reports whether a stray log was last written before `gregor recover` rebuilt
+// the metadata. That shows in the leader epoch, which a recovery raises by a large step.
+//
+// Such a log may hold the only copy of some records. Unlike a reassignment, a recovery can drop a
+// replica without copying it first.
 func (r *removal) isFromBeforeRecovery(a aside, p *metadata.Partition) bool {
 	in, err := logfile.Inspect(r.fs, a.path())
 	return err != nil || rebuild.IsRecovered(r.current.Image) && int64(in.LatestEpoch)+metalog.RecoveryEpochGap <= int64(p.LeaderEpoch)
 }
 
-// isForgotten reports whether the set-aside metadata log old contains the topic id, while the
-// current metadata has neither the topic nor a record of its deletion.
+// isForgotten reports whether a topic has vanished from the metadata without a record of its
+// deletion. That is so if the given former metadata log has the topic, but the current metadata
+// lists it neither as existing nor as deleted.
 func (r *removal) isForgotten(old aside, id metadata.UUID) bool {
 	return old.copy != nil && old.copy.Image.TopicByID(id) != nil &&
 		r.current.Image.TopicByID(id) == nil && !slices.Contains(r.current.Deleted, id)

@@ -2,15 +2,16 @@ package logreport
 
 import "gregor/internal/base/binlist"
 
-// TrashNews is a broker's report about topics in the trash. Unlike the other reports, the
-// controller stores it in the metadata.
+// TrashNews is what a broker tells the controller about deleted topics that can still be restored.
+// It is the only part of a ReportLogs request that the controller stores in the metadata.
 type TrashNews struct {
 	Logs    []TrashedLog
 	Open    []OpenTxn
 	TxnEnds []TxnEnd
 }
 
-// Fate says what has become of a log in the trash.
+// Fate says what has become of the log of a topic in the trash, that is, a deleted topic that can
+// still be restored.
 type Fate int8
 
 const (
@@ -31,8 +32,8 @@ const (
 type TrashedLog struct {
 	TopicID   [16]byte
 	Partition int32
-	// LeaderEpoch is the partition's leader epoch in the trash. It distinguishes successive
-	// deletions of the same topic.
+	// LeaderEpoch is the leader epoch that the partition has while it is deleted. If a topic is
+	// deleted, restored and deleted again, the epoch tells the two deletions apart.
 	LeaderEpoch int32
 	Fate        Fate
 	// LastEpoch is the leader epoch of the last record. It is set only if Fate is Kept.
@@ -47,12 +48,12 @@ type OpenTxn struct {
 	ProducerEpoch int16
 }
 
-// TxnEnd is the result of a transaction whose marker cannot be written, because the partition is in
-// the trash.
+// TxnEnd reports whether a transaction committed or aborted, for a partition whose topic is deleted
+// but can still be restored. No marker can be written to such a partition.
 type TxnEnd struct {
 	TopicID            [16]byte
 	Partition          int32
-	LeaderEpoch        int32 // LeaderEpoch identifies the deletion, as in TrashedLog.
+	LeaderEpoch        int32 // LeaderEpoch tells repeated deletions of the same topic apart.
 	ProducerID         int64
 	ProducerEpoch      int16
 	TransactionVersion int8
@@ -62,8 +63,9 @@ type TxnEnd struct {
 // Outcome says how a transaction has ended.
 type Outcome int8
 
-// The outcomes of a transaction. A coordinator sends InDoubt after Aborted or Committed if the
-// producer starts another transaction while a log may still accept its records.
+// The outcomes of a transaction. InDoubt withdraws an earlier Aborted or Committed. A coordinator
+// sends it if the producer starts its next transaction while a replica of the deleted partition may
+// still accept records. It is then unclear which of the two transactions is open in that replica.
 const (
 	Aborted Outcome = iota
 	Committed

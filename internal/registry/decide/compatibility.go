@@ -78,8 +78,8 @@ func (d Decider) compare(o opened, v *subjects.Version, c subjects.Config) ([]st
 		forward, err = old.parsed.Incompatibilities(o.parsed, schema.Comparison{Reader: "old", Writer: "new", Lenient: lenient})
 	}
 	messages := slices.Concat(backward, forward)
-	// The messages may quote the schemas that the old version refers to, which the client must not
-	// see without permission.
+	// The old version refers to schemas that this client is not allowed to read. The messages might
+	// quote them, so leave out the details.
 	if old.usesHidden {
 		return withoutDetails(messages, err)
 	}

@@ -22,7 +22,8 @@ type messagePair struct {
 	reader, writer *message
 }
 
-// usedPair is a pair of message types, together with a field of that type to name in errors.
+// usedPair holds two versions of a message type that must be compared. It also holds a field of
+// that type, so that errors can say where the type is used.
 type usedPair struct {
 	messagePair
 	by place
@@ -71,8 +72,9 @@ func (c *comparer) hasEnded() bool {
 	return len(c.reasons) >= schema.MaxMessages || c.Budget.Err() != nil
 }
 
-// proceed charges the budget for indexing and matching the given number of declarations, and
-// reports whether the comparison should continue.
+// proceed reports whether the comparison should go on to match the given number of declarations.
+// The total work of a comparison is limited, and proceed counts these declarations against that
+// limit.
 func (c *comparer) proceed(declarations int) bool {
 	const stepsEach = 4
 	return !c.hasEnded() && c.Budget.Spend(stepsEach*(1+declarations))
@@ -124,9 +126,12 @@ func (c *comparer) messages(r, w *message) {
 
 func (m *message) size() int { return len(m.oneofs) + len(m.allFields()) }
 
-// movesIntoOneofs reports fields that have moved into a oneof of the reader, if the writer can set
-// two fields of that oneof at once. plain contains the writer's fields outside of oneofs; the moved
-// fields are deleted from it.
+// movesIntoOneofs checks the fields that are ordinary fields in the writer's schema, but part of a
+// oneof in the reader's. That is incompatible if the writer can set two fields of the same oneof at
+// once.
+//
+// The plain argument holds the writer's ordinary fields. Those that are in a oneof of the reader
+// are deleted from it.
 func (c *comparer) movesIntoOneofs(r, w *message, plain map[int]*field) {
 	wasInOneof := map[int]bool{}
 	for _, o := range w.oneofs {

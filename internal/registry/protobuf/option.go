@@ -175,8 +175,8 @@ func (v value) appendKey(out []byte) []byte {
 	return append(out, ';')
 }
 
-// rewriteOptions replaces every list of options in the file with the result of rewrite. The
-// argument in is the scope in which the option names are resolved.
+// rewriteOptions replaces every list of options in the file with the result of the rewrite
+// function. That function also receives the scope in which the option names are resolved.
 func (f *file) rewriteOptions(rewrite func(in *scope, all options) options) {
 	in := &f.scope
 	visit := func(all *options) { *all = rewrite(in, *all) }

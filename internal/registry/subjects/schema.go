@@ -57,8 +57,8 @@ type Version struct {
 	// is 0 until package decide sets it, and is not part of the replicated state.
 	Fingerprint atomic.Uint32
 
-	// others is a JSON object with the attachments and unknown fields of the version's record, or
-	// empty. It preserves them when the record is rewritten.
+	// others preserves the remaining JSON fields of this version's record, for when the record is
+	// rewritten: references, metadata, rules and any unknown fields. It is a JSON object, or empty.
 	others string
 }
 

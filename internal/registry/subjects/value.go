@@ -38,12 +38,13 @@ type contextValue struct {
 	Context string `json:"context"`
 }
 
-// deleteSubjectValue is the value of a DELETE_SUBJECT record. It soft-deletes the versions up to
-// Version, or retires an id if Retired is set.
+// deleteSubjectValue is the value of a DELETE_SUBJECT record. Normally the record soft-deletes a
+// subject's versions up to Version.
 //
-// Retiring ids this way keeps the topic readable by Confluent's registry. The record names a
-// subject in GlobalContext, which cannot have versions, so that registry ignores the unknown field,
-// finds nothing to delete, and never shows the subject.
+// If Retired is set, the record instead bars a schema id from being assigned again. gregor uses
+// this record type for that so that Confluent's registry can still read the topic. That registry
+// ignores the unknown field. It also deletes and shows nothing, because the record names a subject
+// in the global context, which cannot have versions.
 type deleteSubjectValue struct {
 	Subject string        `json:"subject"`
 	Version *int32        `json:"version"`

@@ -24,9 +24,11 @@ func (s *segment) beginAppends() error {
 	return s.prepareIndexes()
 }
 
-// prepareIndexes updates the index files of a segment that is about to be appended to. An empty
-// time index is extended by one sparse entry of zeros, from which recovery learns that the segment
-// may have had records; see syncEmptied.
+// prepareIndexes updates the index files of a segment that is about to be appended to.
+//
+// If the time index is empty, its file is extended by one entry of zeros. After a crash, the
+// non-empty file tells recovery that the segment may have had records, even if the segment itself
+// is empty (see syncEmptied).
 func (s *segment) prepareIndexes() error {
 	err := s.writeIndexes(false)
 	if err == nil && len(s.tidx.Entries) == 0 {
@@ -117,7 +119,8 @@ func (s *segment) loadIndexes() error {
 		return err
 	}
 	if len(s.tidx.Entries) == 0 && s.size.Load() > 0 {
-		// A time index is rightly empty only if no batch has a timestamp, so rebuild it to be sure.
+		// The segment has records, but its time index is empty. That is correct only if no batch
+		// has a timestamp. To be safe, report the index as corrupt, so that it is rebuilt.
 		return logio.Corruptf(s.path(logfile.TimeIndexSuffix), "the time index is empty")
 	}
 	s.MaxTs = s.tidx.Last()
@@ -149,8 +152,9 @@ func (s *segment) compareIndexes() error {
 	if !s.hasTimestamp(w, s.idx.Lookup(int64(last.Offset)-1), size, last) {
 		return logio.Corruptf(s.path(logfile.TimeIndexSuffix), "entry %v: no batch that ends at that offset has that timestamp", last)
 	}
-	// If the time index lost its last entries, a batch after the last entry of the offset index has
-	// a larger timestamp.
+	// Check that the time index has not lost its last entries. Scan the end of the segment,
+	// starting at the last entry of the offset index. No batch there may be newer than the last
+	// entry of the time index.
 	for pos := s.idx.Floor(math.MaxInt64); pos < size; {
 		b, bytes, err := w.Header(pos, size)
 		if err != nil {
@@ -211,8 +215,9 @@ func (s *segment) findMaxTimestamp(f *segmentFile, limit int64) error {
 	return err
 }
 
-// lastHeader returns the header of the batch that ends at the position end, which must be positive.
-// It neither loads the indexes nor leaves the file open. mu is held, or the log is being opened.
+// lastHeader returns the header of the batch that ends at the given byte position, which must be
+// positive. It neither loads the indexes nor leaves the file open. The caller must hold mu, unless
+// the log is still being opened.
 func (s *segment) lastHeader(end int64) (record.Batch, error) {
 	if s.file == nil {
 		defer s.closeIdle()
@@ -233,8 +238,9 @@ func (s *segment) lastHeader(end int64) (record.Batch, error) {
 	return last, err
 }
 
-// indexedBefore returns the position of an indexed batch that begins before the position end, or 0.
-// If the index is not loaded, it considers only the file's last entry.
+// indexedBefore uses the offset index to find a batch that begins before the given byte position.
+// It returns that batch's position, or 0 if it finds none. If the index is not loaded, only the
+// last entry of its file is considered.
 func (s *segment) indexedBefore(end int64) int64 {
 	if s.loaded {
 		return s.idx.Floor(end - 1)

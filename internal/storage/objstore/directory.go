@@ -125,7 +125,8 @@ func (d *directory) start(ctx context.Context, work func() error) <-chan error {
 	return result
 }
 
-// await returns the result of start, unless ctx ends first.
+// await waits for the result of a file system call that runs on another goroutine. It gives up when
+// ctx ends.
 func await(ctx context.Context, result <-chan error) error {
 	select {
 	case err := <-result:

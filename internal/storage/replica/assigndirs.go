@@ -20,7 +20,8 @@ import (
 // placements, responses and Manager.Tick trigger the sending.
 type placements struct {
 	batcher
-	// want maps replicas to the directories that the controller has not acknowledged yet.
+	// want maps each replica to the log directory that must be reported to the controller. An entry
+	// is removed when the controller has acknowledged it.
 	want map[ident.TopicIDPartition]metadata.UUID
 }
 
@@ -46,14 +47,16 @@ func (m *Manager) place(p *Partition, mp *metadata.Partition) {
 		return
 	}
 	if target := p.switchingTo.Load(); target != nil && target.id == mp.Dir(m.o.NodeID) {
-		// The last step of a move between directories is stuck on a hung disk. reportStuckSwitch
-		// has reported the target directory on purpose, so do not correct the metadata.
+		// The replica is moving to a log directory whose disk has hung during the last step. The
+		// broker has deliberately told the controller that the replica is already there, so that
+		// another leader is elected (see reportStuckSwitch). Do not undo that report.
 		m.placements.confirm(p.key(), target.id)
 		return
 	}
 	if m.awaitsLeader(p, l, mp) {
-		// The log is an empty replacement for a lost log. The metadata must keep showing the loss
-		// until a leader has answered.
+		// The replica's log was lost, and this log is its empty replacement. Do not report the new
+		// directory yet. The controller must consider the replica lost until a leader has answered
+		// its first fetch.
 		m.placements.confirm(p.key(), mp.Dir(m.o.NodeID))
 		return
 	}
@@ -108,8 +111,8 @@ func (ps *placements) due() time.Time {
 	return ps.retryAt
 }
 
-// send sends the queued directory assignments to the controller, unless a request is in flight,
-// hold has delayed requests, or a backoff is running.
+// send sends the queued directory assignments to the controller. It does nothing while a request is
+// in flight, while sending is paused, or during the backoff after a failure.
 func (ps *placements) send() {
 	ps.mu.Lock()
 	if len(ps.want) == 0 || !ps.begin() {
@@ -151,13 +154,13 @@ func placementRequest(broker int32, epoch int64, asked map[ident.TopicIDPartitio
 	return req
 }
 
-// dirsSubject is the subject of the health problem that is reported when AssignReplicasToDirs
-// requests fail.
+// dirsSubject names the affected component in the health warning about failed AssignReplicasToDirs
+// requests.
 const dirsSubject = "log directories"
 
-// answered handles the controller's response. It drops the accepted placements, and the placements
-// of replicas that the controller no longer knows, which the metadata will remove from this broker
-// too. All other placements are retried.
+// answered handles the response to AssignReplicasToDirs. A replica's assignment leaves the queue if
+// the controller has accepted it. It also leaves if the controller no longer knows the replica,
+// because this broker will then soon lose the replica too. All other assignments are retried.
 func (ps *placements) answered(asked map[ident.TopicIDPartition]metadata.UUID, resp *kmsg.AssignReplicasToDirsResponse, err error) {
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)

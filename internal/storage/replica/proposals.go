@@ -92,14 +92,15 @@ func (ps *proposals) send() {
 	ps.manager.o.Alter(ps.manager.ticker.ctx, req, func(resp *kmsg.AlterPartitionResponse, err error) { ps.answered(asked, resp, err) })
 }
 
-// isrSubject is the subject of the health problem that is reported when AlterPartition requests
-// fail.
+// isrSubject names the affected component in the health warning about failed AlterPartition
+// requests.
 const isrSubject = "ISR"
 
 var errPartitionsRejected = errors.New("the answer has an error for them, or leaves them out")
 
-// answered handles the controller's response. A proposal without a definite result is sent again
-// and never dropped, because the controller may have applied it.
+// answered handles the response to AlterPartition. An ISR change that was neither clearly accepted
+// nor clearly rejected is sent again. It must not be dropped, because the controller may have
+// applied it.
 func (ps *proposals) answered(asked map[ident.TopicIDPartition]*proposal, resp *kmsg.AlterPartitionResponse, err error) {
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
@@ -149,9 +150,9 @@ func (ps *proposals) conclude(pr *proposal, answer *kmsg.AlterPartitionResponseT
 		pr.ld.refused(pr)
 	case kerr.UnknownTopicOrPartition, kerr.UnknownTopicID, kerr.FencedLeaderEpoch,
 		kerr.InvalidUpdateVersion, kerr.InvalidRequest, kerr.NewLeaderElected:
-		// This broker's metadata is stale, possibly because an earlier attempt succeeded and its
-		// response was lost. Keep ld.proposed, so that the high watermark waits for both ISRs until
-		// the metadata arrives.
+		// This broker's metadata is stale. An earlier attempt may even have succeeded, and its
+		// response been lost. So leave the change pending until new metadata arrives. Meanwhile the
+		// high watermark waits for the members of both the old and the proposed ISR.
 	default:
 		return true
 	}

@@ -10,8 +10,9 @@ import (
 	"gregor/internal/storage/log/logdirs"
 )
 
-// deleteIfDeleted deletes the open logs of topics whose deletion the metadata records, and returns
-// the remaining names. A log that is not open is deleted later, by the review of stray logs.
+// deleteIfDeleted deletes the log of each given partition if the metadata lists its topic as
+// deleted. It returns the other partitions. It handles only open logs. A log that is not open is
+// deleted later, when the broker checks its stray logs.
 func (m *Manager) deleteIfDeleted(names ...ident.TopicPartition) (others []ident.TopicPartition, err error) {
 	image := m.current.Load()
 	var deleted []ident.TopicPartition
@@ -28,8 +29,8 @@ func (m *Manager) deleteIfDeleted(names ...ident.TopicPartition) (others []ident
 	return others, m.o.Dirs.Delete(deleted...)
 }
 
-// reviewSetAside starts a background review that deletes the stray logs and set-aside records that
-// the metadata shows to be unnecessary.
+// reviewSetAside starts a background check of the -stray directories, which hold data that this
+// broker keeps but does not serve. It deletes those that the metadata shows to be unnecessary.
 func (m *Manager) reviewSetAside() { m.o.Dirs.ReviewSetAside(m.asideRule) }
 
 // asideRule implements [logdirs.AsideRules].
@@ -43,11 +44,13 @@ func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule logdirs.Asi
 		return rule
 	}
 	rule.Copies = m.o.Tier
-	// The log of a reassigned replica is redundant if its last epoch lies between MovedFrom and
-	// MovedTo. A log is a prefix of the log of the leader that wrote its last record. If all
-	// elections since then were clean, the current leader has all its committed records. The
-	// metadata must also record a later removal of this broker's replica, because restored metadata
-	// may simply not know of the replica.
+	// The partition is now on other brokers. The log left on this broker is redundant if the leader
+	// epoch of its last record is in the range [MovedFrom, MovedTo):
+	//
+	//   - All elections since MovedFrom were clean. So the current leader has every committed
+	//     record of the leader from which this log was copied.
+	//   - MovedTo is the epoch in which this broker's replica was removed. The removal must be on
+	//     record, because metadata restored from a backup may simply not know of the replica.
 	if mp := t.Partitions[partition]; mp.Leader != metadata.NoLeader && !mp.IsReplica(m.o.NodeID) {
 		rule.MovedFrom = max(mp.CleanSince(), 0)
 		rule.MovedTo = mp.RemovalEpoch(m.o.NodeID)
@@ -59,10 +62,13 @@ func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule logdirs.Asi
 	return rule
 }
 
-// configForExpiry returns the settings by which set-aside records of a topic expire, or nil if they
-// are not known for sure. If this broker has a replica of the topic, that replica's settings apply.
-// Otherwise the topic must override both retention and cleanup policy, or the partition's brokers
-// must share this broker's defaults.
+// configForExpiry returns the retention settings for a topic's records in -stray directories, or
+// nil if they are uncertain. Brokers may have different defaults, so the settings are certain only
+// in these cases:
+//
+//   - This broker has a replica of the topic, whose settings then apply.
+//   - The topic itself sets retention.ms and cleanup.policy.
+//   - The partition's brokers have the same defaults as this broker.
 func (m *Manager) configForExpiry(t *metadata.Topic, partition int32, image *metadata.Image) *TopicConfig {
 	for index, mp := range t.Partitions {
 		if !mp.IsReplica(m.o.NodeID) {
@@ -85,14 +91,15 @@ func (m *Manager) configForExpiry(t *metadata.Topic, partition int32, image *met
 	return &c
 }
 
-// neverCommitted reports whether the records from offset onwards, which the leader lacks, are
-// proven never to have been committed.
+// neverCommitted is called when this follower has records, from offset onwards, that the leader
+// lacks. It reports whether they were certainly never committed.
 //
-// A record is committed in its own leader epoch or in a later epoch, and every later clean election
-// preserves it. So if all elections since the first record's epoch were clean, the leader has every
-// committed record. Evidence in the log overrules the metadata: a leader that lacks records below
-// the high watermark, or records of its own epoch, has lost them in a way that no controller has
-// seen.
+// A clean election preserves all committed records. So if every election since these records were
+// written was clean, the leader would have them had they been committed.
+//
+// But the leader may have lost data without the controller's knowledge. The result is false if
+// there is a sign of that: the missing records are below the high watermark, or belong to the
+// leader's own epoch.
 func (f *follower) neverCommitted(l *log.Log, offset int64) bool {
 	epoch := l.EpochForOffset(offset)
 	return offset >= l.HighWatermark() && epoch >= max(f.cleanSince, 0) && l.LatestEpoch() < f.epoch

@@ -5,21 +5,26 @@ import (
 	"time"
 )
 
-// These constants set how many generations a broker keeps: the latest generations, and one for each
-// of the last ten-minute periods, hours and days. Only periods that contain a generation count, and
-// the current time is never used. So a clock that jumps by years displaces only one period of each
-// length, and frequent writes cannot displace the generations of earlier hours and days.
+// These constants set how many versions of its backup a broker keeps. It keeps the latest versions,
+// plus one for each recent ten-minute period, hour and day. So frequent backups cannot push out
+// those of earlier hours and days.
+//
+// Periods without a backup are skipped, and the current time is never used. So a clock that jumps
+// by years uses up only one period of each length.
 const (
 	keptLatest     = 20
 	keptTenMinutes = 18
 	keptHours      = 48
 	keptDays       = 30
-	keptLosses     = 10 // applies to the latest losses, and to the first losses of each day
-	day            = 24 * time.Hour
+	// keptLosses limits the stored reports of data loss. A broker keeps this many of the latest
+	// reports, and this many of the first reports of each day.
+	keptLosses = 10
+	day        = 24 * time.Hour
 )
 
-// surplus returns the generations and losses of a broker that may be deleted. It never includes the
-// generation that was current just before a recorded loss of any broker, however old that loss is.
+// surplus returns the old backups of a broker that may be deleted, and likewise its old reports of
+// data loss. The last backup before a reported loss is always kept, however old it is and whichever
+// broker reported the loss.
 func surplus(all map[int32]series, broker int32) []Generation {
 	own := all[broker]
 	kept := map[Generation]bool{}
@@ -29,15 +34,15 @@ func surplus(all map[int32]series, broker int32) []Generation {
 		}
 	}
 	keep(lastOf(own.files, keptLatest)...)
-	// Every broker keeps the last generation of a period, so the kept generations of all brokers
-	// describe the same moment.
+	// Keep the last backup of each recent ten-minute period, hour and day. All brokers follow this
+	// rule, so the backups that they keep describe the same moments.
 	for length, count := range map[time.Duration]int{10 * time.Minute: keptTenMinutes, time.Hour: keptHours, day: keptDays} {
 		for _, period := range lastOf(periods(own.files, length), count) {
 			keep(period[len(period)-1])
 		}
 	}
-	// If a cluster loses data repeatedly, the first Loss records matter most, because the cluster
-	// was intact before them.
+	// Keep the latest reports of data loss, and the first ones of each day. If a cluster loses data
+	// repeatedly, the first reports matter most, because they show when it was still intact.
 	keep(lastOf(own.losses, keptLosses)...)
 	for _, period := range lastOf(periods(own.losses, day), keptDays) {
 		keep(period[:min(len(period), keptLosses)]...)
@@ -52,8 +57,8 @@ func surplus(all map[int32]series, broker int32) []Generation {
 	return slices.DeleteFunc(slices.Concat(own.files, own.losses), func(g Generation) bool { return kept[g] })
 }
 
-// periods groups generations into time periods of the given length. The most recently written
-// period comes last.
+// periods groups backups by the time period, such as the hour, in which they were written. The
+// group with the most recently written backup comes last.
 func periods(generations []Generation, length time.Duration) [][]Generation {
 	var order []int64
 	members := map[int64][]Generation{}

@@ -15,8 +15,8 @@ import (
 
 const (
 	noEpoch = -1
-	// maxBatchRecordBytes limits the records of a compressed batch. Brokers write batches of a few
-	// kilobytes.
+	// maxBatchRecordBytes limits the size of a batch after decompression. Brokers write batches of
+	// a few kilobytes.
 	maxBatchRecordBytes = 16 << 20
 )
 
@@ -30,17 +30,22 @@ type shard struct {
 	last     batchMark // the batch before position; the zero value if it is not known
 
 	leaderEpoch int32 // the partition's leader epoch in the current metadata
-	leader      int32 // the broker whose log was last confirmed to match state
-	leaderSince int32 // leader epoch of that confirmation, or noEpoch
+	// leader is the broker against whose log the records read so far were last verified.
+	leader int32
+	// leaderSince is the leader epoch in which the records read so far were last verified against
+	// the leader's log, or noEpoch.
+	leaderSince int32
 	loaded      bool  // the partition was read to its end at least once
 	failure     error // the current read error, if any
 	skipped     int   // number of unusable records since the broker started
 
-	missed  span  // offsets that were deleted before they were read; see settleMissed
-	trimmed int64 // highest offset announced by a trim record
+	missed span // offsets that were deleted before they were read; see settleMissed
+	// trimmed is the offset below which the partition's records were deleted on purpose. A broker
+	// announces each such deletion with a special record.
+	trimmed int64
 }
 
-// span is the offset range [from, to). It is empty if to is 0.
+// span is the offset range [from, to). The zero value is empty.
 type span struct{ from, to int64 }
 
 // batchMark identifies a batch, so that a different batch at the same offset is detected. The
@@ -61,8 +66,8 @@ func newShard(index int32) *shard {
 
 func (s *shard) name() string { return fmt.Sprintf("%s-%d", ident.RemoteLogTopic, s.index) }
 
-// confirmed reports whether the state is known to match the current leader's log. The caller holds
-// Feed.mu.
+// confirmed reports whether the records that this broker has read from the partition are known to
+// match the log of its current leader. The caller holds Feed.mu.
 func (s *shard) confirmed() bool { return s.leaderSince != noEpoch && s.leaderSince == s.leaderEpoch }
 
 // noteFailure sets the read error of a shard, or clears it if err is nil.
@@ -73,7 +78,7 @@ func (f *Feed) noteFailure(s *shard, err error) {
 	f.problems.Track(health.RemoteMetadataUnavailable, s.name(), err)
 }
 
-// changes collects the partitions whose views have changed.
+// changes is the set of partitions whose remote segment metadata has changed.
 type changes map[tiered.Partition]struct{}
 
 // apply applies a batch whose checksum has been verified.
@@ -151,9 +156,12 @@ func (f *Feed) decode(s *shard, b record.Batch) (records []catalog.Record, skipp
 	return records, skipped, firstErr
 }
 
-// publish wakes the goroutines that wait for records of s, and announces the tiered partitions
-// whose segments have changed. s must be known to match the leader's log. It is marked as loaded
-// when it reaches end, a recent end offset of that log.
+// publish is called after records were read from a partition of __remote_log_metadata, and verified
+// against its leader's log. It wakes the goroutines that wait for them, and announces which data
+// partitions have changed remote segments.
+//
+// The end argument is a recent end offset of the leader's log. Once reading has reached it, the
+// partition counts as loaded.
 func (f *Feed) publish(s *shard, end int64, changed changes) {
 	becameLoaded := !s.loaded && s.position >= end
 	partitions := slices.Collect(maps.Keys(changed))
@@ -172,9 +180,9 @@ func (f *Feed) publish(s *shard, end int64, changed changes) {
 	}
 }
 
-// restart discards a shard's state after the topic has lost records that the state was built from.
-// With the old state, this broker could delete local segments whose copies no other broker knows
-// about.
+// restart is called when a partition of __remote_log_metadata has lost records that this broker had
+// already read. It discards everything learned from that partition. Otherwise the broker could
+// delete local segments because of uploads that no other broker knows about.
 func (f *Feed) restart(s *shard, reason string) {
 	f.o.Logger.Error("records about remote segments are lost, so this broker reads the topic again; run gregor tiered check",
 		"partition", s.name(), "read_up_to", s.position, "reason", reason)
@@ -199,8 +207,9 @@ func (f *Feed) forget(s *shard) {
 	f.announce(forgotten)
 }
 
-// skipTo advances a shard to the log start of its partition, after the earlier records were
-// deleted.
+// skipTo moves the read position in a partition of __remote_log_metadata forward to the log start
+// offset. It is called when the records at the old position have been deleted, and remembers which
+// offsets were missed.
 func (f *Feed) skipTo(s *shard, start int64) {
 	f.update(func() {
 		if start > s.position {
@@ -212,9 +221,12 @@ func (f *Feed) skipTo(s *shard, start int64) {
 	})
 }
 
-// settleMissed decides whether the records that skipTo skipped were trimmed or lost. It is called
-// at the end of the partition, when all trim records have been read. It reports whether the shard
-// must be read again.
+// settleMissed handles records of __remote_log_metadata that were deleted before this broker read
+// them. It decides whether that was deliberate or a loss, and reports whether the partition must be
+// read again.
+//
+// A deliberate deletion is announced by a later record. So settleMissed is called only when the end
+// of the partition has been reached.
 func (f *Feed) settleMissed(s *shard) (again bool) {
 	missed := s.missed
 	if missed.to == 0 {
@@ -223,14 +235,16 @@ func (f *Feed) settleMissed(s *shard) (again bool) {
 	f.update(func() { s.missed = span{} })
 	switch {
 	case s.trimmed < missed.to:
-		// The records were lost. Keep the state, because the known segments still exist in the
+		// No broker announced the deletion of the missed records, so they were lost by accident.
+		// Keep what this broker already knows, because those segments still exist in the remote
 		// store.
 		f.o.Logger.Warn(
 			"records about remote segments were deleted before this broker read them; it does not know the segments that they added",
 			"partition", s.name(), "from", missed.from, "to", missed.to)
 	case missed.from > 0:
-		// The trimmed records may include deletions of segments that are still in the state. The
-		// remaining records describe all existing segments, so start over from them.
+		// The missed records were deleted on purpose. They may have said that segments which this
+		// broker still lists are gone. The remaining records describe all existing segments, so
+		// discard the list and read the partition again.
 		f.forget(s)
 		return true
 	}

@@ -12,17 +12,17 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// Answer is the reaction of the writers to a [Challenge].
+// Answer is how the brokers that write to the remote store have reacted to a [Challenge].
 type Answer int
 
-// The answers to a challenge.
+// These are the ways in which the brokers that own a remote store can react to a [Challenge].
 const (
 	Silent Answer = iota // no broker that writes to the store has responded
-	Moved                // the claim has a new token, which only the writers' cluster contains
-	Stuck                // a writer is running, but has not replaced the token
+	Moved                // a broker has written a new ownership token, which only its cluster knows
+	Stuck                // a broker is running, but has not replaced the ownership token
 )
 
-// These errors correspond to the answers Stuck and Silent.
+// These errors mean that a [Challenge] could not show which cluster owns the remote store.
 var (
 	ErrStuck = fmt.Errorf("the brokers that own the prefix cannot write to their %s, so they cannot show that they are this cluster's",
 		ident.RemoteLogTopic)
@@ -30,18 +30,21 @@ var (
 		"If its brokers have just started, try again in a minute; otherwise see gregor doctor")
 )
 
-// Challenge lets a tool distinguish the cluster that owns a prefix from its clones. It requests
-// write access for a process that is registered in no cluster. The owner's running brokers take
-// that process for a clone, and react by writing a new ownership token. Afterwards only their own
-// cluster contains the token.
+// Challenge lets a tool tell the cluster that owns a prefix of the remote store from a clone, which
+// is a cluster started from copies of the owner's disks.
+//
+// It requests write access for a made-up process. The owner's running brokers take that process for
+// a clone, and react by writing a new ownership token. Afterwards only the owner has the current
+// token in its __remote_log_metadata.
 func Challenge(ctx context.Context, store objstore.Store, prefix string) (Answer, error) {
 	self := Process{Broker: -1, Incarnation: ident.NewUUID()}
 	before, err := Read(ctx, store, prefix)
 	if err != nil || !before.HasWriters() {
 		return Silent, err
 	}
-	// ErrChanged means that another process changed the claim first, or answered before the store
-	// confirmed this write. In both cases the claim must be read again.
+	// Add the request for write access to owner.json. ErrChanged means that another process changed
+	// that object first, or that a broker reacted before the store confirmed this write. In both
+	// cases, read the object again.
 	err = write(ctx, store, prefix, before.withApplicant(self))
 	for tries := 1; errors.Is(err, objstore.ErrChanged) && tries < challengeTries; tries++ {
 		now, readErr := Read(ctx, store, prefix)
@@ -60,8 +63,8 @@ func Challenge(ctx context.Context, store objstore.Store, prefix string) (Answer
 	return awaitAnswer(ctx, store, prefix, before, self)
 }
 
-// challengeTries is how often Challenge tries to write the claim while other processes change it
-// concurrently.
+// challengeTries limits the attempts to write owner.json when other processes change it at the same
+// time.
 const challengeTries = 10
 
 func awaitAnswer(ctx context.Context, store objstore.Store, prefix string, before Claim, self Process) (Answer, error) {

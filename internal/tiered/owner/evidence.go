@@ -24,7 +24,8 @@ const (
 	sampledObjects  = 1000
 )
 
-// These errors explain why a broker does not claim a free prefix.
+// These errors explain why a broker does not take ownership of a prefix in the remote store,
+// although no owner is recorded there.
 var (
 	ErrOtherStore = errors.New("the store does not have the segments of this cluster")
 	ErrNotYet     = errors.New("the cluster has not claimed its place in the store yet")
@@ -38,9 +39,13 @@ type Catalog interface {
 	View(p tiered.Partition) (catalog.View, error)
 }
 
-// Evidence decides whether a prefix without a claim or without running writers belongs to this
-// cluster. A prefix may also look unclaimed because this broker has a wrong address, because a
-// directory is not mounted, or because the owner runs Apache Kafka, which writes no claim.
+// Evidence decides whether this cluster may start to write below a prefix of the remote store. It
+// is asked if the prefix has no owner.json, or if none of the brokers listed in that object is
+// running.
+//
+// A missing owner.json does not prove that the prefix is free. This broker may have a wrong
+// address, a directory may not be mounted, or the owner may run Apache Kafka, which writes no such
+// object.
 type Evidence struct {
 	Bucket  *layout.Bucket
 	Catalog Catalog
@@ -49,29 +54,34 @@ type Evidence struct {
 	// AwaitMetadata returns when Image is current. It fails on a broker that is cut off from the
 	// controllers.
 	AwaitMetadata func(context.Context) error
-	// Registered is the same function as [Options.Registered].
+	// Registered reports whether a process is the one that is currently registered under its broker
+	// id.
 	Registered func(Process) bool
 	// BackupInterval is how often this broker writes its backup.
 	BackupInterval time.Duration
 	// IsOlderBackup reports whether the backup file at key was written by an older release.
 	IsOlderBackup func(ctx context.Context, store objstore.Store, key string) (bool, error)
 
-	older olderWatch // needs no lock, because the Guard serializes its calls
+	// older watches for brokers of an older release that still write to the store. It needs no
+	// lock, because the Guard never calls Evidence concurrently.
+	older olderWatch
 }
 
-// Past records whether a process was allowed to write to the store when it last found a claim
-// there.
+// Past records whether this process had write access to the remote store when it last read the
+// store's owner.json.
 type Past int
 
-// These are the values of Past.
+// These say what a process found when it last read the remote store's owner.json: it has never
+// found the object, it was allowed to write, or it was only allowed to read.
 const (
 	SawNoClaim Past = iota
 	WasWriter
 	WasReader
 )
 
-// MayClaim returns an error if this broker must not claim the free prefix. Otherwise it reports
-// whether the cluster already has segments below the prefix.
+// MayClaim is called when the cluster's prefix in the remote store has no owner.json. It returns an
+// error if this broker must not create that object, which would make its cluster the owner.
+// Otherwise it reports whether the cluster already has segments there.
 func (e *Evidence) MayClaim(ctx context.Context, cluster Cluster, past Past) (hasSegments bool, err error) {
 	store := e.Bucket.Store()
 	marker := cluster.Key(e.Bucket.Prefix(), ReadOnlyName)
@@ -93,9 +103,10 @@ func (e *Evidence) MayClaim(ctx context.Context, cluster Cluster, past Past) (ha
 	if err != nil {
 		return false, err
 	}
-	// Without segments, nothing shows which store is the right store, so only one designated broker
-	// may claim. Otherwise a broker with a wrong address would claim a second store, and upload
-	// segments that the other brokers cannot read.
+	// The cluster has no remote segments yet, so a broker cannot verify that it is connected to the
+	// right store. Let only one designated broker create owner.json. Otherwise a broker with a
+	// wrong address would start to use a second store, and upload segments that the other brokers
+	// cannot read.
 	first := firstToClaim(e.Image())
 	if first != e.Self.Broker {
 		return false, fmt.Errorf("%w: broker %d does that, and this broker does not find %s in %s; all brokers need the same store",
@@ -104,15 +115,18 @@ func (e *Evidence) MayClaim(ctx context.Context, cluster Cluster, past Past) (ha
 	return false, nil
 }
 
-// MayResume returns an error if this process must not replace the writers of a claim, which have
-// stopped or do not answer. The caller has verified that the catalog contains the claim's token.
+// MayResume returns nil if this process may take over writing to the remote store. It is called
+// when the processes that owner.json lists as writers have stopped or do not answer. The caller
+// must have verified that this cluster's __remote_log_metadata contains the ownership token from
+// owner.json.
 func (e *Evidence) MayResume(ctx context.Context, claim Claim, past Past, failedReadings int) error {
 	if claim.Token.IsZero() {
 		return e.checkOlderRelease(ctx, claim, failedReadings)
 	}
 	if !claim.HadWriters() {
-		// A tool wrote this claim, so the operator has chosen this cluster. The first writer must
-		// still have current metadata, or it would reject the other brokers.
+		// owner.json was written by a tool, so the operator has chosen this cluster as the owner.
+		// The first broker to get write access decides whether the others belong to its cluster. It
+		// needs current metadata for that, or it would reject them.
 		return e.reachControllers(ctx)
 	}
 	if err := e.checkNotClone(ctx, claim, past); err != nil {
@@ -131,10 +145,12 @@ func (e *Evidence) reachControllers(ctx context.Context) error {
 	return nil
 }
 
-// checkNotClone returns an error if this broker may be a clone of a broker of the owner. It is like
-// checkFiles, but allows for a claim that was deleted and recreated, and does not list all writers
-// yet. A former writer whose catalog contains the new token is not a clone. However, another
-// process may have taken over its broker id, which only the controllers can tell.
+// checkNotClone returns an error if this broker may be running on copied log directories. Normally
+// the remote store's owner.json must list an earlier process that ran on the same files.
+//
+// That list may be incomplete if owner.json was deleted and recreated. So a process that has had
+// write access before passes too, given that its cluster knows the new ownership token. The
+// controllers must then confirm that no other process has taken over its broker id.
 func (e *Evidence) checkNotClone(ctx context.Context, claim Claim, past Past) error {
 	refusal := e.checkFiles(ctx, claim)
 	if refusal == nil || past != WasWriter {
@@ -149,13 +165,19 @@ func (e *Evidence) checkNotClone(ctx context.Context, claim Claim, past Past) er
 	return refusal
 }
 
-// checkStoreIsCurrent returns ErrOtherStore if the store is an outdated copy of the real bucket.
-// Such a bucket has a valid token, and its writers never answer because they use the real bucket.
-// It is recognized by lacking the newest segment uploaded since that token.
+// checkStoreIsCurrent returns ErrOtherStore if this broker is connected to an outdated copy of the
+// cluster's bucket.
+//
+// Such a copy looks as if all brokers had stopped: its owner.json is valid, but the brokers listed
+// there never react, because they use the real bucket. To tell the difference, the check takes the
+// newest segment that was uploaded since the ownership token in owner.json last changed. An
+// outdated copy lacks that segment.
 func (e *Evidence) checkStoreIsCurrent(ctx context.Context, claim Claim) error {
 	loading, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	_ = e.Catalog.Loaded(loading) // best effort: one offline catalog partition must not block all uploads
+	// Wait briefly for __remote_log_metadata to be read, but continue anyway. One offline partition
+	// of that topic must not block all uploads.
+	_ = e.Catalog.Loaded(loading)
 	segments := lastFinished(e.loadedViews())
 	if len(segments) == 0 {
 		return nil
@@ -172,7 +194,8 @@ func (e *Evidence) checkStoreIsCurrent(ctx context.Context, claim Claim) error {
 	return err
 }
 
-// views waits until the catalog is loaded, and returns the views of all partitions.
+// views waits until this broker has read __remote_log_metadata, and returns the remote segments of
+// every tiered partition.
 func (e *Evidence) views(ctx context.Context) ([]catalog.View, error) {
 	err := e.Catalog.Loaded(ctx)
 	if err != nil {
@@ -205,9 +228,12 @@ func lastFinished(views []catalog.View) []tiered.Segment {
 	return segments
 }
 
-// checkSegments returns nil if the store contains the catalog's segments, and this cluster is their
-// owner. Knowing the segments is not enough: a read-only restore, a former owner and a clone also
-// know them, and the marker objects may have been deleted together with the claim.
+// checkSegments decides whether this cluster may recreate a missing owner.json. It returns nil if
+// the remote store has the segments that the cluster knows of, and the cluster is their owner.
+//
+// Knowing the segments does not prove ownership. A former owner, a clone and a cluster restored
+// with --read-only know them too. The objects that would identify such a cluster may have been
+// deleted along with owner.json.
 func (e *Evidence) checkSegments(ctx context.Context, cluster Cluster, past Past, segments []tiered.Segment) error {
 	var manifests []string
 	for _, s := range segments[:min(len(segments), sampledSegments)] {
@@ -245,9 +271,12 @@ func (e *Evidence) findOne(ctx context.Context, keys []string) error {
 	return fmt.Errorf("%w: %s has neither %s nor %s", ErrOtherStore, store, e.Bucket.Prefix()+ClaimName, keys[0])
 }
 
-// checkLastWriter returns an error if the newest backup belongs to another cluster. Only an owner
-// writes backups, so that cluster's claim must have been deleted. This cluster knows the segments
-// from a read-only restore or from earlier ownership, and must not apply its own retention to them.
+// checkLastWriter returns an error if another cluster wrote the newest backup in the remote store.
+// Only the store's owner writes backups, so that cluster is the owner, even though owner.json is
+// missing.
+//
+// This cluster may know the same segments, from a read-only restore or as a former owner. But its
+// retention must not delete them.
 func (e *Evidence) checkLastWriter(ctx context.Context, cluster Cluster) error {
 	store := e.Bucket.Store()
 	prefix := e.Bucket.Prefix()
@@ -301,8 +330,9 @@ func (e *Evidence) checkUnused(ctx context.Context) error {
 	return nil
 }
 
-// firstToClaim returns the broker that claims the prefix while the cluster has no segments. It
-// skips Apache Kafka brokers, which never write a claim.
+// firstToClaim chooses the one broker that may create owner.json while the cluster has no remote
+// segments. That object marks a prefix of the remote store as this cluster's. Apache Kafka brokers
+// never write it, so they are not chosen.
 func firstToClaim(image *metadata.Image) int32 {
 	isOurs := func(b *metadata.Broker) bool {
 		if b == nil || b.Fenced {
@@ -311,8 +341,8 @@ func firstToClaim(image *metadata.Image) int32 {
 		_, reports := b.Features[logreport.Feature]
 		return reports
 	}
-	// Prefer a leader of the catalog's topic. While a cluster starts, leaders change less often
-	// than the set of running brokers.
+	// Prefer a broker that leads a partition of __remote_log_metadata. While a cluster starts,
+	// leaders change less often than the set of running brokers.
 	if topic := image.Topic(ident.RemoteLogTopic); topic != nil {
 		for _, p := range topic.Partitions {
 			if isOurs(image.Broker(p.Leader)) {

@@ -16,8 +16,9 @@ const (
 	// retryInterval is how often queued jobs check again for free memory. Cached pages may have
 	// become evictable in the meantime.
 	retryInterval = 100 * time.Millisecond
-	// wantedFor is how long after a read has requested a job its consumer is expected to return for
-	// the result, even if no fetch is waiting for the job.
+	// wantedFor is how long a download still counts as needed after a read last asked for it.
+	// During that time the consumer is expected to fetch again, even if no fetch is waiting right
+	// now.
 	wantedFor = unreadLease / 2
 )
 
@@ -30,8 +31,8 @@ type job struct {
 	asked   time.Time // when a read last requested the job
 	made    time.Time
 
-	// A download must load the byte range [from, upTo). If there is room, it is extended to run
-	// bytes.
+	// A download must load the byte range [from, upTo). If the cache has room, it loads more. The
+	// run field is its preferred total size in bytes.
 	from, upTo, run int64
 	isAhead         bool // true for a prefetch that no read has requested
 	// then is an optional callback that runs with mu held after the segment has been opened.
@@ -103,8 +104,9 @@ type jobs struct {
 	timer                *time.Timer // schedules the next dispatch; nil if no job waits for memory
 }
 
-// needOpen requests that s be opened, and returns the Pending to wait for. If keep is not nil, that
-// segment stays in the cache until s is open. The caller holds mu.
+// needOpen schedules the opening of the remote segment s, and returns a Pending to wait on. The
+// keep argument may name a second segment, which then stays cached until s is open. The caller
+// holds mu.
 func (r *Reader) needOpen(s, keep *segment, now time.Time, then func(now time.Time)) (log.Pending, error) {
 	if r.closed {
 		return nil, ErrClosed
@@ -133,8 +135,9 @@ func (r *Reader) needOpen(s, keep *segment, now time.Time, then func(now time.Ti
 	return j, nil
 }
 
-// needBytes requests the byte range [from, upTo) of a segment, and returns the Pending to wait for.
-// run is the preferred download size. The caller holds mu.
+// needBytes schedules a download of the byte range [from, upTo) of a remote segment, and returns a
+// Pending to wait on. The run argument is the preferred size of the download, which may exceed the
+// range. The caller holds mu.
 func (r *Reader) needBytes(s *segment, from, upTo, run int64, now time.Time) (log.Pending, error) {
 	if r.closed {
 		return nil, ErrClosed
@@ -149,10 +152,13 @@ func (r *Reader) needBytes(s *segment, from, upTo, run int64, now time.Time) (lo
 			return nil, err
 		}
 	}
-	// Make the cached pages of the range evictable. They are useless until the missing pages
-	// arrive, and partial batches of many partitions could otherwise fill the cache. Pages that
-	// would cost a whole chunk to download again are kept longer. When the job starts, it pins the
-	// pages that have survived.
+	// The read must wait for a download. Let the pages of its range that are already cached be
+	// evicted meanwhile. They are useless without the missing pages, and incomplete batches of many
+	// partitions could otherwise fill the cache. The download pins whichever pages are left when it
+	// starts.
+	//
+	// If the segment is stored in chunks larger than a page, getting one page back costs a whole
+	// chunk. Such pages are kept longer.
 	for i := first; i < after; i++ {
 		p := s.pages[i]
 		if p == nil {
@@ -184,9 +190,12 @@ func (r *Reader) needBytes(s *segment, from, upTo, run int64, now time.Time) (lo
 	return j, nil
 }
 
-// dispatch starts queued jobs in order, as far as the limits allow. A job without waiters also
-// runs, because its consumer is likely to return. But such a job is dropped if it would have to
-// wait for memory, or evict unread pages.
+// dispatch starts the queued requests to the remote store in order, as far as the limits on
+// concurrency and memory allow.
+//
+// A job runs even if no fetch waits for it any more, because the consumer will probably fetch
+// again. But such a job is dropped if it would have to wait for memory, or evict pages that nobody
+// has read yet.
 func (r *Reader) dispatch(now time.Time) {
 	if r.closed {
 		return

@@ -18,7 +18,8 @@ const (
 	// can read it. If more partitions are read than fit into the cache, they take turns. Without
 	// the lease they would evict each other's pages, and none would be served.
 	unreadLease = time.Second
-	// aheadLease is how long an unread page is protected from eviction by read-ahead.
+	// aheadLease is how long a cached page that nobody has read yet is safe from being evicted to
+	// make room for a prefetch.
 	aheadLease = 30 * time.Second
 )
 
@@ -69,7 +70,7 @@ func pageCost(s *segment, index int64) int64 {
 	return int64(capacity) + pageOverhead
 }
 
-// add reserves a page, which loader will fill.
+// add reserves an empty page in the cache. The given download job will fill it.
 func (c *pageCache) add(s *segment, index int64, loader *job) *page {
 	p := &page{segment: s, index: index, cost: pageCost(s, index), loader: loader}
 	p.refs.Store(1)
@@ -96,8 +97,9 @@ func (c *pageCache) spend(p *page) {
 	p.moveTo(&c.spent)
 }
 
-// park is like lease, but protects the page from eviction for longer. It does nothing if parked
-// pages would exceed half of the cache, so that other pages can still be loaded.
+// park protects a cached page from eviction for longer than usual, for a consumer that is slow or
+// waiting. It does nothing if such pages would fill more than half of the cache, so that other
+// pages can still be loaded.
 func (c *pageCache) park(p *page, now time.Time) {
 	if c.parked.bytes+p.cost <= c.limit/2 {
 		p.leased = now
@@ -105,8 +107,8 @@ func (c *pageCache) park(p *page, now time.Time) {
 	}
 }
 
-// moveTo moves a page to the end of a list. If to is nil, it only removes the page from its current
-// list.
+// moveTo removes a page from its current eviction list, and appends it to the given list unless
+// that is nil.
 func (p *page) moveTo(to *pageList) {
 	if p.in != nil {
 		p.in.Remove(p.element)
@@ -135,17 +137,20 @@ func (c *pageCache) release(p *page) {
 	}
 }
 
-// makeRoom evicts pages to make room for the given bytes, and reports whether it succeeded. It
-// evicts an unread page only if the page's lease began at least lease ago. held is the cost of the
-// pages that the caller has pinned. If the cache contains only these pages, any size fits, because
-// a batch must be served even if it is larger than the cache.
+// makeRoom evicts pages until the given number of bytes fits into the cache, and reports whether it
+// succeeded. The lease argument says how long a page that nobody has read yet is protected from
+// eviction.
+//
+// The held argument is the size of the pages that the caller itself has pinned. If nothing else is
+// in the cache, makeRoom always succeeds, because a batch must be served even if it is larger than
+// the cache.
 func (c *pageCache) makeRoom(bytes, held int64, now time.Time, lease time.Duration) bool {
 	fits := func() bool { return c.used+bytes <= c.limit || c.used == held }
 	c.evict(&c.spent, func(*page) bool { return !fits() })
 	c.evict(&c.unread, func(p *page) bool { return !fits() && !p.leased.After(now.Add(-lease)) })
-	// Parked pages, which are normally kept longer, may belong to reads whose remaining downloads
-	// are queued behind the caller's job. To avoid a deadlock, evict them if the caller's bytes
-	// could never fit otherwise.
+	// As a last resort, evict the pages that are kept for slow or waiting reads. Do so if their
+	// protection has expired, or if the requested bytes could never fit otherwise. The second case
+	// avoids a deadlock: those reads may be waiting for downloads that are queued behind this one.
 	c.evict(&c.parked, func(p *page) bool {
 		return !fits() && (c.parked.bytes+bytes+held > c.limit || now.Sub(p.leased) >= aheadLease)
 	})

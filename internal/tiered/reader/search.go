@@ -42,8 +42,8 @@ func (r *Reader) OffsetForTimestamp(ctx context.Context, l tiered.Log, timestamp
 }
 
 func (r *Reader) searchLog(ctx context.Context, l tiered.Log, search *timeSearch) error {
-	// Read the local start before taking the view, so that the view covers all offsets below
-	// localStart.
+	// Read the local log start offset before fetching the list of remote segments. A local segment
+	// is deleted only after its upload, so the list then covers all offsets below localStart.
 	localStart := l.LocalStartOffset()
 	search.from = l.StartOffset()
 	if search.from >= localStart {
@@ -81,7 +81,8 @@ func (r *Reader) searchLog(ctx context.Context, l tiered.Log, search *timeSearch
 	return gapAt(l, view, lineage, search.from)
 }
 
-// currentView returns a view of p that includes all catalog records committed before the call.
+// currentView returns the remote segments of p. The result reflects every record that was committed
+// to __remote_log_metadata before the call.
 func (r *Reader) currentView(ctx context.Context, p tiered.Partition) (catalog.View, error) {
 	if err := r.o.Catalog.Sync(ctx, p); err != nil {
 		return catalog.View{}, err
@@ -105,8 +106,8 @@ func (r *Reader) searchSegment(ctx context.Context, s tiered.Segment, search *ti
 	}
 }
 
-// searchCached continues the search in a segment until it needs uncached data, for which it returns
-// a Pending.
+// searchCached continues the search by timestamp in a remote segment, using only cached data. If it
+// needs data that must be downloaded first, it returns a Pending for the caller to wait on.
 func (r *Reader) searchCached(described tiered.Segment, search *timeSearch) (log.Pending, error) {
 	s, c, pending, err := r.beginSearch(described, search.from)
 	if c == nil {
@@ -134,8 +135,9 @@ func (r *Reader) searchCached(described tiered.Segment, search *timeSearch) (log
 	}
 }
 
-// beginSearch returns the cache entry and the contents of a segment. If the segment is not open or
-// has recently failed, it returns a Pending or an error.
+// beginSearch returns the cached state of a remote segment that a search needs. If the segment must
+// be opened first, it returns a Pending to wait on. If reading the segment has recently failed, it
+// returns that error.
 func (r *Reader) beginSearch(described tiered.Segment, from int64) (*segment, *contents, log.Pending, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// hasCopiesAfterGap reports whether the log has finished remote segments beyond a gap. copied is
-// the offset at which the gapless uploaded range ends.
+// hasCopiesAfterGap reports whether some offsets are missing from the remote store while later ones
+// are there. The copied argument is the offset up to which the log has been uploaded without a gap.
 func hasCopiesAfterGap(f facts, copied int64) bool {
 	for s := range f.view.From(f.lineage, copied) {
 		return s.First > copied
@@ -18,8 +18,12 @@ func hasCopiesAfterGap(f facts, copied int64) bool {
 	return false
 }
 
-// closeGap tries to close a gap between finished copies, which blocks local retention. If the gap
-// remains, it returns an error on a follower. A leader copies the missing records itself.
+// closeGap handles offsets that no remote segment covers, although later offsets are uploaded. Such
+// a gap keeps local segments from being deleted.
+//
+// If the gap has no records, it may be enough to correct the log's leader epochs. Otherwise
+// closeGap returns an error on a follower. On a leader it returns nil, because the leader will
+// upload the missing records.
 func (t *Tasks) closeGap(ctx context.Context, p *partition, l *log.Log, f facts, copied int64) error {
 	if !hasCopiesAfterGap(f, copied) {
 		return nil
@@ -36,10 +40,13 @@ func (t *Tasks) closeGap(ctx context.Context, p *partition, l *log.Log, f facts,
 		copied, f.lineage.EpochAt(copied))
 }
 
-// adoptEpochs closes a gap that contains no records. Such a gap occurs in a formerly compacted log,
-// if replicas assign different leader epochs to the removed offsets. The log adopts the epochs that
-// are stored with the copy of the next record. Ignoring the gap is not enough, because this replica
-// must serve reads of these offsets when it becomes the leader.
+// adoptEpochs repairs an apparent gap between remote segments, at offsets whose records compaction
+// has removed. Replicas may assign different leader epochs to such offsets. A segment that another
+// replica uploaded then does not seem to cover them.
+//
+// adoptEpochs makes the local log use the epochs of the remote segment that holds the next record.
+// The gap cannot just be ignored, because this replica must serve reads of these offsets when it
+// becomes the leader.
 func (t *Tasks) adoptEpochs(ctx context.Context, l *log.Log, f facts, copied int64) (changed bool, err error) {
 	next, err := l.NextBatchOffset(copied)
 	if next <= copied {

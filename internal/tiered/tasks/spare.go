@@ -11,16 +11,21 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// withoutRenewals filters due, the segments to delete. It spares the unfinished uploads that may
-// belong to a renewal, which uploads a lost remote segment again. Such an upload looks redundant in
-// the catalog, because finished copies cover its records. But its deletion may be recorded much
-// later, when it has finished and both the lost copy and the local segment are gone. So the
-// finished copies must first be found readable.
+// withoutRenewals returns the remote segments in due that are safe to delete. It leaves out
+// unfinished uploads that may be replacing a segment that the remote store has lost.
 //
-// That check alone is not enough, because an old copy may appear lost to the renewal and intact to
-// this step. However, a renewal relies only on copies that its own broker finished while it was the
-// leader. This broker has just confirmed its leadership, and can finish only its newest copy. So no
-// renewal can come to rely on any other copy that is still unfinished in a later view.
+// Such an upload looks redundant, because the metadata still lists the lost segment. But the
+// deletion may take effect much later, when the upload has become the only copy of its records. So
+// an unfinished upload is deleted only if the finished segments with the same offsets can be read.
+//
+// A segment might be readable here, and yet have seemed lost to the broker that replaces it. That
+// case is safe too:
+//
+//  1. A broker relies on a replacement only if it finished the upload itself, as the leader.
+//  2. This broker has just confirmed that it is the leader.
+//  3. The only upload that it can still finish is its newest one, which is kept.
+//  4. So no broker will rely on any other upload that is still unfinished when the metadata is read
+//     again.
 func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due []tiered.Segment) ([]tiered.Segment, error) {
 	var safe, unfinished []tiered.Segment
 	newest := p.newestCopy.Load()
@@ -29,7 +34,9 @@ func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due 
 		case s.State != tiered.CopyStarted || isNotice(s) || s.Last < f.lineage.Start:
 			safe = append(safe, s)
 		case newest != nil && *newest == s.ID:
-			t.copies.add(p.id) // the CopyFinished record may have to be sent again
+			// Keep this broker's latest upload, and schedule the upload task. The record that marks
+			// the upload as finished may have to be sent again.
+			t.copies.add(p.id)
 		default:
 			unfinished = append(unfinished, s)
 		}
@@ -69,13 +76,15 @@ func (t *Tasks) probeOthers(ctx context.Context, f facts, unfinished tiered.Segm
 	return nil
 }
 
-// withoutLastCopies filters due, the segments to delete. It spares segments whose deletion was
-// interrupted, and that have since become the last copy of some records. The deletion of a failed
-// upload begins while the records are still on local disks. By the time it resumes, both the disks
-// and the finished copy may be lost.
+// withoutLastCopies returns the remote segments in due that are still safe to delete. It leaves out
+// a segment that now holds the only copy of some records. That can happen as follows:
+//
+//  1. An upload fails. Its deletion begins while the records are still on the local disks.
+//  2. The deletion is interrupted.
+//  3. Before it resumes, both the local disks and a successful upload of the same records are lost.
 func (t *Tasks) withoutLastCopies(ctx context.Context, view catalog.View, due []tiered.Segment) (safe []tiered.Segment, err error) {
-	// After one probe fails, cancel the remaining probes instead of waiting for each. Segments that
-	// need no probe are still deleted.
+	// Some segments need a test read from the remote store. After one such read fails, cancel the
+	// rest instead of waiting for each. Segments that need no test read are still deleted.
 	ctx, stopProbing := context.WithCancel(ctx)
 	defer stopProbing()
 	for _, s := range due {
@@ -90,9 +99,10 @@ func (t *Tasks) withoutLastCopies(ctx context.Context, view catalog.View, due []
 	return safe, err
 }
 
-// outlivesFinishedCopy reports whether s, whose deletion has begun, is still in the store while an
-// overlapping finished segment is lost. Finished segments in due are ignored, because their records
-// are being deleted on purpose.
+// outlivesFinishedCopy reports whether the remote segment s, whose deletion has begun, now holds
+// the last copy of some records. That is so if s is still in the store, while a completely uploaded
+// segment with overlapping offsets is lost. Segments in the due list do not count as lost, because
+// they are being deleted on purpose.
 func (t *Tasks) outlivesFinishedCopy(ctx context.Context, view catalog.View, due []tiered.Segment, s tiered.Segment) (bool, error) {
 	if recorded, found := view.Get(s.First, s.ID); !found || recorded.State != tiered.DeleteStarted || isNotice(s) {
 		return false, nil

@@ -119,8 +119,8 @@ func (t *Tree) create(r *Result, h proto.TxnHeader, path string, data []byte, ac
 		r.Err = proto.NoNode
 		return
 	}
-	// When a creation is replayed, the parent may already include later changes of its children:
-	// its versions must only grow.
+	// Update the parent's child version (cversion), but never lower it. When the log is replayed
+	// over a snapshot, the parent may already reflect later changes.
 	if cversion == -1 {
 		cversion = parent.cversion + 1
 	}
@@ -129,8 +129,9 @@ func (t *Tree) create(r *Result, h proto.TxnHeader, path string, data []byte, ac
 		t.changed(parentPath, parent)
 	}
 	if n := parent.child(name); n != nil {
-		// The node can already exist only during a replay. Set its ACL again, because the
-		// snapshot's table of ACLs may have been written before the node was created.
+		// The znode already exists, which happens only when the log is replayed over a snapshot.
+		// Set its ACL again. The snapshot stores ACLs in a separate table, which may have been
+		// written before this znode was created.
 		t.replaceACL(n, acl)
 		r.Err = proto.NodeExists
 		return

@@ -42,7 +42,8 @@ type runner struct {
 	stop error
 	// unfinished is the error to return after the rest of the plan has been executed.
 	unfinished error
-	// movesAtStall is the number of completed moves when stalled moves were last cancelled, or -1.
+	// movesAtStall detects a second stall without progress in between. It is set to the number of
+	// completed reassignments whenever stalled ones are cancelled, and is -1 before that.
 	movesAtStall int
 }
 
@@ -89,9 +90,9 @@ func (r *runner) execute(ctx context.Context) error {
 		return err
 	}
 
-	// If another run has left state in the cluster, lock the cluster first, because that run's
-	// moves would invalidate the plan. Otherwise plan first, so that a refused goal changes
-	// nothing.
+	// Normally the plan is made before the cluster-wide balancing lock is taken, so that an
+	// impossible goal changes nothing. But if another balancing run has left state in the cluster,
+	// take the lock first. That run's reassignments would otherwise invalidate the plan.
 	claimed := !found.isEmpty()
 	if claimed {
 		err = r.claim(ctx, found)
@@ -118,8 +119,9 @@ func (r *runner) execute(ctx context.Context) error {
 	return r.end(ctx, r.work(ctx))
 }
 
-// claim acquires the exclusive right to move replicas. An unthrottled run may continue without that
-// right if it cannot write cluster-wide settings.
+// claim takes the lock that lets only one balancing run move replicas at a time. The lock is stored
+// in the cluster-wide configuration. If that cannot be written, a run without a replication
+// throttle may continue without the lock.
 func (r *runner) claim(ctx context.Context, found *marks) error {
 	if r.marker.off {
 		return nil
@@ -134,7 +136,8 @@ func (r *runner) claim(ctx context.Context, found *marks) error {
 		return nil
 	}
 	if err == nil && displaced && r.marker.claim.role != cancelling {
-		// Wait for moves that the displaced run may be starting, so that the plan sees them.
+		// This run has taken the lock from another run, which may still be starting reassignments.
+		// Wait a moment, so that the new plan takes them into account.
 		err = sleep(ctx, r.o.Interval)
 	}
 	if err != nil {
@@ -148,7 +151,7 @@ func (r *runner) doWithoutMarks(cause error) {
 	r.say("The moves cannot be marked in the cluster, so another command cannot cancel them. The cause: %v", cause)
 }
 
-// work takes steps until the goal is reached.
+// work polls the running reassignments and starts new ones, until the goal is reached.
 func (r *runner) work(ctx context.Context) error {
 	lastSuccess := time.Now()
 	idlePolls := 0
@@ -177,8 +180,9 @@ func (r *runner) work(ctx context.Context) error {
 		if r.result.Moves != completed || len(r.queue) != queued {
 			idlePolls = 0
 		}
-		// Poll well within claimTimeout. Each poll rejects competing runs, which would otherwise
-		// assume that this run has crashed, and take over.
+		// Poll often enough to keep the balancing lock. When another run asks for the lock, the
+		// next poll rejects it. If no rejection comes within claimTimeout, the other run assumes
+		// that this one has crashed, and takes over.
 		longest := min(r.o.Interval, claimTimeout/3)
 		err = sleep(ctx, backoff.Doubled(shortestPause, longest, idlePolls))
 		if err != nil {

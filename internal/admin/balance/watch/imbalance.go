@@ -8,11 +8,14 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A broker counts as underloaded in two cases: it has no replicas while the other brokers average
-// at least minIdleGap, or a broker in its rack has more than twice as many replicas or leaders, and
-// at least minGap more. The margins are wide because the planner may leave counts uneven to even
-// out bytes. Racks are not compared with each other, because brokers in a small rack must carry
-// more.
+// A broker counts as underloaded in two cases:
+//
+//   - It has no replicas, while the other brokers average at least minIdleGap replicas.
+//   - Another broker in its rack has more than twice as many replicas or leaders, and the
+//     difference is at least minGap.
+//
+// The margins are wide because balancing may accept uneven counts in order to even out disk usage.
+// Racks are not compared with each other, because brokers in a small rack must carry more.
 const (
 	minIdleGap = 3
 	minGap     = 10
@@ -74,7 +77,8 @@ func count(image *metadata.Image, shares []share) {
 
 func judge(shares []share, report health.Report) {
 	total := 0
-	most := map[string]share{} // the highest counts of each rack
+	// For each rack, find the most replicas and the most leaders that any of its brokers has.
+	most := map[string]share{}
 	for _, s := range shares {
 		total += s.replicas
 		m := most[s.rack]

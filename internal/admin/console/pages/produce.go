@@ -104,7 +104,8 @@ func encodeWithSchema(ctx context.Context, r *Request, part string, document []b
 	return data, nil
 }
 
-// typedBytes reads the key or the value from the form.
+// typedBytes returns the record key or value that the user entered in the form, encoded in the
+// chosen format. The part argument is "key" or "value".
 func typedBytes(ctx context.Context, r *Request, part string) (data []byte, err error) {
 	typed, format := strings.ReplaceAll(r.Form.Get(part), "\r\n", "\n"), r.field(part+"-format")
 	if typed == "" && (format == "null" || part == "key" && format != "empty") {

@@ -45,9 +45,12 @@ func records(ctx context.Context, r *Request, p *view.Page) error {
 	return scanForward(ctx, r, p, partitions, from, wanted)
 }
 
-// locate resolves a position to an offset in each partition, and also returns the end offsets.
-// where is "oldest", "newest", "the end", "offset" or "time". Offsets are clamped to the
-// partition's range. Partitions whose leader does not respond are omitted.
+// locate finds the offset in each partition that corresponds to the position the user chose. It
+// also returns the end offsets. The where argument is "oldest", "newest", "the end", "offset" or
+// "time".
+//
+// Offsets are clamped to the partition's range. Partitions whose leader does not respond are
+// omitted.
 func locate(ctx context.Context, r *Request, partitions []*cluster.Partition, where string) (places, ends cluster.Offsets, err error) {
 	timestamp, least := int64(request.Earliest), int64(0)
 	switch where {

@@ -100,8 +100,9 @@ func (e *eventLoop) tickApache() {
 	}
 }
 
-// serveApache answers the pending fetches of Apache Kafka's voters, and sends them this node's next
-// requests. It must run after drain, when the log and the vote are synced.
+// serveApache answers the pending fetches of the voters that run Apache Kafka, and sends them this
+// node's next requests. It must run only after the event loop has synced the log and the vote to
+// disk.
 func (e *eventLoop) serveApache() error {
 	for _, p := range e.apache {
 		if err := e.answerFetch(p, false); err != nil {
@@ -114,7 +115,8 @@ func (e *eventLoop) serveApache() error {
 				e.announce(p)
 			}
 		case e.guard.refused[p.id] != nil:
-			// This node has refused that leader, and a fetch would acknowledge its batches.
+			// This node has rejected that voter as a leader, so it must not fetch from it. In
+			// KRaft, a fetch acknowledges the leader's batches.
 		case s.Lead == raftID(p.id) || s.Lead == 0: // If no leader is known, fetch from every voter to find it.
 			e.fetchFromApache(p)
 		}
@@ -122,8 +124,9 @@ func (e *eventLoop) serveApache() error {
 	return nil
 }
 
-// translate sends Apache Kafka's equivalent of a Raft message. Replication messages are dropped,
-// because serveApache derives their equivalents from the log.
+// translate converts a message of the Raft library into a KRaft request, and sends it to a voter
+// that runs Apache Kafka. It handles only votes and leadership transfers. Other messages are
+// dropped, because serveApache handles replication with such a voter directly from the log.
 func (e *eventLoop) translate(p *apacheVoter, m *pb.Message, at Offsets) {
 	switch m.GetType() {
 	case pb.MsgPreVote, pb.MsgVote:
@@ -164,7 +167,8 @@ func (e *eventLoop) call(p *apacheVoter, req kmsg.Request, handle func(apacheRes
 	}
 }
 
-// message builds a Raft message to this node, as if the node from had sent it in the given epoch.
+// message builds a Raft message that is addressed to this node, and carries the given sender and
+// epoch.
 func (e *eventLoop) message(kind pb.MessageType, from, epoch int32) *pb.Message {
 	return &pb.Message{Type: &kind, From: new(raftID(from)), To: new(raftID(e.o.NodeID)), Term: new(uint64(epoch))}
 }

@@ -94,8 +94,9 @@ func (e *eventLoop) tickQuickElection() {
 	}
 }
 
-// campaignAlone re-elects the only voter if it is not the leader. A message from a node with an
-// outdated voter set can depose it.
+// campaignAlone is called if this node is the only voter. It starts an election unless the node
+// already leads. Even a sole voter can lose the leadership, through a message from a node whose
+// list of voters is outdated.
 func (e *eventLoop) campaignAlone() error {
 	if s := e.node.BasicStatus(); s.RaftState == etcd.StateLeader {
 		return nil
@@ -116,8 +117,9 @@ func (e *eventLoop) campaign() {
 	}
 }
 
-// peerUp notifies the engine of a new connection to a voter. Requests for epochs or pre-votes that
-// the voter has missed are repeated without waiting for a tick.
+// peerUp tells the engine that a connection to a voter has been opened. This node may be asking the
+// voters for their epochs, or for pre-votes. If so, it asks again at once, because that voter has
+// missed the earlier request.
 func (e *Engine) peerUp(id int32) {
 	e.enqueue(func(loop *eventLoop) error {
 		delete(loop.guard.refused, id) // The voter may have restarted with the correct log.
@@ -131,15 +133,15 @@ func (e *Engine) peerUp(id int32) {
 	})
 }
 
-// reportRemoval notifies the engine that voter id has a committed voter set without this node,
-// written at the given offset. The report is ignored if a later change in the local log has added
-// this node again.
+// reportRemoval tells the engine that, according to the voter with the given id, this node was
+// removed from the quorum. That voter has committed the removal at the given offset. The report is
+// ignored if the local log shows that this node was added again later.
 func (e *Engine) reportRemoval(id int32, offset int64) {
 	e.enqueue(func(loop *eventLoop) error {
 		if loop.voters.Has(e.o.NodeID, e.o.DirectoryID) && offset < loop.committedEnd() {
-			// The local log is committed beyond that offset and still contains this node. So the
-			// report comes from another history, such as a node that was formatted as a separate
-			// quorum.
+			// This node's log is committed beyond the offset of the alleged removal, and still
+			// lists this node as a voter. So the sender has an unrelated log, for example because
+			// it was formatted as a separate quorum. Ignore it.
 			return nil
 		}
 		if loop.isRemovedAt(offset) {
@@ -179,10 +181,12 @@ func (e *eventLoop) noteRemoved(by int32) {
 	}
 }
 
-// leadAgain starts an election after this leader had to step down because a voter that may have
-// lost its log has raised the epoch (see joining). The other voters still follow this node, and
-// would ignore an ordinary campaign. So it campaigns as the target of a leadership transfer, which
-// they accept at once.
+// leadAgain starts an election so that this node regains the leadership that it has just lost. It
+// had to step down because another voter raised the epoch. A voter does that when it may have lost
+// its log (see joining).
+//
+// The remaining voters still follow this node, and would ignore an ordinary campaign. So the node
+// campaigns as the target of a leadership transfer, which they accept at once.
 func (e *eventLoop) leadAgain() {
 	e.o.Logger.Info("a voter joins: starting an election", "epoch", e.node.BasicStatus().GetTerm())
 	_ = e.node.Step(&pb.Message{Type: new(pb.MsgTimeoutNow), From: new(raftID(e.o.NodeID)), To: new(raftID(e.o.NodeID))})
@@ -201,16 +205,18 @@ func (e *eventLoop) tick() error {
 		return e.campaignAlone()
 	}
 	if e.voters.Find(e.o.NodeID) == nil {
-		// This node is not in its own voter set, because it is being added or removed. It must not
-		// campaign, so Raft gets no ticks. It still forgets a silent leader, because a candidate
-		// may need its vote. A leader keeps sending to a node that it adds, so a long silence
-		// suggests a removal.
+		// This node is not in its own list of voters, because it is being added or removed. It must
+		// not campaign, so Raft gets no ticks. The leader's silence is timed here instead:
 		//
-		// The leader that added this node may also have stepped down before sending the change, and
-		// may need this node's vote to be re-elected. An observer drops the request that turns it
-		// into an Engine, and the next request comes up to two election timeouts later. So wait
-		// three timeouts before becoming an observer again; otherwise every request would be
-		// dropped.
+		//   - After one election timeout, forget the leader, because a candidate may need this
+		//     node's vote.
+		//   - After three, check whether this node was removed and must become an observer. A
+		//     leader that is adding a node would keep sending to it.
+		//
+		// The second wait is long for the sake of a leader that stepped down while adding this
+		// node, and needs its vote. A vote request makes an observer switch to voter mode, but is
+		// itself dropped. The node must still be in voter mode when the next request arrives, up to
+		// two timeouts later.
 		e.silentTicks++
 		if e.silentTicks > 3*electionTicks {
 			e.checkRemoval()
@@ -223,7 +229,9 @@ func (e *eventLoop) tick() error {
 	if e.awaitsLog() {
 		e.silentTicks++
 		if e.silentTicks > electionTicks {
-			// Forget the silent leader explicitly. Ticking Raft would also start an election.
+			// The leader has been silent for an election timeout, so make Raft forget it. Raft
+			// would do that itself if it got ticks, but it would then also campaign, which this
+			// node must not do yet.
 			return e.node.ForgetLeader()
 		}
 		return nil
@@ -234,8 +242,8 @@ func (e *eventLoop) tick() error {
 	return nil
 }
 
-// Resign implements journal.Journal. A Stepped engine starts the transfer, but does not wait for
-// it.
+// Resign implements journal.Journal. It transfers the leadership to another voter, and waits for
+// the new leader. In a simulation (see Stepped) it does not wait.
 func (e *Engine) Resign(ctx context.Context) error {
 	began := false
 	if err := e.do(ctx, func(loop *eventLoop) error { began = loop.transfer(); return nil }); err != nil || !began || e.isStepped() {

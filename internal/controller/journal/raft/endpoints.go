@@ -65,7 +65,8 @@ func (e *Engine) ownEndpoints(set metalog.VoterSet) []journal.Endpoint {
 	return nil
 }
 
-// quorumView contains the state whose changes make keepEndpoints check the endpoints again.
+// quorumView identifies the current leader and voter set. Whenever it changes, a voter checks again
+// that the log has its correct endpoints.
 type quorumView struct {
 	leader, epoch int32
 	version       int16
@@ -111,8 +112,9 @@ func (s *links) keepEndpoints(ctx context.Context) {
 	}
 }
 
-// updateEndpoints makes one attempt to store this voter's endpoints. It returns nil if nothing is
-// left to do until the leader or the voters change.
+// updateEndpoints makes one attempt to have the leader record this voter's endpoints, with
+// UpdateRaftVoter. If it returns nil, no further attempt is needed until the leader or the voters
+// change.
 func (s *links) updateEndpoints(ctx context.Context, view quorumView, set metalog.VoterSet) error {
 	e := s.e
 	if !set.Has(e.o.NodeID, e.o.DirectoryID) {
@@ -152,8 +154,8 @@ func (s *links) updateEndpoints(ctx context.Context, view quorumView, set metalo
 	if view.leader >= 0 {
 		return s.requestUpdate(ctx, view.leader, view.epoch, own)
 	}
-	// Try every voter. A leader of an earlier release sends only to the stored address, so a voter
-	// that has moved never hears from it.
+	// No leader is known, so send the request to every voter. Waiting would not help if this
+	// voter's address has changed: a leader of an earlier release contacts only the old address.
 	err := fmt.Errorf("%w: no leader is known", journal.ErrNotLeader)
 	for _, v := range set.Others(e.o.NodeID) {
 		if s.requestUpdate(ctx, v.ID, view.epoch, own) == nil {
@@ -224,8 +226,8 @@ func (s *links) requestUpdate(ctx context.Context, to, epoch int32, own []journa
 	return nil
 }
 
-// request sends a request to a voter on a new connection. Responses arrive in order, so a slow
-// request on the link's connection would delay the responses to Raft messages.
+// request sends a request to a voter on a new connection. It avoids the existing connection, which
+// carries the Raft messages. Responses arrive in order, so a slow request there would hold them up.
 func (s *links) request(ctx context.Context, to int32, req kmsg.Request) (kmsg.Response, error) {
 	open := s.conn(to)
 	if open == nil {

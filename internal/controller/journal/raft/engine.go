@@ -60,16 +60,18 @@ type Options struct {
 	// (controller.quorum.election.timeout.ms). A follower's actual wait is randomized, up to twice
 	// as long. The default is one second.
 	ElectionTimeout time.Duration
-	// Joining indicates that an empty log may have replaced a lost log: the disk is new, or the
-	// voter starts for the first time in an existing quorum. Such a voter may have forgotten votes
-	// and acknowledgements, so it neither votes nor leads until it has caught up with a leader.
+	// Joining means that this voter's log may be empty because it was lost. That is assumed if the
+	// disk is new, or if the voter seems to start for the first time in an existing quorum. Such a
+	// voter may have forgotten votes and acknowledgements, so it neither votes nor leads until it
+	// has caught up with a leader.
 	Joining bool
-	// NeverVoted indicates that the log is empty because this voter is known to be new in an
-	// existing quorum. It has forgotten nothing, so it may vote. Until it has caught up with a
-	// leader, however, it does not campaign, and refuses candidates with an empty log.
+	// NeverVoted means that this voter is known to be a new member of an existing quorum. Its log
+	// is empty, but it cannot have forgotten an earlier vote, so it may vote. Until it has caught
+	// up with a leader, it does not campaign, and does not vote for a candidate whose log is empty.
 	NeverVoted bool
-	// Seen is the newest committed batch that the node has recorded outside the metadata log. The
-	// journal does not follow a leader that lacks this batch.
+	// Seen is the newest committed batch that this node has seen, according to gregor-node.json.
+	// That file is separate from the metadata log. The node does not follow a leader that lacks
+	// this batch.
 	Seen journal.Mark
 	// Follow prevents a node without Voters from forming a quorum by itself. The node must first
 	// fetch a log that names the voters.
@@ -98,10 +100,12 @@ func (o *Options) setDefaults() {
 // logDir returns the directory of the metadata log itself.
 func (o *Options) logDir() string { return filepath.Join(o.Dir, metalog.TopicDir) }
 
-// Engine is the journal.Journal of a voter. Its methods are safe for concurrent use.
+// Engine replicates the metadata log on a Raft voter. It implements journal.Journal, and its
+// methods are safe for concurrent use.
 //
-// The Raft state machine and the files belong to an eventLoop. An Engine has no field of that
-// type, so its methods can reach the loop's state only through a function passed to enqueue.
+// The Raft state and the log files belong to one goroutine, the event loop. Engine deliberately has
+// no pointer to the loop. Its methods can reach the loop's state only by passing a function to
+// enqueue.
 type Engine struct {
 	o Options
 	// dir is the directory of the metadata log.
@@ -112,22 +116,24 @@ type Engine struct {
 
 	// startLoop starts the event loop. If the loop never starts, Close calls closeLog.
 	startLoop, closeLog func()
-	// stepLoop runs the queued work on the caller's goroutine. Only OpenStepped sets it.
+	// stepLoop runs the queued work on the caller's goroutine. It is set only in simulations.
 	stepLoop func() bool
 
 	// Start sets the following four fields while it holds shared.mu. They never change afterwards.
 	handler journal.Handler
-	links   *links        // links is nil for a Stepped engine.
+	links   *links        // links connects to the other voters; nil in simulations.
 	done    chan struct{} // done is closed when the event loop has ended.
 	unwatch func()        // unwatch stops the reports to Options.Problems.
 
-	// problems contains lasting faults, and failures contains faults that expire unless they recur.
-	// Both appear in Options.Problems between Start and Close.
+	// These two fields collect the engine's health warnings. An entry in problems stays until it is
+	// cleared, whereas an entry in failures expires unless it recurs. Both are published to
+	// Options.Problems between Start and Close.
 	problems health.Board
 	failures health.Recent
 
-	// sawEmptyVoter is true if another voter had an empty log, or was catching up after a possible
-	// data loss, at some time between this node's start and its first leader.
+	// sawEmptyVoter is set if another voter was seen with an empty log, or catching up after a
+	// possible data loss. Only the time from this node's start until it first knows a leader
+	// counts.
 	sawEmptyVoter atomic.Bool
 	// followedByAllIn is the last epoch in which every voter accepted entries from this node.
 	followedByAllIn atomic.Int32
@@ -159,7 +165,7 @@ type sharedState struct {
 	// status is the state that the event loop last published. The loop is its only writer, and so
 	// may read it without the lock.
 	status journal.Status
-	// voters is the published copy of eventLoop.voters.
+	// voters is a copy of the event loop's voter set, for other goroutines to read.
 	voters metalog.VoterSet
 	stall  voterStall
 	// changed is closed to wake the callers of await. It is nil while no caller waits.
@@ -167,7 +173,8 @@ type sharedState struct {
 
 	// mayAppend is true while Append accepts batches of status.Epoch.
 	mayAppend bool
-	// leadChanges counts how often the handler was granted or denied the right to append.
+	// leadChanges is incremented each time this node gains or loses the right to append as the
+	// leader.
 	leadChanges uint64
 	// nextOffset is the offset at which the next Append must start.
 	nextOffset int64
@@ -265,9 +272,9 @@ func (e *eventLoop) openRaft() (err error) {
 	}
 	e.warnOfOtherVoters()
 	if e.quorum.Observer {
-		// The flag claims that the whole log is committed. Clear it on disk before this voter can
-		// append an uncommitted batch; otherwise a later start as an observer would apply that
-		// batch.
+		// This node was an observer. The Observer flag in the quorum-state file promises that the
+		// whole log is committed. Clear it before this voter can append an uncommitted batch, or a
+		// later start as an observer would apply that batch.
 		e.quorum.Observer = false
 		if err := e.saveQuorum(); err != nil {
 			return err
@@ -278,8 +285,9 @@ func (e *eventLoop) openRaft() (err error) {
 	}
 	e.applied = e.log.FirstIndex() - 1
 	if e.log.LastEpoch() > e.quorum.LeaderEpoch {
-		// The node fetched the log's last epoch as an observer, which does not update quorum-state.
-		// Adopt the epoch here, because Raft reports a term only when it changes.
+		// The log has a newer epoch than the quorum-state file, because the node fetched it as an
+		// observer, and observers do not update that file. Take over the epoch now. The Raft
+		// library would not report it, because it reports only changes of the term.
 		e.quorum.LeaderEpoch, e.quorum.VotedID, e.quorum.LeaderID = e.log.LastEpoch(), -1, -1
 	}
 	vote := e.quorum.VotedID
@@ -306,8 +314,9 @@ func (e *eventLoop) openRaft() (err error) {
 		CheckQuorum:               true,
 		PreVote:                   true,
 		DisableProposalForwarding: true,
-		// proposeChange makes sure that changes of the voters do not overlap. The library would
-		// replace a change that it refuses with an empty entry.
+		// The Raft library would silently replace a change of the voters with an empty entry if it
+		// overlaps another change. Turn that check off; proposeChange prevents such overlaps
+		// itself.
 		DisableConfChangeValidation: true,
 		Logger:                      raftLogger{e.o.Logger},
 	})
@@ -357,16 +366,17 @@ func (e *Engine) Append(epoch int32, offset, timestampMs int64, values [][]byte)
 	return nil
 }
 
-// propose passes a batch from Append to Raft. turn is the value that shared.leadChanges had during
-// Append, and reveals whether the leadership has changed since.
+// propose passes a batch that Append has queued to Raft. It drops the batch if the leadership has
+// changed in the meantime. To detect that, the turn argument holds the count of leadership changes
+// at the time of Append.
 func (e *eventLoop) propose(b record.Batch, turn uint64) {
 	e.shared.mu.Lock()
 	current := turn == e.shared.leadChanges
 	e.shared.mu.Unlock()
-	// The handler derived the batch from the state that it had while leading. If it has lost the
-	// right to append since, even briefly and within the same epoch, it has discarded that state,
-	// and the batch must not enter the log. Dropping the batch silently is safe, because the
-	// handler receives Follow.
+	// Drop the batch if this node has lost the right to append since the batch was built, even
+	// briefly and within the same epoch. The controller has then discarded the state on which the
+	// batch is based. It needs no error, because it is told of the lost leadership through its
+	// Follow method.
 	if status := e.node.BasicStatus(); !current || !e.handlerLeads ||
 		status.GetTerm() != uint64(b.LeaderEpoch()) || b.BaseOffset() != e.tail {
 		return

@@ -11,27 +11,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// takeover is the state of an observer whose log was written by a voter or by Apache Kafka. Such a
-// log may end with uncommitted records, which an observer must not keep. But it may also be the
-// only copy of the cluster's metadata: a wrong process.roles or a missing controller.quorum.voters
-// is enough to start a voter as an observer. So the observer leaves the log and quorum-state
-// unchanged until a leader of this cluster has shown which batches are committed.
+// takeover is the state of an observer that starts with a log written by a voter or by Apache
+// Kafka.
 //
-// After the leader has passed the probes of leaderCheck, the observer fetches the leader's
-// remaining committed batches, and compares them with the local batches. There are four outcomes:
+// Such a log may end with uncommitted records, which an observer must not keep. But it may also be
+// the only copy of the cluster's metadata: a wrong process.roles or a missing
+// controller.quorum.voters is enough to start a voter as an observer. So the observer changes no
+// file until a leader has shown which batches are committed.
+//
+// The observer first checks that the leader has the batches known to be committed (see
+// leaderCheck). It then fetches the leader's later committed batches, and compares them with its
+// own. There are four outcomes:
 //
 //   - The leader has committed all local batches. Nothing is removed.
 //   - The leader has committed only some of them. The observer waits, because a valid leader soon
-//     commits either the rest or a batch of its own epoch in their place.
+//     commits or replaces the rest.
 //   - A batch differs in a way that Raft rules out. The observer rejects the leader and keeps its
 //     log.
 //   - A later leader has replaced the tail of the log, or has only a snapshot for these offsets.
-//     The observer truncates the tail. It first sets a copy of the log aside, because a controller
-//     that was restored from a backup can look the same.
+//     The observer truncates the tail. It saves a copy first, in case the leader's log differs only
+//     because it was restored from an old backup.
 //
-// During a takeover the observer reports no leader to the handler. Otherwise the broker could
-// register with the controllers of another history, and mistake its own old snapshot for the
-// current metadata.
+// Until this is done, the observer tells the broker that there is no leader. Otherwise the broker
+// could register with controllers whose log is unrelated to its own, and mistake its old snapshot
+// for the current metadata.
 type takeover struct {
 	// proven is the offset before which the log was known to be committed at startup.
 	proven int64
@@ -41,9 +44,10 @@ type takeover struct {
 
 const comparePause = 100 * time.Millisecond
 
-// openTakeover arranges for the local log to be compared with the leader's log, because it may end
-// with uncommitted batches. That is unnecessary if the log is new, or if quorum-state shows that an
-// observer wrote it.
+// openTakeover prepares an observer to use a log that a voter or Apache Kafka may have written.
+// Such a log may end with uncommitted batches, so it must first be compared with the leader's log.
+// That is unnecessary if the log is new, or if the quorum-state file shows that an observer wrote
+// it.
 func (e *Observer) openTakeover() error {
 	state, found, err := metalog.ReadQuorumState(e.o.FS, e.dir)
 	if err != nil || state.Observer {
@@ -56,8 +60,11 @@ func (e *Observer) openTakeover() error {
 	return nil
 }
 
-// markObserver records in quorum-state that the whole log is committed. If the node later becomes a
-// voter, the existence of that file also shows that it has not lost any vote.
+// markObserver notes in the quorum-state file that this node is an observer, which implies that its
+// whole log is committed.
+//
+// The file also matters if the node later becomes a voter. Without it, the node would have to
+// assume that it has voted before and lost the record of that vote.
 func (e *Observer) markObserver() error {
 	state, found, err := metalog.ReadQuorumState(e.o.FS, e.dir)
 	if err != nil {
@@ -135,8 +142,8 @@ func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c metalog.Checkpo
 	case c.End <= t.from.Offset || c.Epoch < t.from.LastEpoch:
 		return e.handleOtherHistory(to, differsAt(id))
 	case c.End <= e.log.EndOffset() && !e.log.IDAt(c.End).Excludes(id):
-		// The snapshot's end matches the local log, so continue from that offset. The skipped
-		// batches remain uncompared.
+		// The leader's snapshot ends at an offset and epoch that match the local log. Continue to
+		// compare the two logs from there. The local batches that this skips are never compared.
 		t.from, e.check.shared = journal.FetchPosition{Offset: c.End, LastEpoch: c.Epoch}, false
 		e.sendFetch()
 		return nil
@@ -151,9 +158,14 @@ func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c metalog.Checkpo
 // replaceEnd handles a batch of the leader that conflicts with the local log. If Raft's rules allow
 // such a conflict, it truncates the local log. Otherwise it rejects the leader.
 func (e *Observer) replaceEnd(conn *peer.Conn, to target, b metalog.BatchID) error {
-	// In Raft, only a leader of a later epoch replaces batches. It never replaces a committed
-	// batch, and never with a batch of the same epoch. Any other conflict means that the leader has
-	// another history, and truncating could destroy the last copy of committed records.
+	// Raft lets a leader replace a local batch only if all of the following hold:
+	//
+	//   - The leader's epoch is later than the last epoch of the local log.
+	//   - The local batch is not committed.
+	//   - The two batches have different epochs.
+	//
+	// Any other conflict means that the logs are unrelated. Truncating could then destroy the last
+	// copy of committed records.
 	if e.epoch <= e.log.LastEpoch() || e.log.Contradicts(b, e.ownCommitted()) {
 		return e.handleOtherHistory(to, differsAt(b))
 	}
@@ -164,9 +176,12 @@ func (e *Observer) replaceEnd(conn *peer.Conn, to target, b metalog.BatchID) err
 // ordinary observer.
 func (e *Observer) endTakeover(conn *peer.Conn, highWatermark int64) error {
 	end := max(e.takeover.from.Offset, e.committedEnd())
-	// Make a backup copy of the log if the truncation removes metadata records. Also make a copy if
-	// only offsets and epochs could be compared, because the leader's log may differ unnoticed. The
-	// second case does not apply if this process was following the quorum as a voter just before.
+	// Make a backup of the log before truncating it, in two cases:
+	//
+	//   - The truncation removes metadata records.
+	//   - Only offsets and epochs could be compared with the leader, so the contents may differ
+	//     unnoticed. There is no such risk if this process was following the quorum as a voter just
+	//     before.
 	unconfirmed := e.log.HasRecords(end, e.log.EndOffset()) || !e.check.shared && e.o.committed == 0 && e.log.HasMetadata()
 	if unconfirmed && !e.setAside(conn, "the leader could not confirm all of it") {
 		return nil
@@ -176,11 +191,13 @@ func (e *Observer) endTakeover(conn *peer.Conn, highWatermark int64) error {
 		return err
 	}
 	if copied {
-		e.aside.copied = e.log.IDAt(end) // The copy also covers the truncated log.
+		// A backup of the whole log was made before the truncation. It contains everything that is
+		// left, so no second backup is needed.
+		e.aside.copied = e.log.IDAt(end)
 	}
 	// Mark the log as committed only after the truncation is synced. In the opposite order, a crash
-	// would leave uncommitted batches that the next start applies. In this order, a crash only
-	// repeats the takeover.
+	// could leave uncommitted batches, and the next start would apply them. In this order, the next
+	// start merely compares the log with the leader's again.
 	if err := e.markObserver(); err != nil {
 		return err
 	}
@@ -194,8 +211,8 @@ func (e *Observer) endTakeover(conn *peer.Conn, highWatermark int64) error {
 	return nil
 }
 
-// setAside makes sure that a copy of the current log exists. If the copy fails, it schedules a
-// retry of the last fetch and returns false.
+// setAside makes sure that a backup of the local metadata log exists. If the backup cannot be
+// written, it schedules a retry of the last fetch and returns false.
 func (e *Observer) setAside(conn *peer.Conn, why string) bool {
 	if e.aside.ensure(&e.o.Options, e.log, why) {
 		return true

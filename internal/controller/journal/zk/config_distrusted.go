@@ -12,13 +12,12 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// distrustedPath is the parent of the markers of distrusted znodes.
+// distrustedPath has one child for each config znode whose data must not be trusted.
 //
-// Somebody can set an ACL on the znode of a user or a broker, or on its parent, so that the brokers
-// can neither protect nor correct it. Such a znode is distrusted: no secrets are written to it, and
-// no values are accepted from it. Repairing the ACL is not enough, because the znode may still
-// contain a deleted or a planted credential. So the marker stays until the controller has corrected
-// the data.
+// Somebody can lock the brokers out of the config znode of a user or a broker, by setting an ACL on
+// it or on its parent. The brokers then write no secrets to that znode, and accept no values from
+// it. Repairing the ACL is not enough, because the znode may still contain a revoked or a planted
+// credential. So it stays listed here until the controller has corrected its data.
 const distrustedPath = ownPath + "/distrusted"
 
 // ErrDistrusted means that a znode may contain stale values, or values from an unauthorized client.
@@ -43,8 +42,8 @@ func (s *session) readDistrusted(ctx context.Context) (subtrees, error) {
 	return s.listFlatNames(ctx, distrustedPath)
 }
 
-// listFlatNames lists the children of parent, whose names come from flatName, and returns the
-// original paths.
+// listFlatNames lists the children of a znode, and converts their names into paths below /config.
+// For example, the child users:ann yields /config/users/ann.
 func (s *session) listFlatNames(ctx context.Context, parent string) (subtrees, error) {
 	names, err := s.list(ctx, parent)
 	if err != nil {
@@ -53,8 +52,8 @@ func (s *session) listFlatNames(ctx context.Context, parent string) (subtrees, e
 	paths := subtrees{}
 	for _, name := range names {
 		p := configsPath + "/" + strings.Replace(name, ":", "/", 1)
-		// Validate the path. The controller may delete the returned znodes, and anybody could
-		// create a child of parent while the cluster was open.
+		// Do not trust the child's name: anybody could have created it before the znodes were
+		// protected by ACLs. The controller may delete the znodes at the returned paths.
 		if config.IsZnodePath(p) && isInEntityTree(p) {
 			paths[p] = true
 		}
@@ -62,16 +61,17 @@ func (s *session) listFlatNames(ctx context.Context, parent string) (subtrees, e
 	return paths, nil
 }
 
-// distrust records that the ACL of the znode p has excluded the brokers, so that its data is
-// ignored until the controller has corrected it. It does nothing outside /config/users and
-// /config/brokers.
+// distrust records in ZooKeeper that an ACL has locked the brokers out of the znode p. The data of
+// p is then ignored until the controller has corrected it. distrust does nothing for znodes outside
+// /config/users and /config/brokers.
 func (s *session) distrust(ctx context.Context, p string) error {
 	if !isInEntityTree(p) {
 		return nil
 	}
 	marker := markerPath(itemOf(p))
-	// Write the marker even if it exists. A controller may be about to delete it after an earlier
-	// correction, and the new version makes that deletion fail.
+	// Write the znode that marks p as untrusted even if it exists. A controller that has corrected
+	// p earlier may be about to delete that znode. The write changes its version, so that the
+	// deletion fails.
 	err := s.multi(ctx, ops{s.set(marker, nil, anyVersion)})
 	if errors.Is(err, gozk.ErrNoNode) {
 		err = s.ensure(ctx, marker, nil)

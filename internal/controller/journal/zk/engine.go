@@ -20,13 +20,15 @@ type EngineOptions struct {
 	// Endpoint is the address (host:port) where this node answers requests for the active
 	// controller: its inter-broker listener.
 	Endpoint string
-	// Directory is the id of a log directory that this process has locked, or "". A leader with
-	// this node's id and directory must be an earlier process that is dead. Without Directory, this
-	// is known only after the broker has registered.
+	// Directory is the id of a log directory that this process has locked, or "". ZooKeeper may
+	// still show a leader with the same node id and directory. That must be an earlier process that
+	// has died, because this process now holds the lock. If Directory is empty, the node learns
+	// that only after it has registered as a broker.
 	Directory string
-	// Passive makes the node only read the log until Activate is called. A broker that may still
-	// refuse to start must not become the controller: it would stall the other brokers, or depose
-	// the running broker from whose disk it was cloned.
+	// Passive keeps the node out of elections until Activate is called; it only reads the log. A
+	// broker must not become the controller while its startup checks may still fail. It would stall
+	// the other brokers. If it runs on a copy of a live broker's disk, it could also depose that
+	// broker.
 	Passive bool
 	Logger  *slog.Logger
 	Now     func() time.Time
@@ -38,10 +40,12 @@ type Engine struct {
 	c   *Client
 	o   EngineOptions
 	log *slog.Logger
-	// writer identifies this process in head.Writer.
+	// writer is the id that this process stores in the znode /gregor/head when it becomes the
+	// leader. If ZooKeeper's response is lost, the id shows whether the write succeeded.
 	writer string
 	wake   chan struct{}
-	done   chan struct{} // closed when the goroutine has ended; nil before Start
+	// done is closed when the engine's goroutine has ended. It is nil before Start.
+	done   chan struct{}
 	ctx    context.Context
 	cancel context.CancelFunc
 
@@ -54,17 +58,17 @@ type Engine struct {
 	status    journal.Status
 	endpoint  string // address of status.Leader
 	changed   chan struct{}
-	fence     *fence // set while this node leads; checked by each of its writes
+	fence     *fence // fencing token for the leader's writes; nil on other nodes
 	next      int64  // offset of the next append
 	resigning bool   // Resign was called; appends are refused
 	closed    bool
 	failed    error
 	onLead    []chan struct{} // signalled when this node becomes the leader
-	// endedID is the node that PeerEnded has reported, or -1.
+	// endedID is the id of a node whose process was reported to have exited, or -1.
 	endedID   int32
 	campaigns bool // Campaign was called
 
-	// Only the goroutine uses the following fields.
+	// Only the engine's own goroutine uses the following fields.
 	handler        journal.Handler
 	head           head
 	headVersion    int32
@@ -72,7 +76,7 @@ type Engine struct {
 	reportedEpoch  int32
 	reportedLeader int32
 	controller     owner
-	passive        bool // see EngineOptions
+	passive        bool // this node only reads the log, and stays out of elections
 	// yieldUntil is the time until which this node stays out of elections after Resign.
 	yieldUntil time.Time
 }
@@ -228,7 +232,8 @@ func (e *Engine) expired(s *session) {
 	}
 }
 
-// enqueue adds a task for the goroutine. The task's ctx ends with the engine.
+// enqueue schedules f to run on the engine's own goroutine, and returns false if the engine is not
+// running. The context passed to f ends when the engine stops.
 func (e *Engine) enqueue(f func(ctx context.Context)) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -240,7 +245,7 @@ func (e *Engine) enqueue(f func(ctx context.Context)) bool {
 	return true
 }
 
-// perform runs f in the goroutine and waits for it.
+// perform runs f on the engine's own goroutine, and waits for its result.
 func (e *Engine) perform(ctx context.Context, f func(ctx context.Context) error) error {
 	ran := make(chan error, 1)
 	if !e.enqueue(func(ctx context.Context) { ran <- f(ctx) }) {
@@ -264,7 +269,7 @@ func (e *Engine) notify() {
 	e.changed = make(chan struct{})
 }
 
-// await waits until holds returns true. holds is called with e.mu locked.
+// await waits until the given condition is true. It evaluates the condition with e.mu locked.
 func (e *Engine) await(ctx context.Context, holds func() bool) error {
 	for {
 		e.mu.Lock()
@@ -296,7 +301,8 @@ func (e *Engine) signalLead() chan struct{} {
 	return led
 }
 
-// leading returns the fence for this node's writes, or nil if it does not lead.
+// leading returns the fencing token that this node must attach to its ZooKeeper writes as the
+// leader. It returns nil if the node does not lead.
 func (e *Engine) leading() *fence {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -6,14 +6,15 @@ import (
 	"strconv"
 )
 
-// The znodes of the log. Only this package reads and writes them.
+// These are the paths of the znodes that store the metadata log. Only this package reads and writes
+// them.
 const (
 	ownPath       = "/gregor"
 	headPath      = ownPath + "/head"
 	logPath       = ownPath + "/log"
 	snapshotsPath = ownPath + "/snapshots"
-	// processesPath has a child for each broker id, which identifies the log directory of its
-	// newest process.
+	// processesPath has one child for each broker id. The child identifies the log directory of the
+	// newest process that has run with that id.
 	processesPath = ownPath + "/processes"
 	// standbysPath has a child for each gregor process that waits for a migration from Apache
 	// Kafka.
@@ -26,16 +27,17 @@ const (
 	// the messages between the servers of an ensemble. The value is much smaller, because the
 	// servers also keep the last 500 requests in memory (commitLogCount).
 	maxZnodeBytes = 256 << 10
-	// znodeCostBytes estimates the overhead of one znode, in server memory and in reading time. It
-	// is added to the bytes that trigger the next snapshot, so that small batches do not pile up
-	// too many znodes.
+	// znodeCostBytes estimates the overhead of one znode, in server memory and in reading time. A
+	// snapshot is taken when the log has grown by enough bytes, and each znode counts this much
+	// extra. Otherwise small batches would pile up too many znodes.
 	znodeCostBytes = 2 << 10
 )
 
 const (
 	layoutVersion = 1
-	// movedVersion is the version of a head whose cluster has moved to a quorum of controllers.
-	// Older releases refuse this version, and so cannot use the log while those controllers run.
+	// movedVersion is the format version that /gregor/head gets when the cluster migrates from
+	// ZooKeeper to a quorum of controllers. Older releases refuse this version, so they cannot use
+	// the log in ZooKeeper while those controllers run.
 	movedVersion = 2
 )
 
@@ -43,8 +45,8 @@ const (
 type about struct {
 	Version int    `json:"version"`
 	About   string `json:"about"`
-	// Migration is the phase of an unfinished migration from Apache Kafka. The head of the log does
-	// not exist while it is set.
+	// Migration is the phase of an unfinished migration from Apache Kafka. While it is set, there
+	// is no metadata log yet: the znode /gregor/head does not exist.
 	Migration Phase `json:"migration,omitempty"`
 }
 
@@ -58,14 +60,17 @@ func aboutJSON(p Phase) []byte {
 
 func phaseOf(data []byte) Phase {
 	var a about
-	// Invalid data counts as PhaseDone. Whether there is a log then depends on /gregor/head alone.
+	// If the data is invalid, assume that no migration is in progress. The existence of the znode
+	// /gregor/head then decides whether there is a metadata log.
 	_ = json.Unmarshal(data, &a)
 	return a.Migration
 }
 
-// head is the data of headPath. It says which znodes of the log are valid, who writes them, and
-// which snapshot precedes them. Each change of the log also changes the head, in one multi
-// operation that checks its version.
+// head is the content of the znode /gregor/head. The metadata log is stored as a sequence of
+// znodes. The head says which of them are valid, who writes them, and which snapshot precedes them.
+//
+// Every write to the log also updates the head, in a ZooKeeper multi operation that checks the
+// head's version.
 type head struct {
 	Version  int    `json:"version"`
 	Epoch    int32  `json:"epoch"`
@@ -74,12 +79,13 @@ type head struct {
 	// Directory is the id of a log directory that the leader has locked. If another process holds
 	// that lock now, the leader is dead.
 	Directory string `json:"directory,omitempty"`
-	// Writer identifies the leader's process, so that it recognizes its own election if the
-	// response was lost.
+	// Writer identifies the leader's process. If a candidate never receives ZooKeeper's response to
+	// its election, it reads this field to learn whether it has won.
 	Writer string `json:"writer"`
 
-	// BaselinesSince is the epoch since which all leaders have kept baselinesPath up to date. A
-	// leader of an older release drops the field.
+	// BaselinesSince is the epoch since which all controllers have kept /gregor/baselines up to
+	// date. That tree records which values of each config znode the controller already knows, so
+	// that it can tell what a tool has changed. A controller of an older release drops this field.
 	BaselinesSince int32 `json:"baselinesSince,omitempty"`
 
 	// First is the number of the first znode of the log. That znode starts at a batch boundary.

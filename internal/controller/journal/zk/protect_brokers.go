@@ -43,14 +43,16 @@ func (s *session) readBrokers(ctx context.Context) (runningBrokers, error) {
 	return running, nil
 }
 
-// withSetting returns the sorted ids of the brokers whose zookeeper.set.acl equals set.
+// withSetting returns the sorted ids of the brokers on which zookeeper.set.acl has the given value.
 func (r runningBrokers) withSetting(set bool) []int32 {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(r)), func(id int32) bool { return (r[id] != nil) != set })
 }
 
-// obstacle explains why a running broker could be locked out if a client with the identities in own
-// protected the znodes. It returns "" if there is no such risk. Any broker may be the next to set
-// the ACLs, so all brokers must share an identity.
+// obstacle checks whether this process can restrict the znodes with ACLs without locking out a
+// running broker. It returns "" if so, and otherwise the reason. The argument lists this process's
+// ZooKeeper identities.
+//
+// Any broker may be the next to set the ACLs, so all brokers must have one identity in common.
 func (r runningBrokers) obstacle(own []gozk.ACL) string {
 	if without := r.withSetting(false); len(without) > 0 {
 		return fmt.Sprintf("%s without zookeeper.set.acl=true; set it there, with the same user or certificate name, and restart",

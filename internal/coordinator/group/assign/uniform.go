@@ -80,8 +80,8 @@ func (u *uniform) keep(member int, m Member) {
 	}
 }
 
-// fill assigns the pool's remaining partitions, which did not stay with a previous owner, to the
-// least loaded subscribers.
+// fill assigns the partitions that still have no owner, each to the least loaded subscriber. It
+// handles one pool: a set of topics that have the same subscribers.
 func (u *uniform) fill(pool int) {
 	idle := newQueue(u.pools[pool].members, u.loadOf)
 	for _, t := range u.numbers.sizes.tasks(u.pools[pool].topics...) {
@@ -94,9 +94,9 @@ func (u *uniform) fill(pool int) {
 	}
 }
 
-// levelAll calls level until no partition moves. It terminates because each move lowers the sum of
-// the squared loads. After the first round it visits only pools with a member whose load has
-// changed.
+// levelAll moves partitions from more loaded to less loaded members, until no move is possible. It
+// terminates because each move lowers the sum of the squared loads. After the first pass it looks
+// only at the topics of members whose load has changed.
 func (u *uniform) levelAll() {
 	pools := indexes(len(u.pools))
 	for len(pools) > 0 {
@@ -114,14 +114,16 @@ func (u *uniform) levelAll() {
 	}
 }
 
-// level moves partitions of a pool from the most loaded to the least loaded members. It returns the
-// members whose load has changed, possibly with duplicates.
+// level evens out one pool, a set of topics with the same subscribers. It moves partitions from the
+// most loaded members to the least loaded ones. It returns the members whose load has changed,
+// possibly with duplicates.
 //
-// A member can be in both queues, but a move updates its entry in only one queue. The stale entry
-// is harmless. The highest load only falls, and the lowest load only rises. So a member that has
-// lost a partition stays within 1 of the highest load, and never receives a partition. Likewise a
-// member that has received a partition stays within 1 of the lowest load, and never loses a
-// partition.
+// Givers and receivers come from two priority queues. A member can be in both, and a move updates
+// only one of its entries. The stale entry is harmless, because no member both gives and receives:
+//
+//   - A move requires the two loads to differ by at least 2.
+//   - The highest load only falls, so a member that has given stays within 1 of it.
+//   - The lowest load only rises, so a member that has received stays within 1 of it.
 func (u *uniform) level(pool int) (changed []int) {
 	members := u.pools[pool].members
 	held := u.held[pool]

@@ -23,9 +23,10 @@ const (
 	endlessLag = "9223372036854775807"
 )
 
-// pinInherited turns the cleanup settings that a topic with deletion protection inherits from its
-// brokers into explicit topic settings. The brokers' defaults are known only from their
-// registrations, which a recovery drops.
+// pinInherited preserves the cleanup settings of a topic with deletion protection. Where the topic
+// relies on a broker default, it copies the value into the topic's own configuration. The value
+// would otherwise be lost: it is recorded only in the brokers' registrations, and a recovery drops
+// these.
 func (t *topic) pinInherited(image *metadata.Image) {
 	if !config.IsProtected(t.config) {
 		return
@@ -59,12 +60,13 @@ func (b *builder) stopCleanups() {
 	}
 }
 
-// stopRetention makes the topic's retention unlimited where it may be outdated, and reports whether
-// it has changed a setting.
+// stopRetention sets the topic's retention.ms and retention.bytes to unlimited if their recovered
+// values may be outdated. It reports whether it changed a setting.
 func (b *builder) stopRetention(t *topic) bool {
 	_, hasPolicy := t.config[policyKey]
-	// If the topic inherited its cleanup.policy and the value is unknown, the policy may have been
-	// "compact", under which the topic's retention settings had no effect.
+	// The topic may have used the brokers' default cleanup.policy, and that value may be unknown
+	// now. If it was "compact", the topic's retention settings never deleted anything, and they
+	// must not start to now.
 	isPolicyInDoubt := t.inherits(policyKey) && !hasPolicy
 	var keys []string
 	for _, key := range []string{"retention.ms", "retention.bytes"} {
@@ -83,9 +85,11 @@ func (b *builder) stopRetention(t *topic) bool {
 	return true
 }
 
-// stopCompaction gives the topic an endless compaction lag if its settings may be outdated, and
-// reports whether it has changed a setting. It keeps cleanup.policy, because clients such as Kafka
-// Connect check it. Tombstones are kept too, because only compaction removes them.
+// stopCompaction suspends compaction for a topic whose recovered settings may be outdated, and
+// reports whether it changed a setting. This also preserves tombstones.
+//
+// It sets the compaction lag to the maximum. Changing cleanup.policy is not an option, because
+// clients such as Kafka Connect check it.
 func (b *builder) stopCompaction(t *topic) bool {
 	isInDoubt := b.StopCompaction || slices.ContainsFunc([]string{policyKey, minLagKey, maxLagKey, "delete.retention.ms"}, t.inherits)
 	return isInDoubt && t.mayHavePolicy("compact") && b.override(t, []string{minLagKey, maxLagKey}, endlessLag)

@@ -9,12 +9,14 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// A log receives no transaction markers while the metadata lacks its topic, but the coordinators
-// keep completing transactions. When the log returns, its leader aborts each open transaction that
-// the coordinators cannot show to be running or committed (decision 44 in docs/decisions). That may
-// abort a committed transaction. So if the sources show that a log was set aside, its partition
-// first waits for the operator's consent, like a partition that is restored from the trash with
-// unknown outcomes.
+// While a topic is missing from the metadata, its logs receive no transaction markers, although the
+// coordinators keep completing transactions. When a recovery brings such a log back, those
+// transactions still look open in it.
+//
+// The leader would abort each of them, unless a coordinator knows it to be running or committed
+// (decision 44 in docs/decisions). That could abort a committed transaction. So a partition whose
+// log was found in a -stray directory gets no leader until the operator accepts this risk. The
+// restore of a deleted topic works the same way.
 
 // raisedEpoch is a placeholder for the leader epoch that the recovery will give a partition.
 const raisedEpoch = -1
@@ -50,9 +52,10 @@ func (b *builder) openTransactions() {
 	}
 }
 
-// markComebacks finds the partitions of t that may have missed transaction markers, and puts them
-// in the same state as a deleted partition that is being restored. It returns all partitions in
-// that state that may have open transactions.
+// markComebacks finds the partitions of t that may have missed transaction markers. It marks them
+// as being restored after a deletion, so that they get no leader while the outcome of a transaction
+// is unknown. It returns the marked partitions that may have open transactions, including those
+// marked earlier.
 func (b *builder) markComebacks(t *topic, coordinatorsWentOn bool) []int {
 	logs := t.latestLogs()
 	wasAway := func(l located) bool { return l.Trashed || l.Stray && coordinatorsWentOn }
@@ -84,17 +87,20 @@ func (b *builder) markComebacks(t *topic, coordinatorsWentOn bool) []int {
 	return waiting
 }
 
-// coordinatorsWentOn reports whether the transaction coordinators may have completed transactions
-// while other logs were set aside. That is impossible if all logs of __transaction_state were set
-// aside too, and the coordinators will then still send the markers.
+// coordinatorsWentOn reports whether the transaction coordinators may have kept running while other
+// logs were out of service in -stray directories. Those logs may then have missed transaction
+// markers.
+//
+// It returns false only if all logs of __transaction_state were out of service too. The
+// coordinators will then still send the markers.
 func (b *builder) coordinatorsWentOn() bool {
 	t := b.topics[ident.TransactionsTopic]
 	return t == nil || len(t.logs) == 0 || slices.ContainsFunc(t.latestLogs(), func(l located) bool { return !l.Stray })
 }
 
-// mayHaveOpenTxn reports whether a partition may have an open transaction. It assumes so if a
-// replica is missing from the sources. A false positive is harmless, because a log without open
-// transactions waits for nothing.
+// mayHaveOpenTxn reports whether a partition may have an open transaction. It assumes so if the
+// recovery has not seen the disks of one of its replicas. A false positive is harmless: if the log
+// turns out to have no open transaction, the partition does not wait for the operator.
 func (b *builder) mayHaveOpenTxn(p *metadata.Partition, logs []located) bool {
 	return slices.ContainsFunc(logs, func(l located) bool { return l.HasOpenTxn }) ||
 		slices.ContainsFunc(p.Replicas, func(id int32) bool { return !b.seen[id] })
@@ -110,9 +116,10 @@ func (t *topic) latestLogs() (latest []located) {
 		}
 		hasEpoch := l.LatestEpoch == fullest.LatestEpoch
 		hasEnd := l.EndOffset >= fullest.EndOffset
-		// The log of a deleted topic is outdated only if another log has both a later epoch and
-		// more records, as after a restore that wrote markers. The log of a leader that merely
-		// missed the deletion is ahead in only one of these respects.
+		// A log that was put into the trash proves that its topic was deleted, so be slow to ignore
+		// it. It is outdated only if another replica has both a later epoch and more records, as
+		// after the topic was restored. A leader that merely missed the deletion is ahead in only
+		// one of the two.
 		if hasEpoch && hasEnd || l.Trashed && (hasEpoch || hasEnd) {
 			latest = append(latest, l)
 		}
@@ -120,9 +127,9 @@ func (t *topic) latestLogs() (latest []located) {
 	return latest
 }
 
-// withEndsLost returns a copy of a deleted or restored partition whose stored transaction outcomes
-// are marked as incomplete. Even metadata that all brokers confirm may lack the outcomes that were
-// stored in the last moment.
+// withEndsLost returns a copy of a partition's metadata in which the list of transaction outcomes
+// is marked as incomplete. That list records the transactions that ended while the topic was
+// deleted. Recovered metadata may lack its last entries, even if no broker knows of newer metadata.
 func withEndsLost(old *metadata.Partition) *metadata.Partition {
 	p := *old
 	p.Comeback = new(*old.Comeback)

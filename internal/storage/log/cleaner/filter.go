@@ -9,8 +9,9 @@ import (
 // Producer is a producer that may still write. Its last batch is kept.
 type Producer struct {
 	Epoch int16
-	// LastOffset is the last offset of the producer's last data batch. If it is -1, the producer's
-	// markers of the current epoch are kept instead.
+	// LastOffset is the last offset of the producer's last data batch, which compaction must keep.
+	// It is -1 if there is no such batch. Compaction then keeps the transaction markers of the
+	// producer's current epoch.
 	LastOffset int64
 }
 
@@ -47,9 +48,9 @@ func (f *Filter) Batch(b record.Batch) (record.Batch, error) {
 		if err != nil {
 			return nil, err
 		}
-		// If all records of a transaction are gone, its marker first gets a delete horizon, like a
-		// tombstone: a reader that has seen the records must still see the result of the
-		// transaction.
+		// Do not remove a transaction marker as soon as all its records are gone. A consumer that
+		// has read those records must still see whether they were committed. So the marker first
+		// gets a delete horizon, like a tombstone.
 		emptyMarker = ended
 		discard = ended && b.HasDeleteHorizon() && b.BaseTimestamp() <= f.NowMs
 	} else {
@@ -131,8 +132,9 @@ func (f *Filter) keeps(b record.Batch, r *record.Record) bool {
 	return r.Value != nil || !b.HasDeleteHorizon() || f.NowMs < b.BaseTimestamp()
 }
 
-// rebuild returns a batch with the kept records. Everything else stays the same, also the last
-// offset, which determines the last sequence number.
+// rebuild returns a copy of b that has only the records that survive compaction. The copy keeps the
+// last offset of b, because the producer's last sequence number is computed from it. It also keeps
+// the other attributes, but gets a new delete horizon if newHorizon is true.
 func (f *Filter) rebuild(b record.Batch, newHorizon bool) (record.Batch, error) {
 	o := record.BuilderOptions{BaseOffset: b.BaseOffset(), LeaderEpoch: b.LeaderEpoch(), Codec: b.Codec(), Level: f.Level,
 		Transactional: b.IsTransactional(), Control: b.IsControl(), LogAppendTime: b.HasLogAppendTime(), LogAppendTimeMs: b.MaxTimestamp()}

@@ -23,14 +23,15 @@ import (
 // broker that restarts often would never reach its last logs.
 
 const (
-	// scrubDelay is the delay before the first pass, unless the interval is shorter or the pass is
-	// overdue.
+	// scrubDelay is how long the scrub waits before it checks the logs for the first time. It
+	// starts sooner if its configured interval is shorter, or if a check is overdue.
 	scrubDelay        = time.Minute
 	scrubPollInterval = time.Second // how often the configuration is checked
 	scrubSave         = time.Minute // how often a pass stores its position
 
-	// scrubGrace is extra time before the scrub is reported as overdue, and also the minimum uptime
-	// for that report. Without it, a short interval would cause a report after every restart.
+	// scrubGrace delays the warning that the scrub is overdue. The broker must also have run for
+	// this long before it warns. Otherwise a short scrub interval would cause a warning after every
+	// restart.
 	scrubGrace = 10 * time.Second
 )
 
@@ -110,8 +111,9 @@ func (b *background) scrubber() {
 		rate, interval := d.o.Scrub()
 		d.noteScrubEnabled(rate > 0)
 		switch {
-		// After a long downtime, start at once, so that a short pass ends before it is reported as
-		// overdue.
+		// The last complete check of the logs is more than two intervals old, as after a long
+		// downtime. Start the next one at once, so that it may finish before the scrub is reported
+		// as overdue.
 		case first && d.ScrubStats().Age/2 > interval:
 			interval = 0
 		case first:
@@ -148,8 +150,8 @@ func (b *background) scrubThrottle() func(n int) error {
 	}
 }
 
-// noteScrubEnabled starts measuring the scrub's age when the scrub is enabled, and discards the
-// saved position when it is disabled.
+// noteScrubEnabled reacts to the scrub being turned on or off. Turning it on starts the clock by
+// which the scrub can become overdue. Turning it off discards its saved progress.
 func (d *Dirs) noteScrubEnabled(enabled bool) {
 	s := &d.scrubbing
 	switch known := s.position.FinishedMs > 0; {
@@ -279,8 +281,8 @@ func (d *Dirs) recheckDamage(logs ...*log.Log) {
 // without it the scrub merely starts over.
 type scrubPosition struct {
 	SavedMs int64 `json:"saved_ms"`
-	// FinishedMs is when the last complete pass ended, or when the scrub was enabled if there was
-	// none. It is 0 while the scrub is disabled.
+	// FinishedMs is when the scrub last finished checking all logs. Until it first finishes, this
+	// is the time at which it was enabled. It is 0 while the scrub is disabled.
 	FinishedMs int64 `json:"finished_ms"`
 
 	// Log is the path of the log that is being read, or empty between passes. A pass reads the logs

@@ -19,8 +19,8 @@ type AsideNote struct {
 	Partition int32  `json:"partition"`
 	Reason    string `json:"reason"`
 
-	// ComesBack is true for a complete log, which is served again if the metadata assigns it to
-	// this broker.
+	// ComesBack is true if the directory holds a whole log, and not just a part of one. The broker
+	// serves that log again if the metadata assigns the partition to it.
 	ComesBack bool `json:"comesBack"`
 	// Empty is true for a log in the trash that never had records.
 	Empty bool `json:"empty,omitempty"`
@@ -37,14 +37,16 @@ type AsideNote struct {
 // ReasonStray is the AsideNote.Reason of a stray log.
 const ReasonStray = "the metadata does not place this log on this broker"
 
-// Write stores the note in a directory, durably.
+// Write durably stores n as gregor-set-aside.json in dir.
 func (n AsideNote) Write(fsys vfs.FS, dir string) error {
 	return jsonfile.Write(fsys, filepath.Join(dir, SetAsideFile), n)
 }
 
-// ReadAsideNote reads the note of a -stray directory. A directory without a note is an ordinary
-// stray log. If the note is damaged or has an unknown version, ComesBack is false, because the
-// directory may contain only a part of a log.
+// ReadAsideNote reads gregor-set-aside.json, which says why a log was moved to a -stray directory.
+// Without that file, the directory counts as an ordinary stray log.
+//
+// If the file is damaged or has an unknown version, the directory may hold only a part of a log.
+// The result then forbids serving it again: ComesBack is false.
 func ReadAsideNote(fsys vfs.FS, dir string) (AsideNote, error) {
 	n := AsideNote{Reason: ReasonStray, ComesBack: true}
 	n.Topic, n.Partition, _, _ = ParseRetiredName(filepath.Base(dir), StrayDirSuffix)
@@ -75,7 +77,8 @@ func firstEpochStart(fsys vfs.FS, dir string) int64 {
 	return epochs[0].Start
 }
 
-// ReasonTrash is the reason of a stray log whose topic has gone into the trash.
+// ReasonTrash is recorded for a log that was moved to a -stray directory because its topic was
+// deleted, but may still be restored.
 const ReasonTrash = "the topic was deleted, and was put into the trash"
 
 // Data that cannot be rebuilt is set aside instead of erased. Its directory is named like Apache
@@ -86,10 +89,10 @@ const ReasonTrash = "the topic was deleted, and was put into the trash"
 // --execute.
 const RemoveSetAsideCommand = "gregor recover --config FILE --remove-set-aside"
 
-// SetAside describes a directory that was set aside.
+// SetAside describes a -stray directory, which holds log data that is kept on disk but not served.
 type SetAside struct {
 	Name      string // Name is the base name of the directory.
-	Topic     string // Topic may be shortened if the directory has no AsideNote.
+	Topic     string // may be truncated if it had to be taken from the directory's name
 	Partition int32
 	TopicID   [16]byte // zero if unknown
 	LostID    string   // LostID explains how to restore a lost topic id, and is usually empty.
@@ -99,7 +102,9 @@ type SetAside struct {
 	StartOffset, EndOffset int64 // StartOffset and EndOffset bound the records in the directory.
 	Unreadable             bool  // Unreadable is true if the segments have bytes, but no valid batch header.
 
-	ComesBack   bool // ComesBack is true if the log is served again once the metadata assigns it.
+	// ComesBack is true if the broker will serve this log again once the metadata assigns the
+	// partition to it.
+	ComesBack   bool
 	MetadataLog bool // MetadataLog is true for a copy of the metadata log.
 }
 

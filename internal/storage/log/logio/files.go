@@ -92,7 +92,8 @@ func Parallel(n, width int, do func(i int)) {
 // identities.
 const NoIdentity = "-"
 
-// IdentityOf returns a word that distinguishes a file from its copies; see vfs.Identity.
+// IdentityOf returns an id of the file at path that no copy of the file shares (see vfs.Identity).
+// It returns NoIdentity if the id is unavailable.
 func IdentityOf(fsys vfs.FS, path string) string {
 	info, err := fsys.Stat(path)
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// maxTextBytes limits a file with keys or a token, and the answer of a service.
+// maxTextBytes limits the size of a credentials file, of a token file, and of a response from a
+// credentials service.
 const maxTextBytes = 1 << 20
 
 // errNotSetUp means that a source is not configured, so that the next source may be tried.

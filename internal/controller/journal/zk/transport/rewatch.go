@@ -43,8 +43,9 @@ type zxidHider struct {
 	rest   int // bytes of the current answer after the header
 }
 
-// Write sends p, which must be one whole request. It inserts the last zxid into the first request,
-// the handshake.
+// Write sends p, which must be one whole request. The first request on a connection is the
+// handshake. Write fills in the newest zxid of the session there, because the client library never
+// sees the real zxids.
 func (h *zxidHider) Write(p []byte) (int, error) {
 	if !h.handshakeWritten {
 		h.handshakeWritten = true

@@ -69,7 +69,8 @@ func GuardedClusterIDJSON(id string) []byte {
 		raw("id", []byte(`["gregor has taken over this cluster; do not start Apache Kafka"]`)).text("gregor_id", id).end()
 }
 
-// ParseClusterID returns the id in the result of ClusterIDJSON or GuardedClusterIDJSON.
+// ParseClusterID returns the cluster id in the data of the znode /cluster/id. It accepts both
+// Kafka's format, and the format that gregor writes to keep Apache Kafka from starting.
 func ParseClusterID(b []byte) (string, error) {
 	var v struct {
 		ID      any    `json:"id"`
