@@ -17,9 +17,12 @@ func SplitDirs(text string) []string {
 	return slices.DeleteFunc(decodeDirs(splitList(text)), func(dir string) bool { return dir == "" })
 }
 
-// JoinDirs is the inverse of [SplitDirs]. It encodes a path as a file URL only if necessary, and
-// such a path must be absolute. Other paths stay unchanged, because a broker compares
-// cordoned.log.dirs with log.dirs as text.
+// JoinDirs formats paths as a list for a setting such as log.dirs. It is the inverse of
+// [SplitDirs].
+//
+// A path that the list cannot hold, such as one with a comma, becomes a file URL, and must be
+// absolute. All other paths stay unchanged, because a broker compares cordoned.log.dirs with
+// log.dirs as text.
 func JoinDirs(dirs ...string) string {
 	entries := make([]string, len(dirs))
 	for i, dir := range dirs {

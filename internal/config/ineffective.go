@@ -135,8 +135,9 @@ func (v *Values) openDoubts() (list []Warning) {
 	return list
 }
 
-// confluentProtections are settings of Confluent Server that turn a protection on, with the value
-// that turns it off.
+// confluentProtections lists the settings that enable security features of Confluent Server. The
+// off field is the value that disables the feature, and the instead field is the advice for the
+// operator.
 var confluentProtections = []struct{ key, off, instead string }{
 	{"confluent.authorizer.access.rule.providers", "", "there are no roles; grant ACLs with " + authorizerKey + "=" + standardAuthorizer},
 	{"confluent.metadata.server.authentication.method", "NONE", "there is no metadata service; log in with SASL and grant ACLs"},
@@ -147,8 +148,9 @@ var confluentProtections = []struct{ key, off, instead string }{
 	{"enable.fips", "false", "this program is not validated for FIPS 140"},
 }
 
-// checkConfluent refuses the settings in confluentProtections. An operator who sets one of them
-// comes from Confluent Server, and relies on that protection.
+// checkConfluent refuses settings that enable a security feature of Confluent Server, such as
+// role-based access. gregor lacks these features. If it ignored the setting, the operator would
+// rely on a protection that does not exist.
 func checkConfluent(v *Values) error {
 	for _, p := range confluentProtections {
 		text := trim(v.staticProps()[p.key])

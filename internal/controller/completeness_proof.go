@@ -26,9 +26,10 @@ func (c *partitionChange) isProvenCompleteLeader(leader int32, unclean bool) boo
 	if !unclean {
 		return isKnownComplete(c.old, leader)
 	}
-	// After the elected replica left the ISR, the last leader may have accepted records with acks=1
-	// for hours. Without the ELR feature, Apache Kafka would wait for that leader to return. So
-	// users do not expect these records to be deleted.
+	// The new leader may have left the ISR hours ago, while the old leader kept accepting records
+	// with acks=1. Return false, so that followers save those records instead of deleting them.
+	// Users expect them to survive: without the ELR feature, Apache Kafka would have waited for the
+	// old leader to return.
 	if d, _ := c.old.Departure(leader); !c.hasELR && d.HasEnd() && !c.old.InISR(leader) {
 		return false
 	}

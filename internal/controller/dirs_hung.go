@@ -59,10 +59,11 @@ func (m *machine) isFull(p *metadata.Partition, broker int32) bool {
 	return slices.Contains(m.soft.disks[broker].full, p.Dir(broker))
 }
 
-// blocksWrites reports whether a replica should leave the ISR because its disk is full, and the
-// rest of the ISR could accept writes without it. In all other cases the replica stays, because it
-// still serves reads. It also stays if the ISR includes a broker of Apache Kafka, which as leader
-// would add it back at once.
+// blocksWrites reports whether a replica should leave the ISR because its disk is full. A full
+// replica still serves reads, so it leaves only if both of these hold:
+//   - The rest of the ISR could accept writes without it.
+//   - No broker in the ISR runs Apache Kafka. As leader, that broker would add the replica back at
+//     once.
 func (m *machine) blocksWrites(at partitionAt, broker int32) bool {
 	if !m.isFull(at.p, broker) {
 		return false
@@ -94,9 +95,10 @@ func (m *machine) handleDiskFaults(e env, broker int32) (records []metadata.Reco
 		}
 		r := m.withoutReplica(e, at, broker).record()
 		if r.Leader == metadata.NoLeaderChange {
-			// Start a new leader epoch, so that the leader forgets that the follower had caught up.
-			// Otherwise the leader would keep waiting for the follower for replica.lag.time.max.ms,
-			// because the follower's broker is not fenced.
+			// The removed replica is a follower. Name the same leader again, which starts a new
+			// leader epoch and makes the leader forget that the follower had caught up. A leader
+			// waits for a caught-up follower on an unfenced broker even outside the ISR, which
+			// would stall commits for replica.lag.time.max.ms.
 			r.Leader = at.p.Leader
 		}
 		records = append(records, r)

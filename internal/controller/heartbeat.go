@@ -84,9 +84,11 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 	resp.IsFenced = next == stateFenced || next == stateMayStop
 	resp.ShouldShutdown = next == stateMayStop
 	d := decision{records: records, splittable: true, reply: resp}
-	// Tell the broker where the metadata log ends, if it asks. That may append a no-op record, to
-	// prove that this controller is still active. Skip this with ZooKeeper, where such records
-	// would pile up during an outage. There, brokers ask ZooKeeper directly.
+	// If the broker asks, tell it where the metadata log ends. To prove that the answer is current,
+	// this controller may append a no-op record.
+	//
+	// If the metadata is in ZooKeeper, brokers ask ZooKeeper instead, because the no-op records
+	// would pile up during a ZooKeeper outage.
 	if !resp.IsFenced && logreport.AsksForMetadataEnd(&req.UnknownTags) && !e.config.OnZooKeeper() {
 		logreport.SetMetadataEnd(&resp.UnknownTags, m.proveMetadataEnd(e, &d))
 	}
@@ -170,9 +172,10 @@ func (m *machine) unfence(e env, b *metadata.Broker, failed []metadata.UUID) []m
 	m.soft.reports.unfencedMs[b.ID] = e.nowMs
 	isLive := func(id int32) bool { return id == b.ID || m.hard.isActive(id) }
 	for at := range m.partitions(e, m.hard.leaderless.intersection(m.hard.replicasOn[b.ID])) {
-		// Do not elect a replica in a directory that this same heartbeat reports as failed. The
-		// image still lists that directory as online. The failure is handled only once, by code
-		// that does not see this election, so the replica would stay leader.
+		// Do not elect a replica in a directory that this heartbeat reports as failed. The image
+		// still lists the directory as online. dirsOffline, which moves leaders off a failed
+		// directory, runs only once, on that same image. It would miss this election, and the
+		// replica would stay leader.
 		if slices.Contains(failed, at.p.Dir(b.ID)) {
 			continue
 		}
@@ -201,9 +204,10 @@ func (m *machine) withoutBroker(e env, broker int32, news departureUpdate) []met
 	return records
 }
 
-// withoutPrevious removes a restarted broker from all ISRs and leaderships of its previous process.
-// After an unclean shutdown the broker may have lost records that were not yet on disk, and with a
-// missing directory it has lost whole logs. Such replicas are also removed from the ELR (KIP-966).
+// withoutPrevious returns the records that remove a restarted broker from the ISRs and leaderships
+// of its previous process. A replica that may have lost records is removed from the ELR as well
+// (KIP-966). That applies to all replicas after an unclean shutdown, and to those whose log
+// directory is missing.
 func (m *machine) withoutPrevious(e env, start brokerStart) []metadata.Record {
 	var records []metadata.Record
 	id := start.broker

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Metadata that is older than the brokers' logs has forgotten some leader epochs and producer ids.
-// The logs that brokers report need not show them all: clients and stopped brokers may know higher
-// ones. So the controller continues far above the highest reported values.
+// If the metadata is older than the brokers' logs, it lacks leader epochs and producer ids that are
+// already in use. Running brokers report the highest values in their logs, but clients and stopped
+// brokers may know even higher ones. So the controller continues far above the reported values.
 const (
 	leaderEpochMargin = 1000
 
@@ -48,19 +48,20 @@ func (r *reports) add(broker int32, next report) {
 		r.partitions.add(key.TopicID, key.Partition)
 	}
 	if old, ok := r.logs[key][broker]; ok && old.Log == next.Log && old.brokerEpoch == next.brokerEpoch {
-		// An unchanged report keeps its original time. Otherwise the election would start its wait
-		// for the other brokers all over again.
+		// The broker has repeated its report. Keep the time of the original. An election may count
+		// its wait for the other brokers from that time, and a repeat must not restart the wait.
 		return
 	}
 	r.logs[key][broker] = next
 }
 
-// graceLeftMs returns how much longer an election waits for more brokers to report their logs,
-// although the given broker's replica could be elected already. The other brokers may have
-// uncommitted records, or records that the reported replicas have lost unnoticed.
+// graceLeftMs returns how much longer the controller delays electing the given broker's replica, so
+// that other brokers can report their logs. Those logs may be longer: they may have uncommitted
+// records, or records that this replica has lost unnoticed.
 //
-// Brokers often start together, so the wait lasts one session timeout from when the given broker
-// was unfenced. If an earlier controller unfenced it, the wait starts with its report.
+// Brokers often start together, so the delay ends one session timeout after the given broker was
+// unfenced. If an earlier controller unfenced the broker, the timeout counts from the broker's
+// report.
 func (r *reports) graceLeftMs(e env, broker int32, reported report) int64 {
 	sinceMs, ok := r.unfencedMs[broker]
 	if !ok {
@@ -69,9 +70,9 @@ func (r *reports) graceLeftMs(e env, broker int32, reported report) int64 {
 	return sinceMs + e.config.Int64("broker.session.timeout.ms") - e.nowMs
 }
 
-// forget removes what a broker has reported about the logs of the replicas that are assigned to it.
-// Reports about replicas that it no longer has are left in place. They become invalid when its
-// broker epoch changes.
+// forget discards what a broker has reported about the logs of the given replicas, which are those
+// currently assigned to it. Reports about the broker's former replicas stay in memory, but are
+// ignored once its broker epoch changes.
 func (r *reports) forget(broker int32, replicas partitionSet) {
 	for topic, ids := range r.partitions.intersection(replicas) {
 		for id := range ids.all() {
@@ -126,8 +127,9 @@ func (m *machine) logOf(e env, at partitionAt, broker int32) replicaLog {
 		l.holeEnd = r.HoleEnd
 		l.epochs = r.Epochs
 	case r.State == logreport.Lost, metadata.IsLostDir(at.p.Dir(broker)):
-		// Elections need not wait for this replica. A broker gives up a damaged replica as lost
-		// only while another replica has all records.
+		// The replica has lost its log, or its broker has given up the log as damaged. Elections
+		// need not wait for it. A broker gives up a damaged log only while another replica has all
+		// records.
 		l.state = logLost
 	}
 	return l
@@ -172,8 +174,8 @@ func (m *machine) reportLogs(e env, req *logreport.Request) decision {
 	if req.NextProducerID > next || older.partitions.count > 0 {
 		older.nextProducerID = max(next, min(req.NextProducerID, maxReportedProducerID)) + metadata.ProducerIDMargin
 		if older.nextProducerID > next { // false only if the addition has overflowed
-			// Raise the next producer id before any of the other records elects a leader. Until it
-			// is raised, an id that is already in use could be handed out again.
+			// Put this record first, because the other records may elect leaders. Until the next
+			// producer id is raised, a new producer could get an id that is already in use.
 			raise := &metadata.ProducerIdsRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, NextProducerID: older.nextProducerID}
 			d.records = append([]metadata.Record{raise}, d.records...)
 		}
@@ -192,13 +194,13 @@ func (m *machine) reportedPartition(e env, broker int32, l logreport.Log) (parti
 	return at, ok && at.p.IsReplica(broker)
 }
 
-// afterReport returns the change to a partition after a broker has reported the state of its log.
-// Reports are kept only in memory, but two facts are written to the metadata log:
-//
-//   - The log is lost. After a failover, the next controller might otherwise unfence the broker
-//     without knowing that.
-//   - Where a complete log ends, if its broker is shutting down. Should that broker's disk never
-//     return, the end offset shows whether another replica has all records.
+// afterReport returns the change to a partition after a broker has reported the state of its
+// replica. Reports are normally kept only in memory. In two cases the change stores them in the
+// metadata:
+//   - The replica's log is lost. After a failover, the next controller must know that before it
+//     unfences the broker.
+//   - The replica has all records, and its broker is shutting down. Its end offset is stored. If
+//     the broker's disk never returns, that offset shows whether another replica is complete.
 func (m *machine) afterReport(e env, at partitionAt, b *metadata.Broker, l logreport.Log) *partitionChange {
 	if l.State == logreport.Lost {
 		c := m.withoutReplica(e, at, b.ID)
@@ -216,12 +218,11 @@ func (m *machine) afterReport(e env, at partitionAt, b *metadata.Broker, l logre
 	return c
 }
 
-// recoverAboveEpoch handles a broker whose log contains a higher leader epoch than the metadata. It
-// returns the record that raises the partition's leader epoch above that epoch.
-//
-// The metadata is older than the log, so its ISR cannot be trusted. The next leader must be elected
-// by comparing the replicas' logs. The result is a PartitionRecord, because no other record can
-// raise the epoch by more than one.
+// recoverAboveEpoch is called when a replica's log contains a leader epoch that the metadata has
+// not reached, so the metadata must be outdated. It returns a record with two effects:
+//   - The partition's leader epoch jumps above the log's. Only a PartitionRecord can raise the
+//     epoch by more than one.
+//   - The ISR is no longer trusted. The next leader is elected by comparing the replicas' logs.
 func (m *machine) recoverAboveEpoch(at partitionAt, epoch int32) *metadata.PartitionRecord {
 	r := at.p.Record(at.topic.ID, at.id)
 	ForRecovery(m.hard.image, r)
@@ -247,9 +248,9 @@ func (m *machine) electReported(e env) (records []metadata.Record, nextMs int64)
 	return records, max(nextMs, int64(len(m.soft.reports.logs)/reportedPerMs))
 }
 
-// reportedPerMs spaces out the retries of pending elections (electReported), so that they visit at
-// most this many partitions per millisecond. Each retry visits all partitions that wait for an
-// election. Without the limit, there would be a retry each time the wait for one broker ends.
+// reportedPerMs limits how often the controller retries the elections of leaderless partitions. A
+// retry visits all waiting partitions, so retries are spaced by one millisecond for every
+// reportedPerMs of them. Otherwise the end of each broker's grace period would cause its own retry.
 const reportedPerMs = 100
 
 // errReportsMissing postpones an unclean election until running brokers have reported their logs.

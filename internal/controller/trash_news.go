@@ -40,8 +40,9 @@ func transactionRecords(broker int32, news logreport.TrashNews) (records []metad
 	return records
 }
 
-// noteTrashNews returns the records that store a broker's report about its logs and transactions in
-// the trash.
+// noteTrashNews handles a broker's report about deleted topics that can still be restored. The
+// report describes their logs and transactions. noteTrashNews returns the metadata records that
+// store it.
 func (m *machine) noteTrashNews(b *metadata.Broker, news logreport.TrashNews) []metadata.Record {
 	records := transactionRecords(b.ID, news)
 	givenUp := map[ident.TopicIDPartition]bool{}
@@ -75,16 +76,16 @@ func (m *machine) noteTrashNews(b *metadata.Broker, news logreport.TrashNews) []
 	return records
 }
 
-// departureAfter updates d, the controller's knowledge about one replica of a deleted topic in the
-// trash. l is what the replica's broker has reported about the log.
+// departureAfter returns the updated state d of one replica of a deleted topic in the trash. The
+// argument l is what the replica's broker has reported about the log.
 //
-// The reported end offset is stored only if the replica was in sync at the deletion, and the broker
-// has not restarted since. Only then is the offset known to cover all committed records. After a
-// restart, the stored offset shows whether the log is still complete.
+// The reported end offset is stored only if it covers all committed records. For that, the replica
+// must have been in sync at the deletion, and the broker must not have restarted since. After a
+// later restart, the stored offset shows whether the log is still complete.
 //
-// If a complete log is reported missing, it may be put back later. So d is marked as behind, but
-// keeps its end offset and gets the leader epoch of the deleted partition. That epoch distinguishes
-// it from a replica that was already behind at the deletion.
+// If a complete log is reported missing, d.Behind is set. It must be cleared again if the operator
+// puts the log back, but not for a replica that was behind all along. To tell the two apart, the
+// missing log gets the partition's leader epoch in d.LeaderEpoch.
 func departureAfter(d metadata.Departure, b *metadata.Broker, l logreport.TrashedLog) metadata.Departure {
 	switch {
 	case l.Fate == logreport.GivenUp:

@@ -2,14 +2,16 @@ package coordinator
 
 import "gregor/internal/protocol/record"
 
-// appendTransactional writes the records of a decision as a batch of the producer's transaction.
-// Unlike other records, they are applied only after the append has succeeded. The log may refuse a
-// fenced producer, and applied records could only be undone by a reload, which would fail the
-// requests of all other clients.
+// appendTransactional writes out.Records as one batch of a producer's transaction.
+//
+// Ordinary records are applied to the state machine before they are appended. These are applied
+// afterwards, because the log may refuse a fenced producer. Undoing applied records would take a
+// reload of the shard, which fails the requests of all other clients.
 func (s *Shard[E, R]) appendTransactional(out *Effects[R]) (refused bool, err error) {
 	now := s.clock.Now()
-	// The pending records are already applied, so they must reach the log first. Otherwise a replay
-	// would see the records in another order, and could pick another offset as the newest.
+	// First write the buffered records, which the state machine has already applied. The log must
+	// have all records in the order in which they were applied. Otherwise a reload could, for
+	// example, take the wrong offset commit for the newest.
 	if err := s.flush(now); err != nil {
 		return false, err
 	}

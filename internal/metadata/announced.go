@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// A node announces its capabilities and settings as these features in its registration. They are
-// never finalized, so controllers of Apache Kafka and of older releases simply store them.
+// A node announces its capabilities and settings by listing these names as supported features in
+// its registration. The features are never finalized, so even controllers of Apache Kafka and of
+// older releases accept and store them.
 const (
 	ProtectionFeature = "gregor.deletion.protection" // the node honours deletion.protection
 	TrashFeature      = "gregor.trash"               // the node supports the trash for deleted topics
@@ -40,8 +41,8 @@ func AnnouncedSettings(features map[string]VersionRange) map[string]string {
 	return settings
 }
 
-// HonoursProtection reports whether the broker supports deletion.protection. Only such a broker
-// announces its settings and its remote store.
+// HonoursProtection reports whether the broker supports deletion.protection. If it does not, its
+// registration says nothing about its settings or its remote store either.
 func (b *Broker) HonoursProtection() bool { return b.Features[ProtectionFeature].Max > 0 }
 
 // LacksStore reports whether the broker is known to have no remote store. It returns false for

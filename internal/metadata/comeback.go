@@ -48,8 +48,8 @@ type PartitionComeback struct {
 	// WrittenAs is the topic name that the coordinators use for this partition in its open
 	// transactions. A deleted topic may have been restored under a different name.
 	WrittenAs string
-	// Unlisted contains the brokers that may have all records, but have not yet reported their open
-	// transactions.
+	// Unlisted contains the brokers that have yet to report which transactions are open in their
+	// replica of the deleted partition. A broker counts only if its replica may have all records.
 	Unlisted []int32
 	// TxnLists contains the open transactions that each broker has reported for its log.
 	TxnLists []TxnList
@@ -58,8 +58,9 @@ type PartitionComeback struct {
 	TxnEnds []TxnEnd
 	// EndsLost is set if a transaction may have ended without an entry in TxnEnds.
 	EndsLost bool
-	// DoubtedEpoch is a leader epoch. An open transaction from an earlier epoch may have missed its
-	// commit or abort marker even before the topic was deleted.
+	// DoubtedEpoch is the last leader epoch, before the topic was deleted, at which the partition
+	// may have missed transaction markers. A transaction from an earlier epoch may have ended
+	// although it looks open in the log.
 	DoubtedEpoch int32
 	// LossAccepted is set if the operator allows the first leader after the restore to abort
 	// transactions whose result is unknown.
@@ -88,8 +89,10 @@ func (c *PartitionComeback) addTo(r *PartitionRecord) {
 // has had no leader since then.
 func (p *Partition) IsComingBack() bool { return p.Comeback != nil && p.Comeback.Pending }
 
-// ComesBackWith reports whether the partition has had no leader since its deletion, and the
-// broker's replica had all committed records at the deletion.
+// ComesBackWith reports whether a deleted partition can be restored from the given broker's
+// replica. Both of these must hold:
+//   - The partition has had no leader since its deletion.
+//   - The replica had all committed records at the time of the deletion.
 func (p *Partition) ComesBackWith(broker int32) bool {
 	d, found := p.Departure(broker)
 	return p.IsComingBack() && found && !d.Behind

@@ -102,8 +102,9 @@ func (c *PartitionComeback) Lists(producerID int64) bool {
 	})
 }
 
-// NeedsEnd reports whether the producer's next commit or abort must be stored in the metadata. A
-// deleted partition accepts no transaction markers, so a restore takes the result from there.
+// NeedsEnd reports whether the producer's next commit or abort must be stored in the metadata. The
+// log of a deleted partition accepts no transaction markers. If the partition is restored, its
+// leader learns the outcome from the metadata instead.
 func (c *PartitionComeback) NeedsEnd(producerID int64) bool {
 	_, stored := c.TxnEnd(producerID)
 	return !stored && !c.EndsLost && (len(c.Unlisted) > 0 || c.Lists(producerID))
@@ -126,9 +127,9 @@ func (c *PartitionComeback) AwaitsTransactions(topic string, broker int32) bool 
 func (c *PartitionComeback) addList(list TxnList) {
 	for _, open := range list.Open {
 		_, stored := c.TxnEnd(open.ProducerID)
-		// Until now, the metadata did not ask coordinators to store this producer's commits and
-		// aborts. The reported transaction may therefore have ended without a trace, so mark its
-		// result as uncertain.
+		// A broker reports an open transaction of a producer whose commits and aborts were not
+		// being stored in the metadata. The transaction may already have ended without a trace, so
+		// mark its outcome as uncertain.
 		if !stored && !c.NeedsEnd(open.ProducerID) {
 			c.TxnEnds = append(slices.Clip(c.TxnEnds), TxnEnd{ProducerID: open.ProducerID, InDoubt: true})
 		}
@@ -163,9 +164,10 @@ func (c *PartitionComeback) LoseEnds() {
 	}
 }
 
-// DoubtEnds marks the commits and aborts that are stored for this deleted partition as unreliable.
-// They may not belong to the transactions that are open in its log. Commits of transaction version
-// 2 stay valid, because each such transaction has its own producer epoch.
+// DoubtEnds marks the commits and aborts that the metadata stores for this deleted partition as
+// unreliable. Each may belong to a different transaction than the one that its producer has open in
+// the log. Commits under transaction version 2 stay valid, because the producer epoch identifies
+// their transaction.
 func (c *PartitionComeback) DoubtEnds() {
 	c.EndsLost = true
 	c.doubt(func(e TxnEnd) bool { return e.TransactionVersion < 2 || !e.Commit })

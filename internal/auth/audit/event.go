@@ -97,7 +97,7 @@ type Event struct {
 	Part      int        `json:"part,omitempty"`
 	Parts     int        `json:"parts,omitempty"`
 	// Omitted counts the resources that were left out of the audit log because the request was too
-	// large, for each result.
+	// large. The counts are grouped by the resources' Result.
 	Omitted map[Result]int `json:"omitted,omitempty"`
 
 	Reason string `json:"reason,omitempty"`

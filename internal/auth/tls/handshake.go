@@ -59,8 +59,9 @@ func (c *serverConfig) forClient(hello *tls.ClientHelloInfo) (*tls.Config, error
 	h.server, h.ctx = c, hello.Context()
 	restore := c.hideSuites(hello)
 	if out, ok := hello.Conn.(*batchingConn); ok {
-		// Put the hidden cipher suites back into the ClientHello just before the server's first
-		// write. By then the server has chosen its suite.
+		// hideSuites has overwritten the forbidden cipher suites in the ClientHello, so that
+		// crypto/tls cannot choose them. Put them back just before the server's first write, when
+		// the choice has been made.
 		out.beforeNextWrite = restore
 	}
 	gets13 := c.config.MaxVersion == tls.VersionTLS13 && slices.Contains(hello.SupportedVersions, tls.VersionTLS13)

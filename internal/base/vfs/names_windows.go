@@ -37,9 +37,9 @@ func IsBadName(err error) bool {
 	return isOneOf(err, windows.ERROR_INVALID_NAME, windows.ERROR_BAD_PATHNAME, windows.ERROR_FILENAME_EXCED_RANGE, windows.ERROR_DIRECTORY)
 }
 
-// IsInUse reports whether an error says that another program, such as a virus scanner, has a file
-// open. A rename is denied while its target or a file in the renamed directory is open, even if
-// only a slow reader of this process has it.
+// IsInUse reports whether an operation has failed because a file is open elsewhere, for example in
+// a virus scanner or in another goroutine. That includes "access denied" from a rename. Windows
+// returns that error if the target is open, or a file inside the renamed directory.
 func IsInUse(err error) bool {
 	_, isRename := errors.AsType[*os.LinkError](err)
 	return isOneOf(err, windows.ERROR_SHARING_VIOLATION, windows.ERROR_DELETE_PENDING) ||

@@ -19,8 +19,9 @@ const (
 	evictAfter = 2 * time.Minute
 	// maxFollowerIdle is how long a follower's session must be unused before it may be dropped.
 	maxFollowerIdle = time.Minute
-	// searchAgainAfter is how long the cache remembers that it has found nothing to evict. A client
-	// that gets no session asks for one with each request, and the search visits all sessions.
+	// searchAgainAfter is how long the cache remembers that a search found no session to evict. A
+	// search visits all sessions, and a client without a session would otherwise trigger one with
+	// every fetch.
 	searchAgainAfter = time.Second
 )
 

@@ -53,9 +53,9 @@ type Client struct {
 	Principal                            string
 }
 
-// maxMatchSteps limits the work of matching a pattern against a client label, such as the client
-// id, whose length the client chooses. It suffices for 300 characters and any valid pattern. A
-// label that needs more steps does not match.
+// maxMatchSteps limits the work of matching a pattern against a label such as the client id, which
+// a client can make very long. The limit is enough for any valid pattern and a label of 300
+// characters. A label that needs more steps does not match.
 const maxMatchSteps = 300 * 4 * pattern.MaxCost
 
 func (s *Subscription) matches(c *Client) bool {

@@ -31,10 +31,10 @@ func isKeyStore(key string) bool {
 
 func isOfStore(key string) bool { return hasPrefix(key, "remote.log.storage.", "rsm.config.") }
 
-// mustAgree reports whether all brokers must have the same value for a setting before it is copied
-// to a new broker. That is so if a wrong value could grant access, disable auditing, or lose remote
-// segments. Passwords and trust stores are included: running brokers cannot compare them, but they
-// are visible in the properties files.
+// mustAgree reports whether a setting may be copied to a new broker only if all existing brokers
+// have the same value. This applies if a wrong value could grant access, disable auditing, or lose
+// remote segments. It includes passwords and trust stores, which this tool can compare because it
+// reads the properties files.
 func mustAgree(key string) bool {
 	return isOfStore(key) || watch.IsSecuritySetting(key) ||
 		!isKeyStore(key) && hasPrefix(key, "ssl.", "sasl.", "listener.", "authorizer.", "principal.", "delegation.", "audit.")
@@ -95,13 +95,15 @@ func (d draft) keepsLongest(drafts []draft) bool {
 	})
 }
 
-// choose selects a new broker's properties file among drafts, each copied from one existing broker.
-// It takes one whole file, because a mix of several files would be an untested configuration.
+// choose selects the properties file for a new broker. Each draft is a copy of one existing
+// broker's file. One draft is taken whole, because a mix would be an untested configuration.
 //
-// If the argument like is a broker id, that broker's draft is used. Otherwise the draft must retain
-// records at least as long as every other broker does, because a leader's retention deletes records
-// from all replicas. Among such drafts, choose takes the draft that differs least from the others.
-// Notes and errors omit values, which may be passwords.
+// If the like argument is a broker id, that broker's draft wins. Otherwise there are two steps:
+//  1. Keep the drafts with the longest retention. With a shorter one, the new broker would, as a
+//     leader, delete records that the other brokers are meant to keep.
+//  2. Of these, take the draft that differs least from all other drafts.
+//
+// The returned notes and errors never show a setting's value, which may be a password.
 func choose(drafts []draft, like int) (chosen draft, notes []string, err error) {
 	candidates := slices.DeleteFunc(slices.Clone(drafts), func(d draft) bool {
 		return d.model.ID != like && (like != 0 || !d.keepsLongest(drafts))

@@ -38,9 +38,10 @@ type move struct{ from, to string }
 // FormerDir returns the directory for which a node's file was written, or "" if the file has not
 // moved.
 func (c *Cluster) FormerDir(n *Node) string {
-	// A candidate is a path in the node's properties file that may show where the cluster directory
-	// used to be. It counts only if its last element equals the name field. toDir is the relative
-	// path from its parent to the cluster directory.
+	// A candidate may reveal where the cluster directory used to be:
+	//   - path is a path from the node's properties file.
+	//   - name is the last element that the path must have to be used.
+	//   - toDir leads from the path's parent to the cluster directory.
 	type candidate struct{ path, name, toDir string }
 	candidates := []candidate{{n.Get(KeyStoreKey), n.Name + ".pem", "."}, {n.Get(TrustStoreKey), authorityFile, "."}}
 	for _, dir := range n.Dirs() {
@@ -127,9 +128,10 @@ func isOfAnotherCluster(data string, files, whole move) bool {
 		return true
 	}
 	old, found := clusterID(data), clusterID(movePath(data, whole))
-	// The cluster may have been renamed, and a new cluster created at its old location. The ids
-	// then differ although the moved data is ours. A different CA certificate at the old location
-	// reveals that case.
+	// Different cluster ids at the old and the new location normally mean that the new location
+	// holds another cluster's data. The exception is that our cluster has moved, and another one
+	// was then created at the old location. In that case the old location has a different CA
+	// certificate.
 	return old != "" && found != "" && old != found && !hasOtherAuthority(files.from, files.to)
 }
 

@@ -18,7 +18,7 @@ import (
 const clientID = "gregor-forwarder"
 
 // isNodeRequest reports whether req is of a type that brokers and controllers send on their own
-// behalf. Such requests are sent without an Envelope, in which controllers would refuse them.
+// behalf. These requests must be sent directly, because controllers refuse them inside an Envelope.
 func isNodeRequest(req kmsg.Request) bool {
 	switch req.(type) {
 	case *kmsg.BrokerRegistrationRequest, *kmsg.BrokerHeartbeatRequest, *kmsg.AlterPartitionRequest, *kmsg.AllocateProducerIDsRequest,

@@ -9,15 +9,18 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// A heartbeat whose regular expression is new or stale is held while a job resolves the expression,
-// and is decided afterwards. The response can thus include the new topics, and an invalid
-// expression is refused before the group has changed. A heartbeat waits for one short job. If that
-// job cannot finish a new expression or the permission checks, the heartbeat also waits for one
-// long job. Any remaining matching continues in the background.
+// A consumer can subscribe with a regular expression. If the expression is new, or its matches are
+// stale, the coordinator delays ("holds") the heartbeat while a job outside the event loop finds
+// the matching topics. The response can then include those topics, and an invalid expression is
+// refused before the group has changed.
 //
-// Later heartbeats of the same member queue behind a held heartbeat. So do all joins and leaves of
-// the group, because they must keep their order when a static member is replaced. The jobs of a
-// group run one at a time. Other heartbeats that need no job are answered at once.
+// The first job has a small work budget. If that is not enough for a new expression or for the
+// permission checks, the heartbeat waits for a second job with a large budget. Any matching that
+// still remains continues in the background. The jobs of a group run one at a time.
+//
+// Two kinds of heartbeats queue behind a held one even if they need no job:
+//   - Later heartbeats of the same member.
+//   - All joins and leaves of the group, whose order matters when a static member is replaced.
 
 // maxHeldHeartbeats limits how many heartbeats of one group may wait for regular expressions to be
 // resolved. Further heartbeats are refused, and their clients retry.
@@ -49,8 +52,9 @@ type heldHeartbeat struct {
 	request *kmsg.ConsumerGroupHeartbeatRequest
 }
 
-// holdHeartbeat queues a heartbeat that must wait for a job, or refuses it if the queue is full. It
-// returns false if the heartbeat need not wait, in which case the caller must answer it.
+// holdHeartbeat queues a heartbeat that must wait until a regular expression is resolved. If the
+// group's queue is full, it refuses the heartbeat. It returns false if the heartbeat need not wait,
+// in which case the caller must answer it.
 func (m *Machine) holdHeartbeat(h heldHeartbeat) bool {
 	id := h.request.Group
 	queue := m.regexWork.held[id]
@@ -106,8 +110,8 @@ func (m *Machine) resolveFirst(group string) {
 type resolution struct {
 	heartbeat heldHeartbeat
 	cluster   Cluster
-	// long is set for the second attempt, which gets a larger work budget because the first has run
-	// out.
+	// long is set if the first attempt to resolve the regular expression ran out of its work
+	// budget. This second attempt gets a larger budget.
 	long  bool
 	isNew bool // no member subscribes to the expression yet
 	// advances is set if the job must match topic names against the expression. It is false if the
@@ -162,12 +166,14 @@ func (m *Machine) resolutionFor(h *heldHeartbeat) *resolution {
 	return &resolution{heartbeat: *h, cluster: *m.cluster, isNew: !x.accepted, advances: advances, matching: x, view: view}
 }
 
-// viewOf returns the cache of which topics matching regex the member may describe. It returns an
-// empty cache if mb is nil, or if its cache is outdated. A member that switches back to an earlier
-// expression also starts empty, because the group may have dropped the topics that only this member
-// may describe.
+// viewOf returns a member's cached Describe permissions for the topics that match regex. It returns
+// an empty cache in these cases:
+//   - mb is nil.
+//   - The cache is outdated.
+//   - The member is switching back to an expression that it used earlier. Since then, the group may
+//     have dropped the topics that only this member may describe.
 //
-// The cache is tagged with Cluster.AccessVersion. That version changes only after the authorizer
+// The cache is valid for one Cluster.AccessVersion. That version changes only after the authorizer
 // has applied an ACL change, so a revoked permission is never cached under the new version.
 func (m *Machine) viewOf(mb *epochMember, regex string, c Caller) *regexView {
 	now := access{principal: c.Principal, host: c.ClientHost, version: m.cluster.AccessVersion}
@@ -180,8 +186,9 @@ func (m *Machine) viewOf(mb *epochMember, regex string, c Caller) *regexView {
 	return &regexView{regex: regex, access: now, checkedMs: m.now, checked: &topicList{}}
 }
 
-// shortJobCost estimates the cost of a heartbeat's first job. A job that only matches a few new
-// topics is cheap, so it runs before jobs that compile new expressions.
+// shortJobCost estimates the cost of the first attempt to resolve a heartbeat's regular expression.
+// Cheap jobs run first. So matching a few new topics does not have to wait for new expressions to
+// be compiled.
 func (r *resolution) shortJobCost() int64 {
 	if r.matching.regex == "" {
 		return 1

@@ -14,8 +14,8 @@ func (m *Machine) renewSession(g *epochGroup, mb *epochMember) {
 	m.timers.schedule(&mb.session, m.now+int64(timeoutMs), nil)
 }
 
-// expectRevocation restarts the rebalance timeout of a member that must revoke tasks, and otherwise
-// cancels it. The member is removed if the timeout expires.
+// expectRevocation restarts a member's rebalance timer if the member must give up partitions or
+// tasks. Otherwise it cancels the timer. If the timer fires, the member is removed from the group.
 func (m *Machine) expectRevocation(g *epochGroup, mb *epochMember) {
 	m.timers.cancel(&mb.deadline)
 	if mb.state == unrevoked {
@@ -27,8 +27,8 @@ func (m *Machine) setDeadline(g *epochGroup, mb *epochMember, reason string) {
 	m.timers.schedule(&mb.deadline, m.now+int64(mb.rebalanceTimeoutMs), func() { m.timeOut(g, mb, &mb.deadline, reason) })
 }
 
-// heldGraceMs is the extra time that a member gets if it times out while the coordinator is
-// delaying its heartbeat to resolve a regular expression. The member may get it repeatedly.
+// heldGraceMs extends a member's timeout while the coordinator itself is delaying the member's
+// heartbeat, in order to resolve a regular expression. The timeout can be extended repeatedly.
 const heldGraceMs = 1000
 
 // timeOut removes a member whose timer has fired. If the coordinator itself is holding a heartbeat
@@ -56,8 +56,8 @@ func (m *Machine) leaveEpochGroup(g *epochGroup, b *memberHeartbeat) *failure {
 	return nil
 }
 
-// remove removes members from their group. The remaining members take over the tasks with their
-// next heartbeats.
+// remove removes members from their group. The remaining members take over their partitions or
+// Streams tasks through later heartbeats.
 func (m *Machine) remove(g *epochGroup, reason string, members ...*epochMember) {
 	for _, mb := range members {
 		m.eraseMember(g, mb)
@@ -75,8 +75,8 @@ func (m *Machine) remove(g *epochGroup, reason string, members ...*epochMember) 
 	}
 }
 
-// eraseMember writes the tombstones of a member. Apache Kafka can load them only in this order:
-// current assignment, target, profile.
+// eraseMember writes the tombstones of a member's three records. Apache Kafka can load them only in
+// this order: current assignment, target assignment, member metadata.
 func (m *Machine) eraseMember(g *epochGroup, mb *epochMember) {
 	m.timers.cancel(&mb.session)
 	m.timers.cancel(&mb.deadline)

@@ -148,8 +148,8 @@ func (m *Machine) removeAbsent(l *live, isAbsent func(*member) bool) (ids []stri
 	return ids
 }
 
-// scheduleSyncTimeout removes members that have joined but do not ask for their assignment within
-// the rebalance timeout. Otherwise nobody would read their partitions.
+// scheduleSyncTimeout starts a timer for the rebalance timeout. When it fires, the members that
+// have joined but have sent no SyncGroup are removed. Otherwise nobody would read their partitions.
 func (m *Machine) scheduleSyncTimeout(g *group) {
 	l := g.live
 	m.timers.schedule(&l.syncTimer, m.now+l.rebalanceTimeoutMs(), func() {

@@ -67,10 +67,12 @@ type Options struct {
 	Logger    *slog.Logger // if nil, nothing is logged
 }
 
-// Service coordinates the groups in the partitions that this broker leads. All methods can be
-// called from any goroutine. Only Close blocks. The caller must not change byte slices of a request
-// until it is answered; strings may be kept longer. done is called exactly once, in any goroutine,
-// possibly before the method returns, and must not block.
+// Service coordinates the groups in the __consumer_offsets partitions that this broker leads. It is
+// safe for concurrent use, and only Close blocks.
+//
+// A method that takes a done callback calls it exactly once, on any goroutine, possibly before the
+// method returns. The callback must not block. The caller must not change the byte slices of a
+// request until it is answered. The Service may keep the request's strings beyond that.
 type Service struct {
 	config     func() Config
 	partitions atomic.Int32

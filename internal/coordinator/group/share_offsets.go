@@ -62,9 +62,9 @@ func (m *Machine) acceptStarts(
 		rt.TopicID = topic.ID
 	}
 	size := m.cluster.partitions(t.Topic)
-	// Refuse the reset while a request to delete the topic's share state may be in flight, because
-	// it could arrive later and remove the new offsets. A deletion that has failed, or that an
-	// earlier coordinator began, cannot do that.
+	// Refuse the reset while a request to delete the topic's share state may be in flight. That
+	// request could arrive after the reset, and remove the new offsets. There is no such risk if
+	// the deletion has already failed, or if an earlier coordinator began it.
 	isBeingDeleted := l[rt.TopicID] != nil && l[rt.TopicID].deleting && m.now < g.soft.retryMs
 	for _, p := range t.Partitions {
 		rp := kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition}

@@ -105,9 +105,11 @@ func (m *Machine) planOf(g *epochGroup) *topology.Plan {
 
 func isReady(p *topology.Plan) bool { return p != nil && p.Problem == nil }
 
-// checkTasks refuses a heartbeat that reports tasks which are not in the topology. It tolerates
-// tasks that the member received before their topic was recreated with fewer partitions: the member
-// cannot know of that yet, and the error would end its application.
+// checkTasks refuses a heartbeat that reports tasks which are not in the topology.
+//
+// It tolerates a task that is still assigned to the member, but whose topic was recreated with
+// fewer partitions. The member cannot know yet that the task is gone, and an error would stop its
+// Streams application.
 func (m *Machine) checkTasks(g *epochGroup, b *memberHeartbeat) *failure {
 	plan := m.planOf(g)
 	if !isReady(plan) {

@@ -47,8 +47,9 @@ func newLetterWriter(d *delivery, q *queue) *letterWriter {
 	return &letterWriter{d: d, q: q, bytes: record.HeaderSize, builder: record.NewBuilder(record.BuilderOptions{})}
 }
 
-// add queues a letter, after flushing the batch if it is full. If the letter is too large, add
-// drops its copy of the key and value. The headers still identify the original record.
+// add adds a record for the dead-letter queue to the pending batch. If the batch is full, it is
+// written first. A dead letter that is too large is sent without the original key and value. Its
+// headers still identify the original record.
 func (w *letterWriter) add(l letter) error {
 	if !w.q.copies || len(l.key)+len(l.value) > w.q.maxBytes {
 		l = l.withoutCopy()

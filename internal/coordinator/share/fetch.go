@@ -65,7 +65,8 @@ func (s *Session) Fetch(ctx context.Context, f Fetch) []Fetched {
 		if last || q.hasMinBytes(ready) {
 			out = q.acquire(ready, out)
 		}
-		// Most errors end the wait only if all partitions have failed. Otherwise one broken
+		// Answer if the time is up, if a partition has records or a new leader, or if all
+		// partitions have failed. Keep waiting if only some have failed. Otherwise one broken
 		// partition would make the consumer poll in a busy loop.
 		if last || len(out) == q.sources || slices.ContainsFunc(out, Fetched.isUrgent) {
 			if s.ctx.Err() == nil {

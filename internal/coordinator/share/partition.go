@@ -37,8 +37,8 @@ type partition struct {
 	// compare asks the partition's goroutine to check that the state at the share coordinator was
 	// not reset or deleted.
 	compare bool
-	// servesAfter is the iteration of partition.run that must end before consumers may acquire
-	// records.
+	// servesAfter holds back consumers while the state in memory is compared with the share
+	// coordinator's. They may acquire records again once p.ended has reached this number.
 	servesAfter int64
 	archiving   bool // records are on their way to the dead-letter queue
 	// alarmMs is when the timer next wakes the partition's goroutine, by the monotonic clock.
@@ -154,8 +154,8 @@ func (p *partition) isIdle() bool {
 }
 
 // endRound runs after the share coordinator has stored the changes in r. It wakes the requests that
-// wait for these changes, starts to send any dead letters, and returns the time until the next
-// round is due.
+// wait for these changes, and starts sending failed records to the dead-letter queue, if any are
+// due. It returns how long the partition's goroutine may sleep.
 func (p *partition) endRound(r round) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -176,9 +176,9 @@ func (s *Session) Acknowledge(tp ident.TopicIDPartition, acks []flight.Ack) Rece
 // later.
 func (r Receipt) Wait(ctx context.Context) error {
 	for r.p != nil {
-		// Read isDropped before isStored. Between the two reads, the write to the share coordinator
-		// may finish and the partition be dropped. In the opposite order, the stored
-		// acknowledgements would then be reported as failed.
+		// Read isDropped before isStored. In the opposite order, the acknowledgements could be
+		// stored and the partition dropped between the two reads. Wait would see "not stored" and
+		// "dropped", and wrongly report a failure.
 		isDropped := r.p.ctx.Err() != nil
 		r.p.mu.Lock()
 		isStored := r.p.ended >= r.round

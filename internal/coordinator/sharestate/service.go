@@ -30,8 +30,9 @@ type prunedLog struct {
 	epoch        int32
 	deleteBefore func(offset int64)
 	from         int64 // the log end before the last round of snapshots; earlier records are obsolete
-	// to is the offset in the from field plus the number of snapshot records last written. If the
-	// log ends beyond it, there have been updates, and new snapshots are needed.
+	// to is where the log would end if only the last set of snapshots had been appended since the
+	// offset in the from field. If the log is longer, there have been updates, and new snapshots
+	// are needed.
 	to int64
 }
 

@@ -14,9 +14,10 @@ type history struct {
 	aborts    positions  // transaction version 1: the last abort marker in each log
 }
 
-// These limit how many positions of commit and abort markers are remembered for a producer. The
-// limits are needed because each of its records in __transaction_state repeats all positions.
-// Aborts get more room: they are rare, and forgetting one can expose aborted records to consumers.
+// The coordinator remembers where in the partitions' logs a producer's commit and abort markers
+// were written. These constants limit the number of positions, because every __transaction_state
+// record of the producer repeats them all. Aborts get more room: they are rare, and forgetting one
+// can expose aborted records to consumers.
 const (
 	maxCommits = 100
 	maxAborts  = 1000

@@ -28,8 +28,9 @@ type Machine struct {
 	// holdsUpRestore reports whether the restore of a deleted topic waits for a transaction to end.
 	// See Trash.HoldsUpRestore.
 	holdsUpRestore func(producerID int64, partitions []ident.TopicPartition) bool
-	// presentStint returns since when a partition has been in the metadata without a break. A
-	// partition may miss transaction markers while it is absent.
+	// presentStint returns the leader epoch since which a partition has been in the metadata
+	// without a break, along with a checksum of its topic id. A break matters because coordinators
+	// send no transaction markers to a partition that is missing from the metadata.
 	presentStint func(ident.TopicPartition) Stint
 
 	txns     map[string]*transaction

@@ -50,8 +50,9 @@ type stored struct {
 	epoch      int16
 	timeoutMs  int32
 	partitions []ident.TopicPartition // sorted
-	// stints records, for each partition, which incarnation of it the transaction has added: a
-	// checksum of the topic id, and a leader epoch (see Stint). It may be empty.
+	// stints holds an encoded Stint for each partition of the transaction, or is empty. A Stint is
+	// a checksum of the topic id, and the leader epoch since which the partition has been in the
+	// metadata without a break.
 	stints    []byte
 	history   history
 	startMs   int64 // start of the transaction, -1 if there is none

@@ -17,8 +17,9 @@ const (
 	// headBytes is how many bytes of a frame a relay can inspect before forwarding it. That is
 	// enough for a header with the longest client id.
 	headBytes = 33 << 10
-	// maxUnanswered limits the request headers that a relay remembers. A server reads fewer
-	// requests ahead, so only requests without a response (acks=0) reach the limit.
+	// maxUnanswered limits how many headers of unanswered requests a relay remembers. A server
+	// never has this many requests of one connection in progress. So the limit is reached only by
+	// requests that never get a response (acks=0).
 	maxUnanswered = 4096
 	// lastWrite is how long a client may take to read the last response of a closed connection.
 	lastWrite = time.Second

@@ -24,8 +24,8 @@ func (c *Conn) write() {
 			c.mu.Unlock()
 			return
 		}
-		// Send may be writing to the socket itself right now. If so, it wakes this goroutine again
-		// in case it leaves bytes unsent.
+		// Send may be writing directly to the socket right now. If any bytes remain queued when it
+		// is done, Send wakes this goroutine again.
 		if c.writing || len(c.out) == 0 {
 			c.mu.Unlock()
 			continue
@@ -65,8 +65,8 @@ func (c *Conn) writeAll(v net.Buffers) error {
 			return err
 		}
 	}
-	// Clear the deadline: when Send writes to the socket itself, it never blocks and needs none.
-	// The error is ignored, because the reading goroutine reports a closed connection.
+	// Clear the deadline, so that it does not affect Send, which may write directly to the socket
+	// without blocking. Ignore an error: the reading goroutine reports a closed connection.
 	_ = c.net.SetWriteDeadline(time.Time{})
 	return nil
 }

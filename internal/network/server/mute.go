@@ -15,8 +15,8 @@ import (
 
 // TimeQuota limits the time that the server works for each client (request_percentage).
 type TimeQuota interface {
-	// IsOn reports whether any client has a quota. If not, the server does not measure request
-	// times for it.
+	// IsOn reports whether any client has a request_percentage quota. If none has, the server need
+	// not measure how long requests take.
 	IsOn() bool
 	// Count counts the time that a request took, and returns how long the client must wait.
 	Count(r *Request, took time.Duration) time.Duration

@@ -13,13 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// WriteBarrier forces a write to the metadata log, and returns a function that reports whether an
-// image contains that write, and so all earlier records.
+// WriteBarrier makes the controller append a record to the metadata log. The returned function
+// reports whether an image contains that record, and thus all earlier ones.
 //
-// The write allocates a block of producer ids, which stays unused. All controllers, including
-// Apache Kafka's, support that request, and respond only after they have committed its record. The
-// next producer id never decreases, so an image whose next id is past the block contains the
-// record.
+// WriteBarrier sends AllocateProducerIds, and leaves the ids unused. Every controller, including
+// Apache Kafka's, commits a record before it answers that request. An image contains the record
+// once its next producer id is past the allocated ids.
 func (q *quorum) WriteBarrier(ctx context.Context, brokerEpoch int64) (membership.Barrier, error) {
 	req := request.NewAllocateProducerIDs(q.o.Member.ID().NodeID, brokerEpoch)
 	resp, err := forward.Ask[*kmsg.AllocateProducerIDsResponse](ctx, q.forwarder, req)

@@ -17,8 +17,9 @@ import (
 // NodeStateFile is the name of the file beside meta.properties that stores the [NodeState].
 const NodeStateFile = "gregor-node.json"
 
-// nodeStateVersion is the version of the file format. Raise it only if older releases must ignore
-// the file; they skip unknown fields.
+// nodeStateVersion is the format version of gregor-node.json. Raising it makes older releases
+// ignore the whole file. A new field needs no new version, because older releases skip unknown
+// fields.
 const nodeStateVersion = 1
 
 // maxNodeStateBytes limits the size of the file. A valid file is far smaller.
@@ -65,8 +66,8 @@ type NodeState struct {
 	// killed before the response arrives can therefore recognize the registration as its own.
 	Registration    KnownRegistration `json:"registration,omitzero"`
 	NextIncarnation ID                `json:"nextIncarnation,omitzero"`
-	// Unanswered are earlier incarnations whose registration got no response. A slow controller may
-	// still commit such a registration.
+	// Unanswered lists the incarnation ids of earlier registration requests that got no response. A
+	// slow controller may still commit one of those registrations.
 	Unanswered []ID `json:"unansweredIncarnations,omitempty"`
 
 	// ProcessID and Stopped reveal whether another program has used the directory since this file
@@ -142,9 +143,9 @@ func WriteNodeState(fsys vfs.FS, dir string, m *NodeState) error {
 	return jsonfile.Write(fsys, filepath.Join(dir, NodeStateFile), stored)
 }
 
-// clearProcessID overwrites the process id in a NodeStateFile with zero, to record that the
-// directory was used after the file was written. It changes a few bytes in place, so it works on a
-// full disk.
+// clearProcessID sets the process id in gregor-node.json to zero. That marks the file as outdated:
+// the directory has been used since the file was written. Only a few bytes are overwritten in
+// place, so this works on a full disk.
 func clearProcessID(fsys vfs.FS, dir string) error {
 	const key = `"processId": `
 	path := filepath.Join(dir, NodeStateFile)
@@ -184,8 +185,8 @@ func (m *NodeState) hasPast() bool {
 	return !m.Seen.IsZero() || !m.NextIncarnation.IsZero() || len(m.Voters) > 0
 }
 
-// registeredAs reports whether the broker has used an incarnation for its last registration, or for
-// an attempt since then.
+// registeredAs reports whether this broker has sent the given incarnation id to the controller,
+// either in its last successful registration or in a later attempt to register.
 func (m *NodeState) registeredAs(incarnation ID) bool {
 	isLast := incarnation == m.Registration.Incarnation || incarnation == m.NextIncarnation
 	return !incarnation.IsZero() && (isLast || slices.Contains(m.Unanswered, incarnation))

@@ -7,9 +7,9 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// AcceptOlderCopy lets the next start of a broker serve these directories although they are older
-// copies. This gives up the records that were written after the copies were made. It skips
-// directories that are not formatted. The caller must have locked the directories.
+// AcceptOlderCopy lets a broker serve the given directories at its next start, although they were
+// replaced by older copies, such as backups. The records written since the copies were made are
+// given up. Unformatted directories are skipped. The caller must have locked the directories.
 func AcceptOlderCopy(fsys vfs.FS, dirs []string) error {
 	for _, dir := range dirs {
 		m, err := ReadNodeState(fsys, dir)

@@ -18,11 +18,12 @@ import (
 const maxCallers = 64
 
 // peers asks other nodes for their identities with Hello requests, and stores their last responses.
+// While this node starts, it polls every address. Afterwards it polls a controller only in two
+// cases:
+//   - That controller has not yet reported its cluster id.
+//   - This node knows no leader of the metadata log.
 //
-// While this node starts, it polls every address. Afterwards it polls a controller only until that
-// controller has reported its cluster id, and whenever this node knows no leader of the metadata
-// log. The requests also inform the receiver: a controller that has lost its disk learns from them
-// that its cluster already exists.
+// A controller that has lost its disk learns from these requests that its cluster already exists.
 type peers struct {
 	m        *Member
 	answered chan struct{} // wakes watchControllers after each response
@@ -46,9 +47,9 @@ func (p *peers) known() (map[string]Answer, []Caller) {
 	return maps.Clone(p.answers), slices.Clone(p.callers)
 }
 
-// called records that another node has contacted this node during startup, which can show that a
-// cluster already exists. If that node now reports that it is new, its directories have been
-// emptied. Its earlier requests then no longer count as such evidence.
+// called records that the node c has contacted this node during startup. A caller that has been
+// part of a cluster is evidence that the cluster already exists. If the same caller later says that
+// it is new, its directories have been emptied, and the evidence is discarded.
 func (p *peers) called(c Caller) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -246,15 +246,18 @@ func (r *recovery) writeQuorum(dir string, rebuilt metalog.Rebuilt, isFormatted 
 	// Write meta.properties last. If it came first, a crash could leave a formatted directory
 	// without a log, and the node could create an empty cluster there.
 	//
-	// A crash at this point is harmless. The log identifies its voter by a directory id that the
-	// directory does not have yet, so the node cannot lead. The next recovery can read that log.
+	// A crash just before this write is harmless. Without meta.properties, the node lacks the
+	// directory id under which the new log lists it as a voter, so it cannot lead. The recovery can
+	// be run again from the new log.
 	return logfile.FormatAs(r.FS, dir, r.clusterID, r.nodeID, rebuilt.Voter.DirectoryID)
 }
 
-// leaveOtherCluster resets those directories of this node that belong to another cluster. That
-// cluster has no topics, but its metadata log may contain users and ACLs. So the log is renamed
-// instead of deleted. It also gets its own meta.properties, so that it is not mistaken for a log of
-// the recovered cluster.
+// leaveOtherCluster resets this node's directories that belong to a cluster other than the one
+// being recovered.
+//
+// The other cluster has no topics, but its metadata log may contain users and ACLs. So that log is
+// renamed instead of deleted. A meta.properties inside the renamed log records which cluster it
+// came from.
 func (r *recovery) leaveOtherCluster() error {
 	for _, d := range r.foreign {
 		if logDir := filepath.Join(d.Path, metalog.TopicDir); vfs.Exists(r.FS, logDir) {
@@ -268,9 +271,9 @@ func (r *recovery) leaveOtherCluster() error {
 				return err
 			}
 		}
-		// The clean shutdown marker must go too, because it has a broker epoch of the other
-		// cluster. meta.properties is removed last, and the syncs enforce that order on disk. So
-		// after a crash, any remaining file is still known to belong to the other cluster.
+		// Remove the other cluster's files. They include the clean shutdown marker, which holds a
+		// broker epoch of that cluster. meta.properties goes last, and the syncs enforce that order
+		// on disk. So after a crash, it still shows which cluster any remaining files belong to.
 		for _, name := range []string{membership.MetadataCopyFile, ".kafka_cleanshutdown", membership.NodeStateFile, "meta.properties"} {
 			if err := r.FS.SyncDir(d.Path); err != nil {
 				return err

@@ -96,9 +96,9 @@ func (s *survey) metadataDirs(n *node) (dirs []string) {
 	})
 }
 
-// handOver prepares the write to ZooKeeper which records that this node has rolled back the
-// migration to controllers. The write includes this node's metadata if that is more recent than the
-// best version known so far, which is the last argument.
+// handOver prepares a ZooKeeper write which records that this node has rolled back gregor migrate
+// to-controllers. The newest argument is the most recent metadata known so far. If this node's
+// metadata is even more recent, the write includes a snapshot of it.
 func (l nodeLog) handOver(move zk.Move, newest *rebuild.Copy) zk.MoveStep {
 	step := zk.MoveStep{Move: &move, Epoch: l.stored.Epoch}
 	// Only a full voter counts toward the majority. An observer does not vote, and a voter that is

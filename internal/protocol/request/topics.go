@@ -24,8 +24,8 @@ func NewTopic(name string, partitions int32, replicas int16, configs map[string]
 // NewCreateTopic builds a CreateTopics request for one topic. The controller may take up to
 // timeout.
 func NewCreateTopic(topic kmsg.CreateTopicsRequestTopic, timeout time.Duration) *kmsg.CreateTopicsRequest {
-	// The version must be set for a [Controller] requestor, which does not negotiate versions as a
-	// connection does.
+	// Set the version here. A network connection would negotiate it, but a request that is sent
+	// through [Controller] keeps the version that it has.
 	req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: int32(timeout.Milliseconds())}
 	req.Topics = append(req.Topics, topic)
 	return req

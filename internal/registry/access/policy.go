@@ -77,9 +77,10 @@ func (p *policy) useNamed(names []string, known []config.Listener) error {
 			return fmt.Errorf("%s: %w", listenersKey, err)
 		}
 	}
-	// Anybody can forge an unsigned token, so by default only a registry on loopback accepts them.
-	// Here the operator has chosen the SASL listener explicitly. If that listener is reachable from
-	// the network, accepting the same tokens as it does adds no new risk.
+	// Anybody can forge an unsigned token, so by default the registry accepts one only if it
+	// listens on loopback. Make an exception if the operator has named a SASL listener that is
+	// reachable from the network. Any token that the registry then accepts already works on that
+	// listener.
 	if p.sasl != nil && !p.sasl.IsLoopback() {
 		p.unsignedTokens = true
 	}
@@ -144,9 +145,9 @@ func (p *policy) isUnfitForSecrets() bool {
 	return !listeners.UsesTLS(p.own) && !p.own.IsLoopback() && !p.values.Bool(plaintextKey)
 }
 
-// exposesSecrets reports whether passwords or tokens cross the network unencrypted. This deserves a
-// warning even though the SASL listener has no TLS either: SCRAM never sends the password, but HTTP
-// Basic does.
+// exposesSecrets reports whether logins to the registry send passwords or tokens over the network
+// unencrypted. That deserves a warning even in a cluster that uses SASL without TLS. SCRAM never
+// sends the password, whereas the registry's HTTP Basic login does.
 func (p *policy) exposesSecrets() bool { return p.err == nil && p.sasl != nil && p.isUnfitForSecrets() }
 
 func (p *policy) requiresLogin(l config.Listener) bool {

@@ -80,10 +80,11 @@ func checkDefaults(records []*node, meter *schema.Meter) error {
 	return nil
 }
 
-// defaultChecker validates field defaults by the rules of the Java library, which are laxer than
-// for data: any string is a valid enum symbol or fixed value, and a record may have unknown fields.
-// It needs a budget because an omitted field takes its own default, so a short default can expand
-// infinitely or exponentially.
+// defaultChecker validates field defaults as Avro's Java library does. Its rules for defaults are
+// lax: any string is a valid enum symbol or fixed value, and a record may have unknown fields.
+//
+// The default of a record may omit fields, which then take their own defaults. So a short default
+// can expand exponentially, or forever. The budget limits that work.
 type defaultChecker struct {
 	budget    *schema.Budget
 	exhausted bool

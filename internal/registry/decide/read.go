@@ -24,12 +24,12 @@ func (d Decider) sameNameInOtherContexts(subject string) (found []string) {
 	return found
 }
 
-// substitutes returns the subjects of the same name in other contexts. They are searched if subject
-// lacks a requested version.
+// substitutes returns the subjects to search if the given subject lacks a requested version. These
+// are the subjects of the same name in other contexts.
 //
-// With ACLs it returns nil, or else the owner of any context could choose the schema that another
-// user's producer gets. Consumers would then look that schema's id up in the default context, and
-// get a different schema.
+// If ACLs are enabled, there is no such fallback. It would let the owner of any context supply the
+// schema for another user's producer. That user's consumers would look up the schema's id in the
+// default context, and find a different schema.
 func (d Decider) substitutes(subject string) []string {
 	if d.HasACLs {
 		return nil
@@ -37,9 +37,10 @@ func (d Decider) substitutes(subject string) []string {
 	return d.sameNameInOtherContexts(subject)
 }
 
-// isProtected reports whether a lookup of a schema id must stay in the default context, instead of
-// falling back to other contexts. That is so if ACLs are enabled and the default context has ever
-// used or reserved the id. Existing records with that id may mean the default context's schema.
+// isProtected reports whether a lookup of a schema id must not fall back from the default context
+// to other contexts. It returns true if ACLs are enabled, and the default context has ever used or
+// reserved the id. Otherwise old records with that id could be decoded with a schema from another
+// user's context.
 func (d Decider) isProtected(id int32) bool {
 	_, isRetired := d.State.Retired(subjects.DefaultContext, id)
 	return d.HasACLs && (isRetired || d.State.FirstUse(subjects.DefaultContext, id) != nil)
@@ -96,8 +97,8 @@ func first(versions iter.Seq[*subjects.Version]) *subjects.Version {
 }
 
 // ExactlyByID returns a version with the given schema id that the client may read, or nil. It
-// searches only scope, which is a subject or a context. Registering a new id cannot change a
-// non-nil result, so d.State need not contain the newest ids.
+// searches only scope, which is a subject or a context. A non-nil result is correct even if d.State
+// lacks the most recently registered ids.
 func (d Decider) ExactlyByID(scope string, id int32) *subjects.Version {
 	v := d.State.FirstUse(scope, id)
 	if v == nil || d.Caller.May(registry.Read, v.Subject) {
@@ -160,10 +161,12 @@ func (d Decider) ByGUID(guid subjects.GUID) (*subjects.Version, error) {
 	return nil, d.schemaNotFound(guid, hidden)
 }
 
-// schemaNotFound returns the error for an id or guid without a readable version. hidden is a
-// version that the client may not read, or nil if the schema does not exist. Both cases give the
-// same error unless the client may read the whole registry, so clients cannot probe which schemas
-// exist. Only the logged denial names the hidden subject.
+// schemaNotFound returns the error for a failed lookup by schema id or guid. If the schema exists
+// but the client may not read it, the hidden argument is one of its versions. Otherwise that
+// argument is nil.
+//
+// Only a client that may read the whole registry is told that a schema does not exist. All others
+// get a denial that names no subject, so they cannot probe which schemas exist.
 func (d Decider) schemaNotFound(name any, hidden *subjects.Version) error {
 	scope := registry.Whole
 	if hidden != nil {

@@ -5,9 +5,10 @@ import (
 	"strconv"
 )
 
-// differentKinds compares nodes of different kinds. They are compatible if one of the reader's
-// alternatives is compatible with the writer, or if the reader is compatible with one subschema of
-// the writer's allOf.
+// differentKinds compares a reader's schema r with a writer's schema w of a different kind. They
+// are compatible in two cases:
+//   - r has alternatives, and one of them is compatible with w.
+//   - w is an allOf, and r is compatible with one of its subschemas.
 func (k *check) differentKinds(r, w *node) {
 	if k.acceptsAnyPart(r) && slices.ContainsFunc(r.parts, func(part *node) bool { return k.covers(part, w) }) {
 		return
@@ -45,9 +46,10 @@ func mayReplace(r, w *node) bool {
 	return r.kind == w.kind || r.kind == kindAnyOf || r.kind == kindOneOf && len(w.parts) == 1 || len(r.parts) == 1 && meetsAllParts(w)
 }
 
-// becameAlternative reports whether the writer, an allOf, is covered by one alternative of the
-// reader's anyOf. An example is a string with an enum that may now also be null. Confluent's
-// registry accepts this only from draft 2019-09 on.
+// becameAlternative reports whether the writer's schema w has become one of the alternatives in the
+// reader's schema r. For example, a string with an enum may now also be null. It applies only if w
+// is an allOf and r is an anyOf. Confluent's registry accepts this change only from draft 2019-09
+// on.
 func (k *check) becameAlternative(r, w *node) bool {
 	if r.draft < draft2020 || r.kind != kindAnyOf || w.kind != kindAllOf {
 		return false
@@ -55,8 +57,9 @@ func (k *check) becameAlternative(r, w *node) bool {
 	return slices.ContainsFunc(r.parts, func(part *node) bool { return part.isImplicitAllOf() && k.covers(part, w) })
 }
 
-// sameBranches requires two oneOf nodes to have equivalent branches. The exact policy needs this,
-// because a new or wider branch can make a document match twice, and thus become invalid.
+// sameBranches requires two oneOf nodes to have equivalent branches. It is used where the reader
+// must accept every document of the writer, such as under "not". Even a new or wider branch can
+// invalidate a document, by making it match two branches.
 func (k *check) sameBranches(r, w *node) {
 	m := k.match(len(r.parts), len(w.parts), func(i, j int) bool { return k.equivalent(r.parts[i], w.parts[j]) })
 	if m.size < max(len(r.parts), len(w.parts)) {

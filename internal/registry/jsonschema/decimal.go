@@ -55,8 +55,9 @@ func (d *decimal) isMultipleOf(unit *decimal, budget *schema.Budget) bool {
 	if d.exponent < unit.exponent || !budget.Spend(10+len(d.digits)+len(unit.digits)) {
 		return false
 	}
-	// Limit the zeros that are appended. Each zero contributes only the factors 2 and 5, and a
-	// divisor of n digits contains fewer than 4n of either, so more zeros cannot change the result.
+	// Divide as integers, after appending one zero to d's digits for each step between the two
+	// exponents. For a divisor of n digits, 4n zeros are enough. Each zero only adds the prime
+	// factors 2 and 5, and the divisor has fewer than 4n of either.
 	zeros := min(d.exponent-unit.exponent, 4*len(unit.digits))
 	dividend, _ := new(big.Int).SetString(d.digits+strings.Repeat("0", zeros), 10)
 	divisor, _ := new(big.Int).SetString(unit.digits, 10)

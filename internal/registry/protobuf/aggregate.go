@@ -65,9 +65,9 @@ func (r *wireReader) readSingle(f *field, values []datum, depth int) (value, err
 
 func (e *enum) constantOf(d datum) *constant { return e.byNumber[int(int32(d.raw))] }
 
-// aggregateWriter serializes a text-format value; it is the inverse of readAggregate. It limits its
-// work, because a descriptor can be far larger than its source text: it repeats full names, and
-// copies the options of an extensions statement to each range.
+// aggregateWriter serializes a text-format value; it is the inverse of readAggregate. Its work is
+// limited, because a descriptor can be far larger than its source text. For example, a descriptor
+// repeats full names, and repeats the options of an extensions statement for each range.
 type aggregateWriter struct {
 	work int
 }

@@ -14,17 +14,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// This file keeps ids from being assigned twice after the schemas topic has lost its newest
-// records, through an unclean election or the loss of its only disk. No running broker may remember
-// the lost ids, so the highest id of each context is also saved in the cluster metadata.
+// This file keeps schema ids from being assigned twice. The schemas topic can lose its newest
+// records, through an unclean election or the loss of its only disk. So the highest id of each
+// context is also saved in the cluster metadata.
 //
-// An id is saved after its record is committed, and before the client receives it. Any metadata
-// image that contains a later election therefore contains the id too, and a reader that finds only
-// lower ids in the topic detects the loss.
+// An id is saved after its record is committed, and before the client receives it. So a broker that
+// sees a later election in the metadata sees the saved id as well. If that broker finds only lower
+// ids in the topic, it knows that records were lost.
 //
-// There are two gaps. During an outage of the controllers, only the first write waits for them, and
-// the ids are saved later. And controllers of Apache Kafka and of older releases save no ids at
-// all. So after an unclean election, the registry also skips a range of ids.
+// In two cases a client can receive an id that is not saved:
+//   - The controllers are down. Only the first write waits for them, and the ids are saved later.
+//   - The controllers run Apache Kafka or an older release, and never save ids.
+//
+// To cover these cases, the registry skips a range of ids after an unclean election.
 
 const (
 	saveTimeout    = 2 * time.Second
@@ -45,16 +47,17 @@ type savedIDs struct {
 	failing   bool // true if the last attempt to save ids failed
 }
 
-// saveBeforeAnswer saves the highest ids before a write is acknowledged. If the last attempt
-// failed, it leaves the ids to keepSavingIDs, so that a controller outage does not delay every
-// write.
+// saveBeforeAnswer saves the highest schema ids in the cluster metadata before a client's write is
+// acknowledged. If the previous save has failed, it does nothing, so that a controller outage does
+// not delay every write. keepSavingIDs then saves the ids in the background.
 func (s *Store) saveBeforeAnswer(state *subjects.State) {
 	if !s.saved.Load().failing {
 		s.saveIDs(state)
 	}
 }
 
-// keepSavingIDs periodically saves the ids that no write has saved: ids assigned by other
+// keepSavingIDs periodically saves the highest schema ids in the cluster metadata. Normally an id
+// is saved when its schema is registered. This loop catches the ids that were assigned by other
 // registries, by older releases, or during a controller outage.
 func (s *Store) keepSavingIDs() {
 	for clock.Sleep(s.ctx, idleInterval) {
@@ -75,9 +78,9 @@ func (s *Store) saveIDs(state *subjects.State) {
 	sent := s.saved.Load().byContext
 	unsaved := map[string]int32{}
 	for context, id := range state.HighestIDs() {
-		// The highest id may just be the end of a range that was skipped after a loss of records.
-		// Do not save such an id. The topic may have no record of it yet, so other brokers would
-		// report it as lost.
+		// After a loss of records, the registry skips a range of ids. Do not save the highest id if
+		// it is merely the end of that range. The schemas topic may not mention it yet, and other
+		// brokers report a saved id that the topic lacks as lost.
 		guid, _ := state.Retired(context, id)
 		if !guid.IsLost() && id > max(sent[context], image.SchemaID(context)) && len(unsaved) < contextsAtOnce {
 			unsaved[context] = id
@@ -104,11 +107,12 @@ func (s *Store) sendIDs(image *metadata.Image, ids map[string]int32) error {
 	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// reserveSaved compares the highest schema ids saved in the cluster metadata with the log. If the
-// log lacks an id, it reports the loss, and keeps the id from being assigned again.
+// reserveSaved checks the schemas topic against the highest schema ids that are saved in the
+// cluster metadata. If the topic lacks one of these ids, reserveSaved reports the loss, and keeps
+// the id from being assigned again.
 //
-// The caller must first get the saved ids, then ask the leader for the log's end, and then read up
-// to that end. Only in this order is a missing id really lost, and not just too new.
+// The caller must first get the saved ids, then ask the leader for the topic's end offset, and then
+// read up to that offset. In any other order, a newly assigned id could look lost.
 func (r *reader) reserveSaved(ids []metadata.SchemaID) {
 	// Metadata images share this slice until an id changes, so the same address means that these
 	// ids were already checked.
@@ -125,12 +129,12 @@ func (r *reader) reserveSaved(ids []metadata.SchemaID) {
 	r.state = r.machine.State()
 }
 
-// skipAfterElection skips a range of schema ids after an unclean election, because the lost records
-// may have used them. The range grows with the leader epoch, so that a second loss does not lead to
-// the same new ids as the first.
+// skipAfterElection skips a range of schema ids after an unclean election in the schemas topic,
+// because lost records may have used those ids. A later leader epoch skips more ids. Otherwise two
+// successive losses could both make the registry resume at the same id.
 //
-// The first write after the election records the range in the log. If the log already has such a
-// write, skipAfterElection does nothing.
+// The first write after the election stores the skipped range in the topic. Once that has happened,
+// skipAfterElection does nothing.
 func (r *reader) skipAfterElection() {
 	unclean := r.leadership.uncleanEpoch
 	if unclean <= max(r.position.LastEpoch, r.skippedFor) {

@@ -88,8 +88,9 @@ func (m *Machine) apply(r Record) error {
 		m.applyTombstone(e, hasOtherKeys)
 		return nil
 	}
-	// Redpanda puts the offset that the writer expected into the key, and a record is valid only at
-	// that offset. Tombstones repeat old keys, so they are applied above without this check.
+	// Redpanda's registry puts into each key the offset at which it expects the record to land. The
+	// record is valid only if it did land there. Tombstones were handled above without this check,
+	// because their keys carry the offset of the record that they delete.
 	switch seq := m.key.Seq; {
 	case seq != nil && *seq > r.Offset:
 		return fmt.Errorf("it had offset %d in Redpanda; copy the topic with its offsets, or register the schemas in mode IMPORT", *seq)
@@ -109,14 +110,14 @@ func (m *Machine) apply(r Record) error {
 	return nil
 }
 
-// unsettle is called when a record for e was skipped as invalid. It notes that e must be written to
-// the topic again if compaction could otherwise change the registry's state. That can happen in two
-// ways:
-//   - The skipped record has the same key as a valid record, which compaction then drops.
+// unsettle is called when a record of the schemas topic was skipped as invalid. e is the record's
+// decoded key. Compaction can give a skipped record an effect in two ways:
+//   - An earlier, valid record has the same key, and compaction drops the valid one.
 //   - The record was skipped because its schema id was taken. It becomes valid if compaction drops
 //     the earlier records with that id.
 //
-// Other skipped records are harmless, and stay in the log.
+// In these cases unsettle notes that the correct state for e must be written to the topic again.
+// Other skipped records are harmless.
 func (m *Machine) unsettle(e entry, why error) {
 	if m.state.has(e) || errors.Is(why, errIDInUse) {
 		m.state.unsettled.set(e, true)
@@ -126,9 +127,9 @@ func (m *Machine) unsettle(e entry, why error) {
 	}
 }
 
-// unsettleAbove notes that some soft-deleted versions of a subject must be written to the topic
-// again. These are the versions above the given number whose deletion is stored only in an earlier
-// DELETE_SUBJECT record. Compaction may now drop that record, which would bring them back.
+// unsettleAbove is called when compaction may drop a subject's earlier DELETE_SUBJECT record. The
+// versions that only this record has soft-deleted would then come back. So unsettleAbove notes that
+// they must be written to the topic again. It considers only versions above the given number.
 func (m *Machine) unsettleAbove(subject string, number int32) {
 	for v := range m.state.NewestFirst(subject, Deleted) {
 		if v.Number <= number {
@@ -148,9 +149,9 @@ func (m *Machine) decodeKey(key []byte) (entry, error) {
 	return m.key.entry()
 }
 
-// rememberKey tracks under which record keys an entry is stored in the topic, since one entry's
-// JSON key can be spelled in several ways. It adds r's key, or removes it if r is a tombstone. It
-// reports whether the entry also has a value under a different key.
+// rememberKey tracks the record keys under which the schemas topic stores e. There can be several,
+// because the same JSON key can be spelled in different ways. It adds r's key, or removes that key
+// if r is a tombstone. It reports whether the topic has a value for e under another spelling.
 func (m *Machine) rememberKey(e entry, r Record) (hasOtherKeys bool) {
 	m.standardKey = e.appendKey(m.standardKey[:0])
 	keys := m.state.keys.get(e)
@@ -259,9 +260,11 @@ func (m *Machine) retire(value *retiredValue) error {
 }
 
 // clearScope applies a CLEAR_SUBJECT record, which removes the soft-deleted versions of a subject
-// or context. Older registries wrote no tombstones for these versions, so they would reappear once
-// compaction drops a DELETE_SUBJECT or CLEAR_SUBJECT record. clearScope therefore notes that their
-// tombstones must still be written.
+// or context.
+//
+// It notes that each removed version still needs a tombstone in the topic, because older registries
+// wrote none. Without a tombstone, the version would reappear once compaction drops the
+// DELETE_SUBJECT or CLEAR_SUBJECT record.
 func (m *Machine) clearScope(scope string, b []byte) error {
 	if err := decode(b, &struct{}{}); err != nil {
 		return err

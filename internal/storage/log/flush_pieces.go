@@ -8,10 +8,11 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// syncInPieces writes back the sealed segments below upTo in small pieces, so that they do not
-// stall other syncs on the disk; see vfs.Piecewise. It does not advance the recovery point; the
-// Flush that follows does, and has little left to write. It holds no lock of the log, so a flush
-// that a client waits for can overtake it.
+// syncInPieces writes the sealed segments below upTo from the page cache to the disk. It works in
+// small pieces, so that other syncs on the disk are not stalled; see vfs.Piecewise. It holds no
+// lock of the log, so it does not block a flush that a client waits for.
+//
+// The caller must then call Flush, which has little left to write, to advance the recovery point.
 func (l *Log) syncInPieces(ctx context.Context, upTo int64) error {
 	list := *l.segments.Load()
 	for i := max(floor(list, l.RecoveryPoint()), 0); i+1 < len(list) && list[i].base < upTo; i++ {
@@ -36,9 +37,12 @@ func (s *segment) syncInPieces(wanted func() bool) error {
 	return nil
 }
 
-// syncPiece writes one piece of the segment file, vfs.PieceBytes long and starting at position,
-// from the page cache to the disk. It keeps the segment's own descriptor open meanwhile. The kernel
-// then reports a write error on that descriptor too, so a concurrent flush cannot miss the error.
+// syncPiece writes vfs.PieceBytes of the segment file, starting at position, from the page cache to
+// the disk.
+//
+// The write uses a separate file descriptor. The segment's regular descriptor is held open during
+// the write, because the kernel reports a write error to every open descriptor. So a concurrent
+// flush, which uses the regular one, cannot miss the error.
 func (s *segment) syncPiece(position int64) (more bool, err error) {
 	s.inPieces.Lock()
 	defer s.inPieces.Unlock()
@@ -53,8 +57,9 @@ func (s *segment) syncPiece(position int64) (more bool, err error) {
 	return err == nil, err
 }
 
-// removeInPieces removes the files of a deleted segment gradually. It waits for syncPiece, because
-// a file that is still open cannot be shrunk in steps, and would be freed all at once.
+// removeInPieces removes the files of a deleted segment by shrinking them in steps. It first waits
+// for any running syncPiece call, which has the segment file open. An open file cannot be shrunk in
+// steps, so all its space would be freed at once.
 func (s *segment) removeInPieces(paths []string) {
 	s.inPieces.Lock()
 	defer s.inPieces.Unlock()

@@ -11,15 +11,18 @@ import (
 )
 
 // The successors file lets Open detect, even after a crash, that a segment was removed from the
-// middle of a log. It has one line for each durable sealed segment:
+// middle of a log. It has one line for each sealed segment that has been synced:
 //
-//	BASE IDENTITY SIZE NEXT
+//	 BASE IDENTITY SIZE NEXT
 //
-// IDENTITY (see vfs.Identity) and SIZE describe the segment's file, and NEXT is the base offset of
-// the following segment. A line applies only while the file is unchanged. No broker removes a
-// middle segment without touching its predecessor: compaction replaces both with a new file, and a
-// truncation cuts the predecessor. So a stale line is never misleading, even if Apache Kafka or an
-// older release has run since, and the file needs no sync.
+// BASE is the segment's base offset, and NEXT is that of the following segment. IDENTITY (see
+// vfs.Identity) and SIZE describe the segment's .log file. If they no longer match, the line is
+// ignored.
+//
+// An outdated line causes no false alarm, even if Apache Kafka or an older release has run since.
+// Whenever a broker removes a middle segment, it changes the preceding segment too: compaction
+// merges the two, and a truncation shortens the preceding one. So the successors file needs no
+// sync.
 
 // successorsFileState counts the bytes and lines that this process has written to
 // logfile.SuccessorsFile. Log.structure guards it.
@@ -74,9 +77,9 @@ func (l *Log) saveSuccessors() {
 	l.successors = state
 }
 
-// forgetSuccessors removes the file that records which segment follows which. Otherwise the next
-// Open would report missing segments that have already been dealt with. The caller must sync the
-// directory.
+// forgetSuccessors removes the file that records which segment follows which. It is called once a
+// gap in the log has been dealt with. If the file stayed, the next Open would report the same gap
+// again. The caller must sync the directory.
 func (l *Log) forgetSuccessors() error {
 	l.successors = successorsFileState{}
 	return logio.RemoveFile(l.fs, filepath.Join(l.dir, logfile.SuccessorsFile))

@@ -19,20 +19,22 @@ const HighWatermarkTag = 26539
 // elections are known to be clean.
 const CleanSinceTag = 26538
 
-// Continuation describes where a new leader has resumed writing, after it has waited to learn
-// whether the remote store has newer records than its log.
+// Continuation describes where a new leader of a tiered partition has resumed writing. It applies
+// to a leader that first had to find out whether the remote store has newer records than its own
+// log.
 type Continuation struct {
 	Compared bool                      `json:"compared"`
 	End      int64                     `json:"end"` // End is the offset at which the leader's new records begin.
 	Cut      []producer.CutTransaction `json:"cut,omitempty"`
 }
 
-// olderCopyFile is an empty file that marks a log as an outdated copy, which has replaced a longer
-// log. Such a log looks intact, so after a restart this file is the only evidence.
+// olderCopyFile is an empty file which records that a log was replaced by an older, shorter copy,
+// such as a backup. The copy looks intact, so after a restart only this file shows that records are
+// missing.
 const olderCopyFile = "gregor-older-copy"
 
-// MarkOlderCopy marks a closed log as an outdated copy: a longer log has existed, and the remote
-// tier may contain its records.
+// MarkOlderCopy marks the closed log in dir as an outdated copy, such as a backup. The partition
+// once had newer records, and the remote tier may still contain them.
 func MarkOlderCopy(fsys vfs.FS, dir string) error {
 	if err := vfs.WriteFile(fsys, filepath.Join(dir, olderCopyFile), nil, vfs.Synced); err != nil {
 		return err

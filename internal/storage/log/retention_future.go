@@ -47,7 +47,8 @@ func (f *futureSegment) String() string {
 		f.blocked(), f.base, f.end-1, f.timestamp())
 }
 
-// waitMs returns how old a segment must be before it is deleted, or compacted; false if its age
+// waitMs returns how old a segment must be before retention deletes it. If the compaction argument
+// is true, it returns the minimum age for compaction instead. The second result is false if the age
 // does not matter.
 func (l *Log) waitMs(cfg *Config, compaction bool) (int64, bool) {
 	if compaction {
@@ -61,8 +62,9 @@ func (l *Log) waitMs(cfg *Config, compaction bool) (int64, bool) {
 	return limits.ms, limits.ms >= 0
 }
 
-// stillBlocks reports whether the segment is in the log, and far enough in the future for the
-// current settings.
+// stillBlocks reports whether the segment f still holds up retention or compaction. It does if it
+// is still part of the log, and its timestamp is further in the future than the topic's current
+// settings tolerate.
 func (f *futureSegment) stillBlocks(l *Log, now time.Time) bool {
 	wait, waits := l.waitMs(l.Config(), f.compaction)
 	tolerated := min(max(wait, minFuture.Milliseconds()), maxFuture.Milliseconds())
@@ -82,7 +84,8 @@ func (l *Log) reviewTimestamps() {
 }
 
 // findFutureSegment returns a segment that holds up retention or compaction because its timestamp
-// lies in the future, or nil. It checks only the segments at which these two currently stop.
+// lies in the future, or nil. It checks only two segments: the oldest local one, and the first one
+// that cannot be compacted yet.
 func (l *Log) findFutureSegment() *futureSegment {
 	cfg := l.Config()
 	if cfg.provisional || l.Err() != nil {

@@ -24,8 +24,8 @@ type batcher struct {
 	retryAt time.Time // retryAt is the end of the backoff, or zero after a success.
 }
 
-// hold delays requests, so that the changes of many partitions share a request. release ends the
-// delay, and calls send.
+// hold delays requests to the controller, so that the changes of many partitions can share one
+// request. The returned function ends the delay, and calls the send callback.
 func (b *batcher) hold(send func()) (release func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -22,8 +22,8 @@ const (
 	// tierStartsAtOnce limits how many follower replicas of a broker download leader epochs and
 	// producer state from the object store at the same time.
 	tierStartsAtOnce = 16
-	// tierStartTimeout limits one attempt, so that a request that hangs does not keep the others
-	// waiting for ever.
+	// tierStartTimeout limits one follower's download of its state from the object store, so that a
+	// hung request does not block the queued followers forever.
 	tierStartTimeout = time.Minute
 )
 
@@ -162,15 +162,14 @@ func verifyRemoteCopies(ctx context.Context, tier Tier, l *log.Log, at fetcher.T
 // records at once, and its log would start above the leader's.
 var errTierGivenUp = errors.New("the leader has remote records, but the topic's settings on this broker give them up")
 
-// replaceLog drops the local records, and makes the log continue at the end of a remote segment.
-// The leader has found no divergence, so the dropped records should be in the remote tier, or below
-// the leader's log start. In two cases records are moved aside instead of being deleted:
-//   - The remote tier lacks some of them, for example because the leader's segments were removed
-//     before their upload.
-//   - They follow a gap in the local log, and so were not compared with the leader's records.
+// replaceLog empties the follower's local log, and makes it continue at the end of a remote
+// segment. The dropped records match the leader's, so they should be in the remote tier, or below
+// the leader's log start. Two kinds of records are moved aside instead of being deleted:
+//   - All local records, if the remote tier lacks some of them.
+//   - Records after a gap in the local log, which were never compared with the leader's.
 //
-// The remote segment may end with records that were lost in an unclean election. The next fetch
-// then carries their epoch, so the leader reports a divergence, which shortenRemotePart handles.
+// The remote segment may end with records that were lost in an unclean election. The leader then
+// answers the next fetch with a diverging epoch, and shortenRemotePart moves the log end back.
 func (f *follower) replaceLog(state log.RemoteState) error {
 	l, release, err := f.lockLog()
 	if err != nil {
@@ -199,9 +198,11 @@ func (f *follower) replaceLog(state log.RemoteState) error {
 	return nil
 }
 
-// shortenRemotePart moves the log end back to an offset inside the last remote segment, because the
-// leader has different records from that offset on. An ordinary truncation would empty the log, and
-// the leader would send the follower to the same segment again and again.
+// shortenRemotePart moves a follower's log end back to an offset inside the last remote segment. It
+// is called when the leader has different records from that offset on.
+//
+// An ordinary truncation would empty the log. The follower would then start over at the end of the
+// same remote segment, and diverge again, forever.
 func shortenRemotePart(l *log.Log, offset int64) error {
 	state, err := l.RemoteState()
 	if err != nil {

@@ -6,12 +6,14 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// If a replica's disk stays full, the controller removes it from the ISR, provided that the other
-// replicas can accept writes without it. The follower keeps fetching, because a higher log start
-// from the leader may free space. But while the follower has all records, the leader would add it
-// to the ISR again, and the next append would stall commits for replica.lag.time.max.ms. The
-// follower therefore sends an invalid directory id in its fetches, which makes it ineligible (see
-// leader.hasLog).
+// If a follower's disk stays full, the controller removes the follower from the ISR, provided that
+// the other replicas can accept writes without it. The follower keeps fetching, because learning a
+// higher log start offset may let it free space.
+//
+// As long as nothing is produced, the follower is caught up, so the leader would add it back to the
+// ISR. The next record would then stall commits for replica.lag.time.max.ms. To prevent that, the
+// follower sends an invalid directory id in its fetches, which the leader takes as a reason to keep
+// it out (see leader.hasLog).
 
 // mustStayOut reports whether a follower must not join the ISR, because its disk is full.
 func (m *Manager) mustStayOut(p *Partition) bool {
@@ -21,18 +23,18 @@ func (m *Manager) mustStayOut(p *Partition) bool {
 	mp := m.metadataOf(p)
 	minISR := p.Config().MinInSyncReplicas
 	if !m.current.Load().HasELR() {
-		// Without ELR the controller may not know the min.insync.replicas in this broker's
-		// properties file. If the two disagreed, the replica would join the ISR and be removed
-		// again and again.
+		// Without ELR, the controller may not know the min.insync.replicas in this broker's
+		// properties file, so assume 1. If the broker and the controller used different values, the
+		// replica would join the ISR and be removed again and again.
 		minISR = 1
 	}
 	exhausted := slices.Contains(m.o.Dirs.Exhausted(), [16]byte(p.dir()))
 	return mp != nil && !mp.InISR(m.o.NodeID) && len(mp.ISR) >= logreport.NeededBesideFull(p.topic, minISR, exhausted)
 }
 
-// reviewFullDisks restarts each follower whose eligibility for the ISR has changed because of a
-// full disk (see mustStayOut), so that its next fetch informs the leader. It does not wait for the
-// restarts.
+// reviewFullDisks updates this broker's followers after a disk has filled up or regained space. A
+// follower's fetches tell the leader whether a full disk bars it from the ISR. Each follower for
+// which that has changed is restarted in the background.
 func (m *Manager) reviewFullDisks() {
 	if !m.anyStaysOut.Swap(false) && len(m.o.Dirs.Full()) == 0 {
 		return

@@ -111,8 +111,9 @@ func (ld *leader) epochOf(offset int64) int32 {
 	return -1
 }
 
-// EndOffsetForEpoch returns the largest leader epoch that is not above the given one, and where its
-// records end; -1, -1 if there is none (KIP-101, KIP-279).
+// EndOffsetForEpoch returns the log's largest leader epoch that does not exceed the asked argument,
+// and the offset at which that epoch ends (KIP-101, KIP-279). Both are -1 if there is no such
+// epoch.
 func (p *Partition) EndOffsetForEpoch(asked, current int32) (EpochEnd, error) {
 	ld, err := p.leaderIn(current)
 	if err != nil {

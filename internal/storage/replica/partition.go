@@ -35,8 +35,9 @@ type Partition struct {
 	// and while it replaces the current log.
 	futureMu sync.Mutex
 
-	// epochMu hides from coordinators the short moment without a leader that occurs when this
-	// broker leads two epochs in a row. It is held:
+	// epochMu keeps coordinators from appending while this broker, as leader, passes from one
+	// leader epoch to the next. The partition briefly has no leader at that point, so the append
+	// would fail. The lock is held:
 	//   - for writing while a leader epoch begins;
 	//   - for reading while a coordinator appends;
 	//   - for reading while the replica switches to another log directory.

@@ -49,9 +49,9 @@ func (c *Check) findOrphans() {
 	}
 }
 
-// deletedTopics returns the topics that a broker has recorded as deleted in the remote segment
-// metadata. The backup cannot be used for this: it also lists a topic as deleted if the topic
-// vanished because the cluster's metadata was lost.
+// deletedTopics returns the topics whose deletion a broker has recorded in __remote_log_metadata.
+// It ignores the cluster's backup in the remote store, which cannot tell a deleted topic from one
+// that vanished when the cluster's metadata was lost.
 func (c *Check) deletedTopics() map[metadata.UUID]bool {
 	deleted := map[metadata.UUID]bool{}
 	for _, p := range c.partitions() {

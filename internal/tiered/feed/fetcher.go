@@ -22,8 +22,8 @@ import (
 // the connection.
 const longPoll = 10 * time.Second
 
-// fetcher reads the catalog partitions that one broker leads, over a dedicated connection. It is
-// replaced when a leader epoch changes.
+// fetcher reads the partitions of __remote_log_metadata that one broker leads, over a dedicated
+// connection. A new fetcher replaces it when the leader epoch of one of these partitions changes.
 type fetcher struct {
 	f       *Feed
 	broker  int32
@@ -36,8 +36,8 @@ type fetcher struct {
 	done   chan struct{}
 }
 
-// cursor tracks a fetcher's progress in one partition. It moves through the phases in order, and
-// returns to the first phase after an error.
+// cursor tracks a fetcher's progress in one partition of __remote_log_metadata. Its phase field
+// advances step by step, and starts over after an error.
 type cursor struct {
 	leadership
 	shard   *shard

@@ -30,21 +30,23 @@ var (
 		"If its brokers have just started, try again in a minute; otherwise see gregor doctor")
 )
 
-// Challenge lets a tool tell the cluster that owns a prefix of the remote store from a clone, which
-// is a cluster started from copies of the owner's disks.
+// Challenge helps a tool find out which cluster owns a prefix of the remote store. The difficulty
+// is that a clone, started from copies of the owner's disks, has the same ownership token as the
+// owner.
 //
-// It requests write access for a made-up process. The owner's running brokers take that process for
-// a clone, and react by writing a new ownership token. Afterwards only the owner has the current
-// token in its __remote_log_metadata.
+// Challenge requests write access for a made-up process. The owner's running brokers suspect a
+// clone, and react by writing a new token. Afterwards only the owner has the current token in its
+// __remote_log_metadata.
 func Challenge(ctx context.Context, store objstore.Store, prefix string) (Answer, error) {
 	self := Process{Broker: -1, Incarnation: ident.NewUUID()}
 	before, err := Read(ctx, store, prefix)
 	if err != nil || !before.HasWriters() {
 		return Silent, err
 	}
-	// Add the request for write access to owner.json. ErrChanged means that another process changed
-	// that object first, or that a broker reacted before the store confirmed this write. In both
-	// cases, read the object again.
+	// Add a request for write access to owner.json. After ErrChanged, read the object again. That
+	// error has two possible causes:
+	//   - Another process changed the object first.
+	//   - The write succeeded, but a broker changed the object again before the store confirmed it.
 	err = write(ctx, store, prefix, before.withApplicant(self))
 	for tries := 1; errors.Is(err, objstore.ErrChanged) && tries < challengeTries; tries++ {
 		now, readErr := Read(ctx, store, prefix)

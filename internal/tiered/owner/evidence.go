@@ -124,9 +124,10 @@ func (e *Evidence) MayResume(ctx context.Context, claim Claim, past Past, failed
 		return e.checkOlderRelease(ctx, claim, failedReadings)
 	}
 	if !claim.HadWriters() {
-		// owner.json was written by a tool, so the operator has chosen this cluster as the owner.
-		// The first broker to get write access decides whether the others belong to its cluster. It
-		// needs current metadata for that, or it would reject them.
+		// A tool wrote owner.json, so the operator has chosen this cluster as the store's owner.
+		// This broker would be the first with write access. It would then have to admit the
+		// cluster's other brokers, and with stale metadata it could reject them. So get current
+		// metadata first.
 		return e.reachControllers(ctx)
 	}
 	if err := e.checkNotClone(ctx, claim, past); err != nil {
@@ -145,12 +146,16 @@ func (e *Evidence) reachControllers(ctx context.Context) error {
 	return nil
 }
 
-// checkNotClone returns an error if this broker may be running on copied log directories. Normally
-// the remote store's owner.json must list an earlier process that ran on the same files.
+// checkNotClone returns an error if this broker may be running on copied log directories. The
+// broker passes if owner.json in the remote store lists an earlier process that ran on the same
+// files.
 //
-// That list may be incomplete if owner.json was deleted and recreated. So a process that has had
-// write access before passes too, given that its cluster knows the new ownership token. The
-// controllers must then confirm that no other process has taken over its broker id.
+// That entry may be missing because owner.json was deleted and recreated. So the broker also passes
+// if both of these hold:
+//   - This process had write access when it last read owner.json.
+//   - The controllers confirm that no other process has taken over its broker id.
+//
+// The caller has already checked that this cluster knows the ownership token in owner.json.
 func (e *Evidence) checkNotClone(ctx context.Context, claim Claim, past Past) error {
 	refusal := e.checkFiles(ctx, claim)
 	if refusal == nil || past != WasWriter {
@@ -168,10 +173,10 @@ func (e *Evidence) checkNotClone(ctx context.Context, claim Claim, past Past) er
 // checkStoreIsCurrent returns ErrOtherStore if this broker is connected to an outdated copy of the
 // cluster's bucket.
 //
-// Such a copy looks as if all brokers had stopped: its owner.json is valid, but the brokers listed
-// there never react, because they use the real bucket. To tell the difference, the check takes the
-// newest segment that was uploaded since the ownership token in owner.json last changed. An
-// outdated copy lacks that segment.
+// A copy has a valid owner.json. The brokers listed in it merely seem to have stopped, because they
+// use the real bucket. So the check looks for the cluster's newest remote segment, which an
+// outdated copy lacks. The check is skipped if that segment is older than the ownership token in
+// owner.json.
 func (e *Evidence) checkStoreIsCurrent(ctx context.Context, claim Claim) error {
 	loading, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -229,11 +234,12 @@ func lastFinished(views []catalog.View) []tiered.Segment {
 }
 
 // checkSegments decides whether this cluster may recreate a missing owner.json. It returns nil if
-// the remote store has the segments that the cluster knows of, and the cluster is their owner.
+// the remote store has the segments that this cluster knows of, and this cluster owns them.
 //
-// Knowing the segments does not prove ownership. A former owner, a clone and a cluster restored
-// with --read-only know them too. The objects that would identify such a cluster may have been
-// deleted along with owner.json.
+// Ownership needs its own checks, because three kinds of clusters know the segments without owning
+// them: a former owner, a clone of the owner, and a cluster restored with --read-only. The store
+// alone may not reveal these cases, since other objects may have been deleted along with
+// owner.json.
 func (e *Evidence) checkSegments(ctx context.Context, cluster Cluster, past Past, segments []tiered.Segment) error {
 	var manifests []string
 	for _, s := range segments[:min(len(segments), sampledSegments)] {
@@ -272,11 +278,10 @@ func (e *Evidence) findOne(ctx context.Context, keys []string) error {
 }
 
 // checkLastWriter returns an error if another cluster wrote the newest backup in the remote store.
-// Only the store's owner writes backups, so that cluster is the owner, even though owner.json is
-// missing.
+// Only the store's owner writes backups, so this identifies the owner when owner.json is missing.
 //
-// This cluster may know the same segments, from a read-only restore or as a former owner. But its
-// retention must not delete them.
+// Without the check, a former owner or a cluster restored as read-only could take over the store.
+// Its retention would then delete the real owner's segments.
 func (e *Evidence) checkLastWriter(ctx context.Context, cluster Cluster) error {
 	store := e.Bucket.Store()
 	prefix := e.Bucket.Prefix()
@@ -295,8 +300,9 @@ func (e *Evidence) checkLastWriter(ctx context.Context, cluster Cluster) error {
 	return nil
 }
 
-// checkUnused returns an error if the prefix has segments, and the cluster knows none of their
-// topics.
+// checkUnused returns an error if another cluster seems to use this cluster's key prefix in the
+// remote store. The sign is that there are segments below the prefix, but none of a topic that this
+// cluster knows.
 func (e *Evidence) checkUnused(ctx context.Context) error {
 	known := map[metadata.UUID]bool{}
 	for _, p := range e.Catalog.Partitions() {

@@ -11,10 +11,12 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// A broker that runs on a cloned volume must not pass for the original. A clone has the same
-// inodes, so with the same address it looks like a restart. But a broker that advertises a new
-// address must show that a log directory is still in the same place. There are two ways to identify
-// that place:
+// This file helps to tell a restarted broker from one that runs on a clone of its volume. Inodes
+// alone cannot do that, because a clone has the same ones. So a broker that advertises a new
+// address must show that one of its log directories is still in the same place. A clone that
+// advertises the original address is not detected this way.
+//
+// A place is identified in either of two ways:
 //   - The directory's device and inode during one boot of the machine. They survive renaming the
 //     directory or replacing the container.
 //   - The directory's path, together with the machine's names. They survive new ports, a new IP

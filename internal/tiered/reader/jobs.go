@@ -152,13 +152,12 @@ func (r *Reader) needBytes(s *segment, from, upTo, run int64, now time.Time) (lo
 			return nil, err
 		}
 	}
-	// The read must wait for a download. Let the pages of its range that are already cached be
-	// evicted meanwhile. They are useless without the missing pages, and incomplete batches of many
-	// partitions could otherwise fill the cache. The download pins whichever pages are left when it
-	// starts.
+	// The read must wait for a download. Some pages of its byte range may be cached already, but
+	// they are useless without the rest. Allow their eviction until the download starts. Otherwise
+	// incomplete batches of many partitions could fill the cache.
 	//
-	// If the segment is stored in chunks larger than a page, getting one page back costs a whole
-	// chunk. Such pages are kept longer.
+	// Keep the pages longer if the segment is stored in chunks larger than a page, because
+	// downloading one page again would cost a whole chunk.
 	for i := first; i < after; i++ {
 		p := s.pages[i]
 		if p == nil {

@@ -17,8 +17,9 @@ import (
 type ClaimOptions struct {
 	Execute bool // if false, Claim only checks and changes nothing
 	Force   bool // the prefix is taken over even if its owner runs
-	// OwnTopics is the operator's consent that this cluster's view of its tiered topics is applied
-	// to the store. That includes their retention settings, and which records are deleted.
+	// OwnTopics is the operator's consent that this cluster's tiered topics govern the data in the
+	// remote store. Their retention settings and record deletions then apply to the remote
+	// segments.
 	OwnTopics bool
 	// GiveUpSegments is the operator's consent to lose two kinds of remote data: segments that are
 	// newer than this cluster's catalog, and topics that this cluster has deleted.
@@ -65,9 +66,9 @@ func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Cl
 // ownership record in the store, and to add itself to it.
 const writerTimeout = 9 * owner.DefaultLease
 
-// awaitWriter waits until a broker of this cluster has added itself to the ownership record in the
-// remote store. Until then, the record identifies no broker's log directories. So a cluster started
-// from copies of these directories could become the owner instead.
+// awaitWriter waits until a broker of this cluster has added itself to owner.json in the remote
+// store. That entry identifies the broker's log directories. Without it, a clone started from
+// copies of this cluster's disks could become the store's owner.
 func (r *restorer) awaitWriter(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, writerTimeout)
 	defer cancel()
@@ -86,20 +87,22 @@ func (r *restorer) awaitWriter(ctx context.Context) {
 		"No broker has taken the claim up yet; see gregor doctor. Until one has, a copy of this cluster could become the owner, so start none.")
 }
 
-// confirm double-checks a cluster that appears to own its prefix in the remote store. The cluster
-// may be a clone, started from copies of the owner's disks. Or its brokers may refuse to write for
-// a reason that only the operator can override.
+// confirm double-checks a cluster that appears to own its prefix in the remote store. The
+// appearance can mislead in two ways:
+//   - The cluster is a clone, started from copies of the owner's disks.
+//   - Its brokers refuse to write, for a reason that only the operator can override.
 //
-// So the running brokers must prove that they can write, by answering [owner.Challenge]. If they do
-// not, the cluster is treated as outdated, and must take the prefix over.
+// So the running brokers must prove their write access by updating owner.json; see
+// [owner.Challenge]. If they do not, the cluster counts as a former owner, and must take the prefix
+// over again.
 func (p *place) confirm(ctx context.Context, before Ownership, options ClaimOptions) (Ownership, error) {
 	claim := before.Claim
 	switch {
 	case claim.Token.IsZero() && options.Force:
 		return p.disown(ctx, claim)
 	case !claim.HadWriters():
-		// A tool or an older release wrote the ownership record, so no broker would answer a
-		// challenge.
+		// A tool or an older release wrote owner.json, and no broker has been listed in it as a
+		// writer. So there is no broker that could be asked to prove its write access.
 		return before, nil
 	case !options.Execute && (!claim.HasWriters() || claim.HasApplicants()):
 		return p.disown(ctx, claim)
@@ -117,17 +120,18 @@ func (p *place) confirm(ctx context.Context, before Ownership, options ClaimOpti
 	}
 	o, err := p.ownership(ctx)
 	if err == nil && o.Ours && options.Force {
-		// Rewrite the ownership record in the store, to clear its list of brokers that may write. A
-		// broker joins that list only if a listed broker admits it. A listed broker that is cut off
-		// from the controllers may refuse to do so.
+		// Rewrite owner.json in the remote store with an empty list of brokers that may write.
+		// Otherwise a broker could join that list only with the consent of a listed broker. A
+		// listed broker that is cut off from the controllers could keep the others out.
 		err = p.writeClaim(ctx, o.Claim)
 	}
 	return o, err
 }
 
-// disown makes p treat the cluster as outdated, and no longer as the owner of its prefix in the
-// store. old is the store's current ownership record. Until a takeover replaces it, p's ownership
-// checks fail with owner.ErrBehind. disown returns the result of such a check.
+// disown makes p treat the cluster as an outdated former owner of its prefix in the remote store.
+// The old argument is the current content of owner.json. p's ownership checks fail with
+// owner.ErrBehind until a takeover replaces that content. disown runs one check, and returns its
+// result.
 func (p *place) disown(ctx context.Context, old owner.Claim) (Ownership, error) {
 	check := p.check
 	p.check = func(ctx context.Context, claim owner.Claim) error {

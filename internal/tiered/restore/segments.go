@@ -44,8 +44,9 @@ func chainOf(all []tiered.Segment, last tiered.Segment, lineage catalog.Lineage)
 	}
 	slices.SortStableFunc(waiting, func(a, b usable) int { return cmp.Compare(b.end, a.end) })
 
-	// Work backward from the end. Among the segments that touch the covered range, always take the
-	// segment with the lowest first offset.
+	// Choose segments backward, starting with the last one. The chosen segments cover one
+	// contiguous range of offsets. Each step adds the segment that extends this range furthest down
+	// without leaving a gap.
 	c.segments = append(c.segments, last)
 	lowest := last
 	for covered := last.First; covered > lineage.Start; {

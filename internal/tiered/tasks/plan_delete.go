@@ -19,8 +19,9 @@ type deletionPlan struct {
 	start    int64
 	segments []tiered.Segment // the next batch of segments to delete
 	due      amount           // total of all segments to delete, including later batches
-	// needsNotice is true if the deletion must first be announced in the catalog, so that replicas
-	// keep their local segments (see notice.go).
+	// needsNotice is true if the leader must first announce the deletion in __remote_log_metadata.
+	// The announcement tells the replicas to keep their local segments, whose remote copies are
+	// about to disappear (see notice.go).
 	needsNotice bool
 
 	laterEpoch int32   // highest epoch in the store if it exceeds the leader's epoch, or -1
@@ -90,8 +91,9 @@ func (p *deletionPlan) deleteAll(f facts) {
 	p.needsNotice = needsNotice(f)
 }
 
-// piece is the offset range of a finished remote segment that belongs to the log, and does not
-// overlap an earlier segment.
+// piece is the part of a fully uploaded remote segment that counts toward a log. It leaves out the
+// offsets that an earlier segment already covers, and those whose leader epochs do not match the
+// log.
 type piece struct {
 	offsets
 	segment tiered.Segment
@@ -153,9 +155,10 @@ func totalBytes(f facts) int64 {
 }
 
 // startAfterRetention returns the log start offset that retention.ms and retention.bytes require.
-// The start never moves past missing segments, because they may still be recovered. Records expire
-// even if they are not uploaded yet, so that retention can free the disk during an outage of the
-// remote store.
+// The result never lies beyond a missing remote segment, which may still be recovered.
+//
+// Local records expire even if they are not uploaded yet. That lets retention free the disk during
+// an outage of the remote store.
 func startAfterRetention(f facts, totalBytes int64) int64 {
 	start := f.lineage.Start
 	if !f.config.CleanupDelete {
@@ -185,13 +188,13 @@ func isExpired(f facts, s tiered.Segment) bool {
 	return f.config.CleanupDelete && retentionMs >= 0 && s.MaxTimestamp < f.nowMs-retentionMs
 }
 
-// startAfterDeletions returns the log start offset that an earlier leader's deletions imply. That
-// leader may have raised its log start and deleted remote segments, and this replica may have been
-// elected before it learned of that.
+// startAfterDeletions returns the log start offset, corrected for the remote segments that an
+// earlier leader has deleted. This replica may have been elected before it learned that leader's
+// last log start offset.
 //
-// The start moves only past offsets that no longer exist anywhere, and whose deletion is recorded
-// in the catalog of remote segments. Kafka simply starts at the first remote segment, which
-// silently truncates the log if the catalog is incomplete.
+// An offset is skipped only if its record exists nowhere, and __remote_log_metadata records the
+// deletion. Kafka simply starts at the first remote segment, which silently truncates the log if
+// __remote_log_metadata is incomplete.
 func startAfterDeletions(f facts) int64 {
 	start := f.lineage.Start
 	gap := firstGap(f, start)

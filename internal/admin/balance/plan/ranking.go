@@ -84,10 +84,12 @@ const (
 	anyPartner   partners = true
 )
 
-// evenOut evens out the load of bins (brokers or disks). It repeatedly picks the bin that is
-// furthest from its acceptable load, and calls transfer with each possible partner, starting at the
-// opposite extreme, until a transfer succeeds. A bin for which no transfer succeeds is not tried
-// again. evenOut reports whether it changed the model.
+// evenOut evens out the load of bins (brokers or disks), and reports whether it changed the model.
+// It repeats these steps:
+//  1. Pick the bin that is furthest from its acceptable load.
+//  2. Call transfer for that bin and one partner after another, until a call succeeds. An
+//     overloaded bin tries the least loaded partner first, and vice versa.
+//  3. If no call succeeds, ignore the picked bin from then on.
 func (m *model) evenOut(bins []*bin, measure measure, with partners, transfer func(from, to *bin) bool) bool {
 	r := newRanking(bins, measure)
 	m.work += len(bins)

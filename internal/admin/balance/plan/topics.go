@@ -100,8 +100,9 @@ func (t *topic) evenGauge(b *broker, count int) gauge {
 	g := gauge{value: float64(count)}
 	g.setCountShare(t.replicas * t.parts[b.index])
 	if t.counts == nil {
-		// A small topic has no minimum per broker. That matches sumTopicPenalties, which visits
-		// only the brokers that have replicas of such a topic.
+		// The topic has few replicas compared with the number of brokers, so require no minimum per
+		// broker. sumTopicPenalties relies on this: for a small topic, it skips the brokers without
+		// a replica.
 		g.low = 0
 	}
 	return g

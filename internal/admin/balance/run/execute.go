@@ -42,8 +42,9 @@ type runner struct {
 	stop error
 	// unfinished is the error to return after the rest of the plan has been executed.
 	unfinished error
-	// movesAtStall detects a second stall without progress in between. It is set to the number of
-	// completed reassignments whenever stalled ones are cancelled, and is -1 before that.
+	// movesAtStall is how many reassignments had completed when the run last cancelled stalled
+	// ones, or -1 if it never has. If the number is still the same at the next stall, the run gives
+	// up.
 	movesAtStall int
 }
 
@@ -63,11 +64,12 @@ func newRunner(client Client, goal plan.Goal, o Options, role role) *runner {
 }
 
 // Execute moves replicas until goal is reached. It also finishes the moves left by an earlier run,
-// and removes their throttles. With the zero Goal it does nothing else.
+// and removes their throttles. With the zero Goal it does only that cleanup.
 //
-// If ctx ends, Execute returns promptly, and the running moves continue with their throttle. After
-// ErrBusy the other run takes over the moves. After other errors Execute cancels the moves and
-// removes the throttle.
+// If Execute fails, the fate of the running moves depends on the cause:
+//   - If ctx ends, Execute returns promptly, and the moves continue with their throttle.
+//   - With ErrBusy, another run is active, and takes over the moves.
+//   - With any other error, Execute cancels the moves and removes the throttle.
 func Execute(ctx context.Context, client Client, goal plan.Goal, o Options) (Result, error) {
 	role := ordinary
 	if o.Yield {
@@ -180,9 +182,9 @@ func (r *runner) work(ctx context.Context) error {
 		if r.result.Moves != completed || len(r.queue) != queued {
 			idlePolls = 0
 		}
-		// Poll often enough to keep the balancing lock. When another run asks for the lock, the
-		// next poll rejects it. If no rejection comes within claimTimeout, the other run assumes
-		// that this one has crashed, and takes over.
+		// Poll often enough to keep the balancing lock. Each poll rejects other runs' requests for
+		// the lock. A run whose request is not rejected within claimTimeout assumes that the holder
+		// has crashed, and takes over.
 		longest := min(r.o.Interval, claimTimeout/3)
 		err = sleep(ctx, backoff.Doubled(shortestPause, longest, idlePolls))
 		if err != nil {

@@ -71,8 +71,9 @@ func (c claim) displaces(other claim) bool {
 	return c.role == cancelling || c.role == ordinary && other.role == yielding
 }
 
-// stamp is a counter that a run stores in a cluster-wide setting along with its writes. A broker
-// that shows the stamp has applied those writes.
+// stamp lets a balancing run check that its config changes have reached a broker. The run stores a
+// counter in a cluster-wide setting along with the changes. Once a broker reports that counter
+// value, it has applied them.
 type stamp struct {
 	id    string
 	count int64
@@ -174,8 +175,8 @@ func parseMove(fields []string) *move {
 		adopted:         true,
 		marked:          true,
 	}
-	// The original ISR size is unknown. Assume a full ISR, which makes the check whether the move
-	// can be cancelled most cautious.
+	// The setting does not record how large the ISR was before the move. That size helps to decide
+	// whether the move can be cancelled safely, and a full ISR is the most cautious assumption.
 	m.inSyncBefore = len(m.from)
 	return m
 }

@@ -99,9 +99,11 @@ type voterConn struct {
 }
 
 // find connects to the voter. It tries the address in the voter set, and then one alternative
-// address. If the voter confirms its identity at neither, find returns the result of the first
-// attempt, marked as unconfirmed. That connection is still used, so that the other side's refusals
-// get logged.
+// address. At each, it asks the remote process to confirm that it is the voter.
+//
+// If neither confirms, find returns the connection to the first address, marked as unconfirmed, or
+// that address's error. Messages are still sent on an unconfirmed connection, so that the errors in
+// the responses get logged.
 func (l *link) find(ctx context.Context) (voterConn, error) {
 	e := l.s.e
 	l.mu.Lock()
@@ -172,8 +174,9 @@ func (s *links) isConnected(addr string) bool {
 	return false
 }
 
-// confirmVoter reports whether the process on conn is the voter v. It sends a request without
-// messages, which only the addressee accepts. The request also announces this node's address.
+// confirmVoter reports whether the process on conn is the voter v. It sends an empty Raft request
+// addressed to v, which any other node refuses. The request also tells the receiver this node's
+// address.
 func (e *Engine) confirmVoter(ctx context.Context, conn *peer.Conn, v journal.Voter) bool {
 	ctx, cancel := context.WithTimeout(ctx, e.o.connectTimeout())
 	defer cancel()
@@ -188,9 +191,9 @@ func (e *Engine) emptyRequest(to journal.Voter) *MessageRequest {
 	return r
 }
 
-// addReturnAddress writes this node's address into r, so that the receiver can connect back. This
-// node may have several listeners, but r has room for only one address. The receiver dials other
-// voters on the listener that comes first in its own endpoints, so that listener is chosen.
+// addReturnAddress writes this node's address into r, so that the receiver can connect back. If
+// this node has several listeners, it picks the one with the same name as the receiver's first
+// listener. That is the name under which the receiver dials other voters.
 func (e *Engine) addReturnAddress(r *MessageRequest, set metalog.VoterSet) {
 	listener := e.o.Listener
 	if to := set.Find(r.To); to != nil && len(to.Endpoints) > 0 {

@@ -131,9 +131,8 @@ type Engine struct {
 	problems health.Board
 	failures health.Recent
 
-	// sawEmptyVoter is set if another voter was seen with an empty log, or catching up after a
-	// possible data loss. Only the time from this node's start until it first knows a leader
-	// counts.
+	// sawEmptyVoter is set if, before this node first knew a leader, it saw another voter in one of
+	// two states: with an empty log, or catching up after a possible data loss.
 	sawEmptyVoter atomic.Bool
 	// followedByAllIn is the last epoch in which every voter accepted entries from this node.
 	followedByAllIn atomic.Int32
@@ -373,17 +372,18 @@ func (e *eventLoop) propose(b record.Batch, turn uint64) {
 	e.shared.mu.Lock()
 	current := turn == e.shared.leadChanges
 	e.shared.mu.Unlock()
-	// Drop the batch if this node has lost the right to append since the batch was built, even
+	// Drop the batch if this node has stopped acting as leader since the batch was built, even
 	// briefly and within the same epoch. The controller has then discarded the state on which the
-	// batch is based. It needs no error, because it is told of the lost leadership through its
-	// Follow method.
+	// batch is based. No error is returned, because Handler.Follow tells the controller that it no
+	// longer leads.
 	if status := e.node.BasicStatus(); !current || !e.handlerLeads ||
 		status.GetTerm() != uint64(b.LeaderEpoch()) || b.BaseOffset() != e.tail {
 		return
 	}
 	if err := e.node.Propose(b); err != nil {
-		// This node has just lost the leadership or is transferring it. Revoke the right to append,
-		// so that later batches, which build on the dropped batch, are dropped too.
+		// Raft has dropped the batch, because this node has just lost the leadership or is
+		// transferring it. Stop the controller from appending, since its later batches build on
+		// this one.
 		e.o.Logger.Warn("dropped a batch of the metadata log: this node no longer leads", "offset", b.BaseOffset(), "error", err)
 		e.revokeLead()
 		return

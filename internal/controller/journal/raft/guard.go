@@ -26,10 +26,9 @@ type guard struct {
 	// committed is the offset before which the log was known to be committed at startup. Raft
 	// itself restarts with the commit index of the snapshot.
 	committed int64
-	// uncertain is the offset below which records may be committed without this node knowing it. If
-	// the node started with no record of how much was committed, it is the log's end offset at that
-	// time; otherwise it is 0. The log is backed up before a leader replaces records below this
-	// offset.
+	// uncertain is normally 0. If the node started without knowing how much of its log was
+	// committed, it is the log end offset at startup. Any record below it may be committed, so the
+	// log is backed up before a leader overwrites one.
 	uncertain int64
 	aside     asideCopier
 	ticks     int // ticks counts the ticks since the engine started.
@@ -41,15 +40,16 @@ type guard struct {
 	refused         map[int32]*refusedLeader
 	reports         map[int32]voterReport
 
-	// allHeardTicks counts the ticks during which this node had heard from every voter.
-	// heedsWitnesses uses it to decide when to stop its extra check of election candidates.
+	// allHeardTicks counts the ticks since this node has heard from every voter. After a start, the
+	// node votes only for candidates that have all batches which other nodes report as committed.
+	// It drops that condition when the count reaches deferTicks, at the latest.
 	allHeardTicks int
 
 	// outsiderTerm suppresses repeated warnings about the leader of a separate quorum. It is that
 	// leader's term at the time of the last warning; see isOutsider.
 	outsiderTerm uint64
-	// outsiderUntil is the tick until which the leader of a separate quorum is reported as a health
-	// problem.
+	// outsiderUntil is the tick at which a health warning expires. The warning says that this node
+	// receives heartbeats from the leader of a separate quorum.
 	outsiderUntil int
 }
 
@@ -89,8 +89,8 @@ const (
 	idleHeartbeats = 3
 )
 
-// openGuard initializes the guard from the evidence of committed batches that is available at
-// startup.
+// openGuard initializes e.guard, which keeps this voter from following a leader that lacks
+// committed batches. It determines which batches are known to be committed at startup.
 func (e *eventLoop) openGuard() error {
 	l, seen := e.log, e.o.Seen
 	if len(e.voters.Voters) == 1 && e.voters.Find(e.o.NodeID) != nil && l.Lacks(seen) {
@@ -130,13 +130,12 @@ func (e *eventLoop) requiredEnd() int64 {
 	return max(e.committedEnd(), e.guard.seen.Offset+1)
 }
 
-// reportedEnd returns the highest committed end offset that another voter has reported. It returns
-// 0 once deferTicks have passed since startup, or once this node has had a leader.
+// reportedEnd returns the highest committed end offset that another voter has reported. This node
+// does not vote for a candidate whose log ends before that offset. Raft's own check is not enough:
+// it compares the candidate with the local log, which may come from an old backup.
 //
-// Raft normally keeps a candidate whose log ends before that offset from winning. But this voter
-// may have been restored from a backup, and its vote could then elect such a candidate. So it
-// withholds that vote for a while, to let the voter that has the records win. The time is limited,
-// because a single voter with a wrong log must not block elections forever.
+// The result is 0 once this node has had a leader, or deferTicks after startup. Otherwise a single
+// voter with a wrong log could block elections forever.
 func (e *eventLoop) reportedEnd() (end int64) {
 	if e.guard.ticks >= deferTicks || e.guard.leaderCommitted >= 0 {
 		return 0
@@ -155,8 +154,9 @@ func (e *eventLoop) contradicts(b metalog.BatchID) bool {
 	return e.log.Contradicts(b, e.committedEnd()) || !e.guard.seen.IsZero() && metalog.IDOfMark(e.guard.seen).Excludes(b)
 }
 
-// senderContradicts reports whether another voter's log conflicts with the batches that this node
-// knows. It checks the committed batch that the voter has named in r.
+// senderContradicts checks the batch that another voter reports as committed in r. It returns true
+// if that batch conflicts with the local log, or with the newest batch that this node knows to be
+// committed.
 func (e *eventLoop) senderContradicts(r *Report) bool {
 	return r != nil && !r.Committed.IsZero() && e.contradicts(metalog.IDOfMark(r.Committed))
 }
@@ -183,15 +183,14 @@ func (e *eventLoop) admits(m *pb.Message, at Offsets) (bool, error) {
 	return true, nil
 }
 
-// isOutsider reports whether a message comes from a separate quorum and must be dropped.
+// isOutsider reports whether a message comes from a separate quorum and must be dropped. Raft would
+// answer it with this node's epoch, the other quorum would elect a leader in the next epoch, and
+// the two leaders would depose each other forever.
 //
-// A sender that is not a known voter is normally accepted, because this node may not yet have the
-// record that added the sender. That explanation is impossible in two cases:
+// An unknown sender is normally accepted, because it may be a new voter that this node has not
+// heard of yet. It counts as an outsider only in two cases:
 //   - This node is the leader and the only voter.
 //   - The sender's epoch dates from before gregor recover rebuilt this log.
-//
-// Raft would answer such a message with its own epoch. The other quorum would then elect a leader
-// in the next epoch, and the two sides would depose each other forever.
 func (e *eventLoop) isOutsider(m *pb.Message) bool {
 	from := nodeID(m.GetFrom())
 	if e.voters.Find(from) != nil {
@@ -261,9 +260,11 @@ func (e *eventLoop) admitsLeader(m *pb.Message, at Offsets) (bool, error) {
 	if e.contradicts(last) {
 		return false, e.refuse(m, differsAt(last))
 	}
-	// Decide whether the sender's log matches the local log up to the batch that the message refers
-	// to. If that batch lies in the range known to be committed, it is enough that the checks above
-	// found no conflict. A later batch must be in the local log with the same end offset and epoch.
+	// The message refers to one batch of the sender's log, here called last. Decide whether the
+	// sender's log and the local log agree up to that batch. They do in two cases:
+	//   - The local log has a batch with the same end offset and epoch.
+	//   - The batch is in the range that this node knows to be committed. The checks above have
+	//     found no conflict in that range.
 	_, matches := e.matching(last.End, last.Epoch)
 	matches = matches || last.End <= e.requiredEnd()
 	replaced := int64(-1)
@@ -280,8 +281,9 @@ func (e *eventLoop) admitsLeader(m *pb.Message, at Offsets) (bool, error) {
 			replaced = last.Start
 		}
 	}
-	// Replacing an uncommitted tail is normal. But records below guard.uncertain may have been
-	// committed, so copy the log first. If the copy fails, drop the message; the leader resends it.
+	// A leader may overwrite the uncommitted tail of this log. But this node cannot tell whether
+	// the records below guard.uncertain were committed, so it backs up the log before they are
+	// overwritten. If the backup fails, drop the message; the leader resends it.
 	if matches && replaced >= 0 && e.log.HasRecords(replaced, e.guard.uncertain) &&
 		!e.setAside("a leader replaces records that may have been committed") {
 		return false, nil
@@ -319,8 +321,8 @@ func (e *eventLoop) warnOfRefusal(id int32, r *refusedLeader) {
 		"cause", r.why, "directory", e.dir, "action", e.o.withResetAdvice(otherHistoryAction))
 }
 
-// tickGuard expires the refusals of leaders that have gone silent, and repeats the warning about
-// the remaining refused leaders.
+// tickGuard reviews the leaders that this voter refuses to follow. It forgets those that have
+// stopped sending messages, and periodically repeats the warning about the others.
 func (e *eventLoop) tickGuard() {
 	e.guard.ticks++
 	e.guard.aside.tick()

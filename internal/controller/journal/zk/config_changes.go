@@ -18,9 +18,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// kafka-configs --zookeeper writes the znode of a user or a broker, and announces that with a znode
-// below changesPath. The active controller writes the change to the metadata log, and then deletes
-// the announcement. So a change waits in ZooKeeper while no broker runs.
+// kafka-configs --zookeeper writes the config znode of a user or a broker, and then creates a
+// notification below /config/changes. The active controller copies the change to the metadata log,
+// and deletes the notification. While no broker runs, the notification stays in ZooKeeper.
 const (
 	changesPath  = configsPath + "/changes"
 	changePrefix = changesPath + "/config_change_"
@@ -54,10 +54,10 @@ func (m *Mirror) AwaitConfigChanges(ctx context.Context) {
 
 // takeChanges applies the new config change notifications below the znode /config/changes.
 func (m *Mirror) takeChanges(f *fence) error {
-	// A baseline records what the controller last wrote to a config znode, and so shows what a tool
-	// has changed since. Baselines can be created only while the znodes match the metadata, so
-	// create them first. A wrong ACL can make the steps below fail for so long that the znodes
-	// become stale.
+	// To see what a tool has changed in a config znode, the controller keeps a baseline: a record
+	// of the values that it already knows. Baselines can be built only while the znodes match the
+	// metadata. So build them first. A wrong ACL can block the steps below for a long time, during
+	// which the znodes fall behind the metadata.
 	if m.store.Write != nil && (m.changes == nil || m.nextPoll == nil) {
 		m.ordering.Lock()
 		err := m.ensureBaselines(f)
@@ -81,10 +81,10 @@ func (m *Mirror) takeChanges(f *fence) error {
 	case m.changes == nil || len(m.changes) > 0:
 		return m.applyChanges(f)
 	}
-	// The watch has not fired, but there may still be new change notifications. ZooKeeper silently
-	// drops a watch if the znode is unreadable when it changes, and no watch reports a changed ACL.
-	// So list the notifications. A missed change would be overwritten when the metadata is next
-	// copied to /config.
+	// List /config/changes although its watch has not fired. ZooKeeper silently drops a watch if an
+	// ACL makes the znode unreadable at the moment of a change. If the controller missed a
+	// notification, it would overwrite the tool's change when it next copies the metadata to
+	// /config.
 	names, err := f.s.list(m.ctx, changesPath)
 	if err != nil || !slices.Equal(announcementPaths(names), m.listed) {
 		m.changes = nil
@@ -98,8 +98,9 @@ func (m *Mirror) takeChanges(f *fence) error {
 }
 
 // checkConfigs restores the ACL of /config if somebody has loosened it, and schedules the next
-// poll. It must run after the notifications in /config/changes are listed, and before they are
-// read. That way, notifications from unauthorized clients are dropped unread.
+// check. Call it after listing /config/changes, but before reading the listed notifications. The
+// check then covers every listed notification, and any that an unauthorized client may have written
+// are dropped unread.
 func (m *Mirror) checkConfigs(f *fence) error {
 	closingZxid, err := f.s.keepConfigsClosed(m.ctx)
 	if err != nil {
@@ -200,8 +201,9 @@ func (m *Mirror) applyChanges(f *fence) error {
 	return nil
 }
 
-// skipAnnouncement records that a config change notification cannot be applied now, and must never
-// be applied later. Newer changes go ahead without it, and it would undo them.
+// skipAnnouncement marks a config change notification so that it is never applied. It is called for
+// a notification that cannot be applied now. Newer changes go ahead without it, so applying it
+// later could undo them.
 func (m *Mirror) skipAnnouncement(r requestZnode) error {
 	if m.entities.stuck[r] {
 		return nil
@@ -218,9 +220,11 @@ func (m *Mirror) skipAnnouncement(r requestZnode) error {
 // releases of gregor, or on Apache Kafka's brokers.
 const emptyChange = `{"version":2,"entity_path":"users/<default>","set":{}}`
 
-// checkDeletable returns the error with which a deletion of the znode p would fail, or nil if p is
-// missing or can be deleted. It sends a multi that deletes p twice, which always fails and changes
-// nothing.
+// checkDeletable tests whether the znode p can be deleted, without deleting it. It returns the
+// error that a deletion would get, or nil if p is deletable or missing.
+//
+// It sends a multi that deletes p twice. If the first deletion is allowed, the second fails with
+// ErrNoNode, and ZooKeeper rolls back both.
 func (s *session) checkDeletable(ctx context.Context, p string) error {
 	err := s.multi(ctx, ops{s.delete(p, anyVersion), s.delete(p, anyVersion)})
 	if errors.Is(err, gozk.ErrNoNode) {
@@ -300,8 +304,8 @@ func (m *Mirror) write(f *fence, records func(*metadata.Image) []metadata.Record
 	return errLeadershipLost
 }
 
-// newestImage waits until the mirror has the newest metadata, and returns it. In contrast,
-// currentImage may be stale right after an election.
+// newestImage waits until m has received the newest metadata, and returns it. Use it instead of
+// currentImage right after a controller election, when m may be behind.
 func (m *Mirror) newestImage(f *fence) (*metadata.Image, error) {
 	err := m.write(f, func(*metadata.Image) []metadata.Record { return nil })
 	return m.currentImage(), err

@@ -11,9 +11,11 @@ import (
 // entityKeys maps the znode path of a user or a broker to keys of its credentials or settings.
 type entityKeys map[string][]string
 
-// addRequested adds the configuration keys that req sets or deletes. If resp is not nil, it leaves
-// out the changes that the controller has refused. An AlterConfigs request also replaces settings
-// that it does not name, so the known argument lists the existing settings.
+// addRequested adds to k the configuration keys that req sets or deletes. If resp is not nil,
+// changes that the controller has refused are left out.
+//
+// The known argument lists the existing keys. It is needed for AlterConfigs, which deletes every
+// key that the request does not name.
 func (k entityKeys) addRequested(req kmsg.Request, resp kmsg.Response, known entityKeys) {
 	switch req := req.(type) {
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
@@ -52,12 +54,12 @@ func (k entityKeys) addCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest, r
 	}
 }
 
-// addReplaced adds the keys that an AlterConfigs request sets, and the broker's known keys, which
-// the request replaces implicitly.
+// addReplaced adds to k the broker config keys that an AlterConfigs request affects. These are the
+// keys that it sets, and the existing keys in the known argument, which it replaces implicitly.
 //
-// It omits a new setting that a tool has written to ZooKeeper, but that is not applied yet. The
-// request does not mean to delete that setting: Apache Kafka's tool up to 3.9 just sends back all
-// settings that the broker has described.
+// A key that a tool has just written to ZooKeeper, and that is not applied yet, does not count as
+// replaced. The client cannot have meant to delete it: kafka-configs up to 3.9 builds its request
+// from the settings that the broker has described.
 func (k entityKeys) addReplaced(req *kmsg.AlterConfigsRequest, resp *kmsg.AlterConfigsResponse, known entityKeys) {
 	for i, r := range req.Resources {
 		refused := resp != nil && resp.Resources[i].ErrorCode != 0 // the controller keeps the order of the resources

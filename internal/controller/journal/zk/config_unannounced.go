@@ -11,9 +11,9 @@ const (
 	// before it overwrites unexpected data in a config znode. It is twice the session timeout of
 	// Apache Kafka's kafka-configs.
 	lateAnnouncementWait = time.Minute
-	// announcementWait is the shorter wait for a change notification before a config znode with
-	// unexpected data is overwritten. It applies if the data may come from an unauthorized client,
-	// or if the metadata has a newer value.
+	// announcementWait is how long the controller waits for a change notification if it is urgent
+	// to overwrite unexpected data in a config znode. It is urgent if the data may come from an
+	// unauthorized client, or if the metadata has a newer value.
 	announcementWait = time.Second
 )
 
@@ -37,12 +37,13 @@ func (s unexpectedData) deadline() time.Time {
 	return s.since.Add(lateAnnouncementWait)
 }
 
-// spares reports whether the znode p, whose data differs from the metadata, must be left alone for
-// now. kafka-configs --zookeeper writes the data first, so its change notification may still come.
-// All notifications before appliedUntil have been applied.
+// spares reports whether the controller must wait before it overwrites the config znode p, whose
+// data differs from the metadata. kafka-configs --zookeeper may have written the data, and its
+// change notification may still come.
 //
-// spares remembers when it first saw this data, and counts the wait from then. Repeated calls
-// therefore cannot postpone the correction forever.
+// The deadline for the notification counts from the first call that saw this data, so repeated
+// calls do not extend it. The wait ends when appliedUntil, the time up to which all notifications
+// are applied, reaches the deadline.
 func (u unannounced) spares(p string, latest unexpectedData, appliedUntil time.Time) bool {
 	first, seen := u[p]
 	if seen && first.prints.equal(latest.prints) {

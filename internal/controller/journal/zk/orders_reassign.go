@@ -11,8 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// reassignOrders starts the reassignments in reassignPath, and removes those that are done or
-// refused. Tools assume that a partition in this znode is being reassigned.
+// reassignOrders starts the reassignments that tools write to /admin/reassign_partitions. It
+// removes finished and refused ones from that znode, because tools assume that every partition
+// listed there is still being reassigned.
 type reassignOrders struct {
 	*orders
 	// started lists the reassignments that were sent to the controller and are still in the znode.
@@ -97,9 +98,9 @@ func (o *reassignOrders) start(list []ordered) error {
 	return nil
 }
 
-// isReassigning reports whether the partition is still moving to the replicas that p requests. It
-// returns false if somebody has since chosen other replicas. The caller must then remove p from
-// /admin/reassign_partitions, or the next controller would undo that choice.
+// isReassigning reports whether p, an entry of /admin/reassign_partitions, is still in progress. It
+// returns false if the reassignment has ended, or if a newer one with other replicas has replaced
+// it. The caller must then remove p from the znode, or the next controller would start it again.
 func isReassigning(image *metadata.Image, p ordered) bool {
 	if image == nil {
 		return true // no metadata yet

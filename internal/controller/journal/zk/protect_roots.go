@@ -133,11 +133,11 @@ func (s *session) ensureAtStart(ctx context.Context, p string) error {
 }
 
 // reclaimRoot regains control of /admin or /config after somebody has replaced that znode. It
-// restores the ACL, deletes the untrusted Kafka znodes below it, and stores the new creation zxid.
+// restores the ACL, and deletes the untrusted Kafka znodes below it. It then stores the root's new
+// creation zxid in the znode given as the record argument.
 //
-// The record argument is the znode that stores the zxid. Each deletion requires that its version is
-// unchanged. Otherwise another broker or tool may have finished the same work, and the znodes may
-// by now be legitimate requests.
+// Another broker or tool may finish the same repair first, after which new znodes below the root
+// are legitimate. So each deletion succeeds only if the record znode is still unchanged.
 func (s *session) reclaimRoot(ctx context.Context, root string, record znode) error {
 	unchanged := s.check(recordPath(root), record.stat.Version)
 	owners, err := s.findOwners(ctx)
@@ -157,9 +157,10 @@ func (s *session) reclaimRoot(ctx context.Context, root string, record znode) er
 		found, err = s.getACL(ctx, root)
 	}
 	if err == nil && isOpen(found.acl) && len(record.data) > 0 {
-		// Anybody can write to this znode, so its content cannot be trusted. Fixing the ACL now
-		// would hide that fact. First clear the recorded creation zxid, so that the next attempt
-		// treats the znode as replaced by an unauthorized client.
+		// The ACL lets anybody write to this znode, so its content cannot be trusted. Do not fix
+		// the ACL yet, because it is the only sign of the problem. First erase the creation zxid
+		// that is recorded below /gregor. The next attempt then treats the znode as replaced by an
+		// unauthorized client.
 		return s.multi(ctx, ops{s.set(recordPath(root), nil, record.stat.Version)})
 	}
 	var stat *gozk.Stat

@@ -222,8 +222,9 @@ func (f *fence) writeWholeLog(ctx context.Context, old head, snap journal.Snapsh
 	if err := f.writeChunks(ctx, ref, snap); err != nil {
 		return head{}, fmt.Errorf("znode %s: %w", f.s.c.path(snapshotPath(ref.Name)), err)
 	}
-	// Give the new log's znodes higher numbers than those of the old log. The old numbers are
-	// unknown if /gregor/head is lost, so also start above the end offset.
+	// The znodes of the log are numbered, and the new numbers must be above all old ones. old.Last
+	// is the highest old number, but it is unknown if /gregor/head is lost. The log's end offset
+	// then stands in for it.
 	last := max(end, old.Last)
 	return head{
 		Epoch:          snap.Epoch,

@@ -24,21 +24,22 @@ func (e *Engine) write(f *fence) error {
 	first := h.Last + 1
 	h.Last += int64((len(data) + maxZnodeBytes - 1) / maxZnodeBytes)
 	h.EndOffset = group[len(group)-1].batch.LastOffset + 1
-	// A batch may be larger than a ZooKeeper request, but must be committed atomically. So all
-	// chunks except the last are written first, in any order. Readers do not see them yet, because
-	// they never look beyond head.Last.
+	// A batch may be too large for one ZooKeeper request, so it is split into chunks of one znode
+	// each. It must still be committed atomically. So first write all chunks except the last, in
+	// any order. Readers ignore them until /gregor/head, which marks the end of the log, is
+	// updated.
 	//
-	// If this leader dies here, its successor deletes the chunks in sweepUncommitted. Each write
-	// succeeds only while this node leads, so a delayed chunk cannot take the place of the
-	// successor's data.
+	// If this leader dies here, the next leader deletes the chunks. A write that arrives after the
+	// leader change fails, so it cannot take the place of the next leader's data.
 	if err := parallel(int(h.Last-first), window, func(i int) error {
 		return e.writePart(f, first+int64(i), data[i*maxZnodeBytes:(i+1)*maxZnodeBytes])
 	}); err != nil {
 		return err
 	}
 	rest := data[(h.Last-first)*maxZnodeBytes:]
-	// This is the commit point: one multi creates the last chunk and advances the head. The handler
-	// learns of the batches only after ZooKeeper has confirmed that multi.
+	// This is the commit point. One ZooKeeper multi creates the last chunk, and advances the end of
+	// the log in /gregor/head. The batches are reported as committed only after ZooKeeper has
+	// confirmed that multi.
 	version, err := e.moveHead(f, h, ops{f.s.create(entryPath(h.Last), rest, 0)})
 	if err != nil {
 		return err
@@ -91,13 +92,14 @@ func (e *Engine) writePart(f *fence, entry int64, data []byte) error {
 	return lostIfRefused(err)
 }
 
-// moveHead atomically writes the head together with the operations in o, and returns the new
-// version of the head. It returns errLeadershipLost if this node no longer leads.
+// moveHead writes h to /gregor/head, the znode that marks the end of the log, and runs the
+// operations in o in the same ZooKeeper transaction. It returns the znode's new version, or
+// errLeadershipLost if this node no longer leads.
 func (e *Engine) moveHead(f *fence, h head, o ops) (version int32, err error) {
 	o = append(append(ops{f.check()}, o...), f.s.set(headPath, h.encode(), e.headVersion))
 	unknown := false
-	// A retry after a broken connection cannot apply the write twice, because every attempt checks
-	// the same version of the head.
+	// A retry after a broken connection cannot apply the write twice. Every attempt expects the
+	// same version of the znode /gregor/head, and a successful attempt changes that version.
 	err = f.s.retry(e.ctx, func() error {
 		results, err := f.s.try(e.ctx, o)
 		if err == nil {
@@ -110,12 +112,12 @@ func (e *Engine) moveHead(f *fence, h head, o ops) (version int32, err error) {
 	if err == nil || !unknown || !answered(err) {
 		return version, lostIfRefused(err)
 	}
-	// An earlier attempt got no response, and the retry was refused. The earlier attempt may have
-	// succeeded, so read the head znode to find out. It contains the writer's id and epoch, so
-	// equal bytes prove that this process wrote it.
+	// One attempt to write /gregor/head got no response, and the retry was refused. Read the znode
+	// to learn whether the unanswered attempt succeeded. The data includes the writer's id and
+	// epoch, so finding the bytes that were sent proves success.
 	//
-	// If the bytes differ, the write may still have succeeded just before another node was elected.
-	// This node then reads its batches from the log, like any follower.
+	// Different bytes do not prove failure: a new leader may have overwritten the znode since. In
+	// that case this node later reads its own batches from the log, like any follower.
 	n, getErr := f.s.get(e.ctx, headPath)
 	if getErr != nil {
 		return 0, e.explain(headPath, getErr)

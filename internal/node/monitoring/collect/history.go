@@ -13,9 +13,9 @@ type point struct{ ms, end int64 }
 
 const maxPoints = 32
 
-// with returns the history with the sample p appended. If the history is full, it drops one sample:
-// the one whose removal leaves the smallest time gap, divided by the sample's age. So the samples
-// become sparser as they get older.
+// with returns the history with the sample p appended. If the history is full, it drops the sample
+// whose two neighbors are closest in time, relative to the sample's age. So the samples become
+// sparser as they get older.
 func (h history) with(p point) history {
 	switch n := len(h); {
 	case n > 0 && p.end < h[n-1].end: // the log was truncated

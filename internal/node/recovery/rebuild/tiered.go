@@ -37,8 +37,10 @@ func (b *builder) keepRemoteParts() {
 	}
 }
 
-// isTieredUnknown reports whether a log has had tiered storage, while the metadata from which the
-// recovery starts may be too old to show that.
+// isTieredUnknown reports whether the recovery may be missing a topic's tiered storage settings.
+// That is the case if both of these hold:
+//   - The log's files suggest that it has used tiered storage.
+//   - The metadata from which the recovery starts may be older than the log.
 func (b *builder) isTieredUnknown(l located) bool {
 	// Apache Kafka does not record in a log's directory that the log is tiered. The only sign is a
 	// leader epoch that starts before the first local segment. That is no proof, because a crash

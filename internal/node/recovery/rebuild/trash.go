@@ -8,10 +8,10 @@ import (
 	"gregor/internal/metadata"
 )
 
-// restoredFromTrash finds topics that were deleted and later restored, although the metadata used
-// for the recovery knows only of the deletion. The evidence comes from their logs. It returns their
-// current names. If these topics stayed in the trash, they would expire, along with all records
-// written since the restore.
+// restoredFromTrash returns the current names of topics that were restored from the trash, as their
+// logs show. The metadata used for the recovery is older, and still lists these topics as deleted.
+// If they stayed in the trash, they would expire, along with all records written since they were
+// restored.
 func (b *builder) restoredFromTrash() map[metadata.UUID]string {
 	names := map[metadata.UUID]string{}
 	for _, d := range b.Directories {
@@ -33,8 +33,8 @@ func (b *builder) showsRestore(r Replica) bool {
 
 func (b *builder) addFromTrash(name string, old *metadata.TrashedTopic) {
 	t := &topic{name: name, id: old.ID, config: old.SettingsAs(name)}
-	// Keep the partitions marked as being restored from the trash, because some may not have had a
-	// leader since then.
+	// Copy the partitions with the state that they had in the trash. A partition needs that state
+	// until it gets its first leader after the restore, and some may not have had one yet.
 	t.partitions = slices.Clone(old.Partitions)
 	b.topics[name] = t
 	b.change("Take topic %s (id %s) out of the trash with its settings and replicas, because the directories show that it was restored.",
@@ -42,8 +42,11 @@ func (b *builder) addFromTrash(name string, old *metadata.TrashedTopic) {
 }
 
 // trashRecords returns the metadata records for the trash, which contains the deleted topics that
-// can still be restored. If the chosen metadata may be outdated, such a topic may since have been
-// restored and used, so trashRecords keeps it from expiring.
+// can still be restored.
+//
+// The recovery may start from outdated metadata. A topic that it lists as deleted may then have
+// been restored and used since. Where that is possible, the topic's trash entry is set to never
+// expire.
 func (b *builder) trashRecords() (records []metadata.Record, err error) {
 	if b.Chosen == nil {
 		return nil, nil
@@ -87,8 +90,10 @@ func (b *builder) hasUnseenReplica(p *metadata.Partition) bool {
 	return slices.ContainsFunc(p.Departures, func(d metadata.Departure) bool { return !d.Unregistered && !b.seen[d.BrokerID] })
 }
 
-// hold returns a copy of a deleted topic's trash entry, changed so that it never expires. It also
-// discards the recorded log end offsets, and raises the epochs as for any other topic.
+// hold returns a copy of a deleted topic's trash entry, with these changes:
+//   - The entry never expires.
+//   - The log end offsets recorded for the replicas are discarded.
+//   - The leader and partition epochs are raised, as the recovery does for live topics.
 func (b *builder) hold(old *metadata.TrashedTopic) (*metadata.TrashedTopic, error) {
 	t := *old
 	t.Held, t.ExpiresMs, t.Partitions = true, math.MaxInt64, nil

@@ -283,9 +283,9 @@ func (b *background) retention(dir *logDir) (next time.Duration) {
 	return b.d.o.RetentionCheckInterval
 }
 
-// minIdle is the shortest time after which an unused segment counts as idle. An idle segment is
-// synced and closed, and must be verified again on its next read, so a short
-// log.retention.check.interval.ms must not shorten this time.
+// minIdle is the minimum time for which a segment must be unused before it is synced and closed. It
+// applies even if log.retention.check.interval.ms is shorter, because a closed segment must be
+// verified again on its next read.
 const minIdle = 10 * time.Second
 
 // releaseIdle closes the files and unloads the indexes of the segments that were not used since its

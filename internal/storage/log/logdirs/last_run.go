@@ -26,8 +26,9 @@ type lastRun struct {
 	notedSince atomic.Int64
 }
 
-// dirHistory holds what the files of one log directory show about how the previous broker process
-// ended. It also holds the files that record the same for the next start.
+// dirHistory describes how the previous broker process ended, according to the files of one log
+// directory. It also holds the files from which the next start will learn how the current process
+// ended.
 type dirHistory struct {
 	noBoot    bool  // noBoot is true if the lock file contained no boot id.
 	isNew     bool  // isNew is true if there was no recovery point checkpoint.
@@ -61,8 +62,8 @@ type dirHistory struct {
 	overdueEpochs   overdueEpochs
 
 	// unrecovered holds the paths of the logs that could not be opened, and so still need crash
-	// recovery. While there are any, the machine's current boot id is not written to the directory.
-	// Dirs.mu guards it.
+	// recovery. While there are any, the directory keeps its old boot id, so that the next start
+	// repeats the recovery. Dirs.mu guards the map.
 	unrecovered map[string]bool
 }
 
@@ -89,14 +90,14 @@ func (d *Dirs) SetBrokerEpoch(epoch int64) {
 	}
 }
 
-// noteChanged records that the logs of this directory may have lost records. It stores that in
-// memory, and in the .gregor_run file that the previous process left.
+// noteChanged records that the logs of this directory may have lost records. The note is kept in
+// memory, and written to the previous process's .gregor_run file.
 //
-// It must be called before recovery removes the evidence of a loss. Otherwise this process could be
-// killed in between, and the next start would report the logs as intact.
+// Call it before log recovery removes the evidence of a loss. If this process were killed with the
+// evidence gone and no note written, the next start would report the logs as intact.
 //
-// Marking the file at the beginning of every start would be safe too. But then a kill during
-// startup would look like data loss, and delay leader elections.
+// Do not call it at every start as a precaution. Any kill during startup would then look like data
+// loss, and delay leader elections.
 func (h *dirHistory) noteChanged() {
 	h.changed.Store(true)
 	h.lastRunFile.setSince(-1)
@@ -126,9 +127,9 @@ func (d *Dirs) evaluateLastRun(unclean bool) {
 	if r := d.dirs[0].lastRun; r != nil {
 		since = r.since
 	}
-	// The controller may elect any replica of this broker because the broker reports that it has
-	// lost nothing. So that must be true of every directory. If a single disk was restored from a
-	// backup or has lost records, the whole run counts as unclean.
+	// The broker tells the controller only once, for all its replicas, that it has lost nothing.
+	// The controller may then elect any of them. So if a single directory has lost records or was
+	// restored from a backup, the last stop counts as unclean for the whole broker.
 	for _, dir := range d.dirs {
 		whole := !unclean && dir.offline() == nil && !dir.changed.Load() && !d.hasBroken(dir)
 		if !whole || !dir.clean || dir.stopEpoch != stopEpoch {
@@ -203,8 +204,8 @@ func (d *Dirs) logIdentities(dir *logDir) map[string]string {
 		}
 	}
 	for _, b := range d.closedLogs(dir) {
-		// This log is not open, so store a placeholder. Dirs.reopen replaces it if the log is
-		// opened later.
+		// This log is not open, so store a placeholder instead of its directory's fingerprint.
+		// Dirs.reopen stores the real one if the log is opened later.
 		logs[filepath.Base(b.path)] = missingIdentity
 	}
 	return logs

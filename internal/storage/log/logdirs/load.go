@@ -43,23 +43,26 @@ func (d *Dirs) loadDir(dir *logDir, places map[ident.TopicPartition]int) error {
 		err = d.syncRecoveredLogs(dir)
 	}
 	if err == nil {
-		// Rewrite the checkpoint files now, for two reasons. They may list logs that are gone,
-		// whose offsets a later partition of the same name would inherit. And a log that has become
-		// shorter needs a lower recovery point, or its new records would wrongly count as flushed.
+		// Rewrite the checkpoint files now, for two reasons:
+		//   - They may list logs that are gone. A new partition of the same name would inherit
+		//     those offsets.
+		//   - A log may now end below its recovery point. Its next records would wrongly count as
+		//     flushed.
 		err = d.checkpoint(dir)
 	}
 	if err == nil {
-		// The file .gregor_new_ids is a durable backup of the topic ids of new logs. After a reboot
-		// it is no longer needed, because recovery has flushed every log with records, including
-		// its topic id. If only the process was killed, a log's own id file may still be only in
-		// the page cache, so the backup must stay.
+		// The file .gregor_new_ids is a synced backup of the topic ids of new logs. Discard it only
+		// after a reboot, when recovery has synced the partition.metadata of every log that has
+		// records. Without a reboot, a partition.metadata may still exist only in the page cache.
 		if !dir.sameBoot {
 			d.forgetNewIDs(dir)
 		}
-		// Store the kernel's boot id last, when all logs are recovered. If the next start finds the
-		// same id, there was no power failure in between. It then treats an invalid batch before
-		// intact batches as corruption, not as a torn write. If this process is killed before this
-		// point, the old id remains, and the next start repeats the recovery.
+		// Store the kernel's boot id. If the next start finds the same id, it can rule out a power
+		// failure. An invalid batch in the middle of a log then counts as corruption, not as a torn
+		// write.
+		//
+		// This step must come after all logs are recovered. If the process is killed earlier, the
+		// old id remains, and the next start repeats the recovery.
 		err = d.writeBoot(dir)
 	}
 	if logio.IsShortage(err) {

@@ -10,10 +10,12 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A log in which recovery finds damage is not opened, because its producer state and leader epochs
-// would be wrong. Instead, the file is repaired while the log is closed, and the log is then opened
-// as at startup. Copying the whole replica again would also work, but one flipped bit would then
-// cost a full copy, during which the partition has one replica less.
+// This file repairs logs in which recovery has found a damaged segment. Such a log cannot be
+// opened, because its producer state and leader epochs would be wrong. So the segment is repaired
+// first, and the log is then opened as at startup.
+//
+// Without the repair, one flipped bit would require copying the whole replica again. The partition
+// would have one replica less during that time.
 
 // RepairClosed repairs a damaged range in a log that could not be opened. Like log.Log.Repair, it
 // overwrites the range with the given records. If no intact batch follows the damage, it truncates

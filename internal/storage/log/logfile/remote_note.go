@@ -8,26 +8,27 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// RemoteNote is the content of gregor-remote-part, in the directory of a partition with tiered
-// storage. Its presence means that the log may start below its first segment. It stores the log
-// start offset and the leader epochs of the remote records, which cannot be rebuilt from the local
-// records. Kafka's own files store both too, but without a checksum, and the start offset up to a
-// minute late.
+// RemoteNote is the content of gregor-remote-part, a file in the directory of a partition with
+// tiered storage. If the file exists, the log may start below its first local segment.
+//
+// The file stores the log start offset and the leader epochs of the remote records. Neither can be
+// rebuilt from the local records. Kafka's checkpoint files are not reliable enough for them: they
+// have no checksum, and their start offset can be a minute old.
 //
 // The file is text:
 //
 //   - The first line is the CRC-32C of the other lines, in hex.
-//   - The second line has the version (0), Start, Base, Confirmed, and Overruled unless it is 0.
-//     Older releases ignore Overruled.
+//   - The second line has the version (0), Start, Base and Confirmed. A nonzero Overruled follows,
+//     which older releases ignore.
 //   - The rest has the format of leader-epoch-checkpoint. Epochs of records that are not uploaded
 //     yet may be stale.
 type RemoteNote struct {
 	Start     int64 // Start is the log start offset.
 	Base      int64 // Base is the base offset of the first local segment.
 	Confirmed bool  // Confirmed is true if the topic is known to have had tiered storage.
-	// Overruled is the log start offset from Kafka's checkpoint files if it is higher than Start,
-	// and otherwise 0. Those files have no checksum, so the offset is not used until it is
-	// confirmed.
+	// Overruled is nonzero if Kafka's checkpoint files gave a higher log start offset than Start.
+	// It holds that higher offset. The checkpoint files have no checksum, so the log keeps using
+	// Start until the higher offset is known to be correct.
 	Overruled int64
 	Epochs    []EpochStart
 }

@@ -201,9 +201,9 @@ func RemoveSetAside(fsys vfs.FS, dir, name string) error {
 	return fsys.SyncDir(dir)
 }
 
-// RetireSetAside renames a set-aside directory to -delete, and returns its new path. The rename is
-// atomic, so either the removal or a concurrent restore wins, and a partly removed log can never be
-// restored.
+// RetireSetAside prepares the removal of a -stray directory: it gives the directory the suffix
+// -delete, and returns the new path. A running broker may try to put the same log back into use.
+// The rename is atomic, so the broker gets either the whole log or nothing.
 func RetireSetAside(fsys vfs.FS, dir, name string) (string, error) {
 	path := filepath.Join(dir, name)
 	topic, partition, _, ok := ParseRetiredName(name, StrayDirSuffix)

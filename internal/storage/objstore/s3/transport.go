@@ -102,8 +102,8 @@ func (w *stallWatch) RoundTrip(request *http.Request) (*http.Response, error) {
 		cancel(nil)
 		return nil, err
 	}
-	// A single byte counts as progress, because S3 sends single spaces while it completes a
-	// multipart upload. Only downloads must deliver more.
+	// A response counts as stalled unless minBytes arrive within the timeout. Except for downloads,
+	// one byte is enough, because S3 sends single spaces while it completes a multipart upload.
 	body := &receivedBody{body: response.Body, ctx: ctx, cancel: cancel, timer: sent.timer, timeout: w.timeout, minBytes: 1}
 	if request.Method == http.MethodGet {
 		body.minBytes = minDownloadBytes

@@ -40,8 +40,9 @@ func (s fetchState) isAsking() bool { return s >= fetchAskEnd && s <= fetchAskEp
 func (s fetchState) timestamp() int64 {
 	switch s {
 	case fetchAskStart:
-		// Ask for the log start and not the local log start. A replica whose log began at the local
-		// start would delete the remote records below it when it becomes the leader.
+		// Ask for the log start offset, not the local log start offset. The follower adopts the
+		// answer as its own log start. With the higher, local offset it would delete all earlier
+		// remote records once it became the leader.
 		return request.Earliest
 	case fetchAskPending:
 		return request.EarliestPendingUpload
@@ -291,9 +292,12 @@ func (m *Machine) learnedFirstWanted(fp *followedPartition, a leaderAnswer, now 
 	return nil
 }
 
-// learnedEpoch determines the leader epoch of the last record before the offset at which the local
-// log will begin. The leader has answered where the previous epoch ends. If it reaches that offset,
-// the record belongs to it.
+// learnedEpoch handles an OffsetForLeaderEpoch response for a follower of a tiered partition. The
+// follower's local log will begin at tierStart.Offset, and it needs the leader epoch of the record
+// just before that offset.
+//
+// The response says where the epoch before tierStart.Epoch ends. If that earlier epoch extends up
+// to tierStart.Offset, the record belongs to the earlier epoch.
 func (m *Machine) learnedEpoch(fp *followedPartition, previous leaderAnswer) {
 	if previous.offset >= fp.tierStart.Offset {
 		fp.tierStart.Epoch = previous.epoch

@@ -47,8 +47,8 @@ type followChange struct {
 	follow bool
 }
 
-// tierResult is the outcome of restarting a follower's log after the records that are in the remote
-// tier.
+// tierResult is the outcome of resetting a follower's log so that it begins at the end of a remote
+// segment.
 type tierResult struct {
 	fp  *followedPartition
 	err error
@@ -100,9 +100,9 @@ func (l *loop) reply(r fetchReply) {
 	l.wake()
 }
 
-// handleNow handles a response and sends the next requests on the connection's goroutine, blocking
-// only for the disk. It returns false if the response must be queued for the loop's own goroutine
-// instead. l.driving is held.
+// handleNow handles a response, and sends the next requests. It runs on the connection's goroutine,
+// and blocks only for disk I/O. If it returns false, it has done nothing, and the caller must queue
+// the response for the loop's goroutine. The caller holds l.driving.
 func (l *loop) handleNow(r fetchReply) bool {
 	if r.err != nil || r.generation != l.generation || l.conn == nil || l.connErr != nil || l.hasQueuedEvents() {
 		return false

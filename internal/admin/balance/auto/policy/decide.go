@@ -112,8 +112,8 @@ func (p *Policy) whyWait(nowMs int64, s Settings, survey Survey, w work) string 
 		return last.pause
 	case survey.Obstacle != "":
 		return survey.Obstacle
-	// A Replace does not wait for reassignments, because a reassignment to the dead broker never
-	// ends.
+	// Replacing a dead broker does not wait for running reassignments, because a reassignment to
+	// that broker never ends.
 	case p.moving && w.Action != Replace:
 		return "partitions are being reassigned"
 	case w.Action == Relieve && p.movedMs > 0 && nowMs-p.movedMs-s.IntervalMs < s.DeleteDelayMs:

@@ -6,8 +6,10 @@ import (
 )
 
 // WriteSnapshotFile atomically and durably writes a snapshot in Kafka's format to a file outside
-// any log. Only the file's owner may read it, because metadata contains credentials. The file may
-// have any name, because the header stores the end offset in place of a Raft index.
+// any log. Only the file's owner may read it, because metadata contains credentials.
+//
+// A snapshot's end offset is normally part of its file name. This file may have any name, so the
+// offset is stored in the header's raftIndex field.
 func WriteSnapshotFile(fsys vfs.FS, path string, s journal.Snapshot) error {
 	w := checkpointWriter{epoch: s.Epoch, nowMs: s.TimestampMs, values: s.Values}
 	w.header = snapshotHeader{lastContainedMs: s.TimestampMs, raftIndex: uint64(s.LastOffset + 1)}
