@@ -104,12 +104,12 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener strin
 		return resp, false
 	}
 	s, replica := l.quorum.Status(), metadataReader(req)
-	// If the fetch comes from the node that is believed to be the leader, that node has restarted.
-	// Answer that there is no leader, because an Apache Kafka node stops if a response names that
-	// node itself as the leader.
+	// A leader never fetches. So if the sender is the node that we believe to be the leader, it has
+	// restarted. Answer that there is no leader, because an Apache Kafka node stops if a response
+	// says that the node itself is the leader.
 	//
-	// A sender with our own node id is different: it is a misconfigured broker. Let it continue, so
-	// that it reaches the point where its registration is refused.
+	// The exception is a sender with our own node id, which is a misconfigured broker. Answer it
+	// normally, so that it goes on to register, and is refused then.
 	if s.Leader == replica && replica != l.nodeID {
 		s.Leader = -1
 	}

@@ -81,9 +81,9 @@ func (b *Broker) listLocalOffsets(req *kmsg.ListOffsetsRequest) (*kmsg.ListOffse
 // offsetAnswer is the entry for one partition in a ListOffsets response.
 type offsetAnswer = kmsg.ListOffsetsResponseTopicPartition
 
-// debuggingReplica is the replica id with which `gregor recover` asks for the log end offset of a
-// leaderless partition. Apache Kafka refuses such a request. gregor refuses it only on a follower
-// whose partition has a leader.
+// debuggingReplica is the replica id with which `gregor recover` asks a replica for its log end
+// offset. Unlike Apache Kafka, gregor answers even if the partition has no leader. If the partition
+// has a leader, only the leader answers.
 const debuggingReplica = -2
 
 func isLeaderless(p *replica.Partition) bool {

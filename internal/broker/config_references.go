@@ -29,9 +29,9 @@ func (n *node) checkForOtherNode(name string, props map[string]string, named map
 	return nil
 }
 
-// resolveChange returns the configuration that this broker would have after a change. A ${...}
-// reference must resolve only if the request sets its key. A broken reference that is already
-// stored must not keep the operator from changing other keys.
+// resolveChange returns the configuration that this broker would have after a change. It fails if a
+// value that the request sets has a ${...} reference that cannot be resolved. It ignores broken
+// references in other values, so that they do not keep the operator from making unrelated changes.
 func (n *node) resolveChange(name string, props map[string]string, named map[string]bool) (*config.Values, error) {
 	source, defaults, own := config.SourceBroker, n.image().Config(metadata.BrokerConfig, ""), props
 	if name == "" {
@@ -49,7 +49,7 @@ func (n *node) resolveChange(name string, props map[string]string, named map[str
 			return nil, invalidBrokerConfig(err)
 		}
 		n.log.Warn("refused a setting that cannot be resolved", "key", u.Key, "error", u.Cause.Error())
-		// The cause is only logged, because it would reveal to the client which files and
+		// Keep the cause out of the response, because it would tell the client which files and
 		// environment variables exist.
 		return nil, invalidRequest(
 			"%s has a ${...} that broker %d cannot resolve with the config.providers of its properties file; its log has the cause",

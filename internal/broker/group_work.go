@@ -59,12 +59,12 @@ func (b *Broker) changeShareState(w group.Work) (failed sharestate.Result) {
 	}
 	ctx, cancel := context.WithTimeout(b.server.Context(), stateTimeout)
 	defer cancel()
-	// Change the share state of one group one operation at a time. Otherwise a deletion could
-	// overtake an initialization or a reset that still waits for a share coordinator. The late
-	// write would leave a start offset behind, which the next group of that name would inherit.
+	// Run only one operation at a time on a group's share state. Otherwise the deletion of the
+	// group could overtake an earlier write that still waits for a share coordinator. That write
+	// would then store a start offset, which the next group with the same name would inherit.
 	//
-	// This lock does not help if another broker becomes the group's coordinator. In that case the
-	// share coordinators refuse the late writes, because they carry the old epoch.
+	// The lock does not cover a move of the group coordinator to another broker. In that case the
+	// share coordinators refuse this broker's delayed writes, because they carry an old epoch.
 	unlock := b.shareWork.lock(ctx, w.Group)
 	if unlock == nil {
 		b.finishGroupWork(group.Work{Group: w.Group, Error: stateTimeoutText})
@@ -153,13 +153,14 @@ func (b *Broker) askShareCoordinators(w *group.Work, epoch int32, op sharestate.
 // createShareState initializes the share state of a partition, unless it already has a start
 // offset. The result contains the state epoch that was found.
 //
-// It reads the state first, because Kafka's share coordinator would overwrite a start offset. One
-// may exist although the group does not list the partition as initialized:
+// It reads the state first, because Apache Kafka's share coordinator would overwrite an existing
+// start offset. A start offset can exist even if the group coordinator does not list the partition
+// as initialized:
 //   - The last step of an initialization or reset may have been lost.
-//   - Apache Kafka forgets all partitions of a request if one of them fails.
+//   - If one partition of a request fails, Apache Kafka treats all of them as uninitialized.
 //
-// Between the read and the write, another attempt may succeed, and consumers may start. So the
-// write sets KeepPosition, which makes it do nothing if there is a start offset by then.
+// Another attempt may store a start offset between the read and the write. So the write sets
+// KeepPosition, which tells the share coordinator to keep an existing start offset.
 func (b *Broker) createShareState(ctx context.Context, e sharestate.Event) sharestate.Result {
 	if ctx.Err() != nil { // do not send a request that has already timed out
 		return sharestate.Result{Err: kerr.CoordinatorNotAvailable, Text: stateTimeoutText}

@@ -15,16 +15,18 @@ import (
 // sequenceGaps remembers, for one connection, which batches of idempotent producers were refused
 // and will be sent again.
 //
-// A producer has up to five requests in flight. If the first one is refused with a retriable error,
-// for example because the disk is full, the next ones must be refused too. Kafka answers them with
-// OUT_OF_ORDER_SEQUENCE_NUMBER. If it does not know the producer, Kafka even writes them, and then
-// the first batch can never be written. librdkafka treats that error as a broken sequence: it
-// starts a new producer epoch and sends again what other brokers have already written. So all
-// batches after a refused one get the same error until the refused batch is sent again. The
-// producer then retries all of them in order.
+// A producer has up to five requests in flight. Suppose that the first is refused with a retriable
+// error, for example because the disk is full. gregor then gives the same error to the following
+// batches, until the first batch is sent again. The producer thus retries all of them in order.
 //
-// One connection is the right scope: a producer uses one connection per broker, and retries in
-// order on a new one.
+// That avoids two problems that Apache Kafka has with the following batches:
+//   - Normally Kafka answers them with OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka then starts a new
+//     producer epoch, and resends records that other brokers have already written.
+//   - If Kafka does not know the producer, it writes them. The first batch can then never be
+//     written.
+//
+// Tracking each connection separately is enough: a producer has one connection per broker, and
+// after reconnecting it resends its batches in order.
 type sequenceGaps struct {
 	open atomic.Int32 // number of gaps; usually 0, and then no lock is needed
 
@@ -76,8 +78,9 @@ func (g *sequenceGap) isFilledBy(b record.Batch) bool {
 	return b.ProducerEpoch() == g.epoch && !sequenceAfter(b.BaseSequence(), g.next) && !sequenceAfter(g.next, b.LastSequence())
 }
 
-// check returns the error of an earlier refused batch if b follows that batch, and so must be
-// refused too. Otherwise it returns nil, and leaves the sequence check to the log.
+// check keeps an idempotent producer from skipping a batch that this broker has refused. If b has a
+// later sequence number than the refused batch, check returns the error that the refused batch got.
+// Otherwise it returns nil, and the log checks the sequence number as usual.
 func (s *sequenceGaps) check(k ident.PartitionKey, b record.Batch) error {
 	if s.open.Load() == 0 || !b.HasProducerID() {
 		return nil
@@ -89,9 +92,9 @@ func (s *sequenceGaps) check(k ident.PartitionKey, b record.Batch) error {
 	if !ok || !g.precedes(b) {
 		return nil
 	}
-	// The producer resends this batch without having resent the first missing batch, so it has
-	// given up on the missing batch. The gap will never be filled, so let the log check the
-	// sequence.
+	// This batch is a retry, but the producer has not retried the earlier batch that the broker
+	// refused. So the producer has given up on the earlier batch. Stop waiting for it, and let the
+	// log check the sequence number.
 	if !sequenceAfter(b.LastSequence(), g.seen) {
 		s.close(key)
 		return nil
@@ -135,8 +138,9 @@ func (s *sequenceGaps) noteRefused(k ident.PartitionKey, b record.Batch, err err
 	s.open.Store(int32(len(s.byPart)))
 }
 
-// noteWritten records that batch b is in the log. If b had been refused before, the producer's gap
-// is removed, or shrinks to the refused batches that are still missing.
+// noteWritten records that batch b is in the log. If the broker had refused b earlier, b is removed
+// from the range of batches that the producer must resend. Once the range is empty, it is
+// forgotten.
 func (s *sequenceGaps) noteWritten(k ident.PartitionKey, b record.Batch) {
 	if s.open.Load() == 0 || !b.HasProducerID() {
 		return

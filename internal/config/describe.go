@@ -162,9 +162,10 @@ func brokerSynonyms(name string) []string {
 	return []string{name}
 }
 
-// synonyms lists the sources of a broker key's value, in order of precedence. Like Kafka it drops
-// all entries before the first entry with exactly this name. So if log.retention.ms is not set
-// anywhere, its list is empty even if log.retention.hours is set.
+// synonyms lists the sources of a broker setting's value, in order of precedence. The list includes
+// equivalent keys, such as log.retention.hours for log.retention.ms. As in Kafka, it starts at the
+// first entry with exactly the requested name. So the list for log.retention.ms is empty if only
+// log.retention.hours is set.
 func (v *Values) synonyms(name string) []Synonym {
 	var all []Synonym
 	add := func(name, value string, source Source) {

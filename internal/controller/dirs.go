@@ -117,8 +117,9 @@ func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUI
 	}
 	if old := at.p.Dir(b.ID); neverReports(b) && old != dir && !old.IsReserved() && !b.IsOnlineDir(old) {
 		// The replica's old directory is gone, and the broker has created the replica anew. This
-		// broker never tells the controller how long its logs are, so any number of records may be
-		// missing. It must therefore not count as the last known leader.
+		// broker does not report its log end offsets, so the controller cannot tell how many
+		// records are missing. The broker must therefore not be elected for having been the last
+		// leader.
 		c.notLast = b.ID
 	}
 	c.dir = func(id int32) metadata.UUID {

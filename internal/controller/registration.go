@@ -30,15 +30,16 @@ func (m *machine) registerBroker(e env, from Caller, req *kmsg.BrokerRegistratio
 			m.soft.renew(req.BrokerID, e.nowMs, -1)
 		}
 	} else {
-		// This is a new process. It may have restarted within the session timeout, and so may still
-		// be in ISRs, although a power failure has cost it committed records. If it were elected,
-		// the followers would truncate these records too. So remove it from all ISRs, and discard
-		// its old log reports.
+		// The broker has restarted. If the restart took less than the session timeout, the broker
+		// is still in its ISRs, even though it may have lost committed records in a power failure.
+		// As a leader, it would make its followers truncate those records. So remove it from all
+		// ISRs, and forget what its previous process reported about its logs.
 		//
-		// The removals must precede the registration, because the records may be committed in
-		// several batches. After a failover in between, the old registration is still there, and
-		// the broker's retry takes this branch again. In the opposite order, the retry would look
-		// like the same process, and the remaining removals would never happen.
+		// The ISR changes must precede the registration record, because the controller may fail
+		// over when only some of the records are committed. The new controller then still has the
+		// old registration, so the broker's retry takes this branch again. If the registration came
+		// first, the retry would not look like a restart, and the remaining ISR changes would never
+		// happen.
 		m.soft.reports.forget(req.BrokerID, m.hard.replicasOn[req.BrokerID])
 		records = append(records, m.withoutPrevious(e, m.startOf(old, req))...)
 		delete(m.soft.sessions, req.BrokerID)
@@ -64,8 +65,9 @@ type brokerStart struct {
 	// even if it was killed.
 	intact  bool
 	reports bool // the broker reports the state of its logs to the controller (ReportLogs)
-	// hasDir reports whether the broker still has a log directory. If the directory of a replica is
-	// unknown, the broker must still have all its previous directories.
+	// hasDir reports whether the broker still has the log directory with the given id. If the id is
+	// a placeholder, such as UNASSIGNED, it reports whether the broker still has all its previous
+	// directories.
 	hasDir func(metadata.UUID) bool
 }
 
@@ -73,8 +75,9 @@ type brokerStart struct {
 // nil.
 func (m *machine) startOf(old *metadata.Broker, req *kmsg.BrokerRegistrationRequest) brokerStart {
 	s := brokerStart{broker: req.BrokerID, incarnation: req.IncarnationID}
-	// A clean shutdown counts only for the latest registration. An older epoch means that another
-	// process has run since, or that the disk was restored from a backup.
+	// The request names the broker epoch of the last clean shutdown. Trust it only if it is the
+	// epoch of the latest registration. An older epoch means that another process has run since, or
+	// that the disk was restored from a backup.
 	s.clean = old != nil && old.Epoch == req.PreviousBrokerEpoch
 	since := logreport.IntactSince(req)
 	s.intact = s.clean || old != nil && since >= 0 && since <= old.Epoch
@@ -131,12 +134,12 @@ func (m *machine) registration(e env, from Caller, req *kmsg.BrokerRegistrationR
 	return r, nil
 }
 
-// holdsDirs reports whether the registering process has all log directories of the old
-// registration. A process locks its directories, so the old process must then have ended. There is
-// no need to wait for its session to expire, as Apache Kafka does.
+// holdsDirs reports whether a registering broker has all the log directories that its previous
+// registration lists. A process locks its directories, so the previous process must then have
+// ended. Unlike Apache Kafka, the controller then need not wait for the old session to expire.
 //
-// Copied directories have the same ids, though. So the result proves nothing while the old process
-// is still connected (see Caller.IDInUse).
+// However, a copy of a directory has the same id as the original. So the result proves nothing
+// while the previous process is still connected (see Caller.IDInUse).
 func holdsDirs(old *metadata.Broker, req *kmsg.BrokerRegistrationRequest) bool {
 	return len(old.Dirs) > 0 && len(dirsAmong(old, req.LogDirs)) == len(old.Dirs)
 }

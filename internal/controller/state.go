@@ -167,8 +167,9 @@ type softState struct {
 	disks map[int32]diskFaults
 	// warnAtMs is the earliest time for the next warning about leaderless partitions.
 	warnAtMs int64
-	// When a broker asks where the metadata log ends, the controller appends a record to prove that
-	// it is still active. From proofDueMs on, such a request needs a new record.
+	// When a broker asks where the metadata log ends, the controller appends a no-op record to
+	// prove that it is still active. Requests that follow soon after share that record. proofDueMs
+	// is the earliest time at which another no-op record is appended.
 	proofDueMs int64
 }
 

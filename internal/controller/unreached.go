@@ -8,14 +8,17 @@ import (
 
 // A firewall or a wrong address may cut all followers off from a leader whose heartbeats still
 // reach the controller. That leader is never fenced, and with min.insync.replicas=2 its partitions
-// would refuse writes forever. So each heartbeat lists the leaders to which its broker cannot
-// connect, and the controller elects a follower if the followers agree.
+// would refuse writes forever. So each broker lists in its heartbeats the leaders to which it
+// cannot connect. If the followers of a partition list its leader, the controller elects one of
+// them.
 //
-// The election is the same as if the leader were fenced, so it loses no committed record. It may
-// lose records written with acks=1, so these rules prevent useless or repeated elections:
+// The election is the same as if the leader were fenced, so it loses no committed record. But it
+// may lose records written with acks=1. The following rules therefore prevent useless or repeated
+// elections:
 //
-//   - At least two followers must agree. With only one, the fault could be on either side.
-//   - A follower does not count if another broker cannot connect to that follower either.
+//   - At least two followers must list the leader. With only one, the fault could be the
+//     follower's.
+//   - A follower does not count if it is itself listed as unreachable.
 //   - The old leader does not join the ELR, so it can be elected again only after it has fetched
 //     from the new leader.
 

@@ -36,8 +36,8 @@ func (s *partitionSample) attrs() []any {
 	return []any{"partitions", s.count, "such_as", strings.Join(s.names, ",")}
 }
 
-// olderMetadata collects, for a warning, the evidence in one ReportLogs request that the metadata
-// is older than the broker's logs.
+// olderMetadata collects the data for a warning that the cluster metadata is older than a broker's
+// logs. The data comes from one ReportLogs request, in which the broker describes its logs.
 type olderMetadata struct {
 	partitions     partitionSample
 	nextProducerID int64
@@ -150,8 +150,9 @@ func (m *machine) awaitedBrokers(e env, at partitionAt) []int32 {
 			ids = append(ids, id)
 		}
 	}
-	// No other broker is awaited, so each surviving log must be outdated or only partly copied. The
-	// partition then waits for the brokers that have lost their logs, whose disks may return.
+	// If ids is empty, no broker with a surviving log is missing. The partition still has no
+	// leader, so all surviving logs must be outdated or incomplete. It therefore waits for the
+	// brokers that have lost their logs, because their disks may return.
 	if len(ids) == 0 && len(lost) < len(at.p.Replicas) {
 		return lost
 	}

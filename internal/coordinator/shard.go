@@ -178,12 +178,12 @@ func (s *Shard[E, R]) run() {
 			failed = appendOp
 			err = s.serve()
 		}
-		// The machine may have applied records that never reached the log, so it cannot be used
-		// again.
+		// The state machine may have applied records that never reached the log, so it must be
+		// loaded again.
 		//
-		// Stop accepting requests before failing the queued ones. The state check and the queuing
-		// of a request happen under one lock, so no request can slip in afterwards and stay
-		// unanswered.
+		// Switch to the loading state, which refuses new requests, before failing the queued
+		// requests. Requests are queued under the lock that guards the state, so none can slip in
+		// afterwards and stay unanswered.
 		if !s.setState(loading) {
 			s.dropAll(ErrNotCoordinator)
 			return

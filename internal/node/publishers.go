@@ -21,17 +21,20 @@ func (n *Node) settingsPublishers() []metadata.Publisher {
 	return []metadata.Publisher{n.dynamicConfig, settings.WithoutEffect{Logger: n.logs.Part("config")}}
 }
 
-// openReplicas subscribes the parts of the broker to the metadata, which opens the replicas.
+// openReplicas subscribes the broker's components to metadata updates. The first update opens the
+// replicas.
 //
-// Retention and compaction begin here, so the broker must have caught up with its own registration.
-// An older image, such as the one in the node's own copy of the metadata log, may lack a setting
-// that keeps records.
+// Retention and compaction begin at that point. So the broker must already have applied the
+// metadata log up to its own registration. With older metadata it could delete records wrongly, for
+// example because it has not seen that retention.ms was raised.
 func (n *Node) openReplicas(ctx context.Context) error {
-	// The order matters. The replica manager notifies the coordinators of the partitions that they
-	// lead, so the group settings and the transaction coordinator must receive an image before the
-	// replica manager does. A group coordinator that loaded its partition with the previous image
-	// would mistake the offsets of a new topic for offsets of a deleted topic. Pending markers are
-	// sent after the replicas have assumed their new roles.
+	// The publishers receive each metadata image in this order, which matters:
+	//   - The group settings and the transaction coordinator come before the replica manager,
+	//     because the replica manager makes the coordinators load their partitions. A group
+	//     coordinator that loaded with the previous image would not know a new topic, and would
+	//     treat its offsets as those of a deleted topic.
+	//   - Pending transaction markers are sent after the replica manager has made the replicas
+	//     leaders or followers.
 	publishers := inOrder{
 		n.broker.groupSettings,
 		n.broker.transactions,

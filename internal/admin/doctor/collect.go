@@ -85,8 +85,9 @@ func (c *collector) collect(ctx context.Context, seeds []string) (*facts, error)
 		v.failed(v.tieredLogs(ctx), checkTiered)
 		v.sample(ctx, &v.broker.Samples[0])
 	})
-	// Query the coordinators between the two samples. A transaction that is open in both samples is
-	// also open at this point, so it is hanging if no coordinator lists it.
+	// The open transactions of each partition are sampled twice, above and further below. Ask the
+	// coordinators for their transactions in between. A transaction that appears in both samples is
+	// also open now, so it is hanging if no coordinator lists it.
 	inParallel(visits, func(v *visit) { v.failed(v.transactions(ctx), checkTransactions) })
 
 	if c.Early != nil {

@@ -76,8 +76,9 @@ type labeled[T any] struct {
 }
 
 // implicitKeyID is the default for localKeyID, the PKCS12 attribute that pairs a key with its
-// certificate. A store's first key gets it if it has no id. So does the first certificate in a
-// later container of entries (a "safe"), which pairs the two.
+// certificate. Two entries get the default if they have no id, and are thereby paired:
+//   - the store's first key
+//   - the first certificate in a later "safe", which is a container of entries
 const implicitKeyID = "01"
 
 func (b *bagReader) readSafe(data []byte) error {

@@ -96,9 +96,11 @@ func certificateOf(key crypto.Signer, entry keyEntry) (*certificate, error) {
 	return nil, fmt.Errorf("it does not belong to the certificate %q", meant.name)
 }
 
-// chain returns the certificate chain to present for leaf. JKS and PEM store certificates in order,
-// and that order is kept if it forms a chain, because it may continue past a root with a
-// cross-signed certificate. PKCS12 has no order, so its chain is always rebuilt.
+// chain returns the certificate chain to present for leaf.
+//
+// JKS and PEM files list certificates in order. If that list is a chain, it is used unchanged.
+// Rebuilding it would stop at the first root, and drop a cross-signed certificate that follows.
+// PKCS12 has no order, so its chain is always rebuilt.
 func (r *reader) chain(leaf *certificate, all []*certificate) []*certificate {
 	if r.form != formPKCS12 && all[0] == leaf && isChain(all) {
 		return all

@@ -12,8 +12,9 @@ const (
 	// handshakeMaxAge is how long handshakes use a cached CRL or OCSP response before fetching it
 	// again. Java does the same for CRLs.
 	handshakeMaxAge = 30 * time.Second
-	// watchMaxAge is the maximum cache age for rechecking open connections. It is longer, because
-	// many connections would otherwise keep a responder busy.
+	// watchMaxAge is how long the periodic recheck of open connections uses a cached CRL or OCSP
+	// response. It is longer than handshakeMaxAge, because a node with many connections would
+	// otherwise keep the OCSP responder busy.
 	watchMaxAge = 5 * time.Minute
 	// offline is a special maximum age that forbids all network requests.
 	offline time.Duration = -1

@@ -16,16 +16,16 @@ type finding struct {
 	// causes explains why CRLs or OCSP responders could not tell whether the certificate is
 	// revoked.
 	causes []string
-	// coveredBefore holds the revocation reasons that were ruled out using cached data from sources
-	// that are now failing. It is a fallback, used only after all other sources have been asked.
+	// coveredBefore is like the covered field, but is based on cached CRLs and OCSP responses that
+	// could not be refreshed. It is a fallback, used only after all other sources have been asked.
 	coveredBefore reasons
 }
 
 func (f *finding) settled() bool { return f.revoked != nil || f.covered == allReasons }
 
-// addFetched calls the read function, which adds the cached answer of a CRL or OCSP source to f. A
-// non-nil fetchErr means that refreshing this answer has failed. Its evidence that the certificate
-// is good is then kept only as a fallback, in f.coveredBefore.
+// addFetched calls the read function, which adds a cached CRL or OCSP response to f. If fetchErr is
+// not nil, the cached data could not be refreshed. A verdict of "revoked" then still counts. A
+// verdict of "good" is kept only as a fallback, in f.coveredBefore.
 func (f *finding) addFetched(fetchErr error, read func()) {
 	covered := f.covered
 	read()
@@ -39,13 +39,15 @@ func (f *finding) addCause(format string, args ...any) {
 	f.causes = append(f.causes, fmt.Sprintf(format, args...))
 }
 
-// consult looks the certificate up in the CRLs, and updates f. The CRLs can rule out only the
-// revocation reasons in asked.
+// consult looks the certificate up in the CRLs, and updates f. The asked argument limits the
+// revocation reasons that these CRLs can rule out.
 //
-// "Revoked" needs less proof than "good". An entry counts in any CRL that the issuer has signed and
-// not superseded, even if the CRL has expired or has unsupported features. Otherwise soft failure
-// would admit a revoked certificate. The absence of an entry counts only in a CRL that is current,
-// fully supported, and covers this certificate.
+// A verdict of "revoked" needs less proof than a verdict of "good":
+//   - The certificate is revoked if it is listed in any CRL that the issuer has signed and not
+//     superseded. The CRL may have expired, or have unsupported features. Ignoring it would leave
+//     the status unknown, and soft-fail mode would then accept the certificate.
+//   - The certificate is good only if it is absent from a CRL that is current, is fully supported,
+//     and covers this certificate.
 func (q *question) consult(lists []*list, asked reasons, f *finding) {
 	now := time.Now()
 	var signed []*list

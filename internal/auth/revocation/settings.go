@@ -66,8 +66,9 @@ type policy struct {
 	softFail  bool
 	leafOnly  bool
 	staples   bool // accept OCSP responses that a server staples to its handshake
-	// withoutJavaSwitch is set if only Java properties enable a source, and
-	// com.sun.net.ssl.checkRevocation is unset, so that Java would check nothing.
+	// withoutJavaSwitch is true if gregor checks for revoked certificates although Java would not.
+	// That happens if CRLs or OCSP are enabled only through Java properties, and
+	// com.sun.net.ssl.checkRevocation is unset.
 	withoutJavaSwitch bool
 
 	listTimeouts timeouts
@@ -130,9 +131,10 @@ func readPolicy(lookup func(key string) (string, bool)) (*policy, error) {
 
 // addJavaSources enables the CRL and OCSP checks that Java's properties configure.
 //
-// Java ignores these properties unless checkRevocation=true. An operator who has omitted that still
-// wants revoked certificates refused, but has never tested whether every peer can be checked. So in
-// that case the checks run, but a peer is accepted if its status cannot be determined.
+// Java ignores these properties if com.sun.net.ssl.checkRevocation is not set. gregor runs the
+// checks anyway, because the operator evidently wants revoked certificates refused. But it then
+// accepts a peer whose status cannot be determined: the checks never ran under Java, so they may
+// not work for every peer.
 func (r *reader) addJavaSources(p *policy) {
 	if !r.boolean(javaCheckKey, true) {
 		return

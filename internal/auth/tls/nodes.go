@@ -44,16 +44,16 @@ func (e *cutOffError) Error() string {
 		"trust stores of all nodes, then change their key stores, and then remove the old one", e.direction, e.err)
 }
 
-// Kafka requires that new TLS settings work with themselves, and with the old settings in both
-// directions, because nodes are updated one at a time.
+// Nodes get new TLS settings one at a time. So Kafka accepts new settings only if three trial
+// handshakes succeed: new client to new server, new to old, and old to new.
 //
-// That test assumes that the other nodes have the same settings as this node. It proves nothing if
-// even the old settings fail against themselves: each node may trust only the other nodes, or the
-// old certificate has expired and must be renewable.
+// These trials assume that all nodes have the same settings. They prove nothing if even a handshake
+// from old to old fails. That happens if a node trusts the other nodes but not itself. It also
+// happens if the old certificate has expired, and renewing it must still be possible.
 
 // checkAmongNew returns an error if two nodes that both use the new settings could not connect to
-// each other. It accepts that failure if the old settings fail too, for a reason other than an
-// expired certificate.
+// each other. As an exception, it returns nil if two nodes with the old settings could not connect
+// either, unless their only problem is an expired certificate.
 func checkAmongNew(old, next *serverConfig) error {
 	after := tryHandshake(next.client, next)
 	if after == nil {

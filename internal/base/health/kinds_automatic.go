@@ -2,8 +2,8 @@ package health
 
 import "time"
 
-// AutomaticBalancingBlocked means that automatic balancing cannot proceed. The problem is reported
-// under the name of the blocked task, or under "brokers".
+// AutomaticBalancingBlocked means that automatic balancing cannot proceed. The problem's subject is
+// either the name of the blocked task or the word "brokers".
 const AutomaticBalancingBlocked Kind = "automatic_balancing_blocked"
 
 // automaticKinds are the problems of automatic balancing.

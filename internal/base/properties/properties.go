@@ -79,8 +79,9 @@ func (r *reader) next() (line string, number int, ok bool) {
 		continued := r.skipLine()
 		part := r.text[start:r.at]
 		r.lineEnd()
-		// Check for a comment whenever nothing has been collected yet. As in Java, this includes
-		// the line after a lone backslash.
+		// Skip blank lines and comments, but only at the start of a logical line. As in Java, a
+		// line that holds only a backslash adds no text, so the line after it can still be a
+		// comment.
 		if joined.Len() == 0 {
 			if part == "" || part[0] == '#' || part[0] == '!' {
 				continue

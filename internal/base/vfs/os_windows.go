@@ -51,9 +51,9 @@ func (OS) Rename(oldName, newName string) error {
 	}
 }
 
-// longestRenamePause limits the pauses of Rename, which gives up when it would need a longer pause.
-// The limit is lower for a directory, because other partitions wait meanwhile, and package log
-// retries such a rename later.
+// longestRenamePause returns the longest backoff between the attempts of Rename. Rename gives up
+// once the backoff would exceed it. The limit is lower for a directory, because waiting for one
+// delays other partitions, and package log retries a failed directory rename later anyway.
 func longestRenamePause(name string) time.Duration {
 	if info, err := os.Stat(systemPath(name)); err == nil && info.IsDir() {
 		return time.Second / 2

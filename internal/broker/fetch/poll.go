@@ -20,13 +20,13 @@ const (
 	closed   // the connection has ended, and needs no response
 )
 
-// poll is a long poll. Several events race to end it, and only the first takes effect: enough
+// poll is the wait of a Fetch request for records. It ends at the first of these events: enough
 // bytes, a change of leader, the arrival of remote records, the deadline, or the end of the
 // connection. A request that waits for the remote tier may continue with another poll.
 //
-// An event may fire while the request's goroutine is still registering the poll. The request then
-// resumes only after that goroutine has called start. So the worker that resumes it sees all
-// registrations, and has exclusive access to the Call.
+// The request's goroutine first subscribes to these events, and then calls poll.start. If an event
+// fires in between, the request does not resume until poll.start is called. So the worker that
+// resumes the request sees all subscriptions, and has exclusive access to the Call.
 type poll struct {
 	call      *Call
 	minBytes  int64
@@ -94,9 +94,8 @@ func (p *poll) end(why endReason) {
 	p.mu.Lock()
 	if p.ending == notEnded {
 		p.ending = why
-		// This method races with poll.start, which sets p.timer and reads p.ending under the same
-		// lock. Only the one that runs second sees both fields set, so resume is called exactly
-		// once.
+		// poll.start sets p.timer, and may run before or after this code. Whichever of the two runs
+		// second calls resume. Both hold p.mu, so resume is called exactly once.
 		goOn = p.timer != nil
 	}
 	p.mu.Unlock()

@@ -21,14 +21,17 @@ type tally struct {
 	options   replica.ReadOptions
 	gauge     log.Gauge
 	counted   atomic.Int64 // the bytes that this partition has added to poll.available
-	// searches counts the outstanding requests to measure the readable bytes by reading a file. The
-	// update method adds requests, and a background goroutine serves them.
+	// Measuring the readable bytes sometimes needs a file read, which tally.update leaves to a
+	// background goroutine. searches counts the measurements that are waiting for that goroutine.
 	searches atomic.Int64
 }
 
-// update measures the readable bytes again, and reports whether the poll must end. If measuring
-// requires a file read, update leaves it to a goroutine. The caller must not wait for a disk: it
-// may be serving a producer, or hold the mutex of a session with partitions on other disks.
+// update measures again how many bytes the fetch could read from the partition, and reports whether
+// the long poll must end.
+//
+// update never waits for a disk: if it needs to read a file, it does so in a new goroutine. Its
+// caller may be serving a producer, or may hold the mutex of a fetch session that has partitions on
+// other disks.
 func (t *tally) update() (ends bool) {
 	bytes, ok := t.partition.Measure(&t.gauge, &t.options, false)
 	if ok {

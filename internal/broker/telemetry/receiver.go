@@ -41,8 +41,9 @@ type Push struct {
 type instance struct {
 	Push
 	demand
-	// demandVersion tells whether the client must be matched against the subscriptions again. It is
-	// Receiver.version+1 as of the last matching, or 0 before the first.
+	// demandVersion records which version of the subscriptions this client was last matched
+	// against, so that a change is noticed. It stores Receiver.version+1, because 0 means never
+	// matched.
 	demandVersion int
 	askedMs       int64 // the time of the last accepted GetTelemetrySubscriptions
 	lastSeenMs    int64

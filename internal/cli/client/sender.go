@@ -71,8 +71,8 @@ func NewSender(ctx context.Context, cl *kgo.Client, props map[string]string) (*S
 // when the Sender has ended. It polls, because a timer for each record would slow down the
 // performance tools.
 func (s *Sender) awaitTimeout() error {
-	// The margin lets the client library's own timeout fire first, which fails only the late
-	// records.
+	// Wait a little longer than the client library, so that its timeout fires first. The library
+	// fails only the overdue records, whereas this timeout ends the whole Sender.
 	const margin = 500 * time.Millisecond
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()

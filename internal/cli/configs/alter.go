@@ -281,8 +281,9 @@ func (c *configsClient) checkSeveralScram(ctx context.Context, remove []kadm.Del
 	user := remove[0].User
 	described, err := c.DescribeUserSCRAMs(ctx, user)
 	if err != nil {
-		// Skip the check. Either the client only lacks the Describe permission, or the first change
-		// fails with the same error.
+		// Skipping the check is harmless. If the user only lacks the Describe permission, the
+		// changes should go ahead. Any other error will also fail the first change, so nothing is
+		// partly applied.
 		return nil
 	}
 	for _, d := range remove {

@@ -245,8 +245,8 @@ func (f clusterFacts) consumerOf(partition int32) string {
 	return "nobody"
 }
 
-// shortMember cuts a member id such as console-consumer-558193e3-410e-4219-862c-00494d7e280b to its
-// random beginning.
+// shortMember abbreviates a member id for display. For example,
+// console-consumer-558193e3-410e-4219-862c-00494d7e280b becomes "consumer 558193e3".
 func shortMember(id string) string {
 	if cut, ok := strings.CutPrefix(id, "console-consumer-"); ok && len(cut) > 8 {
 		return "consumer " + cut[:8]

@@ -16,8 +16,8 @@ type Event struct {
 	// Guard is the verification token of a TxnOffsetCommit. See
 	// coordinator.Log.AppendTransactional.
 	Guard uint64
-	// DeletedTopics lists topics whose offsets must be deleted. Request must be nil for this field
-	// and the following fields to take effect.
+	// DeletedTopics lists topics whose committed offsets must be deleted. This field and the fields
+	// below it are ignored unless Request is nil.
 	DeletedTopics []string
 	// Trashed maps the names in DeletedTopics that can be restored from the trash to their topic
 	// ids.

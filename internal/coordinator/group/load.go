@@ -30,10 +30,10 @@ func isEpochRecord(r records.Record) bool {
 // replaceClassicGroup is called before a record of a consumer, share or streams group is loaded. It
 // discards the state of a classic group with the same id.
 //
-// Committed offsets give such a group an entry in m.groups, next to the classic groups. When Kafka
-// deletes the group, it writes tombstones for the offsets and for the group itself, but none for a
-// classic group. So the group's tombstone must also remove the entry in m.groups, or the deleted
-// group would reappear. This applies even if compaction has left only that tombstone.
+// If the record is the group's tombstone, it also removes the group's entry in m.groups. That map
+// holds not only classic groups, but any group with committed offsets. Kafka writes no separate
+// tombstone for the entry, so the deleted group would otherwise reappear. This is needed even if
+// compaction has removed the group's other records.
 func (m *Machine) replaceClassicGroup(r records.Record, deleted bool) {
 	classic := m.groups[r.GroupID()]
 	switch {

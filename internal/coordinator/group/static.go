@@ -43,9 +43,10 @@ func (m *Machine) replaceStatic(g *group, j *joinAttempt, old *member, id string
 				r.Members, r.SkipAssignment = l.memberList(), true
 			}
 		} else {
-			// This JoinGroup version lacks SkipAssignment, so send the leader's member id from
-			// before the replacement. If this member is the leader, it does not recognize its old
-			// id, and so does not compute an assignment.
+			// The restarted member must not compute a new assignment, even if it is the group
+			// leader. This JoinGroup version lacks SkipAssignment, so send the member id that the
+			// leader had before the restart. The member has a new id now, and so never takes itself
+			// for the leader.
 			r.LeaderID = formerLeader
 		}
 		m.answerJoin(g, mb, r)

@@ -33,9 +33,9 @@ type progress struct {
 // warmupProgress records the offset of a warm-up task, and when the task last made progress.
 type warmupProgress struct{ offset, sinceMs int64 }
 
-// A warm-up must end even if its member is stuck, or its lag consists of aborted records that are
-// never restored. So it ends when it has made no progress for this many periods of
-// streams.task.offset.interval.ms.
+// A warm-up task may never catch up: its member may be stuck, or the rest of the changelog may
+// consist of aborted records, which the member skips. So a warm-up ends after some time without
+// progress. These constants give that time, in multiples of streams.task.offset.interval.ms.
 const (
 	intervalsWithUnknownLag = 2
 	intervalsWithKnownLag   = 10
@@ -97,7 +97,8 @@ func (m *Machine) noteProgress(mb *epochMember, report progress, joins bool) {
 }
 
 // watchWarmups records when each warm-up task of a member began or last made progress. A client
-// pauses its warm-ups while it restores active tasks, so that time counts as progress.
+// pauses its warm-up tasks while it restores active tasks. They must not look stuck during that
+// pause, so they are treated as making progress.
 func (m *Machine) watchWarmups(mb *epochMember) {
 	p := mb.progress
 	before := p.warmups
@@ -139,8 +140,10 @@ func knownOffset(reported map[assign.Task]int64, t assign.Task) (offset int64, k
 }
 
 // lacksLag reports whether the member cannot compute the lag of a warm-up task, because it does not
-// know the task's end offset. The member may just not have reported on a new task yet. So a task
-// without any report is ignored if its warm-up began after graceMs, which is a timestamp.
+// know the task's end offset.
+//
+// A member needs time to send its first offsets for a new task. So a task without any reported
+// offset is ignored if its warm-up began after the timestamp graceMs.
 func (p *progress) lacksLag(graceMs int64) bool {
 	for t, s := range p.warmups {
 		_, knowsEnd := knownOffset(p.ends, t)

@@ -21,9 +21,9 @@ const (
 	// aclTimeout is how long a partition retries dead letters that are denied by ACLs, so that an
 	// operator can add the missing ACL.
 	aclTimeout = 20 * time.Second
-	// archiveInterval is how often a long run of sendDeadLetters archives the records that have
-	// reached the dead-letter queue. Archiving scans all in-flight records, which is too costly
-	// after every batch: with a small max.message.bytes, each dead letter is a batch of its own.
+	// archiveInterval is the time between two passes in which sendDeadLetters archives the records
+	// that it has written to the dead-letter queue. Each pass scans all in-flight records. A pass
+	// after every batch would be too costly, because a batch may hold only one dead letter.
 	archiveInterval = time.Second
 	// rangesPerLine is how many ranges of offsets one log line names.
 	rangesPerLine = 200
@@ -104,9 +104,10 @@ func (d *delivery) run() {
 	}
 }
 
-// waitsForACL records that an ACL denied a write, and reports whether to retry. The timeout starts
-// at the first denial after the last successful write. If it restarted for each letter, the
-// partition would hardly make progress.
+// waitsForACL is called when an ACL has denied a write to the dead-letter topic. It reports whether
+// to retry, which it allows for aclTimeout. The timeout starts at the first denial after the last
+// successful write. If each record got its own timeout, the share partition would hardly make
+// progress.
 func (p *partition) waitsForACL(refusal error) bool {
 	if p.deniedSince.IsZero() {
 		p.deniedSince = time.Now()

@@ -89,8 +89,8 @@ func (p *partition) checkQueueName(s *Settings) error {
 		return fmt.Errorf("%w: its name %q must begin with errors.deadletterqueue.topic.name.prefix=%s",
 			errNoQueue, name, s.DeadLetterPrefix)
 	case name == p.replica.Topic():
-		// The group would consume each dead letter as a new record, reject it too, and so fill the
-		// topic without end.
+		// The dead-letter topic is the topic that the record came from. The group would consume
+		// each dead letter, reject it, and so produce another dead letter, without end.
 		return fmt.Errorf("%w: the records are in %s already; give the group a dead-letter topic that it does not read", errNoQueue, name)
 	}
 	return nil

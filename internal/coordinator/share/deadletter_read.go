@@ -119,9 +119,9 @@ func (r *deadReader) unreadable(end int64) error {
 // gap handles offsets that are due for the dead-letter queue, but whose records compaction has
 // removed. It stops at the end argument.
 //
-// If a consumer rejected an offset, there was a record, so gap produces a dead letter without
-// content. It skips the other offsets: they were acquired as part of a batch, and their records may
-// have been gone even then.
+// If a consumer has explicitly rejected an offset, it must have received a record. gap then emits a
+// dead letter without key and value. It emits nothing for the other offsets: consumers acquire
+// whole ranges of offsets, so these records may have been removed before any consumer saw them.
 func (r *deadReader) gap(end int64) error {
 	for r.isBefore(end) {
 		until := min(end, r.left[0].Last+1)

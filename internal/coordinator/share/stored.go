@@ -38,8 +38,8 @@ func (p *partition) ask(op sharestate.Op, leaderEpoch int32, s sharestate.State)
 		p.stored.confirmedMs = p.m.clock.MonotonicMs()
 		return r.State, nil
 	case r.Err == kerr.FencedLeaderEpoch && p.replica.Leadership().Epoch > leaderEpoch:
-		// The request had an old leader epoch, but this broker may be the leader in the new epoch
-		// too. So report outdated state, and not a lost leadership.
+		// The request had an old leader epoch, but this broker may still be the leader in the new
+		// epoch. So return errStale rather than ErrNotLeader.
 		return s, errStale
 	case r.Err == kerr.FencedLeaderEpoch:
 		return s, replica.ErrNotLeader
@@ -117,15 +117,17 @@ func (p *partition) firstOffset() (int64, error) {
 }
 
 // store writes the partition's pending changes to the share coordinator. When necessary, it also
-// checks that the stored state has not been replaced in the meantime. That check takes two
-// requests:
+// checks that the coordinator's state has not been replaced since this leader loaded it. The check
+// takes two requests:
 //
-//  1. Reading the state's summary detects an offset reset, a deletion, and most cases of a
-//     recreated group.
-//  2. A write, even an empty one, detects a recreated group that happens to have the same epoch and
-//     start offset. gregor's coordinator refuses writes to a state that no leader has read.
+//  1. It reads the state epoch and the start offset. That detects an offset reset, a deleted group,
+//     and most recreated groups.
+//  2. It writes, even if nothing has changed. That detects a recreated group with the same epoch
+//     and start offset, because gregor's coordinator refuses writes to a state that no leader has
+//     loaded yet.
 //
-// The summary must come first, because Apache Kafka's coordinator would accept the write.
+// The read must come first, because Apache Kafka's coordinator would apply the write to the
+// replaced state.
 func (p *partition) store(r round) error {
 	isNewEpoch := r.leaderEpoch != p.leaderEpoch
 	isOverdue := p.m.clock.MonotonicMs()-p.stored.confirmedMs >= idleTime.Milliseconds()

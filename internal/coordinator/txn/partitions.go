@@ -47,9 +47,9 @@ func (m *Machine) addPartitions(to coordinator.Token, e *addPartitions) {
 		s.stints = t.stintsWith(all, m.presentStint)
 	}
 	m.out.Append(m.withHeaders(r, &s))
-	// Reply only when the record is committed. If the producer wrote first and a failover lost the
-	// record, the partition would never get a marker, and would block read_committed consumers
-	// forever.
+	// Reply only once the record that adds the partitions is committed. Otherwise the producer
+	// could write to a partition that the coordinator forgets in a failover. That partition would
+	// never get a marker, and would block read_committed consumers forever.
 	m.out.Reply(to, addReply{})
 }
 
@@ -67,8 +67,9 @@ func (t *transaction) mayAdd(p Producer) *kerr.Error {
 	case p.Epoch != t.epoch:
 		return kerr.ProducerFenced
 	case t.state.preparing():
-		// Markers are still in flight. If the next transaction could start, such a marker could
-		// land behind its records, and end it with the outcome of the previous transaction.
+		// The markers of the previous transaction are still being written. If a new transaction
+		// started now, one of those markers could land after its records, and would wrongly commit
+		// or abort them.
 		return kerr.ConcurrentTransactions
 	}
 	return nil

@@ -80,8 +80,9 @@ func keyOf(id string) []byte {
 // recordOf returns the record of a transactional id. The version of the value depends on the
 // cluster's transaction.version, so that all brokers can read it during an upgrade.
 //
-// kmsg would encode the value as nil, which is a tombstone, if a string had more than 32,767 bytes.
-// The id and the topics come unchanged from requests, in which package wire refuses such strings.
+// No string may exceed 32,767 bytes, or kmsg would encode the value as nil, which is a tombstone.
+// No check is needed here: the id and the topic names come from requests, and package wire has
+// already limited their length.
 func recordOf(id string, s *stored, transactionVersion int16) coordinator.Record {
 	v := kmsg.NewTxnMetadataValue()
 	v.ProducerID, v.ProducerEpoch, v.TimeoutMillis, v.State = s.producerID, s.epoch, s.timeoutMs, kmsg.TransactionState(s.state)

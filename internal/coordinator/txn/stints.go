@@ -7,9 +7,9 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Stint identifies a period during which a partition was in the metadata without interruption.
-// Coordinators skip the transaction markers of a partition that is missing from the metadata, so no
-// marker is skipped within such a period.
+// Stint identifies a period during which a partition existed in the metadata without interruption.
+// A coordinator writes no transaction marker to a partition that is missing from the metadata. So
+// if a partition's Stint is unchanged, none of its markers was skipped for that reason.
 //
 // Under transaction version 1, a transaction stores the current Stint of each partition that it
 // adds (docs/decisions, number 44). The zero value means unknown.
@@ -44,9 +44,10 @@ func (s *stored) hasStints() bool {
 	return len(s.partitions) > 0 && len(s.stints) == len(s.partitions)*stintBytes
 }
 
-// stintsWith returns the value that s.stints must have for a new, complete list of the
-// transaction's partitions. Partitions that are already in the transaction keep their Stint. The
-// callback supplies the Stint of each new partition.
+// stintsWith returns the new value of s.stints when partitions are added to the transaction. The
+// value encodes a Stint, which is a topic id checksum and a leader epoch, for each partition in the
+// list. The list must contain both the old and the new partitions. Old partitions keep their Stint,
+// and the callback supplies the Stint of each new one.
 func (s *stored) stintsWith(all []ident.TopicPartition, present func(ident.TopicPartition) Stint) []byte {
 	encoded := make([]byte, len(all)*stintBytes)
 	for i, p := range all {
@@ -65,13 +66,13 @@ func (s Stint) putAt(encoded []byte, i int) {
 }
 
 // followNewTopics handles topics that were deleted and recreated after the transaction added their
-// partitions. Once the leader of such a partition has verified the transaction, the transaction
-// will write to the new topic. So the topic id checksum and leader epoch (the Stint) stored for
-// that partition are updated.
+// partitions. The transaction stores a Stint (a topic id checksum and a leader epoch) for each
+// partition. When a leader of the new topic verifies the transaction, the producer is about to
+// write there. So followNewTopics replaces the old topic's Stint with that of the new topic.
 //
-// The stored values also answer a leader that asks about an earlier transaction whose marker is
-// missing (see ruleOnV1). The update cannot falsify that answer, because a leader sends no
-// verification request for a producer while such a question is open.
+// The coordinator also uses the Stint when a leader asks for the outcome of an earlier transaction
+// whose marker is missing (see ruleOnV1). Replacing the Stint cannot change that answer, because
+// the leader verifies no transaction of the same producer until it has the answer.
 func (m *Machine) followNewTopics(t *transaction, verified []ident.TopicPartition) {
 	if !t.hasStints() {
 		return

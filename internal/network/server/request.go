@@ -146,9 +146,9 @@ func (r *Request) DropConn(reason string) {
 	r.finish(outgoing{})
 }
 
-// Park is for a request that is going to wait for other clients. It returns the body, and stops
-// counting the request against the server's memory limit. Otherwise a request that waits for
-// minutes could keep other clients from sending.
+// Park is for a request that may have to wait a long time. It returns the body, and stops counting
+// the request against the server's memory limit. Otherwise waiting requests could use up that
+// limit, and keep other clients from sending.
 func (r *Request) Park() kmsg.Request {
 	body := r.Body
 	r.Body = nil
@@ -222,8 +222,9 @@ func (r *Request) finish(out outgoing) {
 	case write && r.MayBlock:
 		r.Conn.write()
 	case write && !r.Conn.server.Do(r.Conn):
-		// No worker is available, because the server has closed. The connection is closed too, so
-		// this call does not block. It only records that no goroutine is writing any more.
+		// The server has closed, so no worker can run the write. Run it here instead. It does not
+		// block, because the connection is closed: it only records that no goroutine is writing any
+		// more.
 		r.Conn.write()
 	}
 }

@@ -10,21 +10,24 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// A firewall may cut all brokers off from an active controller that still has its ZooKeeper
-// session. That controller would fence the healthy brokers, and leave its own broker as the last
-// member of every ISR. To prevent this, the controller resigns before the brokers' sessions expire.
+// A firewall may cut all brokers off from an active controller that is still connected to
+// ZooKeeper. That controller would get no heartbeats, fence the healthy brokers, and leave its own
+// broker as the last member of every ISR. To prevent this, the controller resigns before it would
+// fence them.
 //
-// Resigning is always safe, but it restarts all sessions, which delays the fencing of dead brokers.
-// So the controller first wants proof that the silent brokers are healthy. A broker's znode is no
-// proof, because it outlives the broker.
+// Resigning is always safe. But if the brokers are really dead, it delays their fencing, because
+// the next controller restarts their heartbeat timeouts. So the controller first needs proof that
+// the silent brokers are healthy. A broker's znode is no proof, because it remains for a while
+// after the broker has died.
 //
 // The controller therefore sends each broker a Hello, which is a gregor-specific request. The
-// broker reads from ZooKeeper before it responds. A broker that is dead, paused, cut off or still
-// loading its logs cannot do that.
+// broker must read from ZooKeeper before it confirms its health. A broker that is dead, paused, cut
+// off or still loading its logs sends no confirmation.
 
 const (
-	// minWitnesses is how many brokers must prove to be healthy before a controller that gets no
-	// heartbeats resigns. With a single broker, the network fault could be on either side.
+	// A controller that gets no heartbeats resigns only if it finds at least minWitnesses other
+	// brokers healthy. One broker is not enough, because the network fault could be on that
+	// broker's side.
 	minWitnesses = 2
 	// After silentTicks timer ticks without any heartbeat, the controller checks whether the
 	// brokers are alive. It counts ticks instead of measuring time, so that a pause of its own
@@ -78,8 +81,8 @@ func (z *zooKeeper) heardFrom(broker int32) {
 // whether the brokers are alive.
 //
 // The result must be longer than the heartbeat interval. It must also be well below the session
-// timeout: the wait starts at the last heartbeat of any broker, when the session of another broker
-// may already be one interval closer to expiry.
+// timeout, so that the check comes before any session expires. The silence is measured from the
+// newest heartbeat, and the heartbeats of other brokers may be a whole interval older.
 func toleratedSilence(session, heartbeat time.Duration) time.Duration {
 	return max(session/2, heartbeat+heartbeat/4, 100*time.Millisecond)
 }

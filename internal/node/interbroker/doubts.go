@@ -15,8 +15,9 @@ import (
 func (t *Transactions) SettleDoubts(all []*replica.Doubt, done func()) {
 	t.goCall(func() {
 		defer done()
-		// Skip transactions whose marker has arrived meanwhile. Asking the coordinator about such a
-		// transaction could abort the producer's next transaction.
+		// Skip the transactions that have received their marker by now. Their producer may have
+		// begun a new transaction, and asking the coordinator about the old one could abort the new
+		// one.
 		doubts := slices.DeleteFunc(slices.Clone(all), func(d *replica.Doubt) bool { return !d.Review() })
 		if len(doubts) == 0 {
 			return
@@ -38,9 +39,11 @@ func (t *Transactions) SettleDoubts(all []*replica.Doubt, done func()) {
 	})
 }
 
-// writeMarker writes a transaction marker through the local WriteTxnMarkers handler, which also
-// notifies the group coordinator. It ignores the result, because the next call of SettleDoubts
-// notices a missing marker. It does not wait for replication either: the local append already puts
+// writeMarker writes a transaction marker through this broker's WriteTxnMarkers handler, which also
+// notifies the group coordinator.
+//
+// It does not wait for the result. If the write fails, the next call of SettleDoubts finds that the
+// marker is still missing. Replication need not be awaited, because the local append already puts
 // the marker before the producer's later records.
 func (t *Transactions) writeMarker(marker kmsg.WriteTxnMarkersRequestMarker) {
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
@@ -72,9 +75,10 @@ func questionAbout(d *replica.Doubt) txn.Doubt {
 	}
 }
 
-// markerFor returns the commit or abort marker for an open transaction whose marker was missed, as
-// the coordinators have decided. For an abort it also logs a warning. For a commit under
-// transaction version 1 it tells the leader to accept the marker.
+// markerFor builds the marker for a transaction whose original marker never reached the log. The
+// ruling argument is the coordinators' decision to commit or abort. markerFor has two side effects:
+//   - For an abort, it logs a warning.
+//   - For a commit under transaction version 1, it tells the partition leader to accept the marker.
 func markerFor(d *replica.Doubt, ruling txn.Ruling) kmsg.WriteTxnMarkersRequestMarker {
 	topic := kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: d.Partition.Topic(), Partitions: []int32{d.Partition.Index()}}
 	txn.MarkTopicID(&topic, d.Partition.TopicID())

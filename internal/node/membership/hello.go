@@ -77,9 +77,9 @@ func apacheIdentity(ctx context.Context, c *peer.Conn) (peer.Identity, error) {
 	return peer.Identity{ClusterID: r.ClusterID, NodeID: noNodeID, Controller: true, HasLog: true}, nil
 }
 
-// maxClockSkew is the difference between two clocks that causes a warning. It is far below what
-// breaks the cluster, but wrong timestamps already affect records, retention and the comparison of
-// logs.
+// maxClockSkew is how far the clocks of two nodes may differ before a warning is reported. The
+// cluster tolerates a much larger difference, but this much already distorts record timestamps and
+// retention, and makes logs hard to compare.
 const maxClockSkew = time.Minute
 
 // clockSkew returns how far the clock of another node was ahead of ours when it answered, or 0 if

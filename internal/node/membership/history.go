@@ -37,9 +37,10 @@ func (h *history) watch(next journal.Handler, seen journal.Mark) journal.Handler
 	return h
 }
 
-// Load implements journal.Handler. It checks the snapshot against h.seen, a batch that the node
-// applied before this start. A snapshot has no batches to compare. So the log counts as diverged
-// only if the snapshot reaches that batch's offset, but has an older epoch.
+// Load implements journal.Handler. It checks whether the snapshot contradicts h.seen, a batch that
+// the node applied before it restarted. A snapshot contains no batches, so only the epochs can be
+// compared. The log has diverged if the snapshot covers the offset of h.seen, but ends in an older
+// epoch.
 func (h *history) Load(s journal.Snapshot) error {
 	h.mu.Lock()
 	h.other = s.LastOffset >= h.seen.Offset && s.Epoch < h.seen.Epoch
@@ -108,16 +109,17 @@ func (h *history) differs() bool {
 	return h.other
 }
 
-// latest returns the newest committed batch that has metadata records. It returns zero until the
-// log has advanced past the batch that gregor-node.json recorded before this start.
+// latest returns the newest committed batch that has metadata records. After a restart, it returns
+// zero until the log has advanced past the position that the previous process saved in
+// gregor-node.json.
 func (h *history) latest() journal.Mark {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.newest
 }
 
-// forget accepts the current metadata log, even if it lacks the batch that gregor-node.json records
-// as applied before this start.
+// forget stops comparing the metadata log with what the node had applied before it restarted. The
+// current log is then accepted even if it has diverged.
 func (h *history) forget() {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -12,10 +12,10 @@ import (
 	"gregor/internal/metadata"
 )
 
-// MetadataCopyFile is the name of the file in each log directory in which a broker on ZooKeeper
-// keeps a copy of the metadata. It is a snapshot in Kafka's format. Topics, assignments,
-// configurations, ACLs, users and quotas are a few seconds old at most. Leaders, ISRs, epochs and
-// producer ids may be as old as the broker's last start.
+// MetadataCopyFile is the name of a snapshot of the cluster metadata, in Kafka's format. A broker
+// in ZooKeeper mode keeps one in each log directory. Its contents differ in age:
+//   - Topics, assignments, configurations, ACLs, users and quotas are a few seconds old at most.
+//   - Leaders, ISRs, epochs and producer ids may be as old as the broker's last start.
 const MetadataCopyFile = "gregor-metadata.checkpoint"
 
 // ReadMetadataCopy returns the metadata in a MetadataCopyFile, or nil if there is no file at path.

@@ -35,8 +35,9 @@ type RegistrationOptions struct {
 	// UnreachedLeaders returns the leaders that this broker should fetch from, but cannot connect
 	// to.
 	UnreachedLeaders func() []int32
-	// Announced are extra entries for the registration's list of supported features. They only
-	// inform other nodes about this broker, and the controller never finalizes a level for them.
+	// Announced lists extra names to add to the supported features in the broker's registration.
+	// They are not real features, and the controller never finalizes a level for them. They only
+	// tell other nodes about this broker.
 	Announced []string
 	// Standing holds the callbacks with which the broker detects that it no longer gets metadata
 	// updates. If it is nil, the broker always trusts its metadata.

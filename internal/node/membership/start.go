@@ -27,9 +27,9 @@ const (
 	// surveyAgain is how often a waiting node reads its directories again, in case a disk was
 	// mounted meanwhile.
 	surveyAgain = 2 * time.Second
-	// firstPoll and slowestPoll bound the interval at which a waiting node checks whether it may
-	// continue its start. New metadata wakes the node, but is applied only a moment after the
-	// wake-up, so the node must poll as well.
+	// firstPoll and slowestPoll are the shortest and the longest interval at which a starting node
+	// checks whether it may continue. The node also checks whenever metadata is committed. That
+	// alone is not enough, because the check may run before the new metadata has been applied.
 	firstPoll, slowestPoll = 200 * time.Microsecond, 250 * time.Millisecond
 )
 
@@ -207,8 +207,8 @@ func (m *Member) formatUnusedDirs() {
 func (m *Member) AwaitMetadata(ctx context.Context, image func() *metadata.Image) error {
 	m.stateWriter.image = image
 	// target is the metadata offset that this node must reach to count as up to date. It is the
-	// lowest high watermark that a leader has reported; the local log is no guide, because it may
-	// be arbitrarily old. If the target could rise, the node might never catch up with a busy log.
+	// lowest high watermark that a leader has reported to this node. It never rises, because the
+	// node might then never catch up with a busy log.
 	target := int64(-1)
 	err := m.decide(ctx, func() {
 		if committed := (*m.journal.Load()).Status().LeaderCommitted; committed < target || target < 0 {
@@ -245,10 +245,10 @@ func (m *Member) AwaitMetadata(ctx context.Context, image func() *metadata.Image
 	return nil
 }
 
-// readMetadataCopyIfNeeded reads the broker's local snapshot of the metadata, if ZooKeeper has
-// older metadata than the broker has already seen. Each log directory has such a snapshot.
-// Directories with an outdated gregor-node.json are skipped, because they have missed writes before
-// the last shutdown.
+// readMetadataCopyIfNeeded handles the case that the metadata in ZooKeeper is older than what this
+// broker has already seen. It then reads the metadata snapshot that the broker keeps in each log
+// directory. It skips a directory with an outdated gregor-node.json, because that directory missed
+// writes before the last shutdown.
 func (m *Member) readMetadataCopyIfNeeded() {
 	s := newSituation(m.facts)
 	if s.Settings.ZooKeeper == nil || s.MetadataCopy != nil || s.whyOlder() == "" {
@@ -265,8 +265,9 @@ func (m *Member) readMetadataCopyIfNeeded() {
 	}
 }
 
-// watchControllers keeps checking the identities of the other controllers in the background, so
-// that an ordinary restart need not wait for their responses.
+// watchControllers checks the identities of the other controllers as their responses arrive, and
+// fails this node on a conflict. It works in the background, so that an ordinary restart need not
+// wait for the other controllers.
 func (m *Member) watchControllers() {
 	facts := m.facts
 	m.peers.keepOnly(newSituation(facts).controllers())

@@ -63,9 +63,9 @@ func (h *Listener) newConsole(v *config.Values) (web.Console, error) {
 
 func isInsecure(v *config.Values) bool { return v.String("web.console") == "insecure" }
 
-// openToEverybody warns that the console has no login, and returns a check of the Host header for
-// the console. The port itself may accept any host name, because metrics scrapers use arbitrary
-// names.
+// openToEverybody warns that the console has no login. It returns a function that checks the Host
+// header of console requests. The console needs its own check, because the HTTP listener may accept
+// any host name for the sake of metrics scrapers.
 func (h *Listener) openToEverybody(v *config.Values, address *url.URL) func(*http.Request) bool {
 	h.o.Problems.Set(health.DoubtfulSetting, "web.console",
 		"it is insecure, so everybody who reaches "+address.String()+" can use the console without a login")

@@ -47,13 +47,12 @@ func (q *question) String() string {
 }
 
 // checkPeers refuses the recovery in two cases:
+//   - A running broker has seen newer metadata than any that the recovery has found.
 //   - A running controller has a metadata log.
-//   - A running broker has seen newer metadata than the best copy that the recovery has found.
 //
-// Such a controller may be the leader, have a longer log than the sources, or be elected when other
-// voters return. The recovery would then lose committed changes, or create a second leader. None of
-// this can be ruled out while the controller runs. Once it is stopped, its directory can be added
-// as a source.
+// In the second case, the controller may have records that the recovery would lose. It may also be
+// or become the leader, so that the recovery would create a second leader. The operator must stop
+// that controller, and can then give its directory to the recovery as a source.
 func (r *recovery) checkPeers(ctx context.Context, controllers []*question, best *metadata.Image) error {
 	set, err := r.listeners()
 	if err != nil {

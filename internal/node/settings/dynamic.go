@@ -52,8 +52,9 @@ func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
 	defer p.mu.Unlock()
 	if err := p.live.Update(cluster, own); err != nil {
 		p.log.Error("cannot apply the changed configuration; the previous one stays in force", "error", err.Error())
-		// The rejected settings may include a longer retention. The previous retention would then
-		// delete records that the operator wants to keep, so suspend the cleanup.
+		// Suspend retention and compaction if their settings are among the rejected changes. The
+		// operator may have raised the retention, and the old value would delete records that
+		// should be kept.
 		p.cleanupStale.Store(!maps.Equal(wanted, p.applied))
 		if p.cleanupStale.Load() {
 			p.log.Error(
@@ -136,13 +137,12 @@ func changesBrokerConfig(delta *metadata.Delta, node int32) bool {
 	return delta.ConfigChanged(metadata.BrokerConfig, "") || delta.ConfigChanged(metadata.BrokerConfig, strconv.Itoa(int(node)))
 }
 
-// ReplicaPublisher passes an image to the replicas, and after it the broker's defaults that the
-// image has changed.
+// ReplicaPublisher passes each metadata image to the replica manager. If the image changes the
+// broker's default settings, it applies the new defaults to the replicas afterwards.
 //
-// The order matters. One image may set retention.ms=-1 for a topic and lower log.retention.ms for
-// the cluster. If the logs got the new default as soon as Dynamic has applied it, that topic would
-// have the short retention for a moment. In this order the overrides and the defaults of a log
-// always come from the same image.
+// The order matters. Suppose that one image sets retention.ms=-1 for a topic, and lowers
+// log.retention.ms for the cluster. If the new default came first, the topic would briefly have the
+// short retention, and could lose records.
 type ReplicaPublisher struct {
 	NodeID int32
 	// Replicas is a [replica.Manager], except in tests.

@@ -24,8 +24,9 @@ const intactTag = 26490
 
 // Announce adds the feature gregor.log.reports to a broker's registration.
 //
-// If only the process has restarted and not the machine, the logs have lost no records. intactSince
-// is the broker epoch since which that holds, or -1 if unknown.
+// intactSince is the broker epoch since which the broker's logs have lost no records, or -1 if
+// unknown. For example, a crash of the process loses no records as long as the machine keeps
+// running.
 func Announce(req *kmsg.BrokerRegistrationRequest, intactSince int64) {
 	feature := kmsg.NewBrokerRegistrationRequestFeature()
 	feature.Name = Feature

@@ -79,8 +79,11 @@ type FetchNode struct {
 }
 
 // Append encodes the response frame, without the records, and appends it to dst. The first result
-// is the extended buffer. To send the response, write head, and then the Range and After of each
-// part. head and each After point into the extended buffer.
+// is the extended buffer.
+//
+// To send the response, first write the head result. Then, for each part, write Part.Range (the
+// records) and Part.After (the encoded bytes that follow them). The head and all Part.After slices
+// point into the extended buffer.
 func (f *FetchResponse) Append(dst []byte, correlationID int32) (all, head []byte, parts []Part) {
 	w := fetchWriter{encoder: encoder{b: dst, flexible: f.Version >= 12}, version: f.Version}
 	start := len(dst)

@@ -63,8 +63,9 @@ func (d *produceDecoder) request(req *kmsg.ProduceRequest) {
 	d.skipTags()
 }
 
-// count decodes and validates the length of an array. Its arguments are the size of one decoded
-// element, and the minimum size of one encoded element in the versions that are not flexible.
+// count decodes and validates the length of an array. The first argument is the size of one element
+// in memory. The second is the smallest size of one element on the wire, in the versions that are
+// not flexible.
 func (d *produceDecoder) count(memory, least int) int {
 	n := d.length(d.flexible, true)
 	if !d.present(false, n) {

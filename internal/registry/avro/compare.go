@@ -34,8 +34,10 @@ type pair struct{ reader, writer *node }
 //
 // Types can be recursive. So each pair of named types is compared only once, and is assumed to be
 // compatible when it occurs again. A wrong assumption does no harm: the first comparison of the
-// pair records an error message, which makes the whole result incompatible. Only the attempt method
-// discards messages, and it discards the related assumptions too.
+// pair records an error message, which makes the whole result incompatible.
+//
+// A trial comparison (see comparison.attempt) does not record its error messages. So if it fails,
+// it must forget the assumptions that it has made.
 type comparison struct {
 	schema.Comparison
 	path           []string // the names of the fields that lead to the current type

@@ -48,8 +48,8 @@ func (p *printer) text(root *node) (string, error) {
 	return tree.Print(jsontree.Style{SortKeys: p.form == comparableForm}), p.err
 }
 
-// anyType converts a type at the given nesting depth to JSON. It truncates a tree that is too deep,
-// and the method text then reports the error.
+// anyType converts a type at the given nesting depth to JSON. Beyond schema.MaxDepth it returns an
+// empty object, and printer.text later reports the error.
 func (p *printer) anyType(n *node, space string, depth int) *jsontree.Value {
 	switch {
 	case depth > schema.MaxDepth:

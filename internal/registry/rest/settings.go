@@ -39,8 +39,8 @@ func (u configUpdate) config() (subjects.Config, error) {
 	}
 	u.Tidy()
 	if u.Policy != "STRICT" && u.Policy != "LENIENT" {
-		// Drop an unknown policy, as Confluent's registry does. That registry would skip a record
-		// with such a policy when it reads the topic.
+		// Drop an unknown policy, as Confluent's registry does. If it were stored, Confluent's
+		// registry would skip the whole record when reading the schemas topic.
 		u.Policy = ""
 	}
 	if u.Compatibility != nil && !u.Level.Valid() {

@@ -142,9 +142,9 @@ func (s *Serde) fetch(ctx context.Context, key cacheKey) (client.Version, schema
 	return v, source, err
 }
 
-// parseOnce parses a schema and caches the result, unless another goroutine has done so in the
-// meantime. If the lock is free, it parses even after ctx has ended, so that a slow fetch still
-// benefits the next caller.
+// parseOnce parses a fetched schema and caches the result, unless another goroutine has already
+// cached it. Only one schema is parsed at a time, and ctx limits only the wait for that turn. So
+// even if fetching the schema has used up ctx, the result can still be cached for the next caller.
 func (s *Serde) parseOnce(ctx context.Context, key cacheKey, v client.Version, source schema.Source) entry {
 	if err := s.cache.parsing.Lock(ctx); err != nil {
 		return entry{err: err}

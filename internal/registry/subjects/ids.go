@@ -34,9 +34,12 @@ func (v *Version) rank() rank {
 	return r
 }
 
-// idKey is the key of State.byID, which finds the versions that use a schema id. Keys sort by
-// context, id and subject, then live before soft-deleted, and then newest first. To search a whole
-// context, use just the context as the subject: that key sorts before all versions with the id.
+// idKey is the key of State.byID, the index from schema ids to the versions that use them. Keys
+// sort by context, then id, then subject. Within a subject, live versions come before soft-deleted
+// ones, and newer before older.
+//
+// To find all uses of an id in a context, start at a key whose subject field is just the context.
+// That key sorts before all of them.
 type idKey struct {
 	subject string
 	id      int32

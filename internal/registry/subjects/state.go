@@ -22,9 +22,10 @@ type State struct {
 	// unrecorded contains the schema ids that must never be assigned again, but for which the log
 	// has no record that says so yet.
 	unrecorded table[contextID, bool]
-	// keys lists, for each entry, the record keys under which the log stores it. There can be
-	// several, because different registries serialize the same key differently. An entry is omitted
-	// if it has only ever been written with Confluent's serialization.
+	// keys lists the exact record keys under which the schemas topic stores each entry, such as a
+	// version or a config. There can be several, because registry implementations serialize the
+	// same key differently. An entry is omitted if its key has only ever been written in
+	// Confluent's form.
 	keys table[entry, []string]
 	// unsettled contains the entries that must be written to the log again. Other registries have
 	// written them in such a way that compacting the log could change their value.

@@ -41,10 +41,10 @@ type contextValue struct {
 // deleteSubjectValue is the value of a DELETE_SUBJECT record. Normally the record soft-deletes a
 // subject's versions up to Version.
 //
-// If Retired is set, the record instead bars a schema id from being assigned again. gregor uses
-// this record type for that so that Confluent's registry can still read the topic. That registry
-// ignores the unknown field. It also deletes and shows nothing, because the record names a subject
-// in the global context, which cannot have versions.
+// If Retired is set, the record means instead that a schema id must never be assigned again. gregor
+// reuses this record type so that Confluent's registry can still read the topic. There the record
+// has no effect: the Retired field is ignored, and the named subject is in the global context,
+// which cannot have versions.
 type deleteSubjectValue struct {
 	Subject string        `json:"subject"`
 	Version *int32        `json:"version"`

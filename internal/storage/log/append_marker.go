@@ -14,29 +14,34 @@ type Marker struct {
 	Commit           bool  // Commit is false for an abort marker.
 
 	// TransactionVersion is the KIP-890 version of the transaction. From version 2 on,
-	// ProducerEpoch must be higher than the transaction's epoch, which fences late batches of the
-	// transaction. A repeated marker, which finds no open transaction, is accepted.
+	// ProducerEpoch must be higher than the epoch of the open transaction, so that late batches of
+	// the transaction are fenced. A resent marker is still accepted, because its transaction is no
+	// longer open.
 	TransactionVersion int8
 }
 
-// AppendMarker appends a marker as the partition's leader, even if the producer has no open
-// transaction. Apache Kafka does the same: the coordinator repeats the marker until it is
-// acknowledged.
+// AppendMarker appends a commit or abort marker as the partition's leader. As in Apache Kafka, it
+// succeeds even if the producer has no open transaction, because the coordinator resends a marker
+// until it is acknowledged.
 //
-// Errors: ErrInvalidProducerEpoch for a marker of an older epoch than the producer's,
-// ErrCoordinatorFenced for one from a coordinator that has been replaced; those of AppendGuarded.
+// Besides the errors of AppendGuarded, it returns:
+//   - ErrInvalidProducerEpoch if the marker has an older epoch than the producer.
+//   - ErrCoordinatorFenced if the marker comes from a coordinator that has been replaced.
 func (l *Log) AppendMarker(m Marker, leaderEpoch int32) (AppendInfo, error) {
 	b := record.EndTxnBatch(m.ProducerID, m.ProducerEpoch, m.Commit, m.CoordinatorEpoch, l.now().UnixMilli())
 	return l.appendLeader(b, leaderEpoch, Coordinator, nil,
 		producer.AppendOptions{Guard: producer.Unverified, TransactionVersion: m.TransactionVersion})
 }
 
-// StartVerification prepares the first append of a transaction. It returns the Guard to append with
-// once the coordinator has confirmed the transaction; concurrent callers get the same Guard. It
-// returns 0 if the transaction is already open in this epoch, and needs no verification.
+// StartVerification is called before a transaction's first batch is appended to this log. The
+// caller then has the coordinator confirm the transaction, and passes the returned Guard to the
+// append. Concurrent callers get the same Guard. The Guard is 0 if the transaction is already open
+// in this producer epoch, and so needs no verification.
 //
-// sequence is the batch's first sequence number, or -1. adds is true if the coordinator is asked to
-// add the partition to the transaction. Errors: ErrInvalidProducerEpoch, ErrClosed, ErrDirOffline.
+// The sequence argument is the batch's first sequence number, or -1. The adds argument is true if
+// the coordinator is asked to add the partition to the transaction.
+//
+// Errors: ErrInvalidProducerEpoch, ErrClosed, ErrDirOffline.
 func (l *Log) StartVerification(producerID int64, epoch int16, sequence int32, adds bool) (producer.Guard, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

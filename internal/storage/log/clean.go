@@ -49,10 +49,12 @@ func (d Dirtiness) Due(cfg *Config) bool {
 	return d.cleanable > 0 && (d.overdue || d.Ratio() > cfg.MinCleanableRatio)
 }
 
-// Dirtiness returns the part of the log that Clean could compact now. The error is ErrCleanStopped
-// if the log changed during the call, or if it has a remote part: compaction would remove the
-// tombstones of remote records. If skip is not nil and returns true for the log's current
-// conditions, Dirtiness returns ErrCleanStopped without reading the log.
+// Dirtiness returns the part of the log that Clean could compact now. It returns ErrCleanStopped in
+// three cases:
+//   - The log has records in the remote tier. Compaction would remove tombstones while the records
+//     that they delete still exist there.
+//   - The skip function is not nil, and returns true. The log is then not read.
+//   - The log changed during the call.
 func (l Maintenance) Dirtiness(now time.Time, skip func(CleanConditions) bool) (Dirtiness, error) {
 	if l.HasRemotePart() {
 		return Dirtiness{}, ErrCleanStopped
@@ -222,9 +224,9 @@ func (c *cleaning) stopped() bool {
 }
 
 func (c *cleaning) run(d Dirtiness) error {
-	// A record may be removed only if the record that supersedes it is durable. The newer record
-	// may be in another segment, which the swap does not sync. Without this flush, a power failure
-	// could lose both values of the key.
+	// Compaction may remove a record only if the newer record with the same key is durable.
+	// Compaction syncs the segments that it rewrites, but the newer record may be in another
+	// segment. Without this flush, a power failure could lose both values of the key.
 	if err := c.l.Flush(d.To); err != nil {
 		return err
 	}

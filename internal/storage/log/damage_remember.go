@@ -72,8 +72,9 @@ func (l *Log) suspectSegments() (list []*segment) {
 
 // RememberDamage brings the file of damaged segments up to date.
 func (l Maintenance) RememberDamage() {
-	// Without the Damaged callback, the log is not managed by package logdirs, and nobody would
-	// recheck the listed segments after a restart.
+	// Only package logdirs rechecks damaged segments after a restart, and it always sets the
+	// Damaged callback. Without the callback there is no point in saving the list of damaged
+	// segments.
 	if l.o.Damaged == nil {
 		return
 	}

@@ -15,9 +15,9 @@ import (
 var ErrNoFit = errors.New("the batches do not fit the damaged range")
 
 // Repair overwrites a damaged byte range with another replica's batches, which start at d.Offset.
-// This works because replicas store identical bytes unless they were compacted. The batches must
-// line up exactly: either with the end of the segment, or with an intact local batch that is
-// identical to one of them.
+// This works because replicas store identical bytes unless they were compacted. To prove that they
+// fit, the batches must end exactly at the end of the segment, or one of them must equal the intact
+// local batch at its position.
 //
 // If the batches end before the damage does, Repair writes nothing and returns more=true. The
 // caller must then call again with more batches, starting at the same offset. If Repair returns

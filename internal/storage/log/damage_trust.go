@@ -8,16 +8,18 @@ import (
 )
 
 // verifiedRanges records which bytes of a segment are known to be intact. Batches that this process
-// has written or recovered are trusted. All other batches are verified before their first read, so
-// that a flipped bit is never served. The trusted tail of the file is stored as a single position,
-// so the check is cheap for a reader near the end of the log.
+// has written or recovered count as intact. All other batches are verified before their first read,
+// so that a flipped bit is never served.
+//
+// A single file position records where the intact end of the file begins. A reader near the end of
+// the log only needs to compare with that position.
 type verifiedRanges struct {
 	from atomic.Int64 // bytes at and after this position are trusted
 	// transactional is true once a transactional batch has been written to the segment, or found in
 	// it.
 	transactional atomic.Bool
-	// spans lists the verified byte ranges before the position in the from field, sorted and
-	// merged. segment.mu guards it.
+	// spans lists the byte ranges that have been verified, sorted and merged. It covers only the
+	// part of the file before verifiedRanges.from. segment.mu guards it.
 	spans   []span
 	damaged []*Damage // damaged ranges, ascending; guarded by the segment's mu
 	holes   bool      // the indexes were built without the damaged batches; guarded by the segment's mu
@@ -90,8 +92,9 @@ func (s *segment) markVerified(from, to int64) {
 // maxSpans limits the number of verified ranges per segment, which grows with random reads.
 const maxSpans = 64
 
-// forgetChecked marks an idle segment as unverified, because its next read will probably come from
-// the disk instead of the page cache. mu is held.
+// forgetChecked marks an idle segment as unverified, so that the next read checks its batches
+// again. That read will probably come from the disk instead of the page cache, and the bytes on
+// disk may be damaged. mu is held.
 func (s *segment) forgetChecked() {
 	s.trust.spans = nil
 	s.trust.from.Store(s.size.Load())

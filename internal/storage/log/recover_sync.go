@@ -12,16 +12,16 @@ import (
 // Linux's default is 30 seconds.
 const writebackTime = 5 * time.Minute
 
-// needsSync reports whether a recovered log must be synced before it is used.
+// needsSync reports whether a recovered log must be synced before it is used. There are two cases.
 //
-// If the power may have failed, everything above the recovery point must be synced, so that the
-// next recovery reaches the same result. After a mere kill, the records are as safe as they were
-// before; see FlushRecovered.
+// If the log has records above its recovery point, it needs a sync only if the machine may have
+// lost power. The sync ensures that the next recovery reaches the same result. If only the process
+// was killed, the records are as safe as they were before; see FlushRecovered.
 //
-// But the kill may have interrupted a truncation, which lowers the recovery point first and syncs
-// the file last. Without a sync, a power failure could bring back the removed records after new
-// ones. This release marks running truncations (see truncatingFile), but older releases do not. So
-// a recently modified log that ends at its recovery point is synced too.
+// If the log ends at its recovery point, it needs a sync if it was modified recently. The process
+// may have been killed after it truncated the file, but before it synced it. A power failure could
+// then bring back the removed records behind newly appended ones. (A marker file, truncatingFile,
+// normally reveals an interrupted truncation, but older releases do not write it.)
 func (l *Log) needsSync() bool {
 	s := l.active()
 	if l.next > l.o.RecoveryPoint || s.tooLong {
@@ -30,8 +30,9 @@ func (l *Log) needsSync() bool {
 	return l.now().UnixMilli()-s.createdMs < writebackTime.Milliseconds()
 }
 
-// syncEmptied syncs an empty segment that an interrupted truncation may have emptied; see
-// needsSync. It skips a segment with empty index files, which never had records.
+// syncEmptied syncs an empty segment file, because a process may have truncated it and been killed
+// before the sync; see needsSync. If the index files are empty as well, the segment never had
+// records, and needs no sync.
 func (r *recovery) syncEmptied(f vfs.File) error {
 	for _, suffix := range [...]string{logfile.TimeIndexSuffix, logfile.IndexSuffix} {
 		if info, err := r.l.fs.Stat(r.s.path(suffix)); err == nil && info.Size() > 0 {
@@ -41,15 +42,15 @@ func (r *recovery) syncEmptied(f vfs.File) error {
 	return nil
 }
 
-// SyncRecovered makes the result of the recovery durable, as far as needsSync requires. It must be
-// called before the log is used.
+// SyncRecovered syncs the log's files to disk, if log recovery found a sync necessary (see
+// needsSync). It must be called before the log is used.
 func (l Maintenance) SyncRecovered() error {
 	if !l.recovered.Swap(false) {
 		return nil
 	}
 	s, sound := l.active(), l.o.keptAllWrites()
-	// Sync an empty active segment explicitly. A flush may skip it, but its file may have been
-	// truncated.
+	// If the active segment is empty, the flush below may skip it. Sync it here, because it may be
+	// empty as the result of a truncation that is not durable yet.
 	if sound || l.next == s.base {
 		if err := s.sync(false); err != nil {
 			return l.syncFailed(err)

@@ -89,8 +89,8 @@ type TierWait struct {
 type Resumption struct {
 	// After is set if the log must drop its content, and continue after the remote records.
 	After *RemoteState
-	// KeepFrom applies if After is set. The log's old records from this offset on are set aside
-	// instead of deleted.
+	// KeepFrom is used only if the After field is not nil. The local records from this offset on
+	// are then moved out of the log and kept on disk, instead of deleted.
 	KeepFrom int64
 
 	// The transactions that began below this offset have ended, even if the log lacks their

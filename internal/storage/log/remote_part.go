@@ -17,20 +17,20 @@ type remotePart struct {
 	// due is the offset below which records have exceeded the local retention limits.
 	due atomic.Int64
 
-	// These flags say whether the topic uses, or has used, tiered storage:
-	//   - possible: it may have, so the log start offset may lie below the first local segment, now
-	//     or later.
-	//   - confirmed: it is known to have.
+	// The possible flag is true if the topic may be using tiered storage, or may have used it. The
+	// log start offset can then be below the first local segment. The confirmed flag is true if the
+	// topic is known to use or to have used tiered storage.
 	//
-	// Log.mu guards changes of both. See remote_start.go.
+	// Log.mu guards changes of both flags. See remote_start.go.
 	possible  atomic.Bool
 	confirmed atomic.Bool
 
 	// doubted is true if the log start offset may be too high, so that the remote tier may still
 	// have live records below it.
 	doubted atomic.Bool
-	// overruled is the log start offset from Kafka's checkpoint files, if the log was opened with a
-	// lower offset from gregor-remote-part instead. See OverruledStart.
+	// Both Kafka's checkpoint files and the file gregor-remote-part store a log start offset. If
+	// the log was opened with the offset from gregor-remote-part because it was lower, overruled is
+	// the offset from the checkpoint files. See OverruledStart.
 	overruled atomic.Int64
 
 	// The noting mutex guards the noted field and the file gregor-remote-part. It is taken after

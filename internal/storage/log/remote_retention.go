@@ -9,9 +9,12 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// Local retention has two steps, because the retention check must not wait for the object store.
-// DeleteOldSegments only records which uploaded segments are due; see DueEnd. Tiered storage then
-// checks that their copies really exist, and calls DeleteSeen.
+// Deleting local segments that have been uploaded takes two steps, because the retention check must
+// not wait for the object store:
+//
+//  1. DeleteOldSegments only records which segments have exceeded local retention; see DueEnd.
+//  2. Tiered storage checks that the store really has these segments, and calls DeleteSeen, which
+//     deletes them locally.
 
 // SeenCopies is the result of a recent check that the object store has all local records below End.
 type SeenCopies struct {
@@ -58,14 +61,14 @@ func (l *Log) deleteTiered(seen SeenCopies) (int, error) {
 	if n == 0 {
 		return 0, l.writeFailed(l.trySaveRemoteNote())
 	}
-	// The producer state cannot be rebuilt once the records are gone, so make it durable first. A
-	// crash can end the deletion after any segment, so each boundary needs a snapshot. Continue on
-	// a full disk, because the deletion frees space.
+	// The producer state cannot be rebuilt once the records are gone, so sync its snapshots first.
+	// A crash can interrupt the deletion after any segment, so a snapshot is needed at the end of
+	// every segment to be deleted. Continue if the disk is full, because the deletion frees space.
 	if err := l.secureBoundaries(list[:n+1]); err != nil && !logio.IsNoSpace(err) {
 		return 0, err
 	}
-	// The syncs above ran without mu and may have taken long, so takeTiered checks the conditions
-	// again.
+	// secureBoundaries ran without mu and may have taken long, so takeTiered checks again that the
+	// segments may be deleted.
 	snapshots, taken := l.takeTiered(cfg, n, seen)
 	if !taken {
 		return 0, nil
@@ -85,8 +88,8 @@ func (l *Log) countTiered(cfg *Config, seen SeenCopies) (int, error) {
 	if err := l.usable(); err != nil || cfg.provisional {
 		return 0, err
 	}
-	// Load the configuration again under mu. A stale cfg must not discard the remote part after
-	// tiering has been enabled again.
+	// Use the current configuration, and not cfg, which was read before mu was locked. If tiering
+	// has been enabled again since then, cfg would wrongly make the log discard its remote records.
 	if err := l.followTiering(l.config.Load()); err != nil && !logio.Retriable(err) {
 		return 0, l.writeFailed(err)
 	}
@@ -106,8 +109,9 @@ func (l *Log) countTiered(cfg *Config, seen SeenCopies) (int, error) {
 	return min(n, l.countDispensable(cfg, l.seenEnd(seen)), deletionStep), nil
 }
 
-// seenEnd returns the offset below which seen still proves that the records are uploaded. It
-// returns -1 if seen has expired, or if a truncation has replaced the records. mu is held.
+// seenEnd returns the offset below which the records are known to be in the remote store. The
+// argument is the result of an earlier check of the store. seenEnd returns -1 if that result has
+// expired, or if the checked records have since been truncated from the log. mu is held.
 func (l *Log) seenEnd(seen SeenCopies) int64 {
 	if time.Now().After(seen.Until) || l.epochs.forOffset(seen.End-1) != seen.LastEpoch {
 		return -1
@@ -130,9 +134,9 @@ func (l *Log) countDispensable(cfg *Config, stored int64) int {
 // copies reports whether segments are copied to the remote tier, so that local retention applies.
 func (t Tiering) copies() bool { return t.Enabled && !t.CopyDisabled }
 
-// secureBoundaries prepares each segment of list[1:] to become the log's first segment. It flushes
-// the preceding records, which a power failure could otherwise bring back torn. It also makes the
-// producer snapshot at each base offset durable.
+// secureBoundaries prepares for deleting all segments of list except the last one. It flushes them,
+// because a power failure could otherwise bring a deleted segment back with torn contents. It also
+// makes sure that there is a durable producer snapshot at the end of each of them.
 func (l *Log) secureBoundaries(list []*segment) error {
 	if err := l.Flush(list[len(list)-1].base); err != nil {
 		return err
@@ -145,8 +149,9 @@ func (l *Log) secureBoundaries(list []*segment) error {
 	return nil
 }
 
-// secureSnapshot ensures that an intact producer snapshot is durable at the offset end, and
-// rebuilds it from list if necessary. The records of list must be durable.
+// secureSnapshot makes sure that an intact, durable producer snapshot exists at the given end
+// offset. If necessary, it rebuilds the snapshot from the given segments, whose records must
+// already be durable.
 func (l *Log) secureSnapshot(list []*segment, end int64) error {
 	l.mu.Lock()
 	snapshots, unsynced := l.snapshotsAt(end)
@@ -197,9 +202,10 @@ func (l *Log) takeTiered(cfg *Config, n int, seen SeenCopies) (snapshots []int64
 
 // dropTiered deletes the files of the segments that takeTiered has removed.
 func (l *Log) dropTiered(old []*segment, snapshots []int64) error {
-	// Before deleting any segment, save the leader epochs and the file gregor-remote-part, which
-	// show where the log starts. Without them, Open could mistake the first local segment for the
-	// log start. As the leader, this replica would then delete the remote records below it.
+	// Before deleting any segment, save the leader epochs and the file gregor-remote-part. They
+	// record that the log starts in the remote tier. Without them, this replica could take its
+	// first local offset for the log start offset after a restart. As the leader, it would then
+	// delete all earlier records from the remote tier.
 	if err := l.trySaveEpochs(); err != nil {
 		return err
 	}

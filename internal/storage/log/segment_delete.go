@@ -34,9 +34,9 @@ func (l *Log) dropSegments(list []*segment) error {
 	return nil
 }
 
-// dropOldest is like dropSegments, but syncs after each segment. Use it for the first segments of a
-// log. A power failure may undo any subset of unsynced renames, and if it restored a segment
-// without its successor, consumers would silently skip the successor's records.
+// dropOldest is like dropSegments, but syncs the directory after each segment. Use it for the first
+// segments of a log. Without the syncs, a power failure could bring back one deleted segment but
+// not the next. The log would then have a gap, which consumers would silently skip.
 func (l *Log) dropOldest(list []*segment) error {
 	for i := range list {
 		if err := l.dropSegments(list[i : i+1]); err != nil {
@@ -44,9 +44,9 @@ func (l *Log) dropOldest(list []*segment) error {
 		}
 		err := logio.RetryBriefly(func() error { return l.fs.SyncDir(l.dir) })
 		if logio.Retriable(err) {
-			// The sync keeps failing, so delete the remaining segments without it. The log has
-			// already dropped them from memory. If their files stayed, deleting the segments after
-			// them would leave a gap in the log on disk.
+			// Syncing the directory keeps failing, so delete the remaining segments without
+			// syncing. Their files must not stay, because the log has already forgotten them. When
+			// it later deletes newer segments, the files on disk would have a gap in their offsets.
 			return l.dropSegments(list[i+1:])
 		}
 		if err != nil {

@@ -53,8 +53,9 @@ func (r *recent) at(offset, limit int64) (place, bool) {
 	return place{}, false
 }
 
-// before returns the last batch that is within two bounds. The batch must not extend beyond the
-// file position in stop, and its relative offsets must be less than limit.
+// before returns the position of the newest remembered batch that meets both conditions:
+//   - Its end position in the file is at most the stop argument.
+//   - Its last offset, relative to the segment's base offset, is below the limit argument.
 func (r *recent) before(stop, limit int64) (place, bool) {
 	if r == nil {
 		return place{}, false

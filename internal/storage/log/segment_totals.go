@@ -32,9 +32,9 @@ func (l *Log) totalsOf(list *[]*segment) *sealedTotals {
 // sealedBytes returns the size of the sealed segments (*published)[from:to].
 func (l *Log) sealedBytes(published *[]*segment, from, to int) (n int64) {
 	list := *published
-	// With flush.messages=1, appended bytes count towards a segment's size only once they are
-	// flushed. So the size of a rolled segment can still grow. Do not cache it until the visible
-	// log end offset has reached the active segment.
+	// Bypass the cache if the log end offset that readers see has not reached the active segment
+	// yet. The size of the previous segment can then still grow: with flush.messages=1, appended
+	// bytes are added to a segment's size only once they are flushed.
 	if from >= to || l.end.Load() < list[len(list)-1].base {
 		for i := from; i < to; i++ {
 			n += list[i].size.Load()

@@ -23,8 +23,8 @@ type txnIndex struct {
 	// not in memory, this holds only as long as the file's checksum equals the sum field.
 	verified bool
 	sum      uint32
-	// saved is the checksum that the file gregor-txn-checksums had for this index when the log was
-	// opened. It is kept only until useSavedChecksum has used it.
+	// saved is this index's checksum as read from the file gregor-txn-checksums when the log was
+	// opened. It is cleared after its first use, in useSavedChecksum.
 	saved txnChecksum
 }
 

@@ -50,10 +50,12 @@ func (p *Partition) raiseStart(offset int64, epoch int32) (*leader, error) {
 	if err := p.checkDisk(); err != nil {
 		return nil, err
 	}
-	// Hold roleMu across the leadership check and the deletion. Without the lock, a move to another
-	// directory could compare its copy with the log just before the deletion, and then switch to a
-	// copy that still contains the deleted records. Or the replica could become a follower in
-	// between, and get a log start that its new leader does not have.
+	// Hold roleMu across the leadership check and the deletion. That prevents two races:
+	//   - The replica is moving to another log directory. The move could find its copy up to date
+	//     just before the deletion, and then switch to that copy, which still has the deleted
+	//     records.
+	//   - The replica becomes a follower after the check. It would get a higher log start offset
+	//     than its new leader has.
 	p.roleMu.RLock()
 	ld, err := p.leaderIn(epoch)
 	if err == nil {

@@ -20,18 +20,17 @@ const maxSlowSyncs = 2
 // Joining completes the reassignment, and the old replica is deleted. Without the sync, a power
 // failure of the new broker could lose records that had been on disk for months.
 //
-// If one of the old replicas stays, one sync is enough, because that replica has the later records
-// too. Otherwise the follower syncs before each fetch until it has joined. Any fetch may make the
-// leader ask the controller to add the follower to the ISR, and that request may succeed after the
-// follower has lost power.
+// If the reassignment keeps one of the old replicas, one sync is enough, because that replica also
+// has the records that arrive after the sync. Otherwise the new follower syncs before every fetch
+// until it is in the ISR. The reason is that any fetch can cause it to be added to the ISR, even if
+// it loses power right afterwards.
 //
-// The syncs slow the follower down, but it still catches up. The leader holds the high watermark
-// back for a follower that has reached the offset at which the log ended during its previous fetch.
-// It does so for at most replica.lag.time.max.ms. If two syncs take longer than that, the follower
-// stops syncing.
+// The syncs slow the follower down, but it can still reach the high watermark. The leader stops
+// advancing the high watermark for a follower that is only one fetch behind, for at most
+// replica.lag.time.max.ms. If two syncs take longer than that limit, the follower stops syncing.
 type joinSync struct {
-	// hasSynced is set when the leader has answered a fetch, and the whole log has since been seen
-	// to be on disk. Only the fetcher goroutine accesses it.
+	// hasSynced is true once the whole log has been on disk at some moment after the leader's first
+	// fetch response. Only the fetcher goroutine accesses it.
 	hasSynced bool
 	running   atomic.Bool
 	slowSyncs atomic.Int32 // slowSyncs counts consecutive slow syncs.

@@ -25,8 +25,9 @@ func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderSta
 	if err == nil {
 		err = l.SkipMissing(leaderStart)
 	}
-	// A fetch at the high watermark would bring the replica into the ISR although it still lacks
-	// the removed segments.
+	// The next fetch would start at the first offset that is still missing. If that offset has
+	// reached the high watermark, the leader would add this replica to the ISR although its log
+	// still has a gap. So give up filling the gap.
 	if next, _, found := l.NextMissing(); err == nil && found && next >= highWatermark {
 		err = fmt.Errorf("%w: the leader has committed only the records below offset %d", log.ErrNoFit, highWatermark)
 	}
@@ -38,9 +39,10 @@ func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderSta
 	return f.truncateAtHole(l)
 }
 
-// leaveHoleToTier is called when a follower fetches the records of removed segments, but the leader
-// has them only in remote storage. It tries to leave them there, and to keep the local records
-// after the gap. It returns false if the whole log must be replaced instead.
+// leaveHoleToTier handles a follower whose log has a gap because segment files were removed. It is
+// called if the leader has the missing records only in remote storage. The follower then tries to
+// rely on remote storage for these records, and to keep its local records after the gap. The result
+// is false if the whole local log must be replaced instead.
 func (f *follower) leaveHoleToTier(at fetcher.TierStart, state log.RemoteState) (done bool, err error) {
 	l, release, err := f.lockLog()
 	if err != nil {

@@ -15,9 +15,9 @@ import (
 // unacknowledged requests.
 type leader struct {
 	p *Partition
-	// log changes within an epoch when the replica moves to another log directory. No append runs
-	// at that moment. A read of the old log fails with log.ErrClosed, and is repeated (see
-	// awaitSwitch).
+	// The log field is replaced when the replica moves to another log directory, even within a
+	// leader epoch. No append runs during the replacement. A read that still uses the old log fails
+	// with log.ErrClosed, and is retried (see awaitSwitch).
 	log   atomic.Pointer[log.Log]
 	epoch int32
 	start int64 // start is the log end offset at which the epoch began.
@@ -26,8 +26,9 @@ type leader struct {
 	// wait is not nil while the new leader waits to learn whether tiered storage has newer records
 	// than its log. It serves no requests during that time.
 	wait atomic.Pointer[log.TierWait]
-	// continued records at which offset this leader resumed writing, after it waited to learn
-	// whether tiered storage has newer records than its log.
+	// A new leader may have to check whether tiered storage has newer records than its log before
+	// it accepts writes. continued records the offset at which its own records begin after that
+	// check.
 	continued atomic.Pointer[log.Continuation]
 	// doubts holds, by producer id, the open transactions whose commit or abort marker may be
 	// missing from this log, for example after an unclean election. The map does not change once
@@ -49,9 +50,10 @@ type leader struct {
 	deletions ackQueue
 	// flushes holds the acks=1 requests that wait for an fsync (flush.messages=1).
 	flushes ackQueue
-	// recovering is set while the metadata shows this tiered partition's leader as RECOVERING. The
-	// leader must end that state with an AlterPartition request. Otherwise the next leader would
-	// also have to compare its log with tiered storage before serving requests.
+	// recovering is true while the leader recovery state of this tiered partition is RECOVERING. In
+	// that state, every new leader must compare its log with tiered storage before it serves
+	// requests. So this leader ends the state with an AlterPartition request, to spare its
+	// successor the comparison.
 	recovering bool
 	resigned   bool
 	last       int64 // last is the high watermark at the time of the resignation.
@@ -108,8 +110,9 @@ func newLeader(p *Partition, l *log.Log, m *metadata.Partition) *leader {
 	return ld
 }
 
-// update applies replicas and ISR from the metadata, within the same leader epoch. The controller's
-// answer to a proposal can be newer; then older metadata is ignored.
+// update applies the replica list and the ISR from the metadata, within the same leader epoch. It
+// ignores the metadata if the leader already knows a newer partition epoch from an AlterPartition
+// response.
 func (ld *leader) update(m *metadata.Partition) {
 	ld.mu.Lock()
 	if m.PartitionEpoch < ld.partitionEpoch || ld.resigned {
@@ -189,9 +192,10 @@ func (ld *leader) now() time.Time {
 	return ld.p.manager.now()
 }
 
-// startLagTimers starts the lag timer of the followers that were fully caught up until the log
-// grew. The time of their last fetch cannot be used, because incremental fetches omit idle
-// partitions. ld.mu is held.
+// startLagTimers checks whether the log has grown. If so, the followers that had all earlier
+// records count as caught up until now, and their replica.lag.time.max.ms starts to run. Measuring
+// from their last fetch would be wrong, because incremental fetches omit idle partitions. ld.mu is
+// held.
 func (ld *leader) startLagTimers(now time.Time) {
 	end := ld.log.Load().EndOffset()
 	if end <= ld.seenEnd {
@@ -208,8 +212,9 @@ func (ld *leader) startLagTimers(now time.Time) {
 // settle updates the high watermark and the waiting requests after a change of the log end, the
 // followers or the ISR. ld.mu is held.
 func (ld *leader) settle(now time.Time, todo *effects) {
-	// A resigned leader must not touch the high watermark. The replica may be a follower by now,
-	// with other records at the offsets that the old followers have confirmed.
+	// A resigned leader must not touch the high watermark. By now this replica may follow another
+	// leader, which may have replaced some of its records. The offsets that its former followers
+	// confirmed say nothing about the new records.
 	if ld.resigned {
 		return
 	}
@@ -240,8 +245,9 @@ func (ld *leader) nextHighWatermark(now time.Time) int64 {
 	if len(ld.isr) < ld.minISR() {
 		return ld.inheritedEnd()
 	}
-	// The controller still believes that a replica which has left the ISR has every committed
-	// record. Commits must wait until the controller has marked that replica as behind.
+	// After a replica has left the ISR, the controller may still believe that it has every
+	// committed record. Commit nothing more until the controller has recorded that the replica is
+	// behind.
 	if ld.departures.holdCommits() {
 		return -1
 	}
@@ -252,12 +258,12 @@ func (ld *leader) nextHighWatermark(now time.Time) int64 {
 		if r == nil || r.endOffset >= hw {
 			continue
 		}
-		// Wait for the members of both the ISR and the proposed ISR, because the leader cannot know
-		// which of the two the controller has. A member that has not fetched in this epoch has the
-		// end offset -1, and so blocks all commits.
-		//
-		// Also wait for an eligible follower that is nearly caught up. Under steady writes it could
-		// otherwise never reach the high watermark, and never join.
+		// The high watermark waits for two kinds of followers:
+		//   - Members of the ISR, or of the ISR that the leader has proposed. The leader cannot
+		//     know which of the two the controller has. A member that has not fetched in this epoch
+		//     has the end offset -1, and so blocks all commits.
+		//   - Followers that are allowed to join the ISR and have nearly caught up. Under steady
+		//     writes they could otherwise never reach the high watermark, and so never join.
 		if ld.inMaximal(id) || r.caughtUp(end, now, ld.p.manager.lag()) && ld.eligible(id, r) {
 			hw = r.endOffset
 		}

@@ -102,9 +102,9 @@ func (m *Manager) logForEmptyReplica(p *Partition, mp *metadata.Partition, empty
 			"%w: it has failed, and the replica may be in it; repair the disk, or take it out of log.dirs, and restart the broker",
 			log.ErrDirOffline)
 	}
-	// Check whether this replica is known to have lost its log, before a stray log of the partition
-	// is put back into use. The stray log may be much older than the lost log, and must not pass
-	// for a complete replica.
+	// The code below may put a stray log of this partition back into use. So first check whether
+	// the replica has lost its real log. The stray log may be much older than the lost log, and
+	// must not count as a complete replica.
 	lost := m.isLost(p, mp, empty) || empty == nil && metadata.IsLostDir(mp.Dir(m.o.NodeID)) && m.mayBeLost(p, mp)
 	if lost {
 		if err := m.replaceLost(p, mp); err != nil {
@@ -120,8 +120,9 @@ func (m *Manager) logForEmptyReplica(p *Partition, mp *metadata.Partition, empty
 	if l := m.o.Dirs.Get(p.topic, p.index); l != nil {
 		return l, nil
 	}
-	// The topic is being restored from the trash, but this broker has not kept its log. An empty
-	// log would be mistaken for the restored log.
+	// The deleted topic is being restored from the trash, but this broker no longer has the
+	// partition's log. Report the log as lost. A new, empty log would look like a successfully
+	// restored one.
 	if mp.IsComingBack() {
 		m.losses.add(p, true)
 		return nil, ErrLogLost

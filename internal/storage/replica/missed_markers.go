@@ -6,9 +6,12 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// A log can miss the marker of a transaction if the log was in the trash, if the metadata was
-// recovered, or if an election was not clean. A new leader therefore examines the transactions that
-// have been open since before such an event.
+// A log may lack the commit or abort marker of a transaction after any of these events:
+//   - The topic was deleted, and later restored from the trash.
+//   - The cluster metadata was recovered after a loss.
+//   - The partition had an unclean election.
+//
+// A new leader therefore examines the open transactions that began before the event.
 
 // openTxn is a transaction that is open in a log.
 type openTxn struct {
@@ -18,8 +21,9 @@ type openTxn struct {
 	firstEpoch int32
 }
 
-// openTransactions returns the open transactions of a log, or nil if nothing in the partition's
-// history can have lost a marker. l and mp may be nil.
+// openTransactions returns the open transactions of a log, so that they can be checked for missing
+// markers. It returns nil if the partition has never had an event that can lose a marker, such as
+// an unclean election. l and mp may be nil.
 func openTransactions(l *log.Log, mp *metadata.Partition) (open []openTxn) {
 	if l == nil || mp == nil || max(mp.PresentSince(), mp.CleanSince()) == 0 {
 		return nil
@@ -53,15 +57,16 @@ func (t openTxn) entry(c *metadata.PartitionComeback) metadata.OpenTxn {
 // It must run before any client appends, because a new record would become part of its producer's
 // old transaction.
 func (p *Partition) beginEpoch(l *log.Log, mp *metadata.Partition) ([]*Doubt, error) {
-	// List the transactions before assigning the epoch, because a log without records keeps only
-	// its latest epoch.
+	// List the open transactions first, because that looks up the leader epochs in which they
+	// began. If the log has no records, AssignEpoch discards all earlier epochs.
 	open := openTransactions(l, mp)
 	if err := l.AssignEpoch(mp.LeaderEpoch, l.EndOffset()); err != nil {
 		return nil, err
 	}
 	if len(open) > 0 && p.waitFor(l, mp) != nil {
-		// The new leader must first compare its log with the remote store, which may already have
-		// records at the next offsets. The markers are written after that comparison.
+		// Do not append the missing transaction markers yet, because the remote store may already
+		// have records at the next offsets. The new leader appends the markers after it has
+		// compared its log with the store.
 		return nil, nil
 	}
 	return p.appendMissedMarkers(l, mp, open, mp.LeaderEpoch)
@@ -71,8 +76,8 @@ func (p *Partition) beginEpoch(l *log.Log, mp *metadata.Partition) ([]*Doubt, er
 // stored in the cluster metadata. It returns the other transactions that may have missed their
 // markers, so that a coordinator can be asked about them.
 //
-// For a deleted topic that was restored, an outcome can be unknown here only if the operator has
-// accepted the loss. Otherwise the controller elects no leader.
+// If a deleted topic was restored, all outcomes are normally known here. The controller elects a
+// leader despite unknown outcomes only if the operator has accepted the possible loss.
 func (p *Partition) appendMissedMarkers(l *log.Log, mp *metadata.Partition, open []openTxn, leaderEpoch int32) (doubts []*Doubt, _ error) {
 	for _, t := range open {
 		result, writtenAs := metadata.TxnRunning, p.topic

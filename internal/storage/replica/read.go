@@ -109,9 +109,9 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 			return ReadResult{}, err
 		}
 	}
-	// StartInDoubt means that the log start offset may be too high. Read the flag before the
-	// offset. The log corrects the offset before it clears the flag, so a cleared flag then
-	// guarantees a correct offset.
+	// StartInDoubt reports that the log start offset may be too high. Call it before StartOffset.
+	// The log corrects the offset before it clears the flag, so if the flag is false here, the
+	// offset read below is correct.
 	startInDoubt := ld.log.Load().StartInDoubt()
 	res := ReadResult{
 		LogStartOffset:   ld.log.Load().StartOffset(),

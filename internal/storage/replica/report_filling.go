@@ -6,14 +6,14 @@ import (
 )
 
 // A replica that has lost its log gets a new, empty log as soon as another broker is the leader.
-// But after a power failure that leader may be dead too, and may also return without its disk. If
-// the controller took the empty log for a normal one, it would elect this replica. The partition
-// would restart empty, although both disks may only be unmounted.
+// The controller must not take this empty log for a complete one. For example, after a power
+// failure the leader may also come back without its disk. The controller would then elect the empty
+// replica, and the partition would lose all records, although both disks may merely be unmounted.
 //
-// So the broker reports the new log in two stages:
-//   - As lost, until a leader has answered a fetch. Meanwhile the metadata keeps the old log
-//     directory, so that the loss is still known after a restart.
-//   - As unfinished, until it has reached the leader's high watermark.
+// So the broker reports the new log to the controller in two stages:
+//   - The log is "lost" until a leader has answered a fetch. During this stage the metadata keeps
+//     the replica's old log directory, so that the broker still knows of the loss after a restart.
+//   - The log is then "unfinished" until it has reached the leader's high watermark.
 
 // The values of Partition.refill: the stages of filling a log that replaces a lost log.
 const (
@@ -36,10 +36,13 @@ func (m *Manager) awaitsLeader(p *Partition, l *log.Log, mp *metadata.Partition)
 	return p.refill.Load() == refillUnanswered
 }
 
-// noteAnswer records that the leader has answered a fetch without an error, so that a replacement
-// log no longer counts as lost. A response with a diverging epoch counts too. It may be the last
-// response until new records arrive, and min.insync.replicas may block new records until this
-// replica has joined the ISR.
+// noteAnswer is for a follower that has lost its log and is fetching it again. It records that the
+// leader has answered a fetch without an error. From then on, the log is no longer reported as
+// lost.
+//
+// A response with a diverging epoch counts as an answer, because waiting for another could
+// deadlock. The leader may send nothing more until it has new records, and min.insync.replicas may
+// block new records until this follower has joined the ISR.
 func (p *Partition) noteAnswer(l *log.Log) {
 	if p.refill.CompareAndSwap(refillUnanswered, refillRunning) {
 		m := p.manager
@@ -48,9 +51,10 @@ func (p *Partition) noteAnswer(l *log.Log) {
 	}
 }
 
-// noteAppended tracks the progress of a log that replaces a lost log. It records that the leader
-// has answered, and marks the log as complete once it has reached the leader's high watermark. Call
-// it after appending the records of a fetch response that has no diverging epoch.
+// noteAppended tracks the progress of a follower that has lost its log and is fetching it again. It
+// records that the leader has answered. Once the new log has reached the leader's high watermark,
+// it marks the log as complete. Call it after appending the records of a fetch response that has no
+// diverging epoch.
 func (p *Partition) noteAppended(l *log.Log, highWatermark int64) {
 	if p.refill.Load() == refillNone {
 		return

@@ -6,8 +6,8 @@ import "fmt"
 // Each leader then moves its log end past the last remote segment, and its followers start from
 // there like any new replica.
 //
-// Readers are refused until every follower in the ISR has also moved past the remote records,
-// because the restore is declared complete when all leaders answer reads. Producers are refused
+// The restore counts as complete once all leaders answer reads. So a leader refuses reads until
+// every follower in the ISR has moved its log end past the remote records. Producers are refused
 // until the restore is complete.
 
 // checkReadable refuses reads from clients during a restore from the remote store, with the

@@ -100,8 +100,9 @@ func (p *Partition) advanced() {
 	f := p.waiters.onCommitted
 	p.waiters.mu.Unlock()
 	if f != nil {
-		// Only a leader notifies the coordinator. A follower's high watermark may cover other
-		// records than the coordinator appended.
+		// Notify the coordinator only while this replica is the leader. On a follower, the new
+		// leader may have replaced the coordinator's records, so the high watermark does not prove
+		// that they are committed.
 		if ld := p.role.Load().leader; ld != nil {
 			f(ld.highWatermark())
 		}

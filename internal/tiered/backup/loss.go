@@ -10,9 +10,9 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// Loss records that a new leader lacks data that the backup had. Possible causes are a lost disk,
-// an unclean election, or log directories restored from an older copy. All later generations
-// describe a cluster without that data.
+// Loss records that a new leader lacks data that an earlier backup contains. Possible causes are a
+// lost disk, an unclean election, or log directories restored from an older copy. All backups
+// written after the loss lack that data.
 type Loss struct {
 	Before  time.Time `json:"before"`  // time of the last backup that includes the lost data
 	Started time.Time `json:"started"` // start time of the process that detected the loss
@@ -49,9 +49,12 @@ func (l *Loss) HasRecordsOf(topic ID) bool {
 	return l.Unknown || slices.ContainsFunc(l.Logs, func(lost LostLog) bool { return lost.Topic == topic })
 }
 
-// Disowns reports whether a remote segment belongs to the lost data, even if its leader epoch fits
-// the current log. Leader epochs are reused after the metadata was restored from an older copy. For
-// a reused epoch, only the upload time shows whether the segment dates from before the loss.
+// Disowns reports whether a remote segment contains lost data, and so is not part of the current
+// log.
+//
+// The segment's leader epoch alone cannot tell, because epochs are reused after the metadata was
+// restored from an older copy. So Disowns also checks that the segment was uploaded before the
+// loss.
 func (l *Loss) Disowns(s tiered.Segment) bool {
 	return s.EventMs < l.Started.UnixMilli() && slices.ContainsFunc(l.Logs, func(lost LostLog) bool {
 		isSame := lost.Topic == ID(s.Partition.TopicID) && lost.Partition == s.Partition.Index
@@ -59,8 +62,8 @@ func (l *Loss) Disowns(s tiered.Segment) bool {
 	})
 }
 
-// position is how far a partition's log was committed, according to a backup. The leader of
-// leaderEpoch had committed all offsets below the end field.
+// position records how far a partition's log was committed when a backup was taken: the offset
+// after the last committed record, the leader epoch, and the time.
 type position struct {
 	end         int64
 	leaderEpoch int32
@@ -68,11 +71,11 @@ type position struct {
 }
 
 // isLost reports whether the current leader's log lacks records that were committed when a backup
-// was taken. The has argument describes that log.
+// was taken. The last argument holds the log's end offset and leader epochs.
 //
-// Records are lost if the log now ends before saved.end, or if a leader of a later epoch has
-// rewritten those offsets. Normal cleanup is not mistaken for a loss: DeleteRecords and retention
-// cause neither condition, and compaction can only make the epoch of an offset appear lower.
+// Records are lost if the log now ends before saved.end. They are also lost if the offset just
+// before saved.end now has a higher leader epoch, because a later leader has then overwritten it.
+// DeleteRecords, retention and compaction cause neither condition.
 func (l *Loss) isLost(saved position, leaderEpoch int32, has catalog.Lineage) bool {
 	if saved.leaderEpoch > leaderEpoch && saved.at.After(l.Started) {
 		return false // this broker does not know yet that it no longer leads
@@ -80,9 +83,9 @@ func (l *Loss) isLost(saved position, leaderEpoch int32, has catalog.Lineage) bo
 	return has.End < saved.end || has.EpochAt(saved.end-1) > saved.leaderEpoch
 }
 
-// include updates l.Before, the time of the last backup that has all the lost data. savedAt is when
-// one piece of that data was last saved. The latest such time is kept, because pieces that were
-// saved earlier were still in the backup then.
+// include is called for each piece of lost data, with the time at which that piece was last backed
+// up. It keeps the latest of these times in l.Before. The backup of that time has all the lost
+// data, because it still contained the pieces that were saved earlier.
 func (l *Loss) include(savedAt time.Time) {
 	if savedAt.After(l.Before) {
 		l.Before = savedAt.Truncate(time.Millisecond)
@@ -159,8 +162,9 @@ func changedTopics(old, now Shard) (topics []ID) {
 	return topics
 }
 
-// addSchemas records whether the schemas topic has lost records. An empty topic is not reported as
-// a loss, because it never overwrites the schemas in the backup.
+// addSchemas records whether the schemas topic has lost records since the last backup. A completely
+// empty topic is not recorded as a loss, because the next backup then keeps the previously saved
+// schemas anyway.
 func (l *Loss) addSchemas(files []*File, now *Observation) {
 	leader := lastSchemasLeader(files, now.LedSchemas.Topic)
 	if leader == nil || now.LedSchemas.End == 0 {
@@ -182,11 +186,13 @@ func (s *Observation) isRebuiltSince(old *File) bool {
 	return s.MetadataOffset-old.MetadataOffset > rebuildJump
 }
 
-// addSettings records whether topic or group settings were lost since the backup old was written. A
-// changed setting counts as lost only if the metadata was rebuilt, or restored from an older copy.
+// addSettings compares the topic and group settings with an earlier backup, and records whether any
+// were lost. A difference counts as a loss only if the cluster metadata has since been rebuilt, or
+// rolled back to an older copy.
 //
-// A restore shows as a metadata offset that is lower than in a backup from before this broker
-// started. Lag cannot explain that, because a broker catches up with the metadata when it starts.
+// The metadata was rolled back if its offset is now lower than in a backup that predates this
+// broker's start. The broker cannot merely be lagging, because it caught up with the metadata when
+// it started.
 func (l *Loss) addSettings(old *File, now *Observation) {
 	isPutBack := now.MetadataOffset < old.MetadataOffset && old.At.Before(l.Started)
 	if !isPutBack && !now.isRebuiltSince(old) {

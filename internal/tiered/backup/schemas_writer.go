@@ -23,9 +23,10 @@ func (w *Writer) schemasFolders() []string {
 	return schemasFolders(w.o.Cluster().MetadataTopic, w.o.Broker)
 }
 
-// saveSchemas uploads the schemas topic if this broker leads it and it has changed, and sets
-// observed.Schemas. It never reuses a copy from an earlier process, which may be encrypted with a
-// key pair that is being retired.
+// saveSchemas backs up the schemas topic to the remote store if this broker is its leader, and sets
+// observed.Schemas. It skips the upload if this process has already uploaded the same content.
+// After a restart it always uploads, because the earlier upload may be encrypted with a key pair
+// that is being retired.
 func (w *Writer) saveSchemas(ctx context.Context, observed *Observation) error {
 	if observed.LedSchemas.End == 0 {
 		return nil

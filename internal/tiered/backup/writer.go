@@ -122,11 +122,13 @@ func (w *Writer) write(ctx context.Context) error {
 		return err
 	}
 	unsavedSchemas := w.saveSchemas(ctx, observed)
-	// The new file becomes w.last even if the write fails. The store may have accepted the write
-	// anyway, and the new file carries over all entries of the old file that are still needed.
+	// Treat the new backup as the latest one even if writing it fails below, because the store may
+	// have accepted a write that returned an error. Nothing is forgotten: the new backup includes
+	// all entries of the previous one that are still needed.
 	w.last = next(w.last, observed)
-	// The backup is stored as an immutable version, and as a file that each backup overwrites.
-	// Write the immutable version first, so that readers can always fall back to it.
+	// Each backup is stored twice: as an immutable object (a generation), and in an object that the
+	// next backup overwrites. Write the immutable object first, so that readers can always fall
+	// back to it.
 	err = w.addGeneration(ctx)
 	if err != nil {
 		return err

@@ -32,8 +32,10 @@ func (t Token) String() string {
 // No real topic can have this name, because of the colon.
 const tokenTopic = "gregor:owner"
 
-// TokenPartition makes up a topic partition to name in a [Token] record. It chooses one whose
-// records go to partition number home of __remote_log_metadata. That topic has n partitions.
+// TokenPartition invents a topic partition for a [Token] record. Every record in
+// __remote_log_metadata names a topic partition, which determines where the record is stored. The
+// result makes the record go to the partition whose number is the home argument. n is the partition
+// count of __remote_log_metadata.
 func TokenPartition(home, n int32) tiered.Partition {
 	p := tiered.Partition{Topic: tokenTopic}
 	copy(p.TopicID[:], tokenTopic)

@@ -86,8 +86,8 @@ func (e *entry) setRare(rare rareFields) {
 	}
 }
 
-// epochs returns the leader epochs of the segment. A single epoch is stored in room, to avoid an
-// allocation.
+// epochs returns the leader epochs of the segment. If there is only one epoch, the result uses the
+// caller's array, to avoid an allocation.
 func (e *entry) epochs(room *[1]logfile.EpochStart) []logfile.EpochStart {
 	if e.rare != nil && e.rare.epochs != nil {
 		return e.rare.epochs
@@ -129,9 +129,10 @@ func (e *entry) unfinished() int {
 // fills a size class of Go's allocator.
 const fanOut = 56
 
-// node is a node of a copy-on-write B+ tree. Each snapshot of the tree (a View) increments a
-// generation number, and nodes from earlier generations are immutable. So the next change copies
-// the nodes from the root to its leaf: about 5 KiB, however many segments there are.
+// node is a node of a copy-on-write B+ tree. Taking a snapshot of the tree (a View) starts a new
+// generation, and nodes of earlier generations are immutable. A change after a snapshot therefore
+// copies the path from the root to the changed leaf. That is about 5 KiB, however many segments
+// there are.
 //
 // A node is removed when it is empty, and is never merged with another. Segments are deleted oldest
 // first, so few nodes stay partly filled.

@@ -47,11 +47,12 @@ func (f *Feed) Add(ctx context.Context, s tiered.Segment) error {
 	return f.checkState(s)
 }
 
-// Update records the State and Custom of each given segment, and returns once the records are
-// committed and visible in View. The feed sets Broker and EventMs. The error wraps
-// [catalog.ErrIgnored] if a segment did not reach the requested state, unless a requested deletion
-// is already complete. After any error, some records may have been committed or may still be
-// committed.
+// Update writes the State and Custom fields of each segment to __remote_log_metadata. It fills in
+// Broker and EventMs itself. It returns once the records are committed and visible in View.
+//
+// The error wraps [catalog.ErrIgnored] if a segment did not reach the requested state. Deleting a
+// segment that is already gone is not an error. After any error, some records may have been
+// committed or may still be committed.
 func (f *Feed) Update(ctx context.Context, segments ...tiered.Segment) error {
 	for len(segments) > 0 {
 		p := segments[0].Partition
@@ -119,8 +120,9 @@ func (f *Feed) checkState(want tiered.Segment) error {
 	return fmt.Errorf("%w: segment %s of %s is deleted or not known", catalog.ErrIgnored, want.ID, want.Partition)
 }
 
-// appendUntilDone appends records, with retries. Late duplicates of the records must be harmless.
-// That holds for updates, because a segment never returns to an earlier state.
+// appendUntilDone appends records, with retries. A retry can leave a duplicate later in the log, so
+// the records must be safe to apply twice. Updates of a segment's state are safe, because a segment
+// never returns to an earlier state.
 func (f *Feed) appendUntilDone(ctx context.Context, p tiered.Partition, values [][]byte) error {
 	ctx, cancel := f.withTimeout(ctx)
 	defer cancel()

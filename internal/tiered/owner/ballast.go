@@ -17,13 +17,14 @@ import (
 
 const (
 	ballastName = Folder + "ballast"
-	// ballastBytes is the size of the filler object. Deleting it makes room for an ownership object
-	// that lists about a thousand brokers.
+	// ballastBytes is the size of the filler object that is deleted when the remote store is full.
+	// That frees enough space to write a gregor/owner.json that lists about a thousand brokers.
 	ballastBytes = 256 << 10
 )
 
-// keepBallast stores the ballast, a filler object that can be deleted to free space in a full
-// store. It recreates the object after dropBallast, until ctx ends.
+// keepBallast keeps a filler object, the ballast, in the remote store until ctx ends. When the
+// store is full, dropBallast deletes the object to free space, and keepBallast later creates it
+// again.
 func (g *Guard) keepBallast(ctx context.Context) {
 	for ctx.Err() == nil {
 		if !g.hasBallast.Swap(true) && g.storeBallast(ctx) != nil {
@@ -47,9 +48,9 @@ func (g *Guard) storeBallast(ctx context.Context) error {
 	return g.Store.Put(ctx, g.Prefix+ballastName, incompressible, ballastBytes)
 }
 
-// dropBallast deletes the filler object to free space in the remote store. Stores have no common
-// error code for being full. So it is called whenever the object that names the store's owner can
-// be read, but not written.
+// dropBallast deletes the filler object to free space in a remote store that seems to be full.
+// Object stores have no common error code for being full. So the caller assumes a full store
+// whenever it can read gregor/owner.json, but cannot write it.
 func (g *Guard) dropBallast(ctx context.Context) {
 	_ = g.Store.Delete(ctx, g.Prefix+ballastName) // the caller reports the failed write
 	g.hasBallast.Store(false)

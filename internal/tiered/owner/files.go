@@ -13,13 +13,14 @@ import (
 )
 
 // A clone is a cluster started from copies of another cluster's log directories. It must not write
-// to the original's remote store. If the original is stopped, the clone's data is up to date, and
-// no running broker can refuse it. Only the inodes differ, because cp, tar and rsync create new
-// files.
+// to the original's remote store. A clone is hard to detect while the original is stopped: its data
+// is up to date, and no broker of the original can object. Only the inode numbers differ, because
+// cp, tar and rsync create new files.
 //
-// So if no broker with write access responds, a new process takes over only if it runs on the very
-// files of such a broker. Any other process waits until such a broker or the operator grants it
-// access. Only the operator knows whether the cluster was cloned or moved.
+// A starting broker gets write access to the store from a broker that already has access. If none
+// of those brokers responds, it may take over only if its files have the same inodes as the files
+// of one of them. Otherwise it waits until one of them, or the operator, grants it access. Only the
+// operator knows whether the cluster was cloned or moved.
 
 // AnyDirectoriesName is the key, relative to the prefix, of a marker object. If it exists, brokers
 // skip the check that their log directories are the originals and not copies.
@@ -71,9 +72,10 @@ func (f Files) overlaps(other Files) bool {
 // gregor/owner.json (the claim argument) must list an earlier process with the same broker id and
 // the same files. That process must also have had the same address, or the same machine or mount.
 func (e *Evidence) checkFiles(ctx context.Context, claim Claim) error {
-	// A process that fails this check needs a running broker to grant it write access. A broker
-	// that was downgraded to an older release cannot do that. So skip the check if such a broker of
-	// this cluster already uses the store. checkOlderRelease verifies that it is really running.
+	// The code below checks that this broker's log directories are not copies. If that fails, only
+	// a running broker can vouch for this one, and older releases do not support vouching. So skip
+	// the check if one of the brokers with write access has been downgraded to an older release.
+	// checkOlderRelease verifies that the downgraded broker is really running.
 	if e.hasRolledBackWriter(claim) {
 		return nil
 	}
@@ -91,9 +93,9 @@ func (e *Evidence) checkFiles(ctx context.Context, claim Claim) error {
 	return e.refuseCopy(ctx, refusal, "gregor tiered claim --own-topics --execute")
 }
 
-// checkAgeOfFiles detects cloned log directories if gregor/owner.json comes from an older release,
-// which records no inodes in it. If all files were created after the cluster's last backup, they
-// must be copies.
+// checkAgeOfFiles detects cloned log directories by the age of their files. If all files were
+// created after the cluster's last backup, they must be copies. This is the fallback for a
+// gregor/owner.json that an older release wrote, which has no inode numbers to compare.
 func (e *Evidence) checkAgeOfFiles(ctx context.Context, lastBackup time.Time) error {
 	limit := lastBackup
 	if limit.Nanosecond() == 0 {

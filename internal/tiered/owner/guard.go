@@ -27,8 +27,8 @@ const (
 	shortestPause = 50 * time.Millisecond
 )
 
-// ErrClusterUnknown means that the cluster has no identity yet, because that includes the id of
-// __remote_log_metadata.
+// ErrClusterUnknown means that __remote_log_metadata does not exist yet. The cluster needs the id
+// of that topic to identify itself as the owner of the remote store.
 var ErrClusterUnknown = errors.New("the topic __remote_log_metadata does not exist yet")
 
 // Options are the settings of a Guard.
@@ -119,8 +119,8 @@ func (g *Guard) pauseAfter(err error) time.Duration {
 	case err == nil || errors.Is(err, ErrWaiting):
 		return time.Until(last.expires) + time.Millisecond
 	case IsRefusal(err) && last.claim.Free():
-		// Wait longer, because each attempt to become the owner lists the store, which is
-		// expensive.
+		// The key prefix in the remote store has no owner, but this cluster was not allowed to take
+		// it. Retry less often, because each attempt lists the store's objects, which is expensive.
 		return 6 * g.Lease
 	}
 	return g.Lease
@@ -130,10 +130,10 @@ func (g *Guard) pauseAfter(err error) time.Duration {
 // gregor/owner.json, which names the cluster that owns the key prefix. If there is no owner, this
 // cluster becomes the owner. Call Allow immediately before each write or deletion.
 //
-// The result is cached for a period called the lease. The lease counts from the start of the read,
-// and owner.json limits its length. So if another cluster takes over, Allow fails at most one lease
-// later, regardless of this broker's settings and wall clock. A restore waits that long after a
-// takeover.
+// The result is cached for a period called the lease, which starts when Allow begins to read
+// owner.json. The maximum lease is stored in owner.json itself, so it does not depend on this
+// broker's settings. A cluster that takes the prefix over for a restore waits for one lease. After
+// that, Allow is certain to fail in the old cluster.
 func (g *Guard) Allow(ctx context.Context) error {
 	asked := time.Now()
 	cluster := g.Cluster()

@@ -20,8 +20,8 @@ const (
 type download struct {
 	job      *job
 	contents *contents
-	// The pages in [next, after) remain to be read. The bytes of already cached pages are
-	// discarded.
+	// [next, after) are the numbers of the cache pages that remain to be downloaded. If one of them
+	// is already cached, its downloaded bytes are discarded.
 	next, after int64
 	loads       map[int64]*page
 	held        []*page // pages that must not be evicted until the download ends
@@ -92,9 +92,9 @@ func (r *Reader) startDownload(j *job, now time.Time, lease time.Duration) bool 
 	return true
 }
 
-// runOf returns the range [first, after) of a segment's cache pages that j downloads. The range
-// covers all pages that the read needs and that are not cached. To read ahead, it then continues
-// over further uncached pages, up to a total of about j.run bytes.
+// runOf chooses which pages of a remote segment the job downloads into the cache. It returns them
+// as the range [first, after). The range covers all uncached pages that the read needs. It then
+// extends over further uncached pages as read-ahead, up to a total of about j.run bytes.
 func (r *Reader) runOf(j *job) (first, after int64) {
 	s := j.segment
 	if s.contents == nil {
@@ -166,9 +166,9 @@ func (r *Reader) endDownload(d *download, err error) {
 	defer r.mu.Unlock()
 	now := time.Now()
 	s := d.job.segment
-	// A consumer that also reads local partitions gets its response at once, and collects the
-	// downloaded records with a later fetch. If it fetches rarely, they could be evicted from the
-	// cache every time before it returns. So keep them longer.
+	// A fetch that also finds local records is answered without waiting for the download. The
+	// consumer gets the downloaded records with a later fetch. If it fetches rarely, the cache
+	// could evict them before that, again and again. So cache them longer for such a consumer.
 	isForSlowConsumer := s.lostUnread && !d.job.isAhead && d.job.waiters.Load() == 0
 	for _, p := range d.held {
 		p.holders--

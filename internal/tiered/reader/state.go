@@ -18,12 +18,12 @@ import (
 // is separate from that for consumers' reads, so StateAt never queues behind them.
 const concurrentStates = 16
 
-// StateAt returns the leader epochs and the producer state that a replica needs to continue after a
-// remote segment. It uses the completely uploaded segment that contains offset in the given leader
-// epoch. The caller must set the result's Start field.
+// StateAt returns the leader epochs and the producer state at the end of a remote segment, so that
+// a replica can start its local log there. It uses the completely uploaded segment that contains
+// the given offset in the given leader epoch. The caller must set the result's Start field.
 //
-// The local records of l matter only for the result's LacksBelow field, which tells whether the
-// remote store lacks any of them.
+// StateAt also checks whether l has local records that the remote store lacks, and reports that in
+// the result's LacksBelow field.
 func (r *Reader) StateAt(ctx context.Context, l tiered.Log, offset int64, epoch int32) (log.RemoteState, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -59,9 +59,10 @@ func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 	}
 	var state log.RemoteState
 	_, err = r.useAnyCopy(finished, offset, copiesWithState(view, finished, offset), func(s tiered.Segment) (log.Pending, error) {
-		// If the wanted segment is lost, s is another remote segment with the same record. s may
-		// end later. The replica continues after s, so it never stores the additional records
-		// locally. Check now that the remote store can serve them.
+		// If the wanted segment is lost, s is a substitute: another remote segment that contains
+		// the offset. The replica's local log will start after s. So if s ends later than the
+		// wanted segment, the replica skips more records. Check first that the remote store can
+		// serve them.
 		if s.Last > finished.Last {
 			if err := r.probe(ctx, s); err != nil {
 				return nil, err
@@ -76,11 +77,11 @@ func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 	return state, err
 }
 
-// copiesWithState yields substitutes for a remote segment that is lost. A replica can take its
-// leader epochs and producer state from a substitute instead. A substitute meets two conditions:
-//   - It has the same record at offset as the lost segment.
-//   - All its later records are in completely uploaded segments. The replica continues after the
-//     substitute, so it will not store them locally.
+// copiesWithState yields remote segments that can stand in for a lost one, as the source of a
+// replica's leader epochs and producer state. Each of them meets two conditions:
+//   - At the given offset, it has the same record as the lost segment.
+//   - All its records after that offset are available in completely uploaded segments. The replica
+//     will not have them locally, because its log will start after the chosen segment.
 func copiesWithState(view catalog.View, finished tiered.Segment, offset int64) iter.Seq[tiered.Segment] {
 	rest := func(s tiered.Segment) catalog.Lineage {
 		return catalog.Lineage{Epochs: s.Epochs, Start: offset, End: s.Last + 1}

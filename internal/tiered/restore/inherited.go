@@ -12,11 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// validate asks the cluster whether it accepts t, and returns the topic's effective settings. Where
-// the old cluster had a different default, it sets the old value explicitly in t.Settings.
+// validate asks the cluster whether the topic t could be created, and returns the topic's effective
+// settings. If a default differs from the default in the backed-up cluster, validate adds the
+// backed-up value to t.Settings.
 //
-// The response contains the controller's defaults, but a broker, possibly offline, may have
-// different defaults. So the settings that delete records are always set explicitly.
+// The cleanup policy and the retention limits are added even if the defaults seem equal. The
+// response shows only the controller's defaults, and a broker with other defaults could delete
+// records.
 func (r *restorer) validate(ctx context.Context, plan *Plan, t *Topic, saved *backup.Saved) (map[string]string, error) {
 	inherited := inheritedBy(t, saved)
 	for _, key := range []string{cleanupPolicyKey, retentionKey, retentionBytesKey} {
@@ -31,9 +33,9 @@ func (r *restorer) validate(ctx context.Context, plan *Plan, t *Topic, saved *ba
 	}
 	var kept []string
 	for _, key := range slices.Sorted(maps.Keys(inherited)) {
-		// Keep the old cluster's default where the new cluster's differs. If validation failed, the
-		// new cluster's defaults are unknown and may have caused the failure, so keep all the old
-		// ones.
+		// If the backed-up cluster had a different default than this cluster, set its value
+		// explicitly on the topic. If the validation failed, set all of its values: this cluster's
+		// defaults are then unknown, and may have caused the failure.
 		if now, isKnown := effective[key]; isKnown && now != inherited[key] || err != nil && inherited[key] != "" {
 			t.Settings[key] = inherited[key]
 			kept = append(kept, key+"="+inherited[key])

@@ -30,7 +30,7 @@ func (r *restorer) planSchemas(ctx context.Context, plan *Plan, due []*candidate
 	sources := r.schemasSources(plan, due)
 	readable, err := r.readSchemas(ctx, sources)
 	// Reserve the schema ids that the old cluster may have used, even if the backup has no schemas.
-	// Its first schema may have been registered after the last backup.
+	// The old cluster may have registered its first schema after its last backup.
 	r.usedSchemaIDs = usedIDs(readable, r.formerClusters())
 	if len(sources) == 0 {
 		return due
@@ -134,8 +134,9 @@ func (r *restorer) lackingSchemas(ctx context.Context, plan *Plan, sources []sch
 	// CreateTopics requests reserves them, but older controllers ignore that field. So also reserve
 	// them with records in the schemas topic.
 	//
-	// A read-only restore must not write these records. The original cluster is still adding
-	// schemas, and a later real restore needs the next offsets of the topic for them.
+	// A read-only restore must not write these records, because the original cluster is still
+	// adding schemas. A later full restore must copy those schemas to the offsets that the records
+	// would occupy.
 	if !r.ReadOnly {
 		s.skips = present.state().SkipIDs(r.usedSchemaIDs)
 		s.SkippedTo = r.usedSchemaIDs[subjects.DefaultContext]
@@ -208,9 +209,9 @@ func newSchemasTopic(saved *backup.SavedSchemas, replicas int16) *admin.NewTopic
 	return t
 }
 
-// trialOf returns the topic to send in a validate-only request. It omits the schema validation
-// settings if the schemas topic has yet to be created, because a cluster without a registry rejects
-// them until then.
+// trialOf returns t in the form to send in a validate-only CreateTopics request. It omits the
+// schema validation settings if the restore has yet to create the schemas topic. A cluster rejects
+// these settings while it has neither a schema registry nor that topic.
 func (p *Plan) trialOf(t *Topic) admin.NewTopic {
 	trial := t.newTopic()
 	if p.Schemas != nil && p.Schemas.create != nil {

@@ -40,9 +40,9 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 	}
 	copied := f.localStart
 	if viewErr != nil || f.mode == switchedOff {
-		// Make the log forget up to which offset it is uploaded, because that may no longer be
-		// true. The catalog may be reloading after it lost records. Or tiering is disabled, and the
-		// remote segments are being deleted.
+		// Make the log count none of its records as uploaded, because the remote segments cannot be
+		// relied on. Either the segment catalog is unavailable, and may have lost records, or
+		// tiering is disabled, and the segments are being deleted.
 		l.SetCopied(-1, -1)
 	} else {
 		copied = copiedEnd(f)
@@ -55,8 +55,9 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 		}
 	}
 	if copied == f.highWatermark && copied > f.localStart {
-		// The value of copied never exceeds the high watermark, although the remote store may
-		// already have later records. So compute it again when the last stable offset passes it.
+		// The uploaded offset (copied) is capped at this replica's high watermark, so the remote
+		// store may already have later records. Check the partition again once the last stable
+		// offset has passed the uploaded offset.
 		p.awaited.Store(copied + 1)
 	}
 	if !f.role.Leads {
@@ -76,8 +77,8 @@ func setCopied(l *log.Log, f facts, end int64) {
 		l.SetCopied(end, f.lineage.EpochAt(end-1))
 	}
 	if l.Copied() > end {
-		// The log has ignored the call above, because the epoch did not match. Its uploaded offset
-		// is still too high, so reset it.
+		// SetCopied has ignored the call above, because the leader epoch did not match. The log
+		// still counts too many records as uploaded, so make it count none.
 		l.SetCopied(-1, -1)
 	}
 }
@@ -131,8 +132,9 @@ func nextSegment(l *log.Log, f facts, copied int64) (next log.SealedSegment, due
 	return next, copyIsDue(f, next, newerBytes), nil
 }
 
-// surveyDeletions plans a leader's deletions, queues them, and records the findings. Planning may
-// visit all segments of the partition, so it runs at most once per poll.
+// surveyDeletions runs on the leader. It works out which remote segments must be deleted, queues
+// their deletion, and updates the partition's metrics and health problems. That may visit all
+// segments of the partition, so the work is postponed if it was done very recently.
 func (t *Tasks) surveyDeletions(p *partition, f facts) {
 	began := time.Now()
 	if began.Sub(p.plannedAt) < min(pollInterval, t.o.Interval)/2 {

@@ -11,9 +11,10 @@ import (
 // disabled. It first announces the deletion in the catalog (see notice.go). Later steps delete the
 // objects.
 func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
-	// The deletion is first announced in the catalog, and then recorded there. Other replicas treat
-	// the announcement as expired after a while. One deadline covers both steps, so that a paused
-	// process cannot record the deletion after that.
+	// The segment catalog gets two writes below: an announcement of the deletion, and then the
+	// DeleteStarted records. Other replicas consider an announcement expired after a while. Both
+	// writes share one deadline, so that a process that was paused cannot write the records after
+	// its announcement has expired.
 	ctx, cancel := context.WithTimeout(ctx, 3*catalogTimeout)
 	defer cancel()
 	if err := t.allowDeletion(ctx, p.id); err != nil {
@@ -31,9 +32,9 @@ func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
 			marks = append(marks, s)
 		}
 	}
-	// A notice is a catalog entry that announces this deletion. Marking it as deleted tells the
-	// replicas that no more deletion records will follow. The catalog commits records in order, so
-	// the notices must come last.
+	// A notice is an entry in the segment catalog that warns the other replicas of a coming
+	// deletion. Marking the notice itself as deleted tells them that all segments have been marked.
+	// So the notices must be written after the segments.
 	marks = append(marks, openNotices(f.view)...)
 	marks = append(marks, notice)
 	if err := t.record(ctx, tiered.DeleteStarted, marks...); err != nil {
@@ -43,9 +44,9 @@ func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
 	return nil
 }
 
-// giveNotice commits the catalog entry that announces the deletion of the remote segments, and
-// reports whether tiering was still disabled afterwards. If so, the announcement is in the catalog
-// before tiering can be enabled again.
+// giveNotice announces in the segment catalog that the partition's remote segments will be deleted.
+// It then checks the current metadata, and reports whether tiering is still disabled. If so,
+// deleting is safe: should tiering be enabled again later, the replicas will find the announcement.
 func (t *Tasks) giveNotice(ctx context.Context, p *partition, f facts, notice tiered.Segment) (isOff bool, err error) {
 	err = writeCatalog(ctx, func(ctx context.Context) error { return t.o.Catalog.Add(ctx, notice) })
 	if err != nil {

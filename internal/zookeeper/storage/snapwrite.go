@@ -122,10 +122,12 @@ func (w *SnapshotWriter) Finish(last int64, d *Digest) error {
 			return err
 		}
 	}
-	// Sync the transaction log up to the given zxid before the snapshot gets its final name. The
-	// snapshot may contain only a part of a transaction, such as one node of a multi, and relies on
-	// the replay to complete it. If a crash lost that transaction from the log, the partial effect
-	// would stay in the tree, and the zxid would be assigned again.
+	// Wait until the transaction log is synced up to the snapshot's newest zxid, and only then give
+	// the snapshot its final name.
+	//
+	// The snapshot may contain only part of a transaction, such as one znode of a multi. Replaying
+	// the log supplies the rest. If a crash lost the transaction from the log, it would stay half
+	// applied, and its zxid would be assigned again.
 	return w.file.CommitAfter(func() error { return w.wait(last) })
 }
 

@@ -85,8 +85,9 @@ func (w *worker) execute(d policy.Decision) (run.Result, error) {
 		if !announced && (len(p.Moves) > 0 || d.Action == policy.CleanUp) {
 			announced = true
 			if len(p.Moves) > 0 {
-				// A failure that equals the previous one is normally not logged. Now that moves
-				// begin, forget the previous failure, so that the next one is logged in any case.
+				// A failure is not logged if it repeats the previous one. This attempt has got as
+				// far as moving replicas, so forget the previous failure, and log the next one in
+				// any case.
 				delete(w.lastFailure, d.Action)
 			}
 			w.announce(d, p)

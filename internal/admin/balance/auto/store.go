@@ -26,8 +26,9 @@ func (w *worker) storeStates() {
 	}
 }
 
-// storeReplacements updates the setting that counts how many times each broker's replicas were
-// replaced. A failed update is retried after the next check of the cluster.
+// storeReplacements saves, for each broker, how many times the balancer has replaced its replicas.
+// The counts are stored in a dynamic setting. A failed update is retried after the next check of
+// the cluster.
 func (w *worker) storeReplacements() {
 	settings := w.settings()
 	var counts, stored map[int32]int

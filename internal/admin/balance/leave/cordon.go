@@ -109,9 +109,10 @@ func (s settings) cordoning(dirs []string) (changes []request.ConfigEdit) {
 		return nil
 	}
 	if onlyOurs && slices.Equal(s.inLogDirs(next), s.logDirs()) {
-		// All directories are cordoned now, so write "*" instead of a list. Once this broker has
-		// stopped, other brokers allow only that value to be deleted (see ForgetCordon). Deleting
-		// it undoes nothing of the operator's, because a decommission has set all these cordons.
+		// The decommission has now cordoned all directories, so write "*" instead of a list. After
+		// this broker has stopped, the setting must be deleted through another broker, which allows
+		// that only for "*" (see ForgetCordon). The deletion loses no cordon that the operator has
+		// set, because there is none.
 		return append(changes, setCordon(allDirs))
 	}
 	return append(changes, s.cordonOf(next))
@@ -139,9 +140,9 @@ func (s settings) forgetting(dir string) []request.ConfigEdit {
 	if len(entries) == 0 {
 		return s.uncordoning([]string{dir})
 	}
-	// Also delete the setting which records that a decommission set the cordon, even if the broker
-	// does not list it. While cordoned.log.dirs names an unknown directory, Apache Kafka does not
-	// apply the dynamic settings, and hides this one.
+	// A decommission marks each directory that it cordons with an extra dynamic setting. Delete
+	// that setting even if the broker does not list it, because it may be hidden: Apache Kafka
+	// ignores its dynamic settings while cordoned.log.dirs names an unknown directory.
 	unmark := request.DeleteConfig(markOf(entries[0]))
 	return []request.ConfigEdit{unmark, s.cordonOf(s.cordoned())}
 }
@@ -207,9 +208,11 @@ func Cordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
 }
 
 // ForgetCordon deletes cordoned.log.dirs of a stopped broker, so that a later broker with the same
-// id is not cordoned. A controller always accepts the request. A gregor broker accepts it only if
-// all the directories were cordoned by a decommission (Execute). It then also deletes the settings
-// that record this fact.
+// id is not cordoned.
+//
+// The request can be sent to a controller, which always accepts it, or to a running gregor broker.
+// A broker accepts it only if a decommission ([Execute]) has cordoned all the directories. The
+// broker then also deletes the settings with which the decommission marked them.
 func ForgetCordon(ctx context.Context, to kmsg.Requestor, id int32) error {
 	return alter(ctx, to, id, []request.ConfigEdit{request.DeleteConfig(config.CordonKey)})
 }

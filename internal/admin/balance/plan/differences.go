@@ -8,13 +8,13 @@ import (
 	"gregor/internal/base/words"
 )
 
-// Differences records between which brokers a topic cannot move safely, because the target's
-// settings would retain its records differently. Several topics may share one Differences. A nil
-// value means that all moves are safe.
+// Differences lists the moves of a topic's replicas that are unsafe because of the target broker's
+// settings, such as a shorter retention. Several topics may share one Differences. A nil value
+// means that all moves are safe.
 //
-// Brokers that are down are not compared. They receive no replicas, and their settings need not be
-// preserved: on their return they delete the records that the leader has deleted. So a dead broker
-// never blocks its own replacement.
+// Brokers that are down are not compared, so that a dead broker never blocks its own replacement.
+// This is safe: such a broker is never a target, and a longer retention there protects no records.
+// When the broker returns, it deletes whatever the leader has deleted.
 type Differences struct {
 	Group map[int32]int // Group maps each broker id to a group of brokers with equal settings.
 	// Harms[source][target] is the setting that makes a move between two groups of brokers unsafe,
@@ -57,11 +57,11 @@ func (m *model) differencesOf(p int32) *Differences {
 // retention settings of b with those of the brokers that hold p now. If b is less safe than one of
 // them, it returns the setting and that broker's id.
 //
-// One replica with a shorter retention is enough to lose records. It may become leader after any
-// failure, and the followers then delete the records that it has deleted.
+// One replica with a shorter retention is enough to lose records. If it ever becomes the leader,
+// the followers delete the records that it has deleted.
 //
-// The rule is relaxed when a failed replica must be replaced. Then b is not compared with the
-// followers that stay, because no record is lost if b matches the leader.
+// When a failed replica must be replaced, b is not compared with the followers that stay. Matching
+// the leader is enough to keep all the records that the partition keeps today.
 func (m *model) harmOn(p int32, b *broker) (harm *Harm, from int32) {
 	d := m.differencesOf(p)
 	if d == nil {
@@ -114,12 +114,11 @@ func (m *model) leadsWorse(p int32, b *broker) bool {
 	return d != nil && d.Between(m.given(p).Leader, b.id) != nil
 }
 
-// isUnsafeFirst reports whether making b the preferred leader of p could give p a leader with less
-// safe settings, such as a shorter retention.
+// isUnsafeFirst reports whether putting broker b first in the replica list of p could give p a
+// leader with less safe settings, such as a shorter retention. Call it only after restoreOrder.
 //
-// That leader need not be b. When a move removes the current leader, the controller elects the
-// first in-sync replica. So if b is out of sync, the other replicas are checked too. Call
-// isUnsafeFirst only after restoreOrder.
+// When a move removes the current leader, the controller elects the first replica that is in sync.
+// So if b is out of sync, another replica may become the leader, and all replicas are checked.
 func (m *model) isUnsafeFirst(p int32, b *broker) bool {
 	if m.differencesOf(p) == nil {
 		return false
@@ -159,8 +158,8 @@ func (m *model) withhold(p int32, refusal *Refusal) {
 	}
 }
 
-// holding lists topics for which the same moves are unsafe. They share a Differences value, and
-// have replicas on brokers with equal settings.
+// holding is a set of topics for which the same target brokers are unsafe. The topics share one
+// Differences value, and have replicas in the same group of brokers with equal settings.
 type holding struct {
 	differences *Differences
 	broker      int32 // broker is any member of the group.
@@ -237,8 +236,9 @@ func (m *model) notesOnDifferences(brokers []*broker) (notes []string) {
 	return notes
 }
 
-// whatIsWithheld explains which broker settings prevent part of the goal, or returns "". The result
-// becomes Plan.Withheld.
+// whatIsWithheld returns the message for Plan.Withheld. The message explains which broker settings,
+// such as a shorter retention, rule out moves that the plan should make. It is "" if there are
+// none.
 func (m *model) whatIsWithheld() string {
 	if m.withheld != "" || len(m.goal.Fill) == 0 {
 		return m.withheld

@@ -90,9 +90,10 @@ func (m *model) hasUnknownRack(p int32) bool {
 	return false
 }
 
-// bestRackChange returns how much moving replica r could at best improve its partition's spread
-// over racks. Lower is better. It considers the brokers that may receive replicas, and ignores disk
-// space.
+// bestRackChange finds the best move of replica r for spreading its partition over racks. It
+// returns by how much that move changes the number of replica pairs that share a rack, so a
+// negative result is an improvement. It considers the brokers that may receive replicas, and
+// ignores disk space.
 func (m *model) bestRackChange(r int32) int {
 	best := math.MaxInt
 	for _, rack := range m.racks {

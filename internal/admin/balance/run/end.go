@@ -41,9 +41,9 @@ func (r *runner) cancel(ctx context.Context) error {
 		return err
 	}
 	if len(found.claims) > 0 {
-		// The process whose run is being cancelled may be alive, and may start more moves before it
-		// notices. So cancel twice: now, and again in r.end after a pause. Until then, keep the
-		// cluster settings that list its moves.
+		// The process that runs the rebalancing may still be alive, and may start more moves before
+		// it notices the cancellation. So cancel the moves twice: now, and again in r.end after a
+		// pause. The dynamic settings that list the moves must stay until the second time.
 		err = request.Retry(ctx, r.o.WaitTimeout, func() error { return r.takeBackAll(ctx) })
 		if err == nil {
 			err = sleep(ctx, r.o.Interval)
@@ -114,8 +114,9 @@ func (r *runner) release(ctx context.Context) {
 	_ = r.marker.release(brief)
 }
 
-// settleAll starts tracking all moves that any run has recorded in the cluster, and stops tracking
-// the moves that have ended. It returns ErrBusy if another run has taken over.
+// settleAll brings the runner's list of running replica moves up to date. It adds the moves that
+// this or an earlier rebalancing has recorded in the cluster, and removes those that have ended. It
+// returns ErrBusy if another rebalancing has taken over.
 func (r *runner) settleAll(ctx context.Context) (*facts, error) {
 	found, err := r.marker.read(ctx)
 	if err != nil {
@@ -147,10 +148,12 @@ func (r *runner) takeBackAll(ctx context.Context) error {
 	return r.unthrottleEnded(ctx, f)
 }
 
-// takeBack cancels moves, and stops tracking them. It first rereads their state, because another
-// tool may have replaced our reassignment with its own. A cancellation names only the partition,
-// and would cancel that reassignment instead. A move that cannot be cancelled safely is left
-// running.
+// takeBack cancels replica moves, and stops tracking them. A move that cannot be cancelled safely
+// is left running.
+//
+// It first checks that each reassignment is still the one that this run started. A cancel request
+// names only the partition, so it would also cancel a reassignment that another tool has started
+// since.
 func (r *runner) takeBack(ctx context.Context, moves []*move) error {
 	if len(moves) == 0 {
 		return nil
@@ -178,8 +181,8 @@ func (r *runner) takeBack(ctx context.Context, moves []*move) error {
 	refused, err := r.client.reassign(ctx, changes, true)
 	if err != nil {
 		for _, m := range moves {
-			// The failed request may have taken effect. The next poll must not mistake that for
-			// another user's cancellation.
+			// The cancel request may have taken effect despite the error. If the next poll finds
+			// the reassignment gone, it must not conclude that another user has cancelled it.
 			m.confirmed = false
 		}
 		return err
@@ -278,8 +281,9 @@ func (r *runner) cleanUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Delete the settings that record the moves last. If this run crashes, the next run needs them
-	// to find the remaining throttles.
+	// Each move is recorded in a dynamic setting. Delete these settings only now that the throttles
+	// are removed. If this run had crashed earlier, the next run would have needed them to find the
+	// throttles.
 	edits = append(edits, deleteMarks(sortedKeys(r.marked))...)
 	err = r.marker.release(ctx, edits...)
 	if err == nil {
@@ -288,9 +292,10 @@ func (r *runner) cleanUp(ctx context.Context) error {
 	return err
 }
 
-// forgetUnregistered returns the edits that delete the records of throttle rates set on brokers
-// that are now unregistered. The records for brokers that are merely down are kept for the next
-// run.
+// forgetUnregistered cleans up after throttled brokers that have since been unregistered. A
+// rebalancing notes each throttle in an extra dynamic setting, so that it can be undone.
+// forgetUnregistered returns the edits that delete these notes. It keeps the notes for brokers that
+// are merely down, so that the next run can undo their throttles.
 func (r *runner) forgetUnregistered(ctx context.Context, marked []rateMark, down []int32) ([]request.ConfigEdit, error) {
 	if len(down) == 0 {
 		return nil, nil

@@ -19,16 +19,17 @@ const (
 	maxElectionRounds = 4
 )
 
-// planner chooses the goal of each successive plan of a run, and keeps the history for that choice.
-// It sends no requests.
+// planner makes the plans for one rebalancing, which may need several in a row. It remembers how
+// the earlier moves ended, and decides from that what the next plan must achieve. It sends no
+// requests.
 type planner struct {
 	goal    plan.Goal
 	cluster *plan.Cluster // cluster is the input of the last plan.
 	plans   int           // plans counts the plans that had new moves.
 	// notes are the messages for the user from the last plan that covered the whole goal.
 	notes []string
-	// withheld explains which broker settings prevent a part of the goal. It comes from the same
-	// plan as notes.
+	// withheld explains which broker settings, such as a shorter retention, have ruled out desired
+	// moves. Like the notes field, it comes from the last plan that covered the whole goal.
 	withheld string
 
 	moved map[ident.TopicPartition][]int32 // moved holds the assignments made by this run.
@@ -72,9 +73,9 @@ func (p *planner) fail(m *move, since time.Time, reason string) {
 }
 
 // plan makes the next plan of a rebalancing. If the last plan was executed and nothing else has
-// changed, it plans only mandatory moves, such as emptying a broker. It does not even out the load
-// again, because partition sizes change all the time, and the rebalancing would copy more data than
-// it announced.
+// changed, the new plan has only mandatory moves, such as those that empty a broker. It does not
+// even out the load again. Partition sizes change all the time, so that would keep finding new
+// moves, and copy more data than the user was told.
 func (p *planner) plan(c *plan.Cluster) (*plan.Plan, error) {
 	goal := p.goal
 	whole := true

@@ -9,9 +9,10 @@ import (
 	"gregor/internal/metadata"
 )
 
-// differences returns a problem for each setting in which broker self differs from other running
-// brokers. Only the minority reports a difference; in a tie both sides do. Apache Kafka and older
-// releases announce no settings, and are ignored.
+// differences compares the settings of this broker, whose id is self, with those of the other
+// running brokers. It returns a problem for each setting on which this broker is in the minority,
+// or tied. It ignores brokers that do not publish their settings: Apache Kafka and older gregor
+// releases.
 func differences(image *metadata.Image, self int32) (found []health.Problem) {
 	var own profile
 	var all []profile
@@ -60,9 +61,11 @@ func storeDifference(own, other profile) string {
 	return ""
 }
 
-// largestOtherSide returns the largest group of brokers that disagree with this broker about a
-// setting. The sideOf function names each broker's group, with "" for those that agree. The result
-// is "" if the brokers that agree outnumber every other group.
+// largestOtherSide groups the brokers by how they differ from this broker in a setting. The sideOf
+// function returns the name of a broker's group, or "" if the broker does not differ.
+//
+// It returns the name and the members of the largest group that differs. The name is "" if that
+// group is smaller than the group that agrees with this broker.
 func largestOtherSide(all []profile, sideOf func(profile) (side string, counts bool)) (string, []profile) {
 	sides := map[string][]profile{}
 	largest := ""

@@ -20,8 +20,8 @@ const (
 	maxCheckups   = 2 // maxCheckups limits concurrent checkups across all sessions.
 	checkInterval = 10 * time.Second
 	checkTimeout  = 5 * time.Second
-	// restartsInPause limits the restarts of the doctor's checks, which start over when the
-	// cluster's health changes. It is the number allowed within one interval between regular runs.
+	// The doctor's checks run at regular intervals, and start over early when the cluster's health
+	// changes. restartsInPause is the maximum number of early starts in one interval.
 	restartsInPause = 20
 	// keptReports is the number of reports kept per session, so that links to findings still work
 	// after the next checkup.
@@ -119,9 +119,11 @@ func (d *Doctor) Recent(own *Checkups, kafka *cluster.Client, s *cluster.State) 
 	return own.kept
 }
 
-// check runs the doctor's checks once. It uses its own connections, so the user's session may end
-// meanwhile. It shows partial results only if the previous results are stale, because findings
-// would otherwise disappear and come back in every run.
+// check runs the doctor's checks once. It opens its own connections to the cluster, so it can
+// continue after the user's session has ended.
+//
+// It shows partial results only if the previous results are stale. If it always showed them,
+// findings would disappear from the page and come back during every run.
 func (d *Doctor) check(ctx context.Context, own *Checkups, kafka *cluster.Client, stale bool) {
 	defer func() { <-d.slots }()
 	options := d.options
@@ -149,8 +151,8 @@ func (own *Checkups) end(stopped bool) {
 	own.stop()
 	own.stop = nil
 	if stopped {
-		// The checks were canceled, so they must run again. A change in the cluster's health
-		// triggers them, so store an impossible value that always counts as a change.
+		// The checks were canceled, so they must run again. They start whenever the cluster's
+		// health differs from own.symptoms, so store a value that never matches.
 		own.symptoms = symptoms{up: -1}
 	}
 }

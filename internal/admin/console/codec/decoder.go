@@ -144,9 +144,11 @@ func plain(choice string, data []byte) Part {
 	return Part{Text: []byte(text), Used: choice}
 }
 
-// guess tries a schema, then text, and then the number or UUID format suggested by the length. Most
-// longs start with a zero byte, like a schema id prefix, so a missing schema is not reported for
-// them.
+// guess decodes a key or value of unknown format. It tries a registry schema, then text, and then a
+// number or UUID if the length fits.
+//
+// Most 64-bit integers start with a zero byte, and so look as if they had a schema id. So if the
+// data decodes as a number or UUID, an unknown schema id is not reported as an error.
 func (d *Decoder) guess(in serde.Part) Part {
 	var failed error
 	name, _, framed := framing.Cut(in.Data)
@@ -170,8 +172,8 @@ func (d *Decoder) guess(in serde.Part) Part {
 	return p
 }
 
-// bySchema decodes data with its registry schema. Once the registry has been unavailable, only
-// cached schemas are used.
+// bySchema decodes a key or value with its schema from the schema registry. If a request finds the
+// registry unavailable, this Decoder uses only cached schemas from then on.
 func (d *Decoder) bySchema(in serde.Part) Part {
 	if d.schemas == nil {
 		return Part{Err: ErrNoRegistry}

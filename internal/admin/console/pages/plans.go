@@ -35,8 +35,8 @@ func (r *Request) paceFields() []view.Field {
 
 // queried returns a URL query parameter with surrounding spaces trimmed.
 //
-// The request that executes a plan also takes the plan's settings from the URL. It thus uses the
-// same settings as the preview page, and the audit log records them as part of the URL.
+// The options of a reassignment plan are passed in the URL, both to preview the plan and to execute
+// it. That way both requests use the same options, and the options appear in the audit log.
 func (r *Request) queried(name string) string { return strings.TrimSpace(r.Query.Get(name)) }
 
 func (r *Request) runOptions() (run.Options, error) {

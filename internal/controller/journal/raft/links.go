@@ -286,8 +286,8 @@ func (o *Options) peerOptions(addr string) peer.Options {
 }
 
 // serve sends the queued requests on conn. It returns when the connection ends or the voter's
-// address changes. If the remote process has not confirmed that it is the voter, serve also returns
-// after maxRedial.
+// address changes. If the process at the other end has not identified itself as the expected voter,
+// serve returns after maxRedial at the latest, so that the caller dials again.
 func (l *link) serve(ctx context.Context, conn voterConn) {
 	var lookAgain <-chan time.Time
 	if conn.unconfirmed {

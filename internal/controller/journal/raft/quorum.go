@@ -143,9 +143,9 @@ func (e *Engine) observerShare() int {
 	return observersBytes / max(len(e.shared.observers), 1)
 }
 
-// oneBatch is the fetch size with which an observer requests a single batch to compare with its own
-// log. ReadLog returns that batch as long as a segment contains it, even if the newest snapshot
-// already covers its offset.
+// oneBatch is a special fetch size. An observer uses it to request a single batch, which it
+// compares with its own log. For this size, ReadLog returns the batch even if the newest snapshot
+// covers its offset, provided that its segment still exists.
 const oneBatch = 1
 
 // ReadSnapshot implements journal.Quorum.

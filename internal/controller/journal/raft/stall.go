@@ -28,11 +28,12 @@ const (
 // stallWatch detects that a journal's event loop is blocked, typically because its disk hangs or is
 // full.
 //
-// Raft needs no help with a stall: the blocked loop sends no heartbeats, so the other voters treat
-// the node as dead. But the node's other goroutines keep serving requests from the last published
-// status. A stalled leader would keep attracting the brokers' fetches and heartbeats, and the new
-// leader would fence all these brokers. The node's own broker would also never learn of partition
-// leadership changes.
+// The other voters notice a stall by themselves: they get no Raft heartbeats, and elect a new
+// leader. The problem is the stalled node, whose other goroutines still answer requests as if
+// nothing had changed. Without stallWatch:
+//   - The brokers would keep sending their heartbeats to the stalled leader, so the new leader
+//     would fence them.
+//   - The broker in the stalled process would never learn of partition leadership changes.
 type stallWatch struct {
 	period time.Duration
 	// report is called periodically while the event loop is blocked, with the time at which it
@@ -144,12 +145,12 @@ func (e *Engine) noteStall(since time.Time) {
 	}
 	e.o.Logger.Info("this node gives up the leadership of the metadata log, because it waits for its disk",
 		"directory", e.dir, "epoch", status.Epoch)
-	// Tell the handler directly, because the event loop is blocked. The loop may resume and call
-	// the handler at the same time. Any order is safe, because Follow only withdraws the right to
-	// append.
+	// Tell the handler that this node no longer leads. Normally the event loop does that, but it is
+	// blocked. If the loop resumes and calls the handler at the same time, any order is safe,
+	// because Follow only withdraws the right to append.
 	//
-	// The task queued below makes the loop send the last notification. If this node is still the
-	// leader then, the loop calls Lead again.
+	// Then queue a task that makes the loop report the node's actual role when it resumes. If this
+	// node turns out to be still the leader, the loop calls Lead again.
 	e.handler.Follow(status.Epoch, -1)
 	e.enqueue(func(loop *eventLoop) error {
 		loop.revokeLead()
@@ -165,10 +166,10 @@ func (e *Observer) noteStall(since time.Time) {
 	e.stalledSince = since
 }
 
-// diskProbe detects a hung disk while the quorum is idle. Without it, the voter would appear
-// healthy until a commit needs it. The probe runs on its own goroutine, so that a merely slow sync
-// causes no election. Unlike vfs.Watchdog it creates no file, and it signals a hang by blocking the
-// event loop.
+// diskProbe detects a voter's hung disk while the quorum is idle. Otherwise the voter would appear
+// healthy until its next write. The probe syncs on its own goroutine, so that a sync that is merely
+// slow causes no election. If the sync hangs, the probe blocks the event loop. Unlike vfs.Watchdog,
+// the probe creates no file.
 type diskProbe struct {
 	last time.Time
 	done chan struct{} // done is closed when the latest probe ends, and is nil before the first.

@@ -52,8 +52,8 @@ func (s *session) listFlatNames(ctx context.Context, parent string) (subtrees, e
 	paths := subtrees{}
 	for _, name := range names {
 		p := configsPath + "/" + strings.Replace(name, ":", "/", 1)
-		// Do not trust the child's name: anybody could have created it before the znodes were
-		// protected by ACLs. The controller may delete the znodes at the returned paths.
+		// Validate the path, because the controller may delete the znodes at the returned paths.
+		// Before ACLs were set, anybody could have created a child with an arbitrary name.
 		if config.IsZnodePath(p) && isInEntityTree(p) {
 			paths[p] = true
 		}
@@ -69,9 +69,9 @@ func (s *session) distrust(ctx context.Context, p string) error {
 		return nil
 	}
 	marker := markerPath(itemOf(p))
-	// Write the znode that marks p as untrusted even if it exists. A controller that has corrected
-	// p earlier may be about to delete that znode. The write changes its version, so that the
-	// deletion fails.
+	// Write the marker znode even if it already exists. The controller may have repaired p earlier,
+	// and may be about to delete the marker. This write changes the marker's version, so that the
+	// deletion fails and p stays untrusted.
 	err := s.multi(ctx, ops{s.set(marker, nil, anyVersion)})
 	if errors.Is(err, gozk.ErrNoNode) {
 		err = s.ensure(ctx, marker, nil)

@@ -17,8 +17,9 @@ const (
 	// mirrorReaders limits the concurrent ZooKeeper reads of the Mirror, so that they do not delay
 	// the requests for the metadata log.
 	mirrorReaders = 4
-	// manyLocked is the number of unwritable znodes after which the mirror interrupts its writes to
-	// apply pending change notifications.
+	// Each znode whose ACL denies a write costs the Mirror several extra requests. After more than
+	// manyLocked of them, the Mirror interrupts its writes if a config change notification is
+	// waiting.
 	manyLocked = 100
 )
 
@@ -41,8 +42,9 @@ type mirrorWrite struct {
 	leftOut subtrees
 	// slowItems counts the znodes found in this attempt whose ACLs exclude the brokers.
 	slowItems int
-	// baselines contains pending writes to the znodes that record which config values of a user or
-	// broker the controller already knows. The key is the path of the config znode. Both znodes are
+	// The config znode of a user or broker has a companion znode, its baseline, that records which
+	// values the controller already knows. baselines contains the pending writes to these
+	// companions, keyed by the path of the config znode. A config znode and its baseline are
 	// written in the same multi.
 	baselines map[string]mirrorOp
 }
@@ -69,9 +71,11 @@ func (w *mirrorWrite) version(p string) int32 {
 	return anyVersion
 }
 
-// write queues an operation on the config znode p. It also queues the update of p's baseline, the
-// znode that records which of p's values the controller already knows. That update comes first,
-// because it may check the old version of p.
+// write queues an operation on the config znode p.
+//
+// A second znode, the baseline, records which of p's values the controller already knows. write
+// queues the pending update of the baseline ahead of op, because the update may check the version
+// that p has before op.
 func (w *mirrorWrite) write(p string, op any, dataBytes int) error {
 	baseline := w.baselines[p]
 	delete(w.baselines, p)
@@ -122,8 +126,8 @@ func (w *mirrorWrite) send(batch []mirrorOp) error {
 	return w.skipRefused(batch[0].path, err)
 }
 
-// skipRefused handles a refused write of the znode p. It returns nil if the mirror can continue
-// with the other znodes.
+// skipRefused is called when ZooKeeper has refused a write to the znode p. It returns nil if p can
+// be skipped for now, so that the caller continues with the other znodes.
 func (w *mirrorWrite) skipRefused(p string, refusal error) error {
 	switch {
 	case isStuck(refusal):
@@ -142,10 +146,12 @@ func (w *mirrorWrite) skipRefused(p string, refusal error) error {
 	return refusal
 }
 
-// yieldIfSlow is called for each znode whose ACL denies access to the brokers. Each costs several
-// requests, which delays pending change notifications. So after many such znodes (manyLocked), it
-// interrupts the writes if a notification is pending. The next attempt skips these znodes, and so
-// still makes progress.
+// yieldIfSlow is called for each znode whose ACL denies access to the brokers. Each such znode
+// costs several requests, during which the Mirror cannot process config change notifications.
+//
+// So after more than manyLocked such znodes, yieldIfSlow returns errChangesWaiting if a
+// notification is waiting. That aborts the writes. The next attempt skips the denied znodes found
+// so far, and so gets further.
 func (w *mirrorWrite) yieldIfSlow() error {
 	w.slowItems++
 	if w.slowItems > manyLocked && len(w.m.changes) > 0 {

@@ -24,9 +24,9 @@ type Move struct {
 	// Returned lists the voters that have been rolled back: they can no longer start, and their
 	// logs are no newer than the log in ZooKeeper.
 	Returned []int32 `json:"returned,omitempty"`
-	// Quorum is the voter set that a rollback has found. A rollback copies the controllers'
-	// metadata logs back to ZooKeeper, and takes the voters from the newest of these logs. Quorum
-	// is empty until the first log is copied.
+	// Quorum is used while a migration is rolled back, which copies the controllers' metadata logs
+	// back to ZooKeeper. It lists the voters according to the newest log copied so far. It is empty
+	// until the first log is copied.
 	Quorum []int32 `json:"quorum,omitempty"`
 }
 

@@ -17,11 +17,11 @@ import (
 // protectingPath is a znode that exists while ACLs are being set on a cluster that had none. It
 // lets that work resume after a crash.
 //
-// Anybody could have written the existing requests below /admin, so they must be removed. The
-// znode's data tracks that:
-//   - The first line is set to ordersRemoved when the removal is done.
-//   - Each further line is the path of a request that cannot be removed yet. While there are such
-//     lines, older releases execute no request below /admin.
+// Without ACLs, anybody could have written the requests below /admin, so they must be removed. The
+// znode's data records the progress of the removal:
+//   - When the removal is done, the first line is the text in ordersRemoved.
+//   - Each further line is the path of a request that could not be removed. An older gregor release
+//     that finds such a line executes no request below /admin at all.
 const (
 	protectingPath = ownPath + "/protecting"
 	ordersRemoved  = "the requests below /admin are removed"
@@ -58,9 +58,9 @@ type aclChange struct {
 	// owners are the identities that get full access. If owners is nil, the znodes are opened to
 	// everybody.
 	owners []gozk.ACL
-	// replace makes the pass replace every ACL, because unauthorized clients may have added their
-	// own identities. Otherwise only ACLs that grant too much to everybody are replaced, and an
-	// operator's additions stay.
+	// If replace is true, every ACL is overwritten, because unauthorized clients may have added
+	// their own identities. If it is false, only the ACLs that grant too much to everybody are
+	// overwritten, so entries that an operator has added to other ACLs stay.
 	replace bool
 	// replaceIn lists subtrees in which every ACL is overwritten, even if the replace field is
 	// false.
@@ -108,11 +108,13 @@ type protection struct {
 
 // readProtection finds out how far the cluster's znodes have been secured with ACLs.
 //
-// If the result has ordersOpen false, every request that is later read from /admin comes from an
-// authorized client, except for those in leftOrders. This relies on the order of operations:
-//   - The node that sets the ACLs first creates the marker znode at protectingPath. It updates the
-//     marker only after it has removed the untrusted requests.
-//   - readProtection reads the ACLs first, and the marker afterwards.
+// If st.ordersOpen is false, the caller can trust the admin requests that it later reads from
+// /admin, except for those listed in st.leftOrders. That holds even while another node is setting
+// the ACLs, because of the order of operations:
+//   - The other node creates the marker znode at protectingPath before it changes any ACL. It
+//     updates the marker only after it has removed the untrusted requests.
+//   - readProtection reads the ACLs before the marker. So if it sees the new ACLs, the marker tells
+//     it whether untrusted requests remain.
 func (s *session) readProtection(ctx context.Context) (st protection, err error) {
 	for _, p := range []string{ownPath, adminPath, deleteTopicsPath} {
 		found, err := s.getACL(ctx, p)
@@ -154,8 +156,8 @@ func (c *aclChange) begin(st protection) error {
 		}
 	}
 	// The cluster had no ACLs until now, so pending config change notifications are legitimate,
-	// whoever wrote them. Remove any marker left from an earlier time with ACLs, because it would
-	// cause these notifications to be dropped.
+	// whoever wrote them. But if the cluster had ACLs at some earlier time, the marker znode at
+	// configsClosedPath may still exist. Remove it, or the notifications would be dropped.
 	if st.logOpen {
 		if _, err := c.s.removeTree(c.ctx, configsClosedPath); err != nil && !isStuck(err) {
 			return err
@@ -202,9 +204,9 @@ func (c *aclChange) walkAll() error {
 	return c.guardConfigs()
 }
 
-// guardConfigs repairs the ACLs of the /config znodes if everybody can write to them. It acts only
-// when access to a gregor cluster is being restricted. It ignores znodes that this client may not
-// change, because aclChange.walk reports them.
+// guardConfigs repairs the ACLs of the /config znodes if everybody can write to them. It does
+// nothing if c removes ACLs rather than sets them, or if ZooKeeper has no gregor metadata log. It
+// ignores znodes that this client may not change, because aclChange.walk reports them.
 func (c *aclChange) guardConfigs() error {
 	if !c.hasLog || c.owners == nil {
 		return nil
@@ -216,8 +218,9 @@ func (c *aclChange) guardConfigs() error {
 	return err
 }
 
-// roots returns the paths of the ZooKeeper subtrees that belong to the cluster. If the cluster runs
-// Apache Kafka, /gregor may be the chroot of a separate gregor cluster. It is then left out.
+// roots returns the paths of the ZooKeeper subtrees that belong to the cluster. Normally they
+// include /gregor. But if this cluster runs Apache Kafka, and a separate gregor cluster may use
+// /gregor as its chroot, that path is left out.
 func (c *aclChange) roots() ([]string, error) {
 	roots := slices.Concat([]string{usersPath, brokerConfigsPath, adminPath}, kafkaRoots)
 	if !c.hasLog {
@@ -324,13 +327,14 @@ func (c *aclChange) mayRemove(p string) bool {
 	return c.hasLog && c.replaces(p) && slices.ContainsFunc(dispensable, func(prefix string) bool { return strings.HasPrefix(p, prefix) })
 }
 
-// removeOrReport handles a znode whose ACL cannot be restricted. It deletes the znode if that is
-// safe, and otherwise lists it in c.Locked. Deleting may be possible even so, because ZooKeeper
-// checks only the parent's ACL for a deletion.
+// removeOrReport handles a znode whose ACL this client cannot change. It deletes the znode if that
+// is safe, and otherwise lists it in c.Locked. The znode's own ACL does not prevent the deletion,
+// because ZooKeeper checks only the ACL of the parent.
 func (c *aclChange) removeOrReport(p string) error {
-	// Make the controller ignore the znode's data until it has rewritten the znode. This is needed
-	// even if the znode is deleted below. Apache Kafka's kafka-configs could recreate it without
-	// the existing credentials, and the controller would then delete those credentials.
+	// Mark the znode as untrusted, so that the controller ignores its data until the controller has
+	// rewritten it. This is needed even if the znode is deleted below. Apache Kafka's kafka-configs
+	// could then recreate the znode without the user's existing credentials, which the controller
+	// would take as a request to delete them.
 	if c.hasLog {
 		if err := c.s.distrust(c.ctx, p); err != nil {
 			return err

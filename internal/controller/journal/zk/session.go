@@ -221,9 +221,11 @@ func (c *Client) awaitOutage(s *session) bool {
 	}
 }
 
-// live waits until a session is established and not known to have ended, and returns it. The
-// session may be disconnected. A new session is synced first, so its reads are at least as new as
-// all reads before it began, by this process or any other.
+// live waits for a ZooKeeper session that is established and not known to have ended, and returns
+// it. The session may be disconnected.
+//
+// On a new session, live first sends a sync request. The session therefore never reads older data
+// than any client had read before the session began.
 func (c *Client) live(ctx context.Context) (*session, error) {
 	for {
 		s, err := c.begun(ctx)
@@ -255,9 +257,9 @@ func (c *Client) begun(ctx context.Context) (*session, error) {
 	}
 }
 
-// refresh lets the server catch up with the others before the first read in a new session.
-// ZooKeeper guarantees that a client never sees older data than before, but only within a session.
-// A new session may start at a server that has fallen behind.
+// refresh sends a sync request before the first read of a new session. That makes the connected
+// ZooKeeper server catch up with its leader. Otherwise the new session could read older data than
+// the previous session did, because ZooKeeper rules that out only within a session.
 func (s *session) refresh(ctx context.Context) error {
 	s.c.mu.Lock()
 	fresh := s.fresh

@@ -36,7 +36,8 @@ type stableOffset struct {
 }
 
 // openSince measures how long an open transaction has held back the last stable offset of a
-// partition. It compares scrapes, because producers can put any timestamp into their records.
+// partition. It remembers at which metrics scrape it first saw that offset. Record timestamps would
+// be unreliable, because producers can set them to anything.
 type openSince struct {
 	last, next map[stableOffset]time.Time
 }

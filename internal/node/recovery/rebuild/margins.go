@@ -7,15 +7,15 @@ import (
 	"gregor/internal/metadata"
 )
 
-// counter describes a kind of number that must never repeat, such as an epoch. A recovery may not
-// have seen the highest value in use, so it raises the number in two ways.
+// counter describes a kind of number that must never repeat, such as an epoch. A recovery of the
+// metadata raises the number in two ways:
+//   - It adds a margin to the highest value that it has found. Higher values may exist in lost
+//     records, or on nodes that the recovery has not read.
+//   - It applies a floor that depends on the wall clock, so that two recoveries from the same
+//     backup do not arrive at the same value. The floor grows faster than the number does in a
+//     running cluster.
 //
-// First, it adds a margin. Higher values may exist on nodes that the recovery has not read, or in
-// lost records.
-//
-// Second, it enforces a minimum that grows with the wall clock, faster than the number grows in a
-// cluster. Without it, two recoveries from the same backup would arrive at the same value. If the
-// clock is wrong, the margin still applies.
+// If the clock is wrong, the margin still applies.
 type counter struct {
 	name      string
 	margin    int64
@@ -24,9 +24,9 @@ type counter struct {
 }
 
 var (
-	// A recovery raises each number to at least a minimum that grows by perSecond with the wall
-	// clock. For offsets and producer ids, that minimum stays below 2^53 for centuries, so JSON and
-	// metrics show them exactly.
+	// A metadata recovery raises each of these counters to at least a floor that depends on the
+	// wall clock. The floor grows by perSecond every second. For offsets and producer ids it stays
+	// below 2^53 for centuries, so JSON and metrics show their values exactly.
 	offsets     = counter{name: "offset of the metadata log", margin: 1e9, perSecond: 1e5, limit: 1 << 62}
 	producerIDs = counter{
 		name:      "producer id",
@@ -43,8 +43,9 @@ func IsRecovered(image *metadata.Image) bool {
 	return image.Offset() >= offsets.margin-1 && int64(image.Epoch()) >= epochs.margin
 }
 
-// above returns a number far above the highest argument, by adding at least a margin. Close to
-// c.limit, the margin shrinks to half of the remaining range.
+// above returns the value at which a counter, such as an epoch, continues after a metadata
+// recovery. The result exceeds the highest known value by at least c.margin. Close to c.limit, the
+// margin shrinks to half of the remaining range.
 //
 // It fails if the margin falls below a hundredth of c.margin. The jump must be large, because nodes
 // recognize a recovered log by the jump in its epoch (see metalog.RecoveryEpochGap).

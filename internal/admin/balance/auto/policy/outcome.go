@@ -144,19 +144,20 @@ func (p *Policy) filled(ids []int32, outcome Outcome) {
 		}
 		unfinished := outcome != Done && outcome != Cancelled
 		if unfinished && b.State != Filling {
-			// Moving replicas to b never began, or the balancer on another broker has since ended
-			// that work.
+			// No replicas are being moved to b, so there is nothing to continue. Either the moves
+			// never began, or the balancer on another broker has since ended them.
 			continue
 		}
-		// Override the state that observe derived. An unfinished run may have cancelled its own
-		// moves, which must not be mistaken for an operator emptying the broker.
+		// A run that stops early may cancel its own moves to the broker. To Policy.observe, that
+		// looks as if an operator were emptying the broker. So set the broker's state from the
+		// run's real outcome.
 		b.needsFilling = unfinished
 		b.leaveAlone = outcome == Cancelled
 	}
 }
 
-// retrySoon ends the pauses after failures, because a change of the brokers may have removed their
-// cause.
+// retrySoon lets all failed actions be retried without waiting for their backoff. The state of the
+// brokers has changed, which may have removed the cause of the failures.
 func (p *Policy) retrySoon() {
 	for _, a := range p.attempts {
 		if a.hasFailed() {
@@ -165,10 +166,11 @@ func (p *Policy) retrySoon() {
 	}
 }
 
-// forgetAttemptsExcept cleans up after tasks that are no longer needed. It forgets a task's last
-// attempt if that attempt failed, or was to replace a dead broker. Other attempts are kept, so that
-// their pause still applies. For example, a disk may fill up again right after replicas were moved
-// off it.
+// forgetAttemptsExcept cleans up after balancing tasks that are no longer needed. It forgets the
+// last attempt of such a task if the attempt failed, or if the task was to replace a dead broker.
+//
+// It keeps the other attempts, so that the minimum pause between two runs still applies if the task
+// comes back. For example, a disk may fill up again right after replicas were moved off it.
 func (p *Policy) forgetAttemptsExcept(needed []work) {
 	maps.DeleteFunc(p.attempts, func(t task, a *attempt) bool {
 		isNeeded := slices.ContainsFunc(needed, func(w work) bool { return w.task() == t })

@@ -14,9 +14,11 @@ import (
 )
 
 // QuorumState is the content of the file quorum-state, in version 0 of Kafka's format. It contains
-// the epoch and the vote, which a voter must never lose. Apache Kafka clears votedId once it knows
-// the leader, but accepts that gregor keeps it. It ignores the fields whose JSON names start with
-// "gregor".
+// the epoch and the vote, which a voter must never lose.
+//
+// Apache Kafka can read the file, despite two differences:
+//   - gregor keeps votedId once the leader is known, whereas Kafka clears it.
+//   - gregor adds fields whose JSON names start with "gregor". Kafka ignores them.
 type QuorumState struct {
 	ClusterID     string       `json:"clusterId"`
 	LeaderID      int32        `json:"leaderId"`
@@ -36,8 +38,8 @@ type QuorumState struct {
 	// NewVoter is true if this voter was newly added to an existing quorum, and has not caught up
 	// with a leader yet. Until then it may vote, but does not campaign.
 	NewVoter bool `json:"gregorNewVoter,omitempty"`
-	// Observer is true if the node wrote the log as an observer, so that the whole log is
-	// committed.
+	// Observer is true if the node was an observer when it wrote this log. All records in such a
+	// log are committed.
 	Observer bool `json:"gregorObserver,omitempty"`
 }
 
