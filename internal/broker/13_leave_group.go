@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// LeaveGroup: versions 0-5 (KIP-345 several members, static ones by their instance id, in 3;
-// KIP-800 reason in 5).
+// LeaveGroup: versions 0-5. From version 3, a request can name several members, and can identify
+// static members by their instance id (KIP-345). Version 5 adds a reason (KIP-800).
 func (b *Broker) leaveGroup(_ context.Context, r *server.Request) {
 	b.groups.LeaveGroup(groupCaller(r), r.Body.(*kmsg.LeaveGroupRequest), func(resp *kmsg.LeaveGroupResponse) { r.Reply(resp) })
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// AddPartitionsToTxn: versions 0-5 (KIP-98; KIP-588 PRODUCER_FENCED from 2). From version 4
-// (KIP-890) brokers send it, for several transactions: to add partitions, or only to verify that
-// they are in the transaction.
+// AddPartitionsToTxn: versions 0-5 (KIP-98). Version 2 adds PRODUCER_FENCED (KIP-588). From version
+// 4 (KIP-890), the sender is a broker, and one request can cover several transactions. The broker
+// either adds partitions, or only verifies that they are already in the transaction.
 func (b *Broker) addPartitionsToTxn(_ context.Context, r *server.Request) {
 	b.AddPartitionsToTxn(r.Version, r.Body.(*kmsg.AddPartitionsToTxnRequest), func(resp *kmsg.AddPartitionsToTxnResponse) { r.Reply(resp) })
 }
@@ -56,9 +56,10 @@ func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnR
 		done(resp)
 	})
 	image := b.image()
-	// Delaying a response also delays later responses on the same connection. That is harmless on a
-	// producer's own connection. But a broker's connection may carry the requests of many
-	// producers, so its request waits only if it explicitly allows that.
+	// Decide whether the coordinator may delay the response. A delay holds up all later responses
+	// on the same connection. That is harmless if the sender is a producer. But a broker may send
+	// requests for many producers on one connection, so a broker's request is delayed only if it
+	// explicitly allows waiting.
 	mayWait := version <= response.LastProducerVersion || txn.AllowsWaiting(req)
 	for i := range all {
 		waiting.begin()

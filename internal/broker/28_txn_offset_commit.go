@@ -14,10 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TxnOffsetCommit: versions 0-6 (KIP-98, KIP-320 leader epochs in 2, KIP-447 members and
-// generations in 3, KIP-890 TRANSACTION_ABORTABLE from 4, KIP-1319 topic ids from 6). From version
-// 5, the first commit also adds the group's partition of __consumer_offsets to the transaction
-// (KIP-890).
+// TxnOffsetCommit: versions 0-6 (KIP-98).
+//   - Version 2 adds leader epochs (KIP-320).
+//   - Version 3 adds members and generations (KIP-447).
+//   - Version 4 adds TRANSACTION_ABORTABLE (KIP-890).
+//   - From version 5, the first commit adds the group's partition of __consumer_offsets to the
+//     transaction (KIP-890).
+//   - Version 6 adds topic ids (KIP-1319).
 //
 // The handler fails unknown partitions itself, and passes the remaining partitions to the group
 // coordinator. If all partitions are unknown, the group is not checked, as in Kafka.

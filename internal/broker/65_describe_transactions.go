@@ -9,8 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeTransactions: version 0 (KIP-664). If a transactional id is named twice, the response
-// contains it once, because it may be large. Kafka answers twice.
+// DescribeTransactions: version 0 (KIP-664). If the request repeats a transactional id, the
+// response has only one entry for it, because an entry may be large. Apache Kafka repeats the
+// entry.
 func (b *Broker) describeTransactions(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeTransactionsRequest)
 	resp := kmsg.NewPtrDescribeTransactionsResponse()

@@ -64,12 +64,12 @@ func (n *node) auditChange(r *server.Request) {
 	}
 }
 
-// beginChange starts to audit a request. It returns a function that must be called with the
-// response to write the audit event, or nil if there is nothing to record.
+// beginChange starts to audit a request. It returns nil if there is nothing to record. Otherwise it
+// returns a function that takes the response and writes the audit event.
 //
-// That function may in turn return wait, which blocks until the event is stored.
-// [server.Request.Observe] delays the reply until wait returns, so that a change is confirmed only
-// after it was audited.
+// That function may return a wait function, which blocks until the event is stored.
+// [server.Request.Observe] calls wait before it replies, so the client learns of a change only
+// after it is in the audit log.
 func (n *node) beginChange(c caller, req kmsg.Request, automatic bool) func(kmsg.Response) (wait func()) {
 	if n.audit == nil {
 		return nil
@@ -123,9 +123,9 @@ func (n *node) isRoutine(r *server.Request) bool {
 	case *kmsg.OffsetCommitRequest:
 		return req.Generation >= 0 || r.Conn.State.(*connState).commits.isRoutine(req.Group, n.now())
 	case *kmsg.WriteTxnMarkersRequest:
-		// Recognize the client ids of the transaction coordinators of gregor and Apache Kafka. Any
-		// client can choose such an id to evade the audit log, so the principal must also have
-		// ClusterAction.
+		// Markers from a transaction coordinator are not audited. The coordinators of gregor and
+		// Apache Kafka are recognized by their client ids. Any client can fake a client id, so the
+		// principal must also have the ClusterAction permission.
 		coordinator := strings.HasPrefix(r.ClientID, "broker-") &&
 			(strings.HasSuffix(r.ClientID, "-transactions") || strings.HasSuffix(r.ClientID, "-txn-marker-sender"))
 		return coordinator && n.caller(r).SeesCluster(toAct)
@@ -145,8 +145,8 @@ type commitSeries struct {
 
 const (
 	recordedCommits = 10
-	// commitPause is the time without offset commits after which a connection's commits are counted
-	// from zero, and so are audited again.
+	// commitPause is how long a connection must go without offset commits before its commit counter
+	// is reset. Its next commits, up to recordedCommits, are then audited again.
 	commitPause = 10 * time.Minute
 )
 

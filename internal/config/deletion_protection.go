@@ -60,9 +60,9 @@ func ShortestCleanup() Cleanup {
 	})
 }
 
-// ProtectionRefusal returns the error message for an operation that deletion protection forbids,
-// with the command that lifts the protection. reason completes the sentence "Topic T has
-// deletion.protection=true, ...".
+// ProtectionRefusal returns the error message for an operation that deletion protection forbids.
+// The message shows the command that lifts the protection. The reason argument completes the
+// sentence "Topic T has deletion.protection=true, ...".
 func ProtectionRefusal(topic, reason string) string {
 	lift := words.Command("kafka-configs", "--bootstrap-server", "HOST:PORT",
 		"--alter", "--topic", topic, "--add-config", DeletionProtectionKey+"=false")
@@ -75,14 +75,14 @@ func DeleteRecordsRefusal(topic string) string {
 	return ProtectionRefusal(topic, "so its records cannot be deleted")
 }
 
-// Pins protects a topic's records from a change of the brokers' defaults. It returns the overrides
-// to set on the topic. With them, no broker removes a record that any broker would have kept before
-// the change. The arguments list the topic's effective retention and compaction settings on the
-// brokers, before and after the change.
+// Pins returns the overrides to set on a topic so that a change of the brokers' defaults does not
+// remove its records sooner. With these overrides, no broker removes a record that any broker would
+// have kept before the change. The arguments list the topic's effective retention and compaction
+// settings on the brokers, before and after the change.
 //
-// For some setting, none of the old values may be safe, for example if one broker deletes and
-// another compacts. The undecided result then names that setting, and Pins uses its value from
-// before[0], if that is valid.
+// A setting may have no safe value, for example cleanup.policy if one broker deletes and another
+// compacts. Pins then returns the setting's name in undecided. It takes the override from
+// before[0], provided that the value there is valid.
 func Pins(before, after []Cleanup) (pins map[string]string, undecided string) {
 	// A broker never compacts a tiered topic, even if compact is its default policy. So ignore the
 	// entries that combine tiering with compaction.

@@ -12,11 +12,14 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// A value may contain references to values that are stored elsewhere (KIP-297): ${env:NAME},
-// ${file:PATH:KEY} or ${directory:PATH:FILE}. The name before the first colon must be listed in
-// config.providers. As in Kafka, references are replaced in a single pass when the file is read: a
-// ${...} in the result stays, and so does a reference that the provider cannot resolve.
-// CheckPlaceholder refuses such leftovers in security settings. For dynamic settings, see resolver.
+// A setting may refer to a value that is stored elsewhere (KIP-297): ${env:NAME}, ${file:PATH:KEY}
+// or ${directory:PATH:FILE}. The name before the first colon must be listed in config.providers.
+//
+// As in Kafka, references are replaced in a single pass when the properties file is read. A ${...}
+// therefore remains if it was part of a substituted value, or if the provider cannot resolve it.
+// CheckPlaceholder refuses a security setting in which a ${...} remains.
+//
+// References in dynamic settings are handled by the resolver type.
 
 const (
 	providersKey        = "config.providers"
@@ -231,8 +234,8 @@ func directoryProvider(params map[string]string, files *providerFiles) (provider
 	}, nil
 }
 
-// allowedPaths parses allowed.paths, a list of directories and files. Everything else must not be
-// read.
+// allowedPaths parses a config provider's allowed.paths, a list of directories and files. The
+// returned function reports whether the provider may read a path. An empty list allows all paths.
 func allowedPaths(params map[string]string) (func(path string) bool, error) {
 	if params[allowedPathsKey] == "" {
 		return func(string) bool { return true }, nil

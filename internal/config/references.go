@@ -7,10 +7,12 @@ import (
 	"strings"
 )
 
-// A dynamic setting may refer to the providers that the properties file defines (KIP-421). The
-// metadata stores the reference, and each node resolves it locally. Providers themselves cannot be
-// defined dynamically: a user who may alter settings could otherwise define a provider without
-// allowed.paths or allowlist.pattern.
+// A dynamic setting may contain a ${...} reference to a config provider that the properties file
+// defines (KIP-421). The metadata stores the reference, and each node resolves it locally.
+//
+// Providers themselves cannot be defined dynamically. Otherwise a user who may alter settings could
+// read any file or environment variable, by defining a provider without allowed.paths or
+// allowlist.pattern.
 
 // reference is the state of a dynamic setting that contains a ${...}.
 type reference struct {
@@ -39,8 +41,9 @@ func newResolver(static map[string]string, reader *timedReader, layers ...map[st
 	r.providers, r.err = providersOf(static, newProviderFiles(reader.begin()))
 	for _, props := range layers {
 		for name, text := range props {
-			// Apache Kafka may have stored a dynamic definition of a provider. That definition may
-			// be stricter than the static one, so using the static one instead would be unsafe.
+			// Apache Kafka may have stored a config provider's settings as dynamic broker settings.
+			// They may be stricter than those in the properties file, so silently using the file's
+			// settings would be unsafe.
 			if IsProviderKey(name) && !repeatsProvider(static, name, text) {
 				r.err = fmt.Errorf("%s was set at run time, and differs from the properties file; put it there, or delete it", name)
 			}
@@ -49,9 +52,9 @@ func newResolver(static map[string]string, reader *timedReader, layers ...map[st
 	return r
 }
 
-// repeatsProvider reports whether a dynamic provider setting merely repeats the properties file.
-// That must be allowed, because Kafka's manual tells users to include the provider's definition in
-// each change that has a reference.
+// repeatsProvider reports whether a dynamic setting of a config provider merely repeats the
+// properties file. Repeating must be allowed, because Kafka's manual tells users to send the
+// provider's settings along with every dynamic value that contains a ${...} reference.
 func repeatsProvider(static map[string]string, name, text string) bool {
 	if name == providersKey {
 		return !slices.ContainsFunc(splitList(text), func(p string) bool { return !slices.Contains(splitList(static[name]), p) })

@@ -10,25 +10,25 @@ import (
 // A metadata.Departure describes a replica that has left the ISR. Elections rely on two invariants,
 // which this file maintains.
 //
-// First, while the Behind flag is false, no record was committed without the replica:
+// First, while Departure.Behind is false, no record was committed without the replica:
 //   - The replica had all committed records when it left the ISR.
-//   - A leader that has not yet seen the smaller ISR still waits for the replica.
-//   - A leader that has seen it commits nothing new until Behind is set in the metadata log.
-//   - If the leader's broker does not follow this protocol, Behind is set at once.
+//   - Until the leader learns that the ISR has shrunk, it still waits for the replica.
+//   - Afterwards, the leader commits nothing new until the controller has set Behind.
+//   - If the leader's broker does not implement this rule, the controller sets Behind at once.
 //
-// Second, all records that were committed before the replica fell behind are below EndOffset. That
-// offset is reported by a leader that had already seen the smaller ISR, so no later commit relied
-// on the replica.
+// Second, all records that were committed before the replica fell behind are below
+// Departure.EndOffset. This is the leader's log end, which it reports only after it has learned
+// that the ISR has shrunk. So the commit of later records did not rely on the replica.
 
 // departureUpdate contains new information about the replicas outside the ISR, which a partition
 // change stores in their metadata.Departure entries. The zero value adds no information.
 type departureUpdate struct {
 	// progress is the end of the leader's log, as reported in its AlterPartition request.
 	progress *logreport.Progress
-	// planned is true if replicas leave the ISR in a controlled shutdown. The metadata then records
-	// at once that they may miss committed records (Departure.Behind). Otherwise the leader would
-	// have to ask the controller to record that before its next commit, and the controller may be
-	// the node that is stopping.
+	// planned is true if replicas leave the ISR in a controlled shutdown. The controller then marks
+	// them at once as lacking committed records (Departure.Behind). Otherwise the leader would have
+	// to request this mark before it could commit again. The request could stall, because the node
+	// that is stopping may be the controller itself.
 	planned bool
 	// edit, if not nil, modifies the metadata.Departure of each replica outside the ISR.
 	// setDepartures calls edit before it makes its own updates.
@@ -38,8 +38,8 @@ type departureUpdate struct {
 	intact bool
 }
 
-// neverInSync returns the metadata.Departure for a new replica that has never been in the ISR, so
-// that no commit has relied on it.
+// neverInSync returns the metadata entry that describes a new replica outside the ISR. The replica
+// has never been in the ISR, so it is marked as lacking committed records.
 func neverInSync(broker int32) metadata.Departure {
 	return metadata.Departure{BrokerID: broker, Behind: true, LastEpoch: -1}
 }
@@ -50,10 +50,11 @@ func isKnownComplete(p *metadata.Partition, id int32) bool {
 	return p.InISR(id) && !hasDoubtfulISR(p) || slices.Contains(p.ELR, id)
 }
 
-// setDepartures adds to r what is known about the log of each replica outside the ISR, such as its
-// end offset and whether it has missed commits (a metadata.Departure). If there is no leader, it
-// does so for all replicas. It reports whether any of these entries has changed. The caller must
-// have computed the new ISR and ELR.
+// setDepartures adds a metadata.Departure entry to r for each replica outside the ISR, or for every
+// replica if there is no leader. An entry records what is known about the replica's log, such as
+// its end offset and whether it lacks committed records.
+//
+// It reports whether any entry has changed. The caller must have computed the new ISR and ELR.
 func (c *partitionChange) setDepartures(r *metadata.PartitionChangeRecord, leader int32, unclean bool) (changed bool) {
 	if len(c.replicas) == 1 && (leader != metadata.NoLeader || !c.old.IsComingBack()) {
 		return false
@@ -78,9 +79,9 @@ func (c *partitionChange) setDepartures(r *metadata.PartitionChangeRecord, leade
 			d.EndOffset = -1
 		}
 		if slices.Contains(c.elr, id) || slices.Contains(c.isr, id) && c.recovery == metadata.LeaderRecovered {
-			// Membership in the ISR or the ELR already guarantees that the replica has all
-			// committed records. So do not store the broker's incarnation id, which would need a
-			// new metadata record after every clean restart.
+			// A replica in the ISR or the ELR is known to have all committed records, so the
+			// broker's incarnation id is not needed as evidence. Leave the id out. It changes with
+			// every restart, and each change would need a new metadata record.
 			d.Incarnation, before.Incarnation = metadata.ZeroUUID, metadata.ZeroUUID
 		}
 		if stored, found := c.old.Departure(id); found {
@@ -102,9 +103,10 @@ func (c *partitionChange) departureOf(id int32) metadata.Departure {
 	case !c.old.IsReplica(id):
 		return neverInSync(id)
 	case !isKnownComplete(c.old, id):
-		// The replica left the ISR under a controller that does not track such replicas, so assume
-		// that it has missed committed records. The exception is a partition in which no replica is
-		// known to be complete. There the replica may have left only because it restarted.
+		// The replica is out of sync, but the controller that removed it from the ISR recorded
+		// nothing about its log. Assume that it lacks committed records. Make an exception if no
+		// replica of the partition is known to be complete, because this one may then have left the
+		// ISR only for a restart.
 		d.Behind = !inRecovery(c.old)
 	}
 	if b := c.image.Broker(id); b != nil && isKnownComplete(c.old, id) {
@@ -113,8 +115,8 @@ func (c *partitionChange) departureOf(id int32) metadata.Departure {
 	return d
 }
 
-// mayCommitWithout reports whether the leader after the change may commit records that a replica
-// lacks.
+// mayCommitWithout reports whether, after this change, the given leader may commit records that the
+// replica on broker id does not have.
 func (c *partitionChange) mayCommitWithout(id, leader int32) bool {
 	switch {
 	case leader == metadata.NoLeader:
@@ -127,11 +129,12 @@ func (c *partitionChange) mayCommitWithout(id, leader int32) bool {
 	return c.news.planned && c.old.InISR(id) && len(c.isr) >= min(c.minISR, len(c.replicas))
 }
 
-// mayHaveCommittedWithout reports whether the leader may have committed records without the
-// out-of-sync replica that d describes, although the partition's metadata does not say so. That can
-// happen in two ways:
-//   - min.insync.replicas was lowered, so that the remaining ISR could commit.
-//   - A controller that does not track replicas outside the ISR allowed the leader to commit.
+// mayHaveCommittedWithout reports whether the out-of-sync replica that d describes may have missed
+// committed records, even if the partition's metadata does not show it. This can happen in two
+// ways:
+//   - min.insync.replicas was lowered, so that the remaining ISR became large enough to commit.
+//   - The leader was allowed to commit by a controller that does not track replicas outside the
+//     ISR.
 func (c *partitionChange) mayHaveCommittedWithout(d metadata.Departure) bool {
 	switch {
 	case c.old.Leader == metadata.NoLeader:
@@ -142,19 +145,22 @@ func (c *partitionChange) mayHaveCommittedWithout(d metadata.Departure) bool {
 	return d.HasEnd() && d.LeaderEpoch == c.old.LeaderEpoch && len(c.old.ISR) >= min(c.minISR, len(c.old.Replicas))
 }
 
-// reportsProgress reports whether a broker, as a leader, asks the controller before it commits
-// records without a replica.
+// reportsProgress reports whether a broker supports a gregor extension for leaders. With it, a
+// leader asks the controller before committing records that a former ISR member lacks.
 func (c *partitionChange) reportsProgress(broker int32) bool {
 	b := c.image.Broker(broker)
 	return b != nil && b.Features[logreport.Feature].Max >= logreport.ProgressLevel
 }
 
-// noteProgress stores the log end that the leader has reported in d, which describes a replica
-// outside the ISR. All records committed with that replica's help are below this offset.
+// noteProgress updates d, the metadata entry of a replica outside the ISR, with the log end offset
+// that the leader has reported. All records that were committed while the replica was in the ISR
+// lie below this offset.
 //
-// It skips a replica that leaves the ISR in this very change, because the leader keeps committing
-// records with its help until the response arrives. It replaces a stored offset if a later leader
-// has a shorter log, because the old offset then covered uncommitted records.
+// It skips a replica that is leaving the ISR in this very change. The leader treats that replica as
+// in sync until the controller's response arrives, so the offset could be too low.
+//
+// An offset that is already stored is replaced if a later leader has a shorter log. The records
+// that the later leader lacks were never committed.
 func (c *partitionChange) noteProgress(d *metadata.Departure) {
 	p := c.news.progress
 	if p == nil || c.old.InISR(d.BrokerID) {
@@ -165,9 +171,9 @@ func (c *partitionChange) noteProgress(d *metadata.Departure) {
 	}
 }
 
-// editDeparture registers a function that modifies what this change records about the given
-// broker's replica outside the ISR (its metadata.Departure). The function is not called if the
-// replica gets no such entry.
+// editDeparture registers a function that modifies the metadata.Departure of the given broker's
+// replica. A Departure describes the log of a replica outside the ISR. The function is called only
+// if this change produces a Departure for the replica.
 func (c *partitionChange) editDeparture(broker int32, edit func(*metadata.Departure)) {
 	c.news.edit = func(d *metadata.Departure) {
 		if d.BrokerID == broker {
@@ -176,20 +182,20 @@ func (c *partitionChange) editDeparture(broker int32, edit func(*metadata.Depart
 	}
 }
 
-// isIntact reports whether a replica outside the ISR still has all committed records. That requires
-// two things:
+// isIntact reports whether the replica that d describes, which is outside the ISR, still has all
+// committed records. That requires two things:
 //   - No record was committed without the replica.
-//   - Its log has lost nothing in a restart. The proof is that d contains the broker's current
-//     incarnation id. So the result is false if the broker restarted under a controller that does
-//     not update d.
+//   - Its log has lost nothing in a restart. After each restart without loss, the controller copies
+//     the broker's new incarnation id into d, so the two ids must match. A restart under a
+//     controller that lacks this feature counts as a loss.
 func (c *partitionChange) isIntact(d metadata.Departure) bool {
 	b := c.image.Broker(d.BrokerID)
 	return b != nil && !d.Behind && !d.Incarnation.IsZero() && d.Incarnation == b.Incarnation
 }
 
-// noteRestart records a broker's restart in the metadata.Departure of its replica. If the log has
-// lost nothing, that entry gets the broker's new incarnation id. Otherwise its incarnation id is
-// cleared.
+// noteRestart is called when a broker has restarted. It updates the metadata entry that describes
+// the broker's replica while it is outside the ISR (metadata.Departure). If the log has lost
+// nothing, the entry gets the broker's new incarnation id. Otherwise the entry's id is cleared.
 func (c *partitionChange) noteRestart(start brokerStart) {
 	c.news.intact = start.intact && start.hasDir(c.old.Dir(start.broker))
 	c.editDeparture(start.broker, func(d *metadata.Departure) {
@@ -201,15 +207,14 @@ func (c *partitionChange) noteRestart(start brokerStart) {
 	})
 }
 
-// reaches reports whether the log l contains all committed records below d.EndOffset. That offset
-// is the log end that a leader reported after a replica had left the ISR.
+// reaches reports whether the log l contains all committed records below d.EndOffset.
 //
-// l may have diverged from that leader's log, so the answer depends on l's last leader epoch:
-//   - If it is the epoch of that leader's last record (d.LastEpoch), or that leader's own epoch
-//     (d.LeaderEpoch), the logs agree, and their end offsets can be compared.
-//   - If it is later, l was copied from a later leader, which had all committed records.
-//   - If it is between the two, l has records that the leader never had, and its length proves
-//     nothing.
+// The d argument describes a leader's log at some time after a replica had left the ISR. It has the
+// leader's epoch (LeaderEpoch), its log end (EndOffset) and the epoch of its last record
+// (LastEpoch). l may have diverged from that log, so the answer depends on l's last leader epoch:
+//   - Equal to d.LastEpoch or d.LeaderEpoch: the logs agree, so their end offsets are compared.
+//   - Above d.LeaderEpoch: l was copied from a later leader, which had all committed records.
+//   - Between the two: l has records that the leader never had, so its length proves nothing.
 func (l replicaLog) reaches(d metadata.Departure) bool {
 	switch {
 	case l.state != logPresent || l.holeEnd > 0 || !d.HasEnd():
@@ -221,9 +226,9 @@ func (l replicaLog) reaches(d metadata.Departure) bool {
 	return sameLog && l.endOffset >= d.EndOffset
 }
 
-// isProvenComplete reports whether a replica's log, as its broker has described it, is certain to
-// contain all committed records. The proof uses what the metadata recorded when replicas left the
-// ISR (metadata.Departure).
+// isProvenComplete reports whether the replica on broker id is certain to have all committed
+// records. It compares the broker's report about that log with what the metadata recorded when
+// replicas left the ISR (metadata.Departure).
 func (c *partitionChange) isProvenComplete(id int32) bool {
 	l := c.logOf(id)
 	if l.state != logPresent || l.holeEnd > 0 || id == c.unclean {

@@ -186,8 +186,9 @@ func (l *loader) work(queue []any) error {
 				}
 			}
 		case func() error:
-			// Publish the earlier batches first. This item may make the node the active controller,
-			// which must start from an image with all committed records.
+			// Publish the batches applied so far before calling the queued function. The function
+			// may make this node the active controller, and an active controller must start from an
+			// image with all committed records.
 			l.publish()
 			if err := item(); err != nil {
 				return err
@@ -212,8 +213,9 @@ func (l *loader) add(b journal.Batch) error {
 		records[i] = r
 	}
 	if slices.ContainsFunc(records, l.reusesTopicID) {
-		// Publish before the batch, not in the middle, because an image may become a snapshot,
-		// which must not contain half a batch.
+		// A record in this batch reuses the id of a deleted topic, so the deletion must be
+		// published first. Publish now rather than in the middle of the batch. A published image
+		// may become a snapshot, and a snapshot must not contain half a batch.
 		l.beginDelta()
 	}
 	for _, r := range records {

@@ -26,18 +26,20 @@ const (
 // none is the broker id that stands for "no broker".
 const none int32 = -1
 
-// partitionChange computes the record that changes a partition. The caller obtains it from
-// changeOf, sets the target replicas or ISR, and calls record, which derives the leader, the ELR
+// partitionChange computes a PartitionChangeRecord. The caller gets a partitionChange from
+// changeOf, and sets the target replicas or ISR. The record method then derives the leader, the ELR
 // and the epochs.
 //
-// The invariant is that every member of the ISR and of the ELR has all committed records. For the
-// ISR this holds because a leader commits a record only when the whole ISR has it, and stops
-// waiting for a replica only after its removal is committed in the metadata log. For the ELR, see
-// eligible. Electing from these two sets therefore loses no committed record.
+// The invariant is that every member of the ISR and of the ELR has all committed records, so
+// electing any of them loses nothing. For the ELR, see the eligible method. For the ISR, there are
+// two reasons:
+//   - A leader commits a record only when the whole ISR has it.
+//   - A leader keeps waiting for a replica until the replica's removal from the ISR is committed in
+//     the metadata log.
 //
-// A replica that may have lost records in a crash must leave both sets; the field unclean does
-// that. The exception is the last member of an ISR in a cluster without the ELR feature, which
-// keepLastInISR handles.
+// A replica that may have lost records in a crash must leave both sets. The caller names its broker
+// in the unclean field. As an exception, the last member of an ISR stays there if the cluster lacks
+// the ELR feature; see keepLastInISR.
 type partitionChange struct {
 	topic metadata.UUID
 	id    int32
@@ -106,8 +108,9 @@ func (c *partitionChange) appendTo(records []metadata.Record) []metadata.Record 
 func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	r := metadata.NewPartitionChangeRecord()
 	r.PartitionID, r.TopicID = c.id, c.topic
-	// The sole member of this ISR is merely the last leader, which may have lost records. Remove
-	// it, so that the election does not mistake it for an in-sync replica.
+	// The partition has no leader, and its ISR only names the last leader, which may have lost
+	// records. Remove that broker from the ISR, so that the election does not mistake it for an
+	// in-sync replica.
 	if hasDoubtfulISR(c.old) {
 		c.isr = difference(c.isr, c.old.ISR)
 	}
@@ -144,9 +147,9 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 		r.Leader = c.old.Leader
 	}
 	if r.Leader == metadata.NoLeaderChange && c.logReplaced {
-		// Start a new leader epoch, so that the leader forgets how far the replica had fetched.
-		// Otherwise it could add the replica to the ISR on the strength of a log that no longer
-		// exists.
+		// A replica has lost its log. Start a new leader epoch, so that the leader forgets how far
+		// that replica had fetched. Otherwise the leader could add the replica to the ISR because
+		// of records that it no longer has.
 		r.Leader = c.old.Leader
 	}
 	if !slices.Equal(c.elr, c.old.ELR) {
@@ -181,9 +184,10 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 // keepLastInISR sets the ISR and the recovery state of a partition without a leader.
 //
 // Without the ELR feature, the ISR keeps its last member, because no other replica is known to have
-// all committed records. If that member may have lost records, it is either removed, or stays with
-// the state RECOVERING, which marks it as merely the last leader. See completeness.go for these
-// forms.
+// all committed records. If that member may have lost records, one of two things happens (see
+// completeness.go):
+//   - It is removed, which leaves the ISR empty.
+//   - It stays, and the partition is marked RECOVERING. The ISR then only tells who led last.
 func (c *partitionChange) keepLastInISR() {
 	doubtful := hasDoubtfulISR(c.old)
 	if len(c.isr) == 0 && (doubtful || !c.hasELR) {
@@ -199,8 +203,8 @@ func (c *partitionChange) keepLastInISR() {
 	// in sync into the ISR.
 	case doubtful, !containsAll(c.old.ISR, c.isr):
 		c.recovery = metadata.LeaderRecovering
-	// The remaining member has all committed records, even if it once became leader in an unclean
-	// election.
+	// The last member of the ISR has all committed records. That holds even if it originally became
+	// leader in an unclean election.
 	default:
 		c.recovery = metadata.LeaderRecovered
 	}
@@ -226,14 +230,15 @@ func (c *partitionChange) completeReassignment() {
 	}
 	isr := difference(c.isr, c.removing)
 	replicas := difference(c.replicas, c.removing)
-	// Removing the old replicas must not reduce the number of in-sync copies. If each removed
-	// replica has a replacement, it is enough that the replacements are in the ISR, and a replica
-	// that stays may be out of sync.
+	// Determine which replicas must be in the ISR before the old ones are removed. If there are at
+	// least as many new replicas as removed ones, it is enough that the new ones are in sync. The
+	// number of in-sync copies then cannot fall.
 	//
-	// If the partition ends up with fewer replicas, that argument fails: the removed replicas may
-	// be the only up-to-date copies besides the leader. All remaining replicas must then be in the
-	// ISR. The same applies when the target drops a replica that an earlier, unfinished
-	// reassignment has added.
+	// Otherwise all remaining replicas must be in sync, because the removed ones may be the only
+	// up-to-date copies besides the leader.
+	//
+	// A replica can be in both adding and removing, if an earlier, unfinished reassignment has
+	// added it. It counts as removed, and not as new.
 	needed := difference(c.adding, c.removing)
 	if len(needed) < len(c.removing) {
 		needed = replicas
@@ -248,10 +253,10 @@ func (c *partitionChange) completeReassignment() {
 // smaller than min.insync.replicas. If the feature is disabled, an existing ELR is kept only while
 // the ISR is empty.
 func (c *partitionChange) eligible() []int32 {
-	// A replica has all committed records at the moment when it leaves the ISR. While the ISR is
-	// below the minimum, the leader does not advance the high watermark, so that stays true. Once
-	// the ISR reaches the minimum, commits resume without the replica. The ELR must therefore be
-	// cleared in the same record that expands the ISR.
+	// A replica has all committed records when it leaves the ISR. It misses none while the ISR is
+	// smaller than min.insync.replicas, because the leader then commits nothing. Once the ISR is
+	// large enough, commits resume without the replica. So the change that expands the ISR to that
+	// size must also clear the ELR.
 	if len(c.isr) >= min(c.minISR, len(c.replicas)) || len(c.isr) > 0 && !c.hasELR {
 		return nil
 	}
@@ -286,10 +291,10 @@ func (c *partitionChange) elect() (leader int32, unclean bool) {
 			return id, false
 		}
 	}
-	// No replica that is guaranteed to have all committed records can lead. First try to choose a
-	// leader by comparing the log ends that the brokers have reported. That loses no committed
-	// record that still exists on some replica. If it fails, elect a live replica anyway only if
-	// the topic's setting or the operator allows an unclean election.
+	// No member of the ISR or the ELR can lead. First try to choose a leader by comparing the log
+	// ends that the brokers have reported. This keeps every committed record that still exists on
+	// some replica. As a last resort, elect a live replica, provided that the topic's setting or
+	// the operator allows an unclean election.
 	if id := c.electByReports(); id != none {
 		return id, true
 	}

@@ -8,12 +8,14 @@ import (
 )
 
 // This node may lead the metadata log twice in one epoch, for example before and after a change of
-// the voters. Uncommitted batches may be dropped in between. The event loop learns of this late, so
-// the state machine of the first leadership could still append records that depend on the dropped
-// batches. The log would accept them, because the epoch is the same.
+// the voters. Uncommitted batches may be dropped between the two leaderships. The controller's
+// event loop learns only after a delay that the first leadership has ended. Until then it could
+// append records that depend on the dropped batches. The log would accept them, because the epoch
+// is the same.
 //
-// To prevent that, each leadership gets a number. Follow, which is called when a leadership ends,
-// invalidates the number before it returns. Every append checks the number under the same lock.
+// To prevent that, each leadership gets a number, which every append checks. When a leadership
+// ends, the Follow callback invalidates its number before returning. One lock covers both the check
+// and the invalidation.
 
 // tenure is one uninterrupted leadership of this node: the time from the journal's call of Lead to
 // its next call of Follow.

@@ -131,9 +131,9 @@ func (b *topicBatch) settingsAfterTrash(t *kmsg.CreateTopicsRequestTopic, old *m
 	return b.checkConfigs(&all)
 }
 
-// spareBrokers returns the brokers that may get a new replica of a restored topic. They must retain
-// its records as long as its original brokers do and, for a tiered topic, must have the remote
-// store.
+// spareBrokers returns the brokers that may get a new replica when a deleted topic is restored from
+// the trash. A broker qualifies if its settings keep the topic's records at least as long as those
+// of the original brokers. For a tiered topic, the broker also needs the remote store.
 func (m *machine) spareBrokers(t *metadata.TrashedTopic, settings map[string]string) []*metadata.Broker {
 	defaults := m.newPendingSettings()
 	cleanups := map[config.Cleanup]bool{}
@@ -155,10 +155,12 @@ func (m *machine) spareBrokers(t *metadata.TrashedTopic, settings map[string]str
 	})
 }
 
-// withRegisteredBrokers returns a version of p in which spare brokers replace the unregistered
-// ones, as long as spares are left. A topic in the trash can have replicas on unregistered brokers,
-// because decommissioning does not move them. The turn argument selects which spare is used first,
-// to spread the new replicas.
+// withRegisteredBrokers returns p with its replicas on unregistered brokers reassigned to brokers
+// from the spare list. If the list is too short, the partition ends up with fewer replicas. The
+// turn argument selects which spare broker is used first, to spread the new replicas.
+//
+// A deleted topic in the trash can have replicas on unregistered brokers, because decommissioning a
+// broker does not move the replicas of deleted topics.
 func (m *machine) withRegisteredBrokers(p *metadata.Partition, spare []*metadata.Broker, turn int) *metadata.Partition {
 	gone := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !isUnregistered(m.hard.image, p, id) })
 	if len(gone) == 0 {

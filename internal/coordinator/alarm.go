@@ -2,9 +2,9 @@ package coordinator
 
 import "time"
 
-// alarm wakes a shard at a given time. Postponing the deadline does not reset the underlying timer,
-// because heartbeats postpone deadlines thousands of times a second. Instead the alarm may ring
-// once too early.
+// alarm wakes the event loop of a coordinator partition at a deadline. Heartbeats postpone
+// deadlines thousands of times a second, so postponing does not reset the underlying timer. The
+// alarm may therefore ring at the old deadline, which is too early.
 type alarm struct {
 	clock  Clock
 	nowMs  func() int64 // reads the monotonic clock

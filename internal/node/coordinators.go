@@ -42,9 +42,9 @@ type shares struct {
 	coordinator *sharestate.Service
 	manager     *share.Manager
 	links       *interbroker.Links
-	// settingsLinks are used to ask other brokers whether they have applied the settings of a
-	// group. They are separate from links, so that the response does not queue behind writes of the
-	// share state.
+	// settingsLinks are the connections on which this broker asks other brokers whether they have
+	// applied a group's settings. They are separate from the links field, so that these requests do
+	// not queue behind writes of the share state.
 	settingsLinks *interbroker.Links
 }
 

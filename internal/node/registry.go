@@ -61,9 +61,9 @@ func (n *Node) cleanupPolicy(topic string) ([]string, error) {
 	return v.List("cleanup.policy"), nil
 }
 
-// appendSchemasAPI returns the handler of AppendSchemas requests. The sequencer blocks, so it runs
-// on a worker goroutine of the server. The server refuses to start a worker only while it is
-// closing.
+// appendSchemasAPI returns the handler of AppendSchemas, the request with which the schema registry
+// writes to its topic. Serving the request blocks, so it runs on a worker goroutine of the server.
+// Starting a worker fails only if the server is closing.
 func (n *Node) appendSchemasAPI() broker.PrivateAPI {
 	return broker.PrivateAPI{
 		New: func() kmsg.Request { return new(sequencer.Request) },

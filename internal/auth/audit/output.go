@@ -16,9 +16,9 @@ import (
 // Destination is a file or topic that stores the lines of the audit log. Only one goroutine calls
 // Write.
 type Destination interface {
-	// Write stores the first n lines, where n is at least 1 unless err is set. The caller passes
-	// the remaining lines again later. The lines have no trailing newlines. If durable is set, they
-	// must survive a power failure.
+	// Write stores lines from the start of the slice, and returns how many. It stores at least one
+	// unless it fails. The caller passes the rest again later. The lines have no trailing newlines.
+	// If durable is set, the stored lines must survive a power failure.
 	Write(ctx context.Context, lines [][]byte, durable bool) (n int, err error)
 	// Close may be called during a Write.
 	Close() error
@@ -159,9 +159,9 @@ func (o *output) close(ctx context.Context) {
 	}
 }
 
-// logUnwritten tells the node's server log about the audit events that are still queued at
-// shutdown. It logs an event in full if it records a change to the cluster, or says how many events
-// were dropped. Other events are only counted.
+// logUnwritten reports in the server log the audit events that are still queued at shutdown. Two
+// kinds of events are logged in full: changes to the cluster, and notices about dropped events. The
+// rest are only counted.
 func (o *output) logUnwritten() {
 	left := 0
 	for _, e := range o.queue.peek(o.node, math.MaxInt) {

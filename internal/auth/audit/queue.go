@@ -140,9 +140,9 @@ func compareDrops(a, b dropKey) int {
 func (q *queue) peek(node int32, bytes int) []entry {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	// Report dropped events only after all earlier events about the audit log itself have been
-	// written. Such events have no size limit, so they would otherwise pile up while the
-	// destination fails.
+	// Queue new notices about dropped events only if no notice about the audit log itself is still
+	// queued. Notices are exempt from the queue's size limit, so they would otherwise pile up while
+	// the destination cannot be written.
 	if q.used[notes] == 0 {
 		q.noteDropsLocked(node)
 	}
@@ -185,8 +185,8 @@ func (q *queue) reject(e entry) {
 	q.remove(1)
 }
 
-// await first queues the events that report how many others were dropped. It then waits until all
-// entries queued so far have left the queue, or until the done channel is closed.
+// await waits until all entries queued so far have left the queue, or until the done channel is
+// closed. If audit events were dropped, it first queues notices that say how many.
 func (q *queue) await(node int32, done <-chan struct{}) {
 	q.mu.Lock()
 	q.noteDropsLocked(node)

@@ -126,8 +126,8 @@ func (id identity) login() (*client.Client, ticket, error) {
 // krb5.conf allows. The types in the keytab come first, because the KDC encrypts its reply with the
 // first type for which it has a key. The other types can still be used for the session key.
 //
-// firstRequest also removes the keys of forbidden types from keys, so that no KDC reply can cause
-// their use.
+// It modifies the given keytab: entries whose type krb5.conf forbids are removed, so that no KDC
+// reply can cause them to be used.
 func (id identity) firstRequest(keys *keytab.Keytab) (messages.ASReq, error) {
 	if err := id.config.checkKDCs(id.realm); err != nil {
 		return messages.ASReq{}, err

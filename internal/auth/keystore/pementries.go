@@ -72,8 +72,8 @@ func (r *reader) pemCertificates(blocks []block) ([]*certificate, error) {
 		}
 		certs = append(certs, c)
 	}
-	// Kafka ignores PKCS7 blocks. A trust store that works in Kafka must not trust more
-	// certificates in gregor.
+	// If a trust store has both plain certificates and PKCS7 blocks, ignore the PKCS7 blocks, as
+	// Kafka does. The same file must not make gregor trust more certificates than Kafka.
 	if !r.wantsKeys && len(certs) > 0 && len(bundled) > 0 {
 		r.warn(
 			"its PKCS7 blocks are not trusted, as in Apache Kafka; to trust them, replace them with what openssl pkcs7 -print_certs prints")

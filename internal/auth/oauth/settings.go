@@ -105,9 +105,9 @@ func (s Settings) class(setting string) (string, error) {
 	return strings.TrimPrefix(class, javaPackage), nil
 }
 
-// unsecured reports whether tokens are unsigned, given the names of the handler setting and the URL
-// setting. Unsigned tokens are Kafka's default if no handler is set. Unlike in Kafka, setting the
-// URL is enough to select signed tokens.
+// unsecured reports whether OAuth tokens are unsigned. The arguments name two settings: the
+// callback handler class and the endpoint URL. If no handler is set, Kafka always uses unsigned
+// tokens. gregor does so only if the URL is not set either.
 func (s Settings) unsecured(handler, address string) (bool, error) {
 	class, err := s.class(handler)
 	return IsUnsecuredHandler(class) || class == "" && s.get(address) == "", err

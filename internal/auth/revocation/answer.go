@@ -29,8 +29,9 @@ type answer struct {
 func (a *answer) checkTime(now time.Time, skew time.Duration) error {
 	until := a.nextUpdate
 	if until.IsZero() {
-		// Without nextUpdate, a response is valid only at the instant thisUpdate, give or take the
-		// allowed clock skew. Extend that if necessary, so that it does not expire while cached.
+		// An OCSP response without nextUpdate is valid only within the allowed clock skew of
+		// thisUpdate. Extend its validity to at least handshakeMaxAge, so that the response does
+		// not expire while it is cached.
 		until = a.thisUpdate.Add(max(handshakeMaxAge-skew, 0))
 	}
 	if a.thisUpdate.After(now.Add(skew)) || now.After(until.Add(skew)) {

@@ -52,8 +52,8 @@ type fileLock struct{ *os.File }
 // NoteBoot implements Lock.
 func (l fileLock) NoteBoot(id string) error { return writeOwner(l.File, id) }
 
-// newFileLock writes the id of this process into a file that the caller has locked. It keeps the
-// boot id in the file.
+// newFileLock writes the id of this process into a file that the caller has locked. The boot id
+// that the file already contains stays unchanged.
 func newFileLock(f *os.File) (Lock, error) {
 	if err := writeOwner(f, ownerOf(f).BootID); err != nil {
 		_ = f.Close()
@@ -62,9 +62,9 @@ func newFileLock(f *os.File) (Lock, error) {
 	return fileLock{f}, nil
 }
 
-// OwnerText returns the content of a lock file that this process holds, for implementations of FS.
-// size is the current size of the file: the text is padded so that it overwrites all of the old
-// content.
+// OwnerText returns the text that an FS implementation writes into a lock file to name this process
+// as the holder. The text is padded to size, the file's current size, so that it overwrites all of
+// the old content.
 func OwnerText(boot string, size int64) []byte {
 	b := Owner{os.Getpid(), boot}.encode()
 	for int64(len(b)) < min(size, maxOwnerBytes) {

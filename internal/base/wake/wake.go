@@ -4,8 +4,9 @@ package wake
 // Up wakes the goroutine that receives from c, and never blocks. The channel must have a capacity
 // of one.
 //
-// The caller publishes the work first, and the goroutine looks for all work after each receive.
-// Then no work is missed: if c is full, the goroutine has yet to receive and look.
+// The caller must make the work available before calling Up, and the goroutine must check for all
+// work after each receive. If c is full, Up does nothing. No work is missed, because a wake-up is
+// already pending.
 func Up(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:

@@ -71,9 +71,11 @@ func whyNotCreated(ctx context.Context, cl *kgo.Client, topic string, code error
 	return code
 }
 
-// whyNotAvailable returns the reason to print while the tool waits for a topic. The tool keeps
-// waiting after a broken connection, because a proxy may drop connections while its broker is down.
-// The warning therefore also mentions the other possible cause, a wrong security.protocol.
+// whyNotAvailable returns the reason to print while the tool waits for a topic.
+//
+// A broken connection has two likely causes: a proxy whose broker is down, or a wrong
+// security.protocol. The tool keeps waiting in case the broker comes back, but the text mentions
+// security.protocol as a hint.
 func whyNotAvailable(err error) string {
 	if tool.IsBrokenOff(err) {
 		return tool.BrokenOff

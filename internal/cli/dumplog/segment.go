@@ -317,8 +317,8 @@ func openSegment(file string, position, limit int64) (r *segmentReader, size int
 
 func (s *segmentReader) close() { _ = s.file.Close() }
 
-// next returns the next batch. It returns io.EOF at the end of the file and before an incomplete
-// batch, which counts as trailing bytes, as in Kafka.
+// next returns the next batch, or io.EOF if no complete batch is left. As in Kafka, an incomplete
+// last batch counts as trailing bytes.
 func (s *segmentReader) next() ([]byte, error) {
 	const head = 17 // the header up to and including the magic byte
 	if s.left < head {

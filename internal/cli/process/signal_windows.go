@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// Windows has no SIGTERM, and Ctrl-C reaches only the processes of the sender's console. So each
-// server waits for an event that has its process id in the name. The event has the default
-// permissions of the server's user, and disappears with the server.
+// Windows has no SIGTERM, and Ctrl-C reaches only the processes of the sender's console. So a
+// server is stopped by setting a named Windows event, whose name contains the server's process id.
+// The event has the default permissions of the server's user, and disappears with the server.
 
 func stopEventName(pid int) *uint16 {
 	return windows.StringToUTF16Ptr(`Global\gregor-stop-` + strconv.Itoa(pid))

@@ -120,9 +120,9 @@ func (o *options) change(dir string, io tool.IO) error {
 	if o.relocate.Seen() {
 		return c.relocate(io)
 	}
-	// The paths in the nodes' files may name another directory than this one. Only print a hint
-	// then, because the paths may be correct inside a container. Nodes on other machines need no
-	// hint, because their copies of the files have not moved.
+	// The nodes' configuration files may contain paths into another directory, as if dir had been
+	// moved. Print a hint instead of changing the paths, because they may be correct inside a
+	// container. Ignore nodes on other machines, which use their own copies of the files.
 	hasMoved := slices.ContainsFunc(c.Nodes, func(n *clusterdir.Node) bool { return !isRemote(n) && c.FormerDir(n) != "" })
 	if err := o.apply(c, io); err != nil {
 		return err

@@ -82,12 +82,13 @@ func hasRecords(dir string) (bool, error) {
 	return false, nil
 }
 
-// checkUsed returns an error if a directory that has data, but no meta.properties, must not be
-// formatted. Formatting is allowed only if gregor-node.json in the directory has the requested
-// cluster id and node id. Other ids would assign the data to another cluster or node.
+// checkUsed decides whether a directory that has data, but no meta.properties, may be formatted. It
+// returns an error unless the directory's gregor-node.json has the requested cluster id and node
+// id. Formatting with other ids would assign the data to another cluster or node.
 //
-// That file also supplies the old directory id. With a new id, the replicas in the directory would
-// count as lost, and the quorum would not recognize the node as a voter.
+// gregor-node.json is also needed because it holds the old directory id. With a new directory id,
+// the replicas in the directory would count as lost, and the quorum would not recognize the node as
+// a voter.
 func checkUsed(dir string, u use, f options, nodeID int32) error {
 	switch m := u.nodeState; {
 	case m == nil:

@@ -49,7 +49,7 @@ func (f *consumerFlags) run(ctx context.Context, io tool.IO) error {
 	cl.AddConsumeTopics(f.topic.Value())
 	err = c.consume(ctx, grace, cl)
 	// Print the events in the same order as Kafka's tool. After a signal, shutdown_requested comes
-	// before shutdown_complete. Otherwise it comes after it.
+	// before shutdown_complete. Without a signal, the order is reversed.
 	interrupted := ctx.Err() != nil
 	if interrupted {
 		c.events.print(newEvent("shutdown_requested"))

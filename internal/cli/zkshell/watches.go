@@ -30,8 +30,9 @@ func runAddWatch(s *shell, ctx context.Context, a arguments) error {
 	return err
 }
 
-// runRemoveWatches removes watches of this session. As in ZooKeeper's client, the server is not
-// asked about a path without watches, and the client itself reports the removal to its watcher.
+// runRemoveWatches removes watches of this session. It follows ZooKeeper's Java client in two ways.
+// It fails without contacting the server if the session has no watch on the path. And it generates
+// the "watch removed" events locally.
 func runRemoveWatches(s *shell, ctx context.Context, a arguments) error {
 	path, err := s.path(a)
 	if err != nil {

@@ -18,9 +18,9 @@ const SecurityFile = "java.security.properties"
 // maxSecurityFiles limits the number of included files, which also stops cycles of includes.
 const maxSecurityFiles = 64
 
-// readSecurity reads the file that -Djava.security.properties names. With "==", Java uses that file
-// instead of its built-in file rather than in addition. gregor has no built-in file, so both forms
-// are the same.
+// readSecurity reads the file that -Djava.security.properties names. In Java, "=FILE" adds to the
+// built-in security properties, and "==FILE" replaces them. gregor has no built-in properties file,
+// so both forms mean the same.
 func (r *reader) readSecurity(named Option) error {
 	name := r.expand(strings.TrimPrefix(named.Value, "="))
 	switch {

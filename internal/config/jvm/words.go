@@ -19,10 +19,11 @@ func takesArgument(word string) bool {
 	}, word)
 }
 
-// shellWords splits a variable that a script expands on Java's command line. The shell splits at
-// blanks, and treats quotes as ordinary characters. If that yields a word that is not an option,
-// Java would fail to start. In that case shellWords interprets the quotes as their author intended:
-// as enclosing a value with blanks, or the whole variable.
+// shellWords splits an environment variable that Kafka's scripts expand on Java's command line,
+// such as KAFKA_OPTS. Like the shell, it splits at blanks and treats quotes as ordinary characters.
+//
+// If one of the resulting words is not an option, Java would fail to start. shellWords then tries
+// again, honouring the quotes. They may enclose a value with blanks, or the whole variable.
 func shellWords(text string) []string {
 	words := strings.FieldsFunc(text, isBlank)
 	if onlyOptions(words) {
@@ -52,8 +53,9 @@ func onlyOptions(words []string) bool {
 
 var errOpenQuote = errors.New("a quote is not closed")
 
-// quotedWords splits the variables that Java reads itself, and a VMOptionsFile. Single or double
-// quotes may enclose any part of a word. There are no escapes and no comments.
+// quotedWords splits text into words as the JVM does for a VMOptionsFile, or for an environment
+// variable such as JAVA_TOOL_OPTIONS. Single or double quotes may enclose any part of a word. There
+// are no escapes and no comments.
 func quotedWords(text string) ([]string, error) {
 	var words []string
 	for {

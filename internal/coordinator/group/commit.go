@@ -67,8 +67,9 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 	m.out.Reply(t, r)
 }
 
-// offsetToStore returns the record of an offset with its metadata, and its size in a batch. ok is
-// false if the metadata is too long.
+// offsetToStore builds the __consumer_offsets record for a committed offset and the client's
+// metadata string. It also returns the record's estimated size in a batch. ok is false if the
+// metadata string is longer than limit.
 func offsetToStore(
 	group, topic string, partition int32, o *offset, metadata *string, limit int,
 ) (r coordinator.Record, bytes int, ok bool) {

@@ -57,9 +57,9 @@ func regexFailure(regex string, err error) *failure {
 	return fail(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %v.", regex, err)
 }
 
-// useResolution stores the topics and permissions that a heartbeat's job has computed. The group
-// must have accepted the heartbeat. useResolution reports whether the subscription of any member
-// has changed.
+// useResolution stores the result of the background job that a member's heartbeat has started:
+// which topics match the member's regex, and which of them it may describe. The group must have
+// accepted the heartbeat. It reports whether any member's subscription has changed.
 func (m *Machine) useResolution(g *epochGroup, mb *epochMember, r *resolution) bool {
 	e := g.soft.expressions[mb.regex]
 	if e == nil {
@@ -80,9 +80,8 @@ func (m *Machine) useResolution(g *epochGroup, mb *epochMember, r *resolution) b
 
 	hiddenBefore := mb.hiddenTopics()
 	mb.view = r.view
-	// The group stores the topics that match the regular expression. If this member has no
-	// permission to describe one of them, keep it in that list as long as another member may
-	// describe it.
+	// Update the group's list of topics that match the regular expression. A topic that this member
+	// may not describe stays in the list if another member may describe it.
 	hidden := commonNames(r.view.hidden, g.topicsOfRegex(mb.regex))
 	forOthers := namesWithout(hidden, g.hiddenFromAll(mb.regex, hidden))
 	changed := m.storeRegex(g, e, unitedNames(namesWithout(r.view.checked.names, r.view.hidden), forOthers))

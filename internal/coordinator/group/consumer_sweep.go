@@ -77,10 +77,11 @@ func (m *Machine) sweepFrom(first int) {
 	})
 }
 
-// catchUp matches recently changed topics against the given regexes, in order. It stops when it has
-// used up its CPU budget, shortJobSteps. It returns the new state of the regexes that it has
-// reached, which are at least one. A regex that alone costs more than sweepSteps is returned
-// unchanged.
+// catchUp matches recently changed topics against the given regexes, in order, and returns the new
+// state of each regex that it has processed.
+//
+// It processes at least one regex, and stops when it has used up its CPU budget, shortJobSteps. If
+// a single regex needs more than sweepSteps, its state is returned unchanged.
 func catchUp(ctx context.Context, all []matching, cluster *Cluster) (after []matching) {
 	steps := 0
 	for _, x := range all {

@@ -81,9 +81,9 @@ func (m *Machine) deleteOffsetsOfDeletedTopics() {
 
 func (m *Machine) deleteOffsetOfDeletedTopic(p place) {
 	latest := m.offsets[p.group].get(p.topic, p.partition).seen(true)
-	// Keep the offset if it does not belong to the deleted topic. An open transaction may still
-	// hold an older offset for the deleted topic. That needs no tombstone, because committing a
-	// transaction never replaces a newer offset with an older one.
+	// Keep the latest committed offset if it does not belong to the deleted topic. An open
+	// transaction may still hold an older offset for the deleted topic. The older offset needs no
+	// tombstone, because committing a transaction never replaces a newer offset.
 	if latest != nil && !m.isOfDeletedTopic(p.topic, latest) {
 		return
 	}
@@ -92,10 +92,10 @@ func (m *Machine) deleteOffsetOfDeletedTopic(p place) {
 			return
 		}
 	}
-	// The offsets of a topic in the trash are kept under a name derived from the topic id. Normally
-	// sweepTrash moves them there, but it cannot move offsets that old clients or old versions of
-	// Apache Kafka stored without a topic id. Copy such an offset now, while the id of the deleted
-	// topic is known.
+	// While a deleted topic is in the trash, its committed offsets are kept under a name derived
+	// from the topic id. Normally sweepTrash moves them to that name. But it cannot move an offset
+	// without a topic id, as stored by old clients or old versions of Apache Kafka. If this offset
+	// has no topic id, copy it now, while the deleted topic's id is known.
 	id := m.deletedTopics[p.topic].trashed
 	if latest != nil && latest.topicID == metadata.ZeroUUID && !id.IsZero() {
 		m.copyOffset(p, *latest, parkedName(id), id)
@@ -114,18 +114,19 @@ func (m *Machine) isOfDeletedTopic(topic string, o *offset) bool {
 	return isDeleted && o.position <= d.position && m.cluster.keptTopic(o.topicID) == nil
 }
 
-// isOutdated reports whether an offset must be hidden from clients, because it was committed for an
-// earlier topic of the same name. A consumer that used the offset would skip the first records of
-// the new topic.
+// isOutdated reports whether a committed offset must be hidden from clients, because it belongs to
+// an earlier topic of the same name. A consumer that used the offset would skip the first records
+// of the new topic.
 //
-// If gregor wrote the offset, an unknown topic id means a deleted topic. It cannot mean a topic
-// that is too new for m.cluster, for these reasons:
-//   - The broker that accepted the commit checked it against metadata that it had fully applied.
-//   - That metadata is older than the change that made this broker the coordinator.
-//   - m.cluster receives each change before the replicas do, so it already has that metadata.
+// A topic id that this coordinator does not know is taken to mean a deleted topic. If gregor wrote
+// the offset, the topic cannot simply be too new:
+//   - The coordinator that accepted the commit already had the topic in its metadata.
+//   - So the topic is older than any later metadata change that made this broker the coordinator.
+//   - m.cluster receives that change before this broker takes over, and so knows the topic.
 //
-// This does not hold for a log that Apache Kafka wrote, or for restored metadata. So an offset with
-// an unknown topic id is only hidden, and stays until it is overwritten or expires.
+// The argument fails if Apache Kafka wrote the offset, or if the metadata was restored from a
+// backup. So the offset is only hidden and not deleted. It stays until it is overwritten or
+// expires.
 func (m *Machine) isOutdated(topic string, o *offset) bool {
 	if m.isOfDeletedTopic(topic, o) {
 		return true
@@ -137,9 +138,10 @@ func (m *Machine) isOutdated(topic string, o *offset) bool {
 	return current == nil || current.ID != o.topicID
 }
 
-// namesDeletedTopic reports whether a TxnOffsetCommit includes a topic whose old offsets are still
-// being deleted or moved. The client must retry such a request: a tombstone also removes offsets in
-// open transactions, so the tombstone of the old offset would remove the new offset too.
+// namesDeletedTopic reports whether a TxnOffsetCommit includes a topic whose committed offsets the
+// coordinator is still deleting or moving. If so, the client must retry later. The coordinator is
+// about to write a tombstone for each old offset, and that tombstone would remove the new offset
+// from the open transaction as well.
 func (m *Machine) namesDeletedTopic(req *kmsg.TxnOffsetCommitRequest) bool {
 	moving := m.movingTopics(req.Group)
 	return slices.ContainsFunc(req.Topics, func(t kmsg.TxnOffsetCommitRequestTopic) bool {

@@ -41,8 +41,9 @@ func (s subscribedTopics) has(topic string) bool {
 	return named || matched && !hidden
 }
 
-// The estimated cost of an assignment, in units of coordinator.Job.Cost: for each partition, and
-// for each subscribed topic of each member.
+// These constants estimate the cost of computing an assignment, in units of coordinator.Job.Cost.
+// partitionCost is charged per partition. subscriptionCost is charged per member and subscribed
+// topic.
 const (
 	partitionCost    = 8
 	subscriptionCost = 2

@@ -52,8 +52,9 @@ type groupSoft struct {
 	// expressions is the state of each regular expression that a consumer group subscribes to.
 	expressions map[string]*expression
 
-	// ledgerFor lets heartbeats skip the search for share state to initialize or delete. It holds
-	// the versions of the topics and subscriptions from the last search that found nothing.
+	// ledgerFor saves work in a share group's heartbeats, which search for partitions whose share
+	// state must be initialized or deleted. It holds the versions of the topics and subscriptions
+	// at the last search that found nothing. The search is skipped until they change.
 	ledgerFor inputs
 	// checkMs is when a share group next checks that its initialized partitions still have state.
 	checkMs int64

@@ -14,10 +14,13 @@ const (
 	// maxGapMs is the longest time between two events for which the event loop does not count as
 	// stalled.
 	maxGapMs = clockCheckMs + 250
-	// stallSeriesMs handles an event loop that stalls again and again. Normally a stall does not
-	// count against the members' timeouts, so a dead member would then never expire. Therefore a
-	// stall that begins within stallSeriesMs of the previous one counts as clockCheckMs. A live
-	// member still gets two turns of the loop for each second of its timeout.
+	// stallSeriesMs makes sure that dead members expire even if the event loop stalls again and
+	// again.
+	//
+	// Normally the clock for the members' timeouts stands still during a stall. But if a stall
+	// begins within stallSeriesMs of the previous one, that clock advances by clockCheckMs. The
+	// loop then still runs twice per second on that clock, so live members can send heartbeats in
+	// time.
 	stallSeriesMs = 1000
 )
 

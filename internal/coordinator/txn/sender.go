@@ -32,12 +32,13 @@ const (
 	maxMarkers = 5000
 )
 
-// sender delivers the markers of decided transactions to the leaders of their partitions. Each
-// broker gets one request at a time with everything that waits for it. The sender retries until
-// each partition has its marker or is deleted. It has no goroutine: responses and a timer drive it.
+// sender delivers commit and abort markers to the leaders of the transactions' partitions. It has
+// at most one request in flight per broker, and each request carries all markers queued for that
+// broker. It retries until each partition has its marker or is deleted. It has no goroutine:
+// responses and a timer drive it.
 //
-// A marker is never sent again before its request is answered. In transactions version 1, a second
-// marker that arrives late could end the producer's next transaction.
+// A marker is never sent again while the request that carries it is unanswered. In transaction
+// version 1, a duplicate marker that arrives late could end the producer's next transaction.
 type sender struct {
 	cluster Cluster
 	trash   Trash
@@ -118,13 +119,13 @@ func (s *sender) send(partition, epoch int32, m *Markers) {
 		key := senderKey{partition, m.TransactionalID}
 		if old := s.pending[key]; old != nil {
 			if old.epoch == epoch && len(old.remaining) > 0 {
-				// The coordinator has reloaded its state within the same epoch, and sends its
-				// markers again. This must be the same transaction, because a transaction cannot
-				// complete while markers remain.
+				// The coordinator has reloaded its state within the same epoch, and asks again for
+				// markers that are still being sent. They belong to the same transaction, because
+				// the next one cannot begin until all markers are written.
 				//
-				// Continue the old delivery. With two deliveries, one could complete the
-				// transaction while a marker of the other is still in flight. Store m, because the
-				// reloaded coordinator expects that pointer in the markersWritten event.
+				// Do not send a second set of markers. One set could complete the transaction while
+				// a marker of the other set is still in flight. Only store m, because the reloaded
+				// coordinator expects that pointer in the markersWritten event.
 				old.markers = m
 				return
 			}
@@ -179,8 +180,8 @@ func (s *sender) route(p marker) {
 	present, wait := s.trash.StoreEnd(p.delivery.key.partition, p.delivery.markers, p.to)
 	p.topicID = present
 	switch {
-	// If the two lookups above disagree on whether the topic exists, it may have been restored from
-	// the trash in between. Retry in that case too.
+	// Retry if StoreEnd asks to wait. Also retry if StoreEnd found the topic but Leader did not:
+	// the deleted topic may have been restored from the trash between the two calls.
 	case wait, !exists && present != [16]byte{}:
 		s.retryBecause(p, "the topic was deleted, and the controller has yet to store the end of the transaction")
 	case !exists:
@@ -248,9 +249,9 @@ func markersRequest(batch []marker) *kmsg.WriteTxnMarkersRequest {
 			m := kmsg.NewWriteTxnMarkersRequestMarker()
 			m.ProducerID, m.ProducerEpoch, m.Committed =
 				p.delivery.markers.Producer.ID, p.delivery.markers.Producer.Epoch, p.delivery.markers.Commit
-			// A partition refuses a marker with an older coordinator epoch than the producer's last
-			// marker had. So a delayed marker of a deposed coordinator cannot end a later
-			// transaction.
+			// Send the coordinator epoch, so that a delayed marker from a deposed coordinator
+			// cannot end a later transaction. The partition's leader refuses the marker if it
+			// already has one for this producer with a higher coordinator epoch.
 			m.CoordinatorEpoch, m.TransactionVersion = p.delivery.epoch, int8(p.delivery.markers.TransactionVersion)
 			req.Markers = append(req.Markers, m)
 		}
@@ -310,9 +311,9 @@ func (s *sender) handleResponse(q *brokerQueue, batch []marker, resp *kmsg.Write
 			log.Info("another coordinator has taken over the transaction", "coordinator_epoch", p.delivery.epoch)
 			s.forget(p.delivery)
 		case code == kerr.InvalidProducerEpoch.Code:
-			// The producer has already written to the partition with a later epoch, which it got
-			// after the end of this transaction. So no records of this transaction are pending
-			// there.
+			// The partition already has a write from this producer with a later producer epoch. The
+			// producer got that epoch only after this transaction had ended. So the transaction is
+			// no longer open in the partition, and needs no marker.
 			log.Warn(
 				"no transaction marker written: the partition has a later epoch of the producer, so the transaction has already ended there")
 			s.delivered(p)

@@ -31,7 +31,7 @@ func (r *tlsReader) ReadPooled(pool wire.Buffers) ([]byte, int, error) {
 		n += more
 	}
 	r.socket.noWait = false
-	// Drop err. Either it only means that no more bytes have arrived, or the next read returns it
-	// again.
+	// Ignore err. Usually it only means that no more bytes have arrived yet. If it is a real error,
+	// the next read returns it again.
 	return buf, n, nil
 }

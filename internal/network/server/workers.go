@@ -1,9 +1,11 @@
 package server
 
-// workers are the goroutines that complete waiting requests, mostly long polls, of which one
-// produced record can wake hundreds. Idle workers are kept, because growing the stack of a new
-// goroutine costs a tenth of the time of a response. The number of busy workers is unlimited,
-// because each may block on a slow client.
+// workers is a pool of goroutines that complete waiting requests, mostly long-polling fetches. One
+// produced record can wake hundreds of fetches.
+//
+// Idle goroutines are reused, because a new one must grow its stack, which takes a tenth of the
+// time spent on a response. The number of busy goroutines is unlimited, because each may block on a
+// slow client.
 type workers struct {
 	next chan Task // tasks for idle workers
 	idle int       // number of idle workers that have no task in next; guarded by Server.mu

@@ -54,10 +54,11 @@ func (h hearing) rulingOn(index int, d txn.Doubt, isOverdue bool) txn.Ruling {
 	case h.Rulings[index] != txn.RuledNothing:
 		return h.Rulings[index]
 	case h.anyOlder && !d.MayBeSkipped:
-		// Some coordinators run a release that cannot be asked about open transactions. But no
-		// coordinator can have skipped this transaction's marker, so assume that it is still
-		// running. Otherwise a restart during an upgrade would make its producer wait for unrelated
-		// coordinators.
+		// Some coordinators run a release that cannot be asked about open transactions. But the
+		// partition has been in the metadata throughout this transaction, so no coordinator can
+		// have omitted its marker. Assume that the transaction is still running, without waiting
+		// for more responses. Otherwise a restart during an upgrade would make the producer wait
+		// for unrelated coordinators.
 		return txn.RuledRunning
 	case !h.Complete:
 		return txn.RuledNothing
@@ -65,7 +66,7 @@ func (h hearing) rulingOn(index int, d txn.Doubt, isOverdue bool) txn.Ruling {
 	// accepted that transactions with an unknown outcome are aborted.
 	case d.FromTrash:
 		return txn.RuledAbort
-	// Some coordinators run a release that does not support the inquiry. Assume that the
+	// Some coordinators run a release that cannot be asked about open transactions. Assume that the
 	// transaction is running on one of them.
 	case h.anyOlder:
 		return txn.RuledRunning
@@ -105,8 +106,8 @@ func (t *Transactions) inquire(broker int32, q txn.Inquiry, answers chan<- txn.A
 	}
 }
 
-// awaitAnswer sends an inquiry and waits for the response. It uses a dedicated connection, because
-// the coordinator may be slow.
+// awaitAnswer asks the transaction coordinator on a broker about open transactions, and waits for
+// the response. It uses a dedicated connection, because the coordinator may be slow.
 func (t *Transactions) awaitAnswer(broker int32, q txn.Inquiry) (answer txn.Answer) {
 	links, release := t.lanes.take(broker, maxLanes)
 	if links == nil {

@@ -44,8 +44,9 @@ func (b *barriers) next(ctx context.Context, brokerEpoch int64) (Barrier, error)
 		return nil, fmt.Errorf("the controller or ZooKeeper has not said where the metadata log ends: %w", err)
 	}
 	defer b.mu.Unlock()
-	// Reuse the result of the last write to the metadata log only if that write began after this
-	// call. An earlier write could miss a record that was committed just before the call.
+	// The end of the metadata log is found by committing a write. Reuse another caller's result
+	// only if its write began after this call did. An earlier write could miss a record that was
+	// committed just before this call.
 	if b.served >= call {
 		return b.last, nil
 	}

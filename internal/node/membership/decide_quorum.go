@@ -239,15 +239,16 @@ func (s *situation) foreignControllers() []Peer {
 	return slices.DeleteFunc(s.controllers(), func(p Peer) bool { return s.mismatch(p) == "" })
 }
 
-// mostControllersForeign detects that this node is configured with the wrong controllers. It counts
-// the controller addresses that respond with an unexpected cluster, node id or role. It returns a
-// finding only if the remaining controllers are too few for a quorum, because a single wrong node
-// must not stop the others. A node that has had contact with a leader of its own cluster is known
-// to be configured correctly.
+// mostControllersForeign detects that this node is configured with the wrong controllers. A
+// controller address is "foreign" if it responds with an unexpected cluster, node id or role.
 //
-// In a dynamic quorum, the addresses come from the metadata log, and may be stale. Only a leader
-// can correct them, and its election may need this node. So such an address counts only if the
-// settings name it too, and another cluster responds there.
+// A single misconfigured node must not stop the others. So a voter gets a finding only if a
+// majority of the addresses is foreign, and any other node only if all are. There is no finding
+// once this node has had contact with a leader of its own cluster.
+//
+// In a dynamic quorum, the addresses come from the metadata log and may be stale. Only a leader can
+// correct them, and electing one may need this node's vote. So in a dynamic quorum an address is
+// foreign only if it appears in this node's settings and another cluster responds there.
 func mostControllersForeign(s *situation) *Finding {
 	foreign := slices.DeleteFunc(s.foreignControllers(), func(p Peer) bool {
 		return !s.isOtherCluster(s.Answers[p.Addr].ClusterID) || !s.Settings.namesController(p.Addr)
@@ -338,9 +339,9 @@ func stillListening(s *situation) *Finding {
 	return because("listening for nodes of an existing cluster before this node begins a new one")
 }
 
-// clusterIDUnknown matches a broker or a non-voting controller that has not yet learned the cluster
-// id from the controllers. An id from the settings alone is not enough: a controller must confirm
-// it before it is written to a directory.
+// clusterIDUnknown returns a finding if this node must still wait to learn the cluster id from the
+// controllers. It applies to brokers and non-voting controllers. Even an id from the settings must
+// be confirmed by a controller before it is written to a directory.
 func clusterIDUnknown(s *situation) *Finding {
 	if s.Joined != "" || s.Settings.ZooKeeper != nil || s.onlyVoter() || s.emptyVoter() && s.isStaticVoter() {
 		return nil

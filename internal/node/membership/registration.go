@@ -54,8 +54,9 @@ type Registration struct {
 	cancel  context.CancelFunc
 	done    sync.WaitGroup
 
-	// epochConfirmedAt is the metadata offset at which a repeated registration returned the same
-	// broker epoch. Until the metadata advances, registering again would change nothing.
+	// epochConfirmedAt prevents useless repeats of the registration. If this broker registers again
+	// and gets the same broker epoch, the current metadata offset is stored here. Another attempt
+	// is pointless until the metadata has advanced beyond that offset.
 	epochConfirmedAt atomic.Int64
 
 	obstacle func() string // says why the active controller is unreachable, or returns ""
@@ -223,14 +224,14 @@ func (g *Registration) unfence(ctx context.Context) error {
 	}
 }
 
-// registerAgain handles a request that the controller has refused because of the broker epoch. It
-// returns an error if this broker has to stop.
+// registerAgain is called when the controller has refused this broker's epoch. It returns an error
+// if this broker has to stop.
 //
-// The refusal alone does not prove that the registration has ended. A controller that was restored
-// from a backup refuses the epoch too, and registering with it would put the broker under stale
-// metadata. So the broker first waits until its own metadata shows the end of the registration. If
+// The refusal does not prove that the broker was unregistered. The controller may have been
+// restored from an old backup, and registering with it would give the broker stale metadata. So the
+// broker registers only after its own copy of the metadata shows that its registration is gone. If
 // that does not happen soon, registerAgain returns nil without registering. The heartbeats
-// continue, and succeed when the right controller is back.
+// continue, and succeed when an up-to-date controller is back.
 func (g *Registration) registerAgain(ctx context.Context, refusal error) error {
 	for began := time.Now(); !g.hasEnded(); {
 		if time.Since(began) > warnAfter {
@@ -260,10 +261,12 @@ func (g *Registration) hasEnded() bool {
 
 // sharesEpoch reports whether the metadata assigns this broker's epoch to another incarnation.
 //
-// An epoch is only an offset, so two different metadata logs can assign the same epoch. That
-// happens when reformatted voters begin a new log, and the log of a surviving voter then replaces
-// it. The controller cannot notice, because a heartbeat carries no incarnation. It would let this
-// process inherit the ISR memberships or the controlled shutdown of the other incarnation.
+// A broker epoch is an offset in the metadata log, so two different logs can assign the same epoch.
+// For example, reformatted voters begin a new log, this broker registers there, and a surviving
+// voter then brings the old log back.
+//
+// The controller cannot detect the mix-up, because a heartbeat carries no incarnation id. This
+// process would inherit the other incarnation's ISR memberships or its controlled shutdown.
 func (g *Registration) sharesEpoch() bool {
 	image := g.image()
 	b, last := image.Broker(g.id), g.last.Load()
@@ -293,10 +296,12 @@ func isUnknown(err error) bool {
 	return errors.Is(err, kerr.StaleBrokerEpoch) || errors.Is(err, kerr.BrokerIDNotRegistered)
 }
 
-// Start waits until the broker is unfenced, and then sends heartbeats in the background until
-// Close. It first calls report, which sends the controller the state of the logs, because the
-// controller needs that before this broker may lead. If the registration has ended meanwhile, Start
-// registers again and repeats the report.
+// Start brings a registered broker into service:
+//  1. It calls the report argument, which sends the state of the logs to the controller. The
+//     controller needs that before this broker may lead. If the controller no longer knows the
+//     broker, Start registers it again and repeats the call.
+//  2. It waits until the broker is unfenced.
+//  3. It sends heartbeats in the background until Close.
 func (g *Registration) Start(ctx context.Context, report func(context.Context) error) error {
 	defer g.waits.end()
 	for {
@@ -324,8 +329,8 @@ func (g *Registration) Start(ctx context.Context, report func(context.Context) e
 	return nil
 }
 
-// heartbeats sends heartbeats in the background until Close. If the controller does not know this
-// broker, it registers again.
+// heartbeats sends heartbeats in the background until Close. It registers this broker again if the
+// controller no longer knows the broker.
 func (g *Registration) heartbeats() {
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
@@ -391,9 +396,9 @@ func (g *Registration) waitForNext(ctx context.Context) bool {
 	return ctx.Err() == nil
 }
 
-// Publish implements metadata.Publisher. A broker that shuts down waits until each other broker has
-// reported, by a heartbeat, that it knows the new leaders. So this broker sends that heartbeat at
-// once.
+// Publish implements metadata.Publisher. It triggers a heartbeat at once when the metadata shows
+// that another broker has begun a controlled shutdown. That shutdown waits until every broker's
+// heartbeat shows that it knows the new leaders.
 func (g *Registration) Publish(delta *metadata.Delta, image *metadata.Image) {
 	for id, change := range delta.Brokers() {
 		if id == g.id || change.New == nil || !change.New.ShuttingDown || change.Old != nil && change.Old.ShuttingDown {
@@ -436,9 +441,11 @@ func (g *Registration) Close(ctx context.Context) (handedOver bool) {
 	}
 }
 
-// stopHeartbeats stops the heartbeat goroutine, and reports whether it ended within dirTimeout. If
-// it did not, the goroutine is blocked on a hung disk while it registers the broker again. An
-// unregistered broker has no leaderships to hand over.
+// stopHeartbeats stops the heartbeat goroutine, and reports whether it ended within dirTimeout.
+//
+// A false result means that the goroutine was registering the broker again and is blocked on a hung
+// disk. The caller can then skip the controlled shutdown, because an unregistered broker leads no
+// partitions.
 func (g *Registration) stopHeartbeats() bool {
 	g.cancel()
 	ended := make(chan struct{})

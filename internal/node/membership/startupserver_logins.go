@@ -10,9 +10,9 @@ import (
 	"gregor/internal/base/logging"
 )
 
-// startupLogins records the logins at a startup server in the log and the audit log. A node may
-// wait for its cluster for hours, and attempts to guess passwords must not go unnoticed in that
-// time.
+// startupLogins records login attempts at the temporary server that runs while the node is
+// starting. It writes them to the server log and the audit log. A node may wait for its cluster for
+// hours, and attempts to guess passwords must not go unnoticed in that time.
 type startupLogins struct {
 	audit *audit.Log // nil if the audit log is off
 	log   *slog.Logger

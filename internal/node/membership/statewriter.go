@@ -66,8 +66,10 @@ func newStateWriter(m *Member) *stateWriter {
 }
 
 // keepOldVoters records in gregor-node.json which voters wrote the existing metadata log. It must
-// run before Raft replaces them in quorum-state with a new list, because that list may never elect
-// a leader. The rest of the file stays unchanged, because the node may still refuse to start.
+// run before Raft overwrites the voter list in the quorum-state file. The new voters may never
+// elect a leader, and the old list must not be lost in that case.
+//
+// The other fields of gregor-node.json stay unchanged, because the node may still refuse to start.
 func (w *stateWriter) keepOldVoters(own *Directory, ids []int32) {
 	voters := w.votersOf(ids)
 	w.change(func(m *NodeState) { m.Voters, m.VotersEpoch = voters, own.MetadataLog.LastEpoch })
@@ -93,9 +95,9 @@ func (w *stateWriter) accept(s *situation, plan Plan) {
 			}
 		}
 		// Copy this broker's registration from the metadata into gregor-node.json. The file lacks
-		// it if the previous process died before the controller responded. In that case only
-		// NextIncarnation shows that the registration is this node's own, and that field is about
-		// to be overwritten.
+		// the registration if the previous process died before the controller responded. The only
+		// proof that this node made the registration is then the file's NextIncarnation field,
+		// which this process is about to overwrite.
 		if b := s.registration(); b != nil && !plan.ForgetHistory {
 			m.Registration = KnownRegistration{b.Epoch, ID(b.Incarnation)}
 			for _, id := range b.Dirs {
@@ -138,10 +140,10 @@ func (w *stateWriter) start() {
 // registering records the incarnation id with which the broker is about to register. It writes
 // gregor-node.json in all directories, and waits for these writes.
 //
-// A failed write leaves an outdated file, which the next start could mistake for a directory
-// restored from a backup. The start draws that conclusion only if the file has the same process id
-// as the lock file. But in a container every run may have the same process id. So after a failed
-// write, the process id is erased from the outdated file.
+// If a write fails, registering erases the process id from the outdated gregor-node.json. The next
+// start would otherwise compare that id with the one in the lock file. If they are equal, it takes
+// the outdated file as a sign that the directory was restored from a backup. In a container they
+// may well be equal, because every run can have the same process id.
 func (w *stateWriter) registering(incarnation ID) {
 	w.change(func(m *NodeState) {
 		if last := m.NextIncarnation; !last.IsZero() && last != m.Registration.Incarnation {
@@ -191,11 +193,12 @@ func (w *stateWriter) writeSoon() {
 	wake.Up(w.m.history.changed)
 }
 
-// close writes gregor-node.json for the last time.
+// close writes gregor-node.json for the last time, unless the node's start failed before the logs
+// were opened.
 //
-// If the start failed before the logs were opened, that file still has the id of the previous
-// process. close then puts the same id back into the lock files. If the ids differed, the next
-// start would conclude that another program has used the directories (see unusedSince).
+// After so early a failure, gregor-node.json still has the previous process's id, but the lock
+// files have this process's id. The next start would conclude from the mismatch that another
+// program has used the directories. So close puts the previous id back into the lock files.
 func (w *stateWriter) close() {
 	if w.started {
 		w.change(func(m *NodeState) { m.Stopped = w.logDirs != nil })

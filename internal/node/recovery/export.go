@@ -24,9 +24,9 @@ const (
 	exportHead = exportName + "1\n"
 )
 
-// maxExportedMarks limits how many batches of each metadata log an export file identifies. Recovery
-// compares these lists to tell whether two logs have diverged. Only the newest batches are listed,
-// because older ones matter only for logs that diverged long ago.
+// maxExportedMarks limits the list of batch ids that an export file holds for each metadata log.
+// Recovery compares the lists of two logs to tell whether they have diverged. Only the newest
+// batches are listed, because older ones matter only for logs that diverged long ago.
 const maxExportedMarks = 100_000
 
 // maxExportBytes limits the size of an export file. It is enough for millions of partitions.
@@ -149,8 +149,9 @@ func (s *sources) readFile(path string) error {
 	return s.readExport(path, data)
 }
 
-// isInMetadataLog reports whether a file is named like a snapshot in a metadata log. Such a file
-// cannot be used alone, because its header lacks the offset.
+// isInMetadataLog reports whether a file is named like a snapshot in a metadata log directory.
+// Recovery cannot use that kind of snapshot without its directory, because the snapshot's header
+// does not record its offset.
 func isInMetadataLog(path string) bool {
 	var end, epoch int64
 	n, _ := fmt.Sscanf(filepath.Base(path), "%020d-%010d.checkpoint", &end, &epoch)

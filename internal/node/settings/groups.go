@@ -53,11 +53,13 @@ func NewGroups(live *config.Live, image *metadata.Image, log *slog.Logger) *Grou
 // Publish implements metadata.Publisher.
 func (c *Groups) Publish(delta *metadata.Delta, image *metadata.Image) {
 	view := *c.now.Load()
-	// Derive TopicsVersion from the metadata offset. Groups store it with their resolved regular
-	// expressions, and Apache Kafka compares the stored value with offsets of the metadata log.
+	// TopicsVersion must be based on the metadata offset. Consumer groups store the version with
+	// their resolved regular expressions. If Apache Kafka later loads these groups, it compares the
+	// stored version with offsets of the metadata log.
 	version := max(image.Offset(), view.TopicsVersion+1)
-	// The first delta starts from an empty image, so it omits what was deleted since NewGroups.
-	// Everything must be read again in that case.
+	// If the delta does not start from the image that was last read here, everything must be read
+	// again. This happens with the first delta. It starts from an empty image, and so does not show
+	// what was deleted since NewGroups was called.
 	skips := delta.Base().Offset() != view.image.Offset()
 	view.image = image
 	if skips || view.broker != c.live.Load() || len(delta.Features()) > 0 {

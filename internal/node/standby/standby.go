@@ -51,8 +51,8 @@ func Needed(disk vfs.FS, v *config.Values) bool {
 	return v.OnZooKeeper() && usedByApache(disk, v.LogDirs())
 }
 
-// Wait waits for the migration, and opens the listeners. The caller must call Close when its start
-// has succeeded or failed.
+// Wait waits until the metadata has been migrated from Apache Kafka, and opens the listeners. The
+// caller must close the Standby once the node has started, or has failed to start.
 func Wait(ctx context.Context, o Options) (*Standby, error) {
 	m, err := zk.OpenMigration(ctx, o.ZooKeeper)
 	if err != nil {

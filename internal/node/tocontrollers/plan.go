@@ -109,8 +109,8 @@ func (m *Migration) Plan(ctx context.Context) (*Plan, error) {
 	return s.plan, err
 }
 
-// maxPlans limits the number of attempts in Execute. It starts over whenever the same command on
-// another machine has changed ZooKeeper first.
+// maxPlans limits the number of attempts in Execute. Execute makes a new plan if, for example, the
+// same command runs on another machine and has changed ZooKeeper first.
 const maxPlans = 100
 
 // Execute carries out the remaining steps, and calls done after each step. It returns the plan that

@@ -18,9 +18,9 @@ func FreesSpace(topic string) bool {
 // NeededBesideFull returns how many other in-sync replicas a partition must have before it can do
 // without a replica whose disk is full. Usually that is minISR.
 //
-// Internal topics may use the disk's reserved space, so their replica can still keep up. Until that
-// space is exhausted they need at least two others, so that they are not needlessly left with one
-// replica.
+// A replica of an internal topic can keep up even on a full disk, by using reserved space. Dropping
+// it is not worth being left with a single in-sync replica. So for these topics the result is at
+// least 2, until the reserved space is exhausted.
 func NeededBesideFull(topic string, minISR int, exhausted bool) int {
 	if UsesReserve(topic) && !exhausted {
 		return max(minISR, 2)

@@ -13,9 +13,9 @@ type Voter struct {
 	DirectoryID [16]byte // since version 1
 }
 
-// LeaderChangeMessage is the value of the first record that a new quorum leader writes.
-// kraft.version 0 uses version 0. The tools of Apache Kafka 4.3 decode every version as version 0,
-// and fail on version 1.
+// LeaderChangeMessage is the value of the first record that a new quorum leader writes. A quorum
+// with kraft.version=0 writes version 0 of this message. The tools of Apache Kafka 4.3 always
+// decode the message as version 0, so they fail on version 1.
 type LeaderChangeMessage struct {
 	Version        int16
 	LeaderID       int32

@@ -189,8 +189,9 @@ func (fr *FrameReader) Next(f *Frame, limit int) error {
 	fr.pos += 4
 	*f = Frame{pool: fr.pool, budget: fr.budget}
 	var err error
-	// Borrow the frame if it has arrived completely, or if it fits into a small read-ahead buffer.
-	// A large read-ahead buffer is never held while waiting for the rest of a frame.
+	// Leave the frame in the read-ahead buffer if it has arrived completely, or if the buffer is
+	// small and the frame fits. Otherwise give the frame its own buffer, so that a large read-ahead
+	// buffer is not held while waiting for the rest.
 	if size <= fr.end-fr.pos || size <= len(fr.buf) && len(fr.buf) <= readAhead {
 		err = fr.borrow(f, size)
 	} else {
@@ -205,8 +206,8 @@ func (fr *FrameReader) Next(f *Frame, limit int) error {
 	return nil
 }
 
-// more reads into the free part of the buffer, or into a new one. It moves existing bytes to the
-// front.
+// more reads more bytes from the connection into the buffer. It first moves the unconsumed bytes to
+// the front of the buffer, or takes a new buffer if there are none.
 func (fr *FrameReader) more() error {
 	if fr.pos == fr.end && fr.buf != nil {
 		fr.Return(fr.buf)
@@ -273,8 +274,9 @@ func (fr *FrameReader) fill(f *Frame, size int) error {
 		if have == size {
 			return nil
 		}
-		// Reserve memory budget for the whole frame now. So a frame waits for the budget at most
-		// twice: for its first chunk, and here, where it has priority over new frames.
+		// The buffer must grow. Reserve memory budget for the whole frame, and not just for the
+		// next size. A frame thus waits for the budget at most twice: for its first buffer, and
+		// here. In this second wait it has priority over new frames.
 		if err := f.acquire(size); err != nil {
 			return err
 		}

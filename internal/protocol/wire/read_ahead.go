@@ -8,8 +8,8 @@ import "math/bits"
 const (
 	// readAhead is the buffer size for small frames.
 	readAhead = 16 << 10
-	// shortAhead is the buffer size if the next frame will probably need its own memory. It is
-	// small, because the bytes that were read ahead must then be copied.
+	// shortAhead is the read-ahead size if the next frame is probably so large that it needs a
+	// separate buffer. It is small, because the bytes read ahead must be copied into that buffer.
 	shortAhead = 1 << 10
 
 	// farFrames is the number of frames that a large read-ahead buffer should hold.

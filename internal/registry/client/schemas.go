@@ -94,8 +94,9 @@ func (c *Client) Named(ctx context.Context, name framing.Name, subject string) (
 	return v, err
 }
 
-// byGUID translates a guid to an id, and fetches the schema by that id. It fetches by guid only as
-// a fallback, because that response lacks the id, and the context needed to resolve references.
+// byGUID translates a guid to an id, and fetches the schema by that id. Fetching directly by guid
+// is only the fallback. Its response includes neither the schema's id nor its context, and the
+// context is needed to resolve references.
 func (c *Client) byGUID(ctx context.Context, guid string) (Version, error) {
 	type place struct {
 		Context string `json:"context"`

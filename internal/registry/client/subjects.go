@@ -24,8 +24,8 @@ func SplitContext(subject string) (prefix, bare string) {
 	return "", subject
 }
 
-// InContextOf qualifies subject with the context of the subject referrer, unless subject has its
-// own context prefix.
+// InContextOf adds the context prefix of referrer to subject. Both arguments are subject names. If
+// subject already has a context prefix, it keeps that prefix.
 func InContextOf(referrer, subject string) string {
 	inherited, _ := SplitContext(referrer)
 	own, bare := SplitContext(subject)

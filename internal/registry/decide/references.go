@@ -92,8 +92,9 @@ const (
 	asNew strictness = iota
 	// asImported tolerates defects that another registry may have accepted.
 	asImported
-	// asStored tolerates the same schema defects as asImported, and also skips the permission check
-	// on referenced subjects. So the response must not contain the referenced schemas.
+	// asStored tolerates the same schema defects as asImported. In addition, it does not check the
+	// client's permission to read referenced subjects. A caller that uses it must therefore not
+	// send the referenced schemas to the client.
 	asStored
 )
 

@@ -71,8 +71,8 @@ func (s *Store) repeatRound(r *reader) {
 // visible to requests.
 func (s *Store) round(r *reader) error {
 	// Assign this read its sequence number and start time before contacting the leader. Callers use
-	// both to judge whether the result is fresh enough. They assume that it contains everything
-	// that was committed before this point.
+	// them to judge whether the result is fresh enough, and assume that the result contains
+	// everything committed before the start time.
 	v := &view{round: s.rounds.Add(1), began: time.Now(), replaced: make(chan struct{})}
 	s.awaitMetadataAfterPause()
 	v.leadership = s.leadership()
@@ -114,8 +114,9 @@ func (s *Store) round(r *reader) error {
 func (s *Store) publish(v *view) { close(s.view.Swap(v).replaced) }
 
 // awaitMetadataAfterPause refreshes the cluster metadata if this broker leads the schemas topic,
-// but has not read the topic for a while. The process may have been paused, and lost the leadership
-// without noticing. It would then report schemas that only the new leader has as unknown.
+// but has not read the topic for a while. The process may have been paused, and may have lost the
+// leadership without noticing. It would then answer "not found" for schemas that the new leader has
+// stored.
 //
 // An error is ignored, because the registry must keep working during a controller outage.
 func (s *Store) awaitMetadataAfterPause() {

@@ -68,9 +68,10 @@ func (l *Log) sealForClose() error {
 
 // needsLastSnapshot reports whether Close must write a producer snapshot. mu is held.
 //
-// The snapshot is skipped for a log that has no producers and is too short for an index entry,
-// because findEnd reads all of its batches anyway. This is compatible: Apache Kafka assumes that a
-// cleanly closed log without snapshots has no producers, and older releases read the records.
+// No snapshot is needed if the log has no producers and is too short to have an index entry. The
+// next Open reads all batches of so short a log anyway. Other versions cope without the snapshot:
+// Apache Kafka assumes that a cleanly closed log without snapshots has no producers, and older
+// gregor releases rebuild the state from the records.
 func (l *Log) needsLastSnapshot() bool {
 	s := l.active()
 	s.mu.Lock()

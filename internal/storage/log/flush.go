@@ -16,9 +16,12 @@ import (
 // flusher implements group commit for one log. One goroutine syncs at a time. Other callers wait,
 // and the next sync serves all of them.
 //
-// A flush has three phases. Log.flushRound records the work under Log.mu, flushRound.sync does the
-// I/O without that lock, so that appends continue, and flushRound.publish advances the offsets
-// under Log.mu again. The invariant is point <= synced <= Log.next.
+// A flush has three phases:
+//  1. Log.flushRound collects what must be synced, holding Log.mu.
+//  2. flushRound.sync does the I/O without the lock, so that appends continue.
+//  3. flushRound.publish advances the offsets below, holding Log.mu again.
+//
+// At all times, point <= synced <= the log end offset.
 type flusher struct {
 	// point is the recovery point. The records below it are durable, together with their leader
 	// epochs and the indexes of the segments that end at or below it.
@@ -132,10 +135,10 @@ func (l *Log) Flush(upTo int64) error {
 	return err
 }
 
-// OnFlushed makes the leader's appends asynchronous with flush.messages=1: they return with
-// AppendInfo.Pending set, instead of waiting for the disk. A goroutine of the log calls f after
-// each flush of such appends, when their records are visible. This lets one caller have many
-// appends in flight that share a flush.
+// OnFlushed registers a callback, so that the leader's appends need not wait for the disk when
+// flush.messages=1. An append then returns at once with AppendInfo.Pending set. When pending
+// appends have been flushed and their records are visible, a background goroutine calls f. One
+// caller can thus have many appends in flight that share a flush.
 func (l *Log) OnFlushed(f func()) { l.flush.onFlushed.Store(&f) }
 
 // flushSoon starts a background flush up to upTo, unless one is running. Appends that arrive during
@@ -227,10 +230,11 @@ func (l Maintenance) FlushIfDue(now time.Time) error {
 	return l.Flush(l.EndOffset())
 }
 
-// FlushRecovered flushes the recovered records if flush.messages requires it. After a kill, records
-// that were still waiting for their fsync are visible, and could be committed although a power
-// failure can still lose them. Call FlushRecovered as soon as the log has its topic's
-// configuration.
+// FlushRecovered flushes the records found by log recovery, if flush.messages requires it. Call it
+// as soon as the log has its topic's configuration.
+//
+// A killed process may leave records that are only in the page cache. Without this flush they could
+// be committed, and then be lost in a power failure.
 func (l *Log) FlushRecovered() error {
 	n := l.config.Load().FlushMessages
 	if end := l.EndOffset(); n != math.MaxInt64 && end-l.RecoveryPoint() >= n {

@@ -5,14 +5,14 @@ import "slices"
 // Retention deletes segments in two steps, so that appends need not wait. It first takes them out
 // of the log's segment list, and later renames their files.
 //
-// A flush between the two steps would not sync these segments, yet would declare their offsets
-// durable. A power failure could then bring back a partly written segment. If that segment is below
-// the recovery point, recovery would report it as damaged. Otherwise recovery would truncate the
-// log there, and lose the flushed records that follow.
+// A flush between the two steps would skip these segments, yet would declare their offsets durable.
+// After a power failure, a partly written segment could then reappear. Recovery would report it as
+// damaged if it lies below the recovery point. If it lies above, recovery would truncate the log
+// there, and lose the flushed records that follow.
 //
 // So while an unsynced segment is being removed, a flush waits for the renames, and then syncs the
-// directory. The flush looks for a running removal after syncing its own segments, because
-// retention may have closed one of them meanwhile.
+// directory. The flush checks for a removal only after syncing the segment files, because a removal
+// may begin during those syncs.
 
 // beginRemoval must be called when segments are taken out of the log's segment list. If any of them
 // is unsynced, flushes then wait until endRemoval is called. Log.structure and Log.mu are held.

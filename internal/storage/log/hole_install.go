@@ -12,11 +12,11 @@ import (
 // installPatch fills a gap in the log, once all missing records have been fetched into a temporary
 // log. It moves the segments of the temporary log into this log. Log.structure is held.
 //
-// After a crash at any step, Open finds either a complete log, or a gap that begins at the same
-// offset:
-//   - The file that records the gap names only the first new segment, and that segment is moved
-//     last.
-//   - Each segment's indexes and leader epochs are durable before its records appear.
+// After a crash at any step, Open finds either a complete log, or a gap whose first offset is
+// unchanged. Two rules ensure that:
+//   - The new segment with the lowest offsets is moved last. The file that records the gap refers
+//     only to that segment.
+//   - Each segment's indexes and leader epochs are durable before its records are moved in.
 func (l *Log) installPatch(missing Hole) error {
 	patch := l.refill.patch
 	if err := l.compareOpenTxns(patch, missing.To); err != nil {
@@ -53,11 +53,12 @@ func (l *Log) installPatch(missing Hole) error {
 }
 
 // compareOpenTxns checks the records in patch, which were fetched to fill a gap in the log. Every
-// transaction that they leave open must appear in the log's producer snapshot at the end of the
-// gap. Otherwise it returns ErrNoFit.
+// transaction that is open at the end of patch must appear in the log's producer snapshot at the
+// end of the gap. If one is missing, compareOpenTxns returns ErrNoFit.
 //
-// The check fails if a recovery has rebuilt the transaction indexes of the later segments while the
-// records were missing. Those indexes lack aborts, so consumers would get aborted records.
+// A transaction is missing if log recovery has processed the segments after the gap without the
+// gap's records. The rebuilt transaction indexes then lack the aborts of transactions that began in
+// the gap, so consumers would get aborted records.
 func (l *Log) compareOpenTxns(patch *Log, end int64) error {
 	entries, err := l.readSnapshot(end)
 	if logio.Retriable(err) {
@@ -110,8 +111,9 @@ func (l *Log) moveIn(s *segment) error {
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return err
 	}
-	// Sync the temporary log's directory too. Otherwise the file could have both names after a
-	// power failure. Cleaning up the temporary log could then truncate a file that this log uses.
+	// Sync the directory that the segment came from, which belongs to a temporary log. Otherwise
+	// the file could appear in both directories after a power failure. Cleaning up the temporary
+	// log could then truncate a file that this log uses.
 	return l.fs.SyncDir(s.dir)
 }
 

@@ -10,14 +10,13 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A follower fills a range of missing offsets by fetching it again from the leader. The fetched
-// records, called the patch, also replace the compacted segments after that range; rangeToFetch
-// explains why.
+// A follower fills a gap in its log by fetching the missing records from the leader. It also
+// fetches replacements for the compacted segments that follow the gap, because they may have lost
+// tombstones and markers for records in the gap. All fetched records together are called the patch.
 //
-// If the patch lacks a record of these segments, the follower cannot tell whether the leader has
-// compacted the record away or lost it. So the segments are first only moved to another directory.
-// A segment is deleted only when the patch is durably installed, and contains all of the segment's
-// offsets.
+// An old segment may have a record that the patch lacks. The follower cannot tell whether the
+// leader has compacted that record away or lost it. So the old segments are first moved to another
+// directory. One is deleted only if the patch is durably installed and has all of its offsets.
 
 // replacedSegments describes the compacted segments that were moved out of the log, to be replaced
 // by records refetched from the leader (the patch).
@@ -28,9 +27,10 @@ type replacedSegments struct {
 	copied []int64
 }
 
-// setReplacedAside moves the segments that patch will replace into a separate directory. patch
-// holds records that were fetched again from the leader. The moved segments are those between the
-// log's first range of missing offsets and the end argument. The caller must hold Log.structure.
+// setReplacedAside makes room for patch, a temporary log with records that were fetched from the
+// leader to fill this log's first gap. The patch ends at the end argument, which may lie beyond the
+// gap. The existing segments between the gap and that offset are moved into a separate directory.
+// The caller must hold Log.structure.
 func (l *Log) setReplacedAside(patch *Log, end int64) (r replacedSegments, err error) {
 	list := *l.segments.Load()
 	from, to := floor(list, l.refill.ranges[0].To), floor(list, end)
@@ -79,11 +79,13 @@ func (l *Log) copiesAmong(others []*segment) (bases []int64, err error) {
 	return bases, nil
 }
 
-// widenHole moves the log's segments with the indexes [from:to] into the directory given by aside.
-// It then extends the log's first range of missing offsets to cover them.
+// widenHole extends the log's first range of missing offsets, so that more records are fetched from
+// the leader. It takes the slice [from:to] out of the log's segment list, and moves those segments'
+// files into the directory given by the aside argument.
 func (l *Log) widenHole(aside asideDir, from, to int) error {
-	// Hold mu throughout. The directory for the moved segments is empty at first, and a concurrent
-	// cleanup could otherwise remove it. That cleanup waits for mu in AwaitTruncation.
+	// Hold mu throughout. The directory for the moved segments is empty at first, so the background
+	// cleanup of set-aside directories could remove it. The cleanup cannot do so while mu is held,
+	// because it calls AwaitTruncation first.
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	list := *l.segments.Load()

@@ -132,8 +132,8 @@ func (l *Log) readSegment(s *segment, offset, limit int64, below bool, maxBytes 
 		s.mu.Unlock()
 		return Slice{}, err
 	}
-	// An append updates the segment's size before it updates the log end offset. So these bytes may
-	// include records beyond limit, even if limit is the log end offset.
+	// An append updates the segment's size before it updates the log end offset. So size may cover
+	// records beyond limit, even if limit is the log end offset.
 	size := s.size.Load()
 	lo, hi, first := int64(0), size, s.base
 	if len(s.trust.damaged) > 0 {
@@ -238,8 +238,8 @@ func (r *rangeSearch) find(start int64) (Slice, error) {
 	return r.findLast(start, bytes, b.BaseOffset(), b.NextOffset())
 }
 
-// findLast returns the slice that begins with a known batch. The arguments are that batch's
-// position, size, base offset and next offset.
+// findLast finds where a read ends, once its first batch is known, and returns the whole byte range
+// as a Slice. The arguments are the first batch's position, size, base offset and next offset.
 func (r *rangeSearch) findLast(start, bytes, base, next int64) (Slice, error) {
 	if next > r.limit {
 		return Slice{}, nil
@@ -328,11 +328,13 @@ const (
 	maxApproachBytes = 8 << 20
 )
 
-// readAheadTo keeps the file's access pattern sequential when the search jumps ahead to pos. In an
-// uncached file, a jump beyond the kernel's read-ahead costs an extra disk access. It also makes
-// the kernel cache the range in single pages instead of large folios, which triples the CPU time.
-// So readAheadTo verifies the skipped batches now, or reads one byte per read-ahead window if they
-// are already trusted.
+// readAheadTo keeps reads of the file sequential when the search jumps ahead to pos. If the skipped
+// batches still need to be verified, it verifies them now. Otherwise it reads one byte from each of
+// the kernel's read-ahead windows on the way.
+//
+// In an uncached file, a jump beyond the read-ahead window costs an extra disk access. It also
+// makes the kernel cache the data in single pages instead of large folios, which triples the CPU
+// time.
 func (r *rangeSearch) readAheadTo(pos int64) error {
 	last := r.lastHeader
 	r.lastHeader = pos

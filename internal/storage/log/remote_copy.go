@@ -60,9 +60,9 @@ func (l *Log) describe(s *segment, end int64) (SealedSegment, error) {
 	return SealedSegment{Base: s.base, End: end, Size: s.size.Load(), MaxTimestamp: timestampMs}, err
 }
 
-// explainCorruption examines a sealed segment whose indexes do not match it or cannot be built. If
-// the records are damaged, it records the damage for repair, and returns it. Otherwise it rebuilds
-// the indexes, and returns cause.
+// explainCorruption finds out why a sealed segment's indexes are wrong or cannot be built. If the
+// segment's batches are damaged, it notes the damage for a later repair, and returns an error that
+// describes the damage. Otherwise it rebuilds the indexes, and returns the cause argument.
 func (l *Log) explainCorruption(s *segment, cause error) error {
 	if errors.Is(cause, ErrDamaged) {
 		return cause
@@ -93,9 +93,9 @@ func (l *Log) SizeFrom(from int64) (bytes int64, sealed int, sealedBytes int64) 
 	return sealedBytes + list[len(list)-1].size.Load(), sealed, sealedBytes
 }
 
-// OpenSegment opens the sealed segment with a base offset for copying. Errors: ErrOffsetOutOfRange
-// if there is no such segment, or if it is not below the high watermark; ErrCorrupt; ErrDirOffline;
-// ErrClosed.
+// OpenSegment opens a sealed segment, identified by its base offset, for upload to the remote
+// store. It returns ErrOffsetOutOfRange if the segment does not exist or is not below the high
+// watermark. Other errors are ErrCorrupt, ErrDirOffline and ErrClosed.
 func (l *Log) OpenSegment(base int64) (*SegmentCopy, error) {
 	seen := l.revision()
 	c, err := l.openSegment(base)
@@ -139,9 +139,9 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Records must be durable locally before they are uploaded. If a power failure lost them, the
-	// log would reuse their offsets. Under Apache Kafka's controller that can happen within one
-	// leader epoch, so the new records would wrongly count as uploaded.
+	// Flush the records before uploading them. If a power failure lost them locally, new records
+	// would reuse their offsets. With Apache Kafka's controller, the new records could even get the
+	// same leader epoch. They would then be mistaken for the uploaded ones.
 	if err := l.Flush(sealed.End); err != nil {
 		return nil, err
 	}
@@ -160,8 +160,9 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 	if err != nil && !errors.Is(err, errRemoteProducersLost) {
 		return nil, err
 	}
-	// Nobody verifies a remote transaction index later, so verify it now. That includes a segment
-	// without an index, whose file may have been lost.
+	// Verify the transaction index now, because it is never verified once it is in the remote
+	// store. Do so even if the segment has no transaction index, because the index file may have
+	// been lost.
 	if err := l.verifyTxns(context.Background(), list, i); err != nil {
 		return nil, err
 	}
@@ -186,12 +187,12 @@ func (l *Log) noteBeforeCopy() error {
 	return l.trySaveRemoteNote()
 }
 
-// snapshotAfter returns the encoded producer snapshot for the end argument, which is the offset
-// after the last segment in list. If the snapshot file is missing or damaged, it rebuilds the state
-// from an earlier snapshot and the batches.
+// snapshotAfter returns the encoded producer snapshot at the end of the last segment in list. The
+// end argument is that offset. If the snapshot file is missing or damaged, the state is rebuilt
+// from an earlier snapshot and the batches after it.
 //
-// If the producer state of the remote-only records is lost, it returns errRemoteProducersLost
-// together with a snapshot built from the local batches alone.
+// The producer state may be lost for records that exist only in the remote store. In that case
+// snapshotAfter returns both errRemoteProducersLost and a snapshot built from the local batches.
 func (l *Log) snapshotAfter(list []*segment, end int64, snapshots []int64) ([]byte, error) {
 	ps, from, err := l.producersAtOrBefore(end, list[0].base, snapshots)
 	if err != nil && !errors.Is(err, errRemoteProducersLost) {
@@ -211,9 +212,9 @@ func (l *Log) snapshotAfter(list []*segment, end int64, snapshots []int64) ([]by
 // checkAheadBytes is how many bytes checkedRecords checks at a time, rounded up to whole batches.
 const checkAheadBytes = 256 << 10
 
-// checkedRecords reads a sealed segment, and checks its batches and their index entries before it
-// yields them. The local copy is deleted once the remote one exists, so damage must be found now,
-// while another replica may still be intact.
+// checkedRecords reads a sealed segment for upload to the remote store. It verifies each batch and
+// its index entries before returning the batch. The local segment is deleted after the upload, so
+// damage must be found now, while another replica may still be intact.
 type checkedRecords struct {
 	l      *Log
 	s      *segment
@@ -380,12 +381,13 @@ func (r *checkedRecords) Close() error {
 	return nil
 }
 
-// committedAfter takes a producer snapshot and its offset. It returns the producers whose
-// transactions were open at that offset, and have committed since.
+// committedAfter takes the producer snapshot at the end of a segment that is being uploaded. It
+// returns the producers whose transactions were open at that offset, and have committed since.
 //
-// A transaction that began below the last stable offset has ended, so it has committed unless it is
-// listed as aborted. On any error committedAfter returns nil, because damage in a later segment
-// must not block the upload of this one.
+// It requires the last stable offset to have reached the segment's end. All these transactions have
+// then ended, so any that is not listed as aborted has committed.
+//
+// On any error it returns nil, because damage in a later segment must not block the upload.
 func (l *Log) committedAfter(end int64, snapshot []byte) []int64 {
 	producers, err := producer.ParseStates(l.o.Dir, snapshot)
 	open := slices.DeleteFunc(producers, func(p producer.State) bool { return p.CurrentTxnStartOffset < 0 })

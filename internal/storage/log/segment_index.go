@@ -127,8 +127,8 @@ func (s *segment) loadIndexes() error {
 	return s.compareIndexes()
 }
 
-// compareIndexes compares the last index entries with the segment. The others are compared when
-// they are used.
+// compareIndexes checks the last entry of the offset index and of the time index against the
+// segment's batches. Earlier entries are checked when they are used.
 func (s *segment) compareIndexes() error {
 	if len(s.tidx.Entries) == 0 {
 		return nil

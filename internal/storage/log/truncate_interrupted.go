@@ -59,16 +59,16 @@ func (l *Log) syncInterruptedTruncation(names []fs.DirEntry) error {
 	return nil
 }
 
-// settingAsideFile is an empty file that exists while a truncation moves whole segments to a -stray
-// directory, in order to preserve them.
+// settingAsideFile is an empty marker file. It exists while a truncation moves whole segments to a
+// -stray directory instead of deleting them.
 //
 // A truncation first lowers the recovery point and removes producer snapshots. If the power fails
-// then, recovery mistakes the offset gaps of a compacted log for lost records, and deletes the
-// segments after them. This file tells recovery to preserve those segments in a -stray directory
-// instead.
+// at that point, recovery mistakes the offset gaps of a compacted log for lost records. It would
+// normally delete the segments that follow a gap. If the marker file exists, it moves them to a
+// -stray directory.
 //
-// The power may fail again, so the file stays until such a truncation completes or the broker has
-// stopped cleanly.
+// The power may fail again, so the file stays until a truncation has finished moving its segments,
+// or the broker has stopped cleanly.
 const settingAsideFile = "gregor-setting-aside"
 
 func (l *Log) markSettingAside() error {

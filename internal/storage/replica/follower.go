@@ -31,12 +31,12 @@ type follower struct {
 	dir metadata.UUID
 
 	joinSync joinSync
-	// tierOffset is set when the follower empties its log to skip the records that are in the
-	// remote store. It is the first offset that the follower then wanted from the leader. It is 0
-	// if nothing was skipped.
+	// A follower may empty its log and skip the records that are in the remote store. tierOffset is
+	// the offset that it wanted to skip to, or 0 if it has skipped nothing.
 	tierOffset int64
 
-	// skipsNothing is set once the object store has turned out to lack records (ErrCopyLost). The
+	// skipsNothing stops the follower from skipping the records that should be in the remote store.
+	// It is set once a remote segment has turned out to be missing or damaged (ErrCopyLost). The
 	// follower then fetches all records that the leader has on disk.
 	skipsNothing atomic.Bool
 }
@@ -44,8 +44,9 @@ type follower struct {
 // errRoleEnded is returned by the methods of a follower once the replica has another role.
 var errRoleEnded = errors.New("the replica no longer follows this leader")
 
-// lockLog returns the log, and prevents role changes until release is called. release wakes the
-// waiting clients if records were removed at either end of the log.
+// lockLog returns the log, and keeps the replica following its current leader until the returned
+// release function is called. That function also wakes the waiting clients if records were removed
+// at either end of the log.
 func (f *follower) lockLog() (l *log.Log, release func(), err error) {
 	if f.p.diskHangs() {
 		return nil, nil, errDiskHung
@@ -258,16 +259,16 @@ func (f *follower) truncate(l *log.Log, to int64) error {
 			"topic", f.p.topic, "partition", f.p.index, "to", to, "log_end", end, "high_watermark", hw,
 			"leader", f.leader, "leader_epoch", f.epoch)
 	}
-	// After an unclean election, this replica may have the last copy of acknowledged records. So
-	// simply delete the records only if they are proven never to have been committed. Otherwise let
-	// the log save them in a separate directory if they may be committed.
+	// After an unclean election, this replica may have the last copy of acknowledged records. So a
+	// plain truncation is used only if the records are proven never to have been committed.
+	// Otherwise the code below saves the possibly committed records in a separate directory.
 	if f.neverCommitted(l, to) {
 		return l.TruncateTo(to)
 	}
 	reason := fmt.Sprintf("broker %d, the leader in epoch %d, did not have these records", f.leader, f.epoch)
-	// There may have been an unclean election since these records were written. It may have dropped
-	// hours of records that were acknowledged with acks=1. So set aside everything that is
-	// truncated, whether committed or not.
+	// There may have been an unclean election since the diverging records were written. The new
+	// leader may then lack hours of records that were acknowledged with acks=1. So save all
+	// truncated records in a separate directory, even the uncommitted ones.
 	if l.EpochForOffset(to) < f.cleanSince {
 		return l.TruncateAndKeepAll(to, reason)
 	}

@@ -7,9 +7,10 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// preferredReplica returns a replica that the client should read from: in the client's rack, in
-// sync, and with the offset (KIP-392, RackAwareReplicaSelector). It returns nil if the leader is in
-// that rack, or no replica is.
+// preferredReplica returns a follower that the client should read from (KIP-392,
+// RackAwareReplicaSelector). The follower must be in the client's rack, be in sync, and have the
+// requested offset. It returns nil if there is none, or if the leader itself is in the client's
+// rack.
 func (ld *leader) preferredReplica(c *ClientRead, offset int64) *int32 {
 	m := ld.p.manager
 	if c.Rack == "" || !m.sendsToNearest() {
@@ -69,8 +70,10 @@ func isNear(b *metadata.Broker, c *ClientRead) bool {
 }
 
 // following returns the log if this replica is a follower that may serve the client, and otherwise
-// nil. A follower with a full disk serves no clients: it receives no new records, and some clients
-// keep reading from a former leader for as long as it answers.
+// nil.
+//
+// A follower with a full disk refuses clients, because it receives no new records. If it used to be
+// the leader, some clients would keep fetching from it for as long as it answers, and get nothing.
 func (p *Partition) following(o *ReadOptions) *log.Log {
 	if r := p.role.Load(); o.Client == nil || r.follower == nil || r.follower.staysOut || r.gone || r.offline || p.diskHangs() {
 		return nil

@@ -44,13 +44,14 @@ func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule logdirs.Asi
 		return rule
 	}
 	rule.Copies = m.o.Tier
-	// The partition is now on other brokers. The log left on this broker is redundant if the leader
-	// epoch of its last record is in the range [MovedFrom, MovedTo):
+	// If the partition has moved to other brokers, the log left on this broker may be redundant. It
+	// is redundant if the leader epoch of its last record is in the range [MovedFrom, MovedTo):
 	//
-	//   - All elections since MovedFrom were clean. So the current leader has every committed
-	//     record of the leader from which this log was copied.
-	//   - MovedTo is the epoch in which this broker's replica was removed. The removal must be on
-	//     record, because metadata restored from a backup may simply not know of the replica.
+	//   - All elections since MovedFrom were clean, so the current leader has every committed
+	//     record of this log.
+	//   - MovedTo is the epoch in which this broker's replica was removed. The metadata must record
+	//     the removal explicitly. That it does not list the replica proves nothing, because the
+	//     metadata may come from an old backup.
 	if mp := t.Partitions[partition]; mp.Leader != metadata.NoLeader && !mp.IsReplica(m.o.NodeID) {
 		rule.MovedFrom = max(mp.CleanSince(), 0)
 		rule.MovedTo = mp.RemovalEpoch(m.o.NodeID)
@@ -94,12 +95,12 @@ func (m *Manager) configForExpiry(t *metadata.Topic, partition int32, image *met
 // neverCommitted is called when this follower has records, from offset onwards, that the leader
 // lacks. It reports whether they were certainly never committed.
 //
-// A clean election preserves all committed records. So if every election since these records were
-// written was clean, the leader would have them had they been committed.
+// A cleanly elected leader has all committed records. So the records were never committed if every
+// election since they were written was clean.
 //
-// But the leader may have lost data without the controller's knowledge. The result is false if
-// there is a sign of that: the missing records are below the high watermark, or belong to the
-// leader's own epoch.
+// That reasoning fails if the leader has lost data without the controller's knowledge. So the
+// result is false on either sign of a loss: the records are below the high watermark, or the leader
+// wrote some of them in its current epoch.
 func (f *follower) neverCommitted(l *log.Log, offset int64) bool {
 	epoch := l.EpochForOffset(offset)
 	return offset >= l.HighWatermark() && epoch >= max(f.cleanSince, 0) && l.LatestEpoch() < f.epoch

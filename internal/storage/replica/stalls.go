@@ -27,8 +27,8 @@ type stalls struct {
 // [health.MoveStalled] is shown.
 const sampleInterval = 10 * time.Second
 
-// target is a broker that receives reassigned replicas from this leader, with their lags and the
-// time of their last progress.
+// target tracks a broker that is copying reassigned partitions from this leader. It holds the lag
+// of each new replica, and the last time that any of them made progress.
 type target struct {
 	copies     map[ident.TopicIDPartition]copyLag
 	progressed time.Time

@@ -123,9 +123,10 @@ func (t *throttle) exceeded(now time.Time) bool {
 	return t.q.set && t.q.exceeded(now)
 }
 
-// throttlesRead reports whether a follower's read must wait: its replica is throttled, the limit is
-// reached, and it is not in sync. A follower that is in sync never waits, so that a low limit does
-// not shrink the ISR; but its bytes count.
+// throttlesRead reports whether the leader must hold back a follower's fetch. It must if the
+// partition is throttled, the rate limit is reached, and the follower is out of sync. An in-sync
+// follower never waits, so that a low limit does not shrink the ISR. Its bytes still count toward
+// the limit.
 func (ld *leader) throttlesRead(follower int32) bool {
 	p := ld.p
 	if c := p.config.Load(); c == nil || !c.LeaderThrottled.has(p.index) {

@@ -26,8 +26,8 @@ type Tier interface {
 	// returns the leader epochs and the producer state at the end of that segment, or ErrCopyLost
 	// if the segment is missing or damaged.
 	//
-	// The caller must set Start in the result. The records of l are used only to work out which of
-	// them the remote store lacks (RemoteState.LacksBelow).
+	// The local log's records affect only the result's LacksBelow field, which tells which local
+	// records the remote store lacks. The caller must fill in the result's Start field.
 	StateAt(ctx context.Context, l *log.Log, offset int64, epoch int32) (log.RemoteState, error)
 	// LostEnd checks that the remote store has the records in [from, end), with the given leader
 	// epochs. It returns the offset after the last record whose remote segment is missing or

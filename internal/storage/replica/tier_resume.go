@@ -10,14 +10,14 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// A new leader may lack records that are already in the remote tier, for example after an unclean
-// election. Such a leader serves no requests until it has compared its log with the tier (see
-// package resume and decision 42). Otherwise new records would get offsets that remote records
-// already have, and followers would truncate the older records.
+// A new leader may lack records that are already in the remote store, for example after an unclean
+// election. It then serves no requests until it has compared its log with the store (see package
+// resume and docs/decisions/0042-the-store-counts-as-a-replica.md). Otherwise new records would
+// reuse the offsets of remote records, and followers would truncate the older records.
 //
-// The wait survives crashes. The metadata marks the leader as RECOVERING (KIP-704) until it first
-// sends AlterPartition, and it sends none while it waits. So no follower joins the ISR either, and
-// no clean election can bypass the wait.
+// A crash cannot bypass the comparison. The metadata marks the leader as RECOVERING (KIP-704) until
+// its first AlterPartition request, which it sends only after the comparison. Without that request
+// no follower joins the ISR, so no follower can take over in a clean election.
 
 // hasTier reports whether the topic and this broker have tiered storage.
 func (p *Partition) hasTier() bool {
@@ -34,8 +34,8 @@ func (p *Partition) waitFor(l *log.Log, mp *metadata.Partition) *log.TierWait {
 	}
 	w := &log.TierWait{Epoch: mp.LeaderEpoch, Since: p.manager.now(), Sole: len(mp.Replicas) == 1}
 	isEmpty := l.EndOffset() == 0
-	// If the log has a record from after the last unclean election, the leader that wrote the
-	// record has already compared its log with the remote tier.
+	// The log needs no comparison with the remote store if it has a record from after the last
+	// unclean election. The leader that wrote that record has already made the comparison.
 	isProven := max(l.EpochForOffset(l.EndOffset()-1), 0) >= mp.CleanSince()
 	mayLack := mp.RecoveryState == metadata.LeaderRecovering && !isProven || isEmpty && l.StartInDoubt()
 	if mayLack && !restoring {
@@ -72,8 +72,9 @@ func (r *role) waits() *log.TierWait {
 	return r.leader.wait.Load()
 }
 
-// Resume applies the result of the comparison with the remote tier, and lets the leader serve
-// requests. It does nothing unless the leader of leaderEpoch is waiting.
+// Resume lets a new leader of a tiered partition serve requests. The leader has been waiting for
+// its log to be compared with the remote store, and the how argument is the result. Resume does
+// nothing unless this replica is still waiting as the leader in leaderEpoch.
 func (p *Partition) Resume(how log.Resumption, leaderEpoch int32) error {
 	_, err := OnDisk(p, func() (none struct{}, err error) {
 		ld, err := p.resume(how, leaderEpoch)
@@ -88,9 +89,10 @@ func (p *Partition) Resume(how log.Resumption, leaderEpoch int32) error {
 	return err
 }
 
-// resume updates a new leader's log after its comparison with the remote tier. It returns the
-// leader's state if the leader may now serve requests, and nil if it was not waiting. After a crash
-// at any step the log is valid, and the next leader repeats the comparison.
+// resume updates a new leader's log with the result of comparing it with the remote store. It
+// returns the leader's state if the leader may now serve requests, or nil if this replica was not
+// waiting for the result. A crash at any step leaves a valid log, and the next leader repeats the
+// comparison.
 func (p *Partition) resume(how log.Resumption, leaderEpoch int32) (*leader, error) {
 	p.lockRole()
 	defer p.roleMu.Unlock()
@@ -128,9 +130,9 @@ func (p *Partition) resume(how log.Resumption, leaderEpoch int32) (*leader, erro
 	return ld, nil
 }
 
-// Continuation returns what this leader found when it compared its log with the remote tier. It
-// returns nil if this broker is not the leader, or has not completed a wait for that comparison in
-// this leader epoch.
+// Continuation returns what this leader found when it compared its log with the remote store before
+// serving requests. It returns nil if this broker is not the leader, or if no comparison has
+// finished in this leader epoch.
 func (p *Partition) Continuation() *log.Continuation {
 	if ld := p.role.Load().leader; ld != nil {
 		return ld.continued.Load()
@@ -188,13 +190,12 @@ func (ld *leader) endTransactions(l *log.Log, how log.Resumption) (cut []produce
 	return cut, nil
 }
 
-// ReportRemoteEpoch is called when a new leader finds records in the remote tier with its own
-// leader epoch or a higher one. That means that the metadata is older than the data.
-// ReportRemoteEpoch tells the controller, which then raises the leader epoch and the next producer
-// id.
+// ReportRemoteEpoch is called when a new leader finds remote records whose leader epoch is at least
+// as high as its own. The cluster metadata must then be older than the data in the remote store.
+// ReportRemoteEpoch tells the controller, which raises the leader epoch and the next producer id.
 func (p *Partition) ReportRemoteEpoch(remote, leaderEpoch int32) {
-	// Keep the leadership from changing meanwhile. Otherwise this report to the controller could
-	// overwrite a newer one, made after the change.
+	// Block leadership changes until the report is handed over. Otherwise this report to the
+	// controller could overwrite a newer one that was made after a leadership change.
 	p.roleMu.RLock()
 	defer p.roleMu.RUnlock()
 	m := p.manager

@@ -7,9 +7,10 @@ import (
 	"gregor/internal/tiered"
 )
 
-// A run is a sequence of adjacent finished segments of one leader epoch. In nearly all tree nodes,
-// the segments form a run. A traversal can treat such a node as one large segment, so its cost
-// depends on the number of epochs, gaps and overlaps, and not on the number of segments.
+// A partition's remote segments are kept in a tree. A "run" is a sequence of adjacent, fully
+// uploaded segments of one leader epoch. Nearly every subtree holds a single run, and can be
+// treated as one large segment. So the cost of a traversal depends on the number of epochs, gaps
+// and overlaps, and not on the number of segments.
 
 // digest summarizes the remote segments in one subtree. It is computed only when a reader asks for
 // a [View], so that the initial load need not update it for every record.
@@ -93,9 +94,9 @@ func (v View) HighestEpoch() int32 {
 	return v.root.digest.highestEpoch
 }
 
-// Skim is like [View.From], but can skip over many segments in one step. It summarizes each
-// sequence of adjacent segments as one large segment, and offers it to the passes callback, which
-// may be nil. If the callback returns true, Skim yields the summary instead of the individual
+// Skim is like [View.From], but can skip over many segments in one step. For each sequence of
+// adjacent segments, it builds a summary in the form of one large segment, and calls the optional
+// callback with it. If the callback returns true, Skim yields the summary instead of the individual
 // segments. A summary has no id, and cannot be read.
 func (v View) Skim(l Lineage, offset int64, passes func(run tiered.Segment) bool) iter.Seq[tiered.Segment] {
 	return func(yield func(tiered.Segment) bool) {

@@ -113,10 +113,12 @@ func (v View) reaching(offset int64, visit func(*entry) bool) {
 	v.root.walk(endsBefore, func(e *entry) bool { return e.last < offset || visit(e) })
 }
 
-// Find returns a fully uploaded segment that contains the record at offset, with the leader epoch
-// that l has there. After an unclean election, the rest of the segment may diverge from l, at
-// [Lineage.ValidEnd]. If several segments qualify, Find prefers the one that matches l the
-// furthest, and then the one that ends first.
+// Find returns a fully uploaded segment that contains the record at offset. The record must belong
+// to the leader epoch history l.
+//
+// After an unclean election, later records of the segment may not belong to l; see
+// [Lineage.ValidEnd]. If several segments qualify, Find prefers the one that agrees with l up to
+// the highest offset. In a tie, it takes the one that ends first.
 func (v View) Find(l Lineage, offset int64) (tiered.Segment, bool) {
 	var best *entry
 	bestEnd := offset
@@ -147,16 +149,17 @@ func (v View) FindInEpoch(offset int64, epoch int32) (tiered.Segment, bool) {
 	return v.Find(Lineage{Epochs: []logfile.EpochStart{{Epoch: epoch, Start: offset}}, Start: offset, End: offset + 1}, offset)
 }
 
-// From yields the fully uploaded segments that have a record at or above offset whose leader epoch
-// matches l. They may overlap and leave gaps. The end of a segment may diverge from l; see
-// [Lineage.ValidEnd].
+// From yields the fully uploaded segments that hold records at or above offset. Only records that
+// belong to the leader epoch history l count. The segments may overlap and leave gaps. A segment
+// may end with records that do not belong to l; see [Lineage.ValidEnd].
 func (v View) From(l Lineage, offset int64) iter.Seq[tiered.Segment] {
 	return v.Skim(l, offset, nil)
 }
 
-// CopiedEnd returns the first offset, at or after the from argument, that no fully uploaded segment
-// contains. Only records whose leader epochs match l count. lastEpoch is the leader epoch of the
-// record before that offset, or -1 if the result equals the from argument.
+// CopiedEnd returns how far the fully uploaded segments cover the log without a gap, starting at
+// the from argument. Only records that belong to the leader epoch history l count. The results are
+// the offset after the last covered record, and that record's leader epoch. If nothing is covered,
+// they are (from, -1).
 //
 // CopiedEnd skips over adjacent segments without visiting each one.
 func (v View) CopiedEnd(l Lineage, from int64) (end int64, lastEpoch int32) {
@@ -174,9 +177,11 @@ func (v View) CopiedEnd(l Lineage, from int64) (end int64, lastEpoch int32) {
 }
 
 // DeletedEnd returns the offset after the highest record that was deliberately deleted from the
-// remote store, or 0. Deletions in progress count too, but only for records whose leader epochs
-// match l. So a gap below this offset is intentional. Records below it may still exist, in other
-// segments or locally.
+// remote store, or 0. It includes deletions in progress. It ignores records that do not belong to
+// the leader epoch history l.
+//
+// If records below the returned offset are missing, that is intended. Some may still exist, in
+// other remote segments or on local disks.
 func (v View) DeletedEnd(l Lineage) int64 {
 	var highest int64
 	for _, deleted := range v.deletedEnds {
@@ -191,12 +196,13 @@ func (v View) DeletedEnd(l Lineage) int64 {
 	return highest
 }
 
-// precedesEpochs reports whether the deleted records lie after the log start offset, but before the
-// log's first known leader epoch. Apache Kafka can leave such a log after a crash: it drops the
-// epochs of deleted records at once, but saves the new log start up to a minute later.
+// precedesEpochs reports whether records that were deleted from the remote store lie between the
+// log start offset and the log's first known leader epoch. This can happen after a crash of Apache
+// Kafka. Kafka drops the epochs of deleted records at once, but saves the new log start offset up
+// to a minute later.
 //
-// A log that has merely lost its epochs looks the same. To rule that out, the result is false if a
-// fully uploaded segment still ends within the deleted range.
+// A log that has lost its epoch history by accident looks the same. To exclude that case, the
+// result is false if a fully uploaded segment still ends within the deleted range.
 func (v View) precedesEpochs(deleted epochEnd, l Lineage) bool {
 	if len(l.Epochs) == 0 || deleted.epoch > l.Epochs[0].Epoch || deleted.end > l.Epochs[0].Start || deleted.end <= l.Start {
 		return false

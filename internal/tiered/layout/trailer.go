@@ -53,9 +53,9 @@ type trailer struct {
 	laterEpochs []int32
 }
 
-// factsChecksum returns a checksum of the segment description in a manifest. It does not cover the
-// JSON text, so a tool may still replace the encrypted data key. The positions of chunks and
-// indexes are verified when they are read.
+// factsChecksum returns a checksum of the manifest fields that describe the segment, such as its
+// offsets, size and leader epochs. It omits the encrypted data key, so that a tool can replace that
+// key. It omits the positions of chunks and indexes, which are verified when the data is read.
 func factsChecksum(m *Manifest) uint32 {
 	s := m.Segment
 	text := fmt.Appendf(nil, "%s %d %d %d %t", segmentPath(s), s.Last, s.MaxTimestamp, s.Size, s.TxnIndexEmpty)

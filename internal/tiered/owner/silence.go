@@ -3,16 +3,16 @@ package owner
 import "time"
 
 // answerTime returns how long a running broker may need to answer another process that asks for
-// write access to the remote store. Such requests are written to the store's ownership object,
-// which brokers read once per lease period.
+// write access to the remote store. The process asks by writing to a special object in the store,
+// which names the store's owner. Brokers read that object once per lease period.
 func answerTime(lease time.Duration) time.Duration { return 3*lease + 2*time.Second }
 
-// silence measures how long the brokers that own the remote store have shown no sign of life, to
-// decide when they count as stopped.
+// silence measures how long the brokers that own the remote store have shown no sign of life.
+// Another process uses it to decide when those brokers count as stopped.
 //
-// They show that they are alive by rewriting an ownership object in the store. They cannot do so
-// while the store is down, and their requests may still hang after it recovers. So only the time
-// between two successful reads of that object counts, and slow reads extend the wait.
+// Live brokers keep rewriting an object in the store that names the owner. An outage of the store
+// prevents these writes, and they may still hang for a while afterwards. So only the time between
+// two successful reads of the object counts. If reads are slow, a longer silence is required.
 type silence struct {
 	subject  string // identifies what is being waited on; a new value restarts the count
 	counted  time.Duration
@@ -20,8 +20,9 @@ type silence struct {
 	extra    time.Duration // additional wait because the store was slow
 }
 
-// noteReading is called after each read of the ownership object in the remote store. It adds the
-// time between two successful reads to the time that the owner has been silent.
+// noteReading measures for how long the owner of the remote store has shown no sign of life. It is
+// called after each read of the object that names the owner. Only the time between two consecutive
+// successful reads counts.
 func (s *silence) noteReading(began time.Time, err error) {
 	took := time.Since(began)
 	if err != nil {
@@ -39,9 +40,10 @@ func (s *silence) noteReading(began time.Time, err error) {
 
 func (s *silence) restart() { *s = silence{extra: s.extra} }
 
-// hasLasted reports whether the owners of the remote store have been silent for the wanted time.
-// The subject argument names what they are expected to change, such as a version of the ownership
-// object. A new subject restarts the measurement.
+// hasLasted reports whether the brokers that own the remote store have shown no sign of life for
+// the wanted time. The subject argument is a value that live brokers would change, such as the
+// version of the object that they keep rewriting. If it differs from the previous call, the
+// measurement restarts.
 func (s *silence) hasLasted(subject string, wanted time.Duration) bool {
 	if s.subject != subject {
 		s.subject = subject

@@ -32,8 +32,8 @@ func (r *Reader) readAhead(rd *read, position, streamed int64, now time.Time) {
 	if window < min(run/2, aheadFactor*streamed) || window <= 0 || r.closed {
 		return
 	}
-	// Load a segment's manifest and indexes twice as far ahead of the consumer as its records,
-	// because loading them takes two requests in a row.
+	// Prefetch segment manifests and indexes twice as far ahead as records. They take longer to
+	// load, because they need two requests in a row.
 	openWindow := 2 * window
 	described := rd.segment.Segment
 	for range maxSegmentsAhead {

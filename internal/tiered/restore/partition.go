@@ -24,9 +24,9 @@ type partitionSource struct {
 	losses   []*backup.Loss
 	// latest is the partition's entry in the latest backup, regardless of Options.At.
 	latest backup.Log
-	// restoredEpoch is 0 unless the topic has been restored before. Leader epochs below it predate
-	// that restore. If segments from these epochs diverge, that restore has already chosen which of
-	// them belong to the log.
+	// restoredEpoch is 0 unless the topic has been restored before. All leader epochs below it
+	// predate the earlier restore. Where segments of those epochs conflict, the earlier restore has
+	// already chosen which ones belong to the log.
 	restoredEpoch int32
 	// isChosen is true if an earlier run of this restore has already created the topic. The choice
 	// of segments can then no longer change.
@@ -45,9 +45,9 @@ func (s partitionSource) wasShorterAfter(last tiered.Segment) bool {
 		s.saved.At.UnixMilli() > last.EventMs && s.saved.End <= last.Last
 }
 
-// replacingIn detects that a leader elected after the backup has overwritten offsets that the
-// backup covers. It returns the number of offsets from the first overwritten one to the end of the
-// restored log, or 0 if none were overwritten.
+// replacingIn checks whether a leader that was elected after the backup has reused offsets below
+// the log end recorded in the backup. It returns the number of offsets from the first reused one to
+// the end of the restored log, or 0 if none was reused.
 func (s partitionSource) replacingIn(lineage catalog.Lineage) int64 {
 	for _, e := range lineage.Epochs {
 		if s.saved != nil && e.Epoch > s.saved.LeaderEpoch && e.Start < s.saved.End {
@@ -152,8 +152,8 @@ func planPartition(ctx context.Context, bucket *layout.Bucket, source partitionS
 			p.name, words.Count(len(source.unusable), "segment"), source.unusable[0]))
 	}
 	if p.Segments == 0 {
-		// Even if all records have expired since the chosen time, new records must not reuse their
-		// offsets.
+		// There are no segments to restore, perhaps because all have expired. Start the empty log
+		// at the latest known log start offset, so that new records do not reuse old offsets.
 		p.Start = max(p.Start, source.latest.Start)
 		p.End = p.Start
 	}
@@ -170,9 +170,9 @@ func (p *Partition) fill(source partitionSource, e ending, withGaps bool) (notes
 	lineage := catalog.Lineage{Epochs: e.epochs, Start: max(p.Start, e.epochs[0].Start), End: e.last.Last + 1}
 	c := chainOf(source.segments, e.last, lineage)
 	if rest, before := c.afterLastGap(); len(before) > 0 {
-		// Segments before a gap in the offsets are normally left out. But they must be restored if
-		// an earlier run has added them to __remote_log_metadata. Otherwise they would lie below
-		// the log start offset, and the brokers would delete them.
+		// Segments before a gap in the offsets are normally left out. But include them if an
+		// earlier run of this restore has added them to __remote_log_metadata. If they were left
+		// out now, they would lie below the log start offset, and the brokers would delete them.
 		if withGaps || slices.ContainsFunc(before, source.isRecorded) {
 			notes = append(notes, fmt.Sprintf("%s lacks the offsets %s. A consumer waits at a gap until its offset is moved past it.",
 				p.name, words.Some(c.gaps, 5)))

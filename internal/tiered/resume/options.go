@@ -40,8 +40,8 @@ type Question struct {
 	Log     *log.Log
 	About   Subject
 	// CatalogLoss is the last leader epoch in which __remote_log_metadata may have lost records
-	// about this partition. It is set only if About == Gaps, so that each new loss restarts the
-	// comparison.
+	// about this partition. It is set only if About == Gaps. Each new loss changes this field, and
+	// a changed Question restarts the comparison with the remote store.
 	CatalogLoss int32
 
 	// The remaining fields are set only for a new leader that waits to learn whether the remote
@@ -65,8 +65,8 @@ type Options struct {
 	Questions func() []Question
 	Catalog   Catalog
 	Bucket    *layout.Bucket
-	// StateAt returns the epochs and producer state at the end of the finished segment that
-	// contains offset in the given epoch.
+	// StateAt finds the fully uploaded segment that contains offset in the given leader epoch. It
+	// returns the leader epochs and the producer state at the end of that segment.
 	StateAt func(ctx context.Context, l tiered.Log, offset int64, epoch int32) (log.RemoteState, error)
 	// AwaitMetadata waits until this broker's replicas have applied all cluster metadata that was
 	// committed before the call.

@@ -14,18 +14,17 @@ import (
 // withoutRenewals returns the remote segments in due that are safe to delete. It leaves out
 // unfinished uploads that may be replacing a segment that the remote store has lost.
 //
-// Such an upload looks redundant, because the metadata still lists the lost segment. But the
-// deletion may take effect much later, when the upload has become the only copy of its records. So
-// an unfinished upload is deleted only if the finished segments with the same offsets can be read.
+// A replacement looks redundant, because the metadata still lists the lost segment. But a delete
+// request can take effect much later, when the replacement is the only copy of its records. So an
+// unfinished upload is deleted only if the finished segments with the same offsets can be read.
 //
-// A segment might be readable here, and yet have seemed lost to the broker that replaces it. That
-// case is safe too:
+// Deleting is then safe even if the uploading broker wrongly took the original for lost, because no
+// broker will rely on the replacement:
 //
-//  1. A broker relies on a replacement only if it finished the upload itself, as the leader.
-//  2. This broker has just confirmed that it is the leader.
-//  3. The only upload that it can still finish is its newest one, which is kept.
-//  4. So no broker will rely on any other upload that is still unfinished when the metadata is read
-//     again.
+//  1. A broker relies on a replacement only after finishing the upload itself, as the leader.
+//  2. This broker has just confirmed that it is the leader, so no other broker can finish one now.
+//     To catch uploads that were finished just before, the metadata is read again.
+//  3. This broker can finish only its newest upload, and that one is never returned.
 func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due []tiered.Segment) ([]tiered.Segment, error) {
 	var safe, unfinished []tiered.Segment
 	newest := p.newestCopy.Load()
@@ -83,8 +82,9 @@ func (t *Tasks) probeOthers(ctx context.Context, f facts, unfinished tiered.Segm
 //  2. The deletion is interrupted.
 //  3. Before it resumes, both the local disks and a successful upload of the same records are lost.
 func (t *Tasks) withoutLastCopies(ctx context.Context, view catalog.View, due []tiered.Segment) (safe []tiered.Segment, err error) {
-	// Some segments need a test read from the remote store. After one such read fails, cancel the
-	// rest instead of waiting for each. Segments that need no test read are still deleted.
+	// To tell whether a segment is safe to delete, a test read from the remote store is sometimes
+	// needed. Once a test read fails, cancel the later ones instead of waiting for each. Segments
+	// that need no test read are still returned as safe.
 	ctx, stopProbing := context.WithCancel(ctx)
 	defer stopProbing()
 	for _, s := range due {
@@ -99,10 +99,12 @@ func (t *Tasks) withoutLastCopies(ctx context.Context, view catalog.View, due []
 	return safe, err
 }
 
-// outlivesFinishedCopy reports whether the remote segment s, whose deletion has begun, now holds
-// the last copy of some records. That is so if s is still in the store, while a completely uploaded
-// segment with overlapping offsets is lost. Segments in the due list do not count as lost, because
-// they are being deleted on purpose.
+// outlivesFinishedCopy reports whether finishing the deletion of the remote segment s could destroy
+// the last copy of some records. It returns true if both of these hold:
+//   - The deletion of s has begun, but s is still in the store.
+//   - A fully uploaded segment with overlapping offsets has been lost.
+//
+// The due argument lists segments that are being deleted on purpose. They do not count as lost.
 func (t *Tasks) outlivesFinishedCopy(ctx context.Context, view catalog.View, due []tiered.Segment, s tiered.Segment) (bool, error) {
 	if recorded, found := view.Get(s.First, s.ID); !found || recorded.State != tiered.DeleteStarted || isNotice(s) {
 		return false, nil

@@ -58,8 +58,8 @@ type partition struct {
 	replica atomic.Pointer[Replica]
 
 	seen observation // the replica's state when watchReplicas last saw a change
-	// When the last stable offset reaches awaited, the replica is checked again for due uploads and
-	// deletions. Zero means that no such check is needed.
+	// awaited is an offset that the background tasks are waiting for, or 0. When the last stable
+	// offset reaches it, the replica is checked again for segments to upload or delete.
 	awaited atomic.Int64
 	planDue atomic.Bool // the remote segments to delete must be computed again
 

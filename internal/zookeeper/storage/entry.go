@@ -55,8 +55,8 @@ type entryReader struct {
 	bare bool  // the file has no header, so nothing can be read from the start
 }
 
-// errTail is wrapped if there is no valid transaction at the current position: at the end of the
-// log, or because of damage.
+// errTail means that there is no valid transaction at the current position, because the log ends
+// there or is damaged.
 var errTail = errors.New("no transaction")
 
 func newEntryReader(r io.ReaderAt, size int64) (*entryReader, error) {
@@ -67,8 +67,9 @@ func newEntryReader(r io.ReaderAt, size int64) (*entryReader, error) {
 	}
 	switch {
 	case len(head) < fileHeaderBytes || allZero(head):
-		// The server probably stopped while it created the file. If the header was destroyed later,
-		// checkTail finds valid transactions behind it and reports damage.
+		// The header is missing, probably because the server stopped while creating the file. It is
+		// also possible that the header was destroyed. In that case checkTail will find valid
+		// transactions in the file, and report damage.
 		e.pos, e.bare = 0, true
 		return e, nil
 	case [4]byte(head) != logMagic:
@@ -166,9 +167,11 @@ func (e *entryReader) findValidEntry(from int64) (at, zxid int64, ok bool, err e
 const sectorBytes = 512
 
 // hasUnwrittenSector reports whether a disk sector in the byte range [from, to) was never written,
-// and so still contains the zeros with which the file was preallocated. It ignores the bytes before
-// the range, which may belong to older transactions. A piece of at most four zero bytes does not
-// count, since every entry starts with four zeros.
+// and so still contains the zeros with which the file was preallocated.
+//
+// If the range begins inside a sector, only the rest of that sector is checked, because the earlier
+// bytes may belong to older transactions. A rest of four bytes or fewer is ignored, because every
+// valid entry starts with four zeros.
 func (e *entryReader) hasUnwrittenSector(from, to int64) (bool, error) {
 	for from < to {
 		end := min((from/sectorBytes+1)*sectorBytes, e.size)

@@ -13,9 +13,9 @@ const (
 	EnableKey = "balance.auto.enable"
 	// stateKey is the per-broker dynamic setting that stores the broker's [policy.State].
 	stateKey = "balance.auto.state"
-	// replacedKey is the cluster-wide setting that lists ID:COUNT for each broker whose replicas
-	// were replaced. A per-broker setting would not work, because it cannot be changed while its
-	// broker is down.
+	// replacedKey is the cluster-wide setting that counts, for each broker, the outages in which
+	// its replicas were moved to other brokers. Its value is a list of ID:COUNT. A per-broker
+	// setting would not work, because it cannot be changed while its broker is down.
 	replacedKey = "balance.auto.replaced.brokers"
 )
 
@@ -43,9 +43,9 @@ func runOptions(v *config.Values) run.Options {
 		o.Throttle = throttle
 		o.RaiseThrottle = false
 	}
-	// WaitTimeout is shortened below, so that a run does not keep waiting for a broker that already
-	// counts as dead. A replica move that makes no progress still gets the default timeout, because
-	// a throttled move pauses for seconds between bursts.
+	// A replica move may make no progress for as long as the default WaitTimeout, because a
+	// throttled move pauses for seconds between bursts. WaitTimeout itself is shortened below, so
+	// that a rebalance does not keep waiting for a broker that already counts as dead.
 	o.StallTimeout = o.WaitTimeout
 	timeoutMs := min(o.WaitTimeout.Milliseconds(), max(policySettings(v).DeadBrokerMs, 10_000))
 	o.WaitTimeout = time.Duration(timeoutMs) * time.Millisecond

@@ -66,8 +66,9 @@ func Execute(ctx context.Context, client run.Client, t Task, o run.Options) (Out
 	default:
 		err = d.emptyDirectory(ctx)
 	}
-	// A reassignment copies only the records on the leader's disk. If the remote store has lost
-	// older records, the disk of a former replica may hold their last copy.
+	// Advise the operator to keep the disks if any topic is tiered. The reassignments copied only
+	// the records on each leader's disk. A former replica may have older records, and they are the
+	// last copy if the remote store has lost them.
 	if err == nil && slices.ContainsFunc(p.Cluster.Topics, func(t plan.Topic) bool { return t.Tiered }) {
 		d.conclude(
 			"Keep the disks until gregor tiered check finds no missing segment. They may have the last copy of records that the remote store has lost.")

@@ -51,9 +51,9 @@ func checkKeepers(topics []trash.Topic, nodes []int32) error {
 		time.UnixMilli(expiresMs).UTC().Format(time.RFC3339), command("restore"), command("empty"))
 }
 
-// checkTrash is like CheckTrash, but retries after errors. In a mixed cluster the default broker
-// may not support the trash, so the leaving brokers are queried too. dir is nil when whole nodes
-// are decommissioned.
+// checkTrash is like CheckTrash, but retries after errors. It asks an arbitrary broker first. That
+// broker may run a release without the trash for deleted topics, so the brokers being
+// decommissioned serve as fallbacks. dir is nil when whole nodes are decommissioned.
 func (t timing) checkTrash(ctx context.Context, client run.Client, nodes []int32, dir *directory) error {
 	return t.retry(ctx, "list the trash", func() error {
 		if dir != nil {
@@ -106,9 +106,11 @@ func checkTrashAt(ctx context.Context, broker kmsg.Requestor, nodes []int32, dir
 // prepareTrash adds a warning if the decommissioning would remove the last copy of a deleted topic
 // that is still in the trash. Copies in an offline directory do not count.
 //
-// The task will then stop, but only after it has cordoned the nodes and moved their replicas away.
-// The moves must not wait, because live replicas may be at risk. The cordon must not wait, because
-// new topics could keep arriving on the nodes and ending up in the trash.
+// It is a warning and not an error, because the decommissioning still takes two steps before it
+// stops:
+//   - It cordons the nodes. Otherwise new topics could keep arriving there and ending up in the
+//     trash.
+//   - It moves the replicas of live topics away, because they may be at risk.
 func (p *Preview) prepareTrash(ctx context.Context, client run.Client, t Task) error {
 	if t.LogDir != "" && (p.dir == nil || p.dir.offline) {
 		return nil

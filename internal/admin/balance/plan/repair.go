@@ -38,16 +38,16 @@ func (m *model) transferReplica(from, to *bin) bool {
 	return evensCounts(from.count, to.count) && m.takeBestSized(from, to, m.sample(from, to, m.sampleSize()))
 }
 
-// takeBestSized takes the step that best balances disks and topics. Ties are broken in favour of
-// the replica whose size is closest to the wanted size.
+// takeBestSized applies the one replica move from steps that best balances disks and topics. In a
+// tie, it prefers the replica whose size best helps to even out the bytes.
 func (m *model) takeBestSized(from, to *bin, steps []step) bool {
 	var best choice
 	for _, s := range steps {
 		wanted := wantedSize(from, to)
 		d := m.diskOf(s.replica)
 		if d.count.outside(0) > 0 {
-			// This disk has too many replicas, and the number that must leave it is fixed. So the
-			// more excess bytes it has, the larger those replicas must be.
+			// This disk has too many replicas. Prefer a replica size at which removing the excess
+			// replicas also removes the disk's excess bytes.
 			wanted = d.bytes.surplus() / d.count.surplus()
 		}
 		// Ignore the effect on the byte balance here. It would always favour the largest replica,
@@ -62,9 +62,9 @@ func (m *model) takeBestSized(from, to *bin, steps []step) bool {
 	return best.found && m.takeIfBetter(best.step)
 }
 
-// wantedSize returns how large, on average, the replicas that move between two brokers or disks
-// must at least be. With that size, the moves that even out the replica counts also even out the
-// bytes.
+// wantedSize returns the minimum average size for the replicas that move from one broker or disk to
+// another. If the replicas are that large, the moves that even out the replica counts also even out
+// the bytes.
 func wantedSize(from, to *bin) float64 {
 	toShed := (from.bytes.value - from.bytes.high) / max(from.count.outside(0), 1)
 	toGain := (to.bytes.low - to.bytes.value) / max(-to.count.outside(0), 1)
@@ -123,8 +123,8 @@ func (m *model) offers(steps []step) []offer {
 	return offers
 }
 
-// transferBytes moves a large replica from an overloaded broker or disk to an underloaded one. A
-// small replica moves the other way, unless the replica counts stay balanced without that.
+// transferBytes moves a large replica from an overloaded broker or disk to an underloaded one. If
+// that would unbalance the replica counts, it moves a small replica back in exchange.
 func (m *model) transferBytes(from, to *bin) bool {
 	gap := from.bytes.surplus() - to.bytes.surplus()
 	need := max(from.bytes.outside(0), -to.bytes.outside(0))

@@ -44,8 +44,8 @@ func (m *model) wasDroppedOutOfSync(p int32, b *broker) bool {
 	return m.partitions[p].factor < m.partitions[p].slots && m.isOutOfSync(p, b)
 }
 
-// isOutOfSync reports whether a broker had a replica of a partition before the plan that was not in
-// sync.
+// isOutOfSync reports whether broker b had an out-of-sync replica of partition p before any planned
+// moves.
 func (m *model) isOutOfSync(p int32, b *broker) bool {
 	if m.partitions[p].isInSync {
 		return false
@@ -82,9 +82,9 @@ func (m *model) mayGoToDisk(r int32, to *disk, demanded bool) bool {
 func (m *model) mayCopy(r int32, to *disk) bool {
 	from := m.diskOf(r)
 	if m.isCopy(r) {
-		// The plan already moves this replica, so another destination costs no extra copying. But
-		// if the replica was going to a broker that the user asked to fill, it must still go to
-		// such a broker.
+		// The plan already moves this replica, so changing its destination costs no extra copying.
+		// But if the planned destination is a broker that the user asked to fill, the new
+		// destination must be one of the brokers to fill as well.
 		return m.receives(to.broker) || !from.broker.fill
 	}
 	if from.fileSystem.excess(0) > 0 && from.fileSystem != to.fileSystem && (m.goal.Even || m.goal.Relieve) {

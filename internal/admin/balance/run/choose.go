@@ -7,9 +7,10 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// pick splits queue into the moves to start now and the rest, preserving their order. At most
-// parallel moves copy at a time, not counting stuck moves. The throttle applies per broker, so pick
-// also limits the moves per receiving broker, to use the bandwidth of several brokers.
+// pick splits queue into the replica moves to start now and the rest, preserving their order. The
+// parallel argument limits how many moves copy data at a time, not counting stuck moves. pick also
+// limits the moves per receiving broker. Each broker has its own throttle, so spreading the moves
+// over several brokers gives more bandwidth.
 func pick(queue, running []*move, parallel int, up map[int32]bool) (next, rest []*move) {
 	perBroker := max(parallel/2, 5)
 	room := min(movesPerSlot*parallel, MaxParallel)
@@ -125,9 +126,9 @@ func coversTopic(g plan.Goal, topic string) bool {
 	return len(g.Topics) == 0 || slices.Contains(g.Topics, topic)
 }
 
-// dependsOn reports whether the goal g may force a partition to move, because g changes the
-// replication factor, or empties a broker or a log directory. The partition belongs to the given
-// topic, and has replicas on the given brokers.
+// dependsOn reports whether reaching the goal g may require moving a partition of topic that has
+// replicas on the given brokers. A move may be required if g changes the replication factor, or
+// empties one of these brokers or one of their log directories.
 func dependsOn(g plan.Goal, topic string, brokers []int32) bool {
 	hasDir := slices.ContainsFunc(g.EmptyDirs, func(d plan.DirName) bool { return slices.Contains(brokers, d.Broker) })
 	return coversTopic(g, topic) && (g.ReplicationFactor > 0 || overlap(g.Empty, brokers) || hasDir)
@@ -156,10 +157,9 @@ func withPinned(c *plan.Cluster, pinned map[ident.TopicPartition]bool, g plan.Go
 	return result
 }
 
-// electionsDue returns the partitions that need a preferred leader election. It considers those
-// that the goal g covers, and those that this run has moved. The first result lists the partitions
-// that have a leader, and whose preferred leader is in sync. The second lists the others, which
-// must wait.
+// electionsDue returns the partitions that need a preferred leader election, among those that the
+// goal g covers or that this rebalance has moved. A partition is returned in ready if it has a
+// leader and its preferred leader is in sync. Otherwise it is returned in waiting.
 func electionsDue(c *plan.Cluster, g plan.Goal, moved map[ident.TopicPartition][]int32) (ready, waiting []ident.TopicPartition) {
 	for _, topic := range c.Topics {
 		covered := coversTopic(g, topic.Name)

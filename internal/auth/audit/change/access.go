@@ -127,8 +127,8 @@ func (r *Record) askToken(hmac []byte) {
 	})
 }
 
-// answerToken sets the result of the request's token. On success it adds the expiry time, and calls
-// describe unless that is nil.
+// answerToken adds the result of a delegation token request to the audit record. On success it
+// records the token's expiry time, and calls the optional describe function to add more details.
 func (r *Record) answerToken(code int16, expiresMs int64, describe func(*resource)) {
 	r.answer(token, code, func(res *resource) {
 		if code != 0 {

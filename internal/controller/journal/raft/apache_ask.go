@@ -33,9 +33,9 @@ func (e *eventLoop) askForVote(p *apacheVoter, m *pb.Message, at Offsets) {
 	e.call(p, req, func(a apacheResponse) error {
 		switch {
 		case a.err == nil && a.granted, v.PreVote && errors.Is(a.err, peer.ErrUnsupported) && e.join == nil && e.quick.left == 0:
-			// Treat a voter that does not support pre-votes as granting the pre-vote, but only once
-			// the election timeout has passed. This node then campaigns at the same point as a
-			// voter of Kafka 3 would.
+			// Voters that run Kafka 3 do not support pre-votes. Count their pre-vote as granted,
+			// but only once the election timeout has passed. This node then starts an election no
+			// sooner than a Kafka 3 voter would.
 			return e.handleUnnumbered(e.message(kind, p.id, epoch))
 		case a.err == nil || a.err == kerr.FencedLeaderEpoch:
 			no := e.message(kind, p.id, a.epoch)

@@ -31,8 +31,8 @@ type eventLoop struct {
 
 	// voters is the newest voter set in the log, whether committed or not.
 	voters metalog.VoterSet
-	// config is the voter set that the Raft library uses. It differs from voters while a proposed
-	// change is not written yet, and while the log names no voters.
+	// config is the voter set that the Raft library uses. It differs from the voters field in two
+	// cases: a proposed change is not in the log yet, or the log contains no voter set.
 	config metalog.VoterSet
 	// unlisted contains nodes that have sent Raft messages but are not voters according to this
 	// log.
@@ -217,9 +217,10 @@ func (e *eventLoop) step() error {
 	if err != nil {
 		return err
 	}
-	// Record a won election before the first batch of the epoch leaves this node. If Apache Kafka
-	// were later started on this directory and found only a candidacy, it could win the same epoch
-	// again, and write different batches at the same offsets.
+	// If this node has won an election, record that on disk before sending any batch of the new
+	// epoch. Otherwise the disk would still show this node as a candidate. If Apache Kafka were
+	// later started on this directory, it could win the same epoch again, and write different
+	// batches at the same offsets.
 	if err := e.saveLeadership(); err != nil {
 		return err
 	}
@@ -227,14 +228,14 @@ func (e *eventLoop) step() error {
 	if len(batches) > 0 {
 		e.unsaved = unsaved{rd.Entries[0].GetIndex(), batches}
 	}
-	// Send the messages that promise nothing about the local disk first, so that the followers
-	// write in parallel with the leader (Ongaro's dissertation, section 10.2.1).
+	// Before writing to disk, send the messages that do not depend on that write. The followers
+	// then write in parallel with the leader (Ongaro's dissertation, section 10.2.1).
 	//
 	// A follower may thus store an entry that this leader loses in a crash. That is safe, because
-	// the library counts the leader's own copy only in Advance, after the sync. An entry that
-	// commits earlier is on a majority without the leader. Likewise, a request for votes may leave
-	// before the candidate's own vote is synced: no response is processed until this step has
-	// finished.
+	// the Raft library counts the leader's copy toward a majority only after the sync, in Advance.
+	//
+	// A candidate may request votes before its own vote is synced. That is safe, because it
+	// processes no response until after the sync.
 	if err := e.send(rd.Messages, false); err != nil {
 		return err
 	}
@@ -258,10 +259,10 @@ func (e *eventLoop) step() error {
 	if err := e.send(rd.Messages, true); err != nil {
 		return err
 	}
-	// Report a change of leader before delivering commits. A new leader may have committed
-	// different batches at the offsets of the handler's pending appends. A handler that still
-	// considered itself the leader would take these commits for its own, and acknowledge changes
-	// that were lost.
+	// Tell the controller of a leader change before passing it committed batches. A new leader may
+	// have committed different batches at the offsets of this controller's pending appends. If the
+	// controller still considered itself active, it would take those batches for its own, and
+	// acknowledge changes that were lost.
 	if e.handlerLeads && (!e.isLeader || e.quorum.LeaderEpoch != e.shared.status.Epoch) || !e.isLeader && e.leader != led {
 		e.revokeLead()
 	}
@@ -413,9 +414,10 @@ func (e *eventLoop) applyCommitted(entries []*pb.Entry) error {
 // grantLead calls Handler.Lead if this node is the leader, has applied its whole log, and is not
 // transferring the leadership.
 func (e *eventLoop) grantLead() {
-	// Winning the election is not enough. The log may end with batches of earlier leaders that
-	// commit only together with the first batch of this epoch. A handler that led before applying
-	// them would decide on stale metadata, and could, for example, create a topic twice.
+	// Winning the election is not enough to become the active controller. The log may end with
+	// batches of earlier leaders, which commit only together with the first batch of this epoch.
+	// Until they are applied, the controller has stale metadata and could, for example, create a
+	// topic twice.
 	if !e.isLeader || e.handlerLeads || e.applied != e.log.LastIndex() ||
 		e.log.LastEpoch() != e.quorum.LeaderEpoch || e.node.BasicStatus().LeadTransferee != 0 {
 		return

@@ -133,9 +133,9 @@ func (m *Member) reopen(old journal.Journal, vote bool) (e *Engine, o *Observer,
 		return nil, o, err
 	}
 	options := m.o.Options
-	// These two options explain why the log was empty when the process started, so they no longer
-	// apply. The node has since filled the log as an observer, and the quorum-state file records
-	// whether it may vote yet.
+	// Joining and NeverVoted describe a node whose log was empty when the process started. They no
+	// longer apply, because the node has since filled its log as an observer. The quorum-state file
+	// now records whether the node may vote.
 	options.Joining, options.NeverVoted = false, false
 	if e, err = Open(options); err == nil {
 		err = e.Start(&m.relay)
@@ -229,9 +229,11 @@ func (m *Member) Close() error {
 // doesNotVote is the suffix of the error text with which an observer refuses Raft messages.
 const doesNotVote = "does not vote"
 
-// Handle processes Raft messages from a voter. If an observer receives a request addressed to its
-// directory id, it has been added to the quorum, and becomes a voter. It cannot wait to fetch that
-// change: observers fetch only committed batches, and the commit may need this node's
+// Handle processes Raft messages from a voter.
+//
+// If this node is an observer and the request is addressed to its directory id, the node has been
+// added to the quorum. It then becomes a voter at once. Waiting to read the new voter set from the
+// log could deadlock: observers fetch only committed batches, and the commit may need this node's
 // acknowledgement.
 func (m *Member) Handle(r *MessageRequest) *MessageResponse {
 	e, o := m.current()
@@ -356,8 +358,9 @@ func (m *Member) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 	return fmt.Errorf("%w: this node does not vote", journal.ErrNotLeader)
 }
 
-// relay forwards events to the handler. After a role change the new journal replays the log, so
-// relay skips the snapshots and batches that the handler already has.
+// relay forwards the metadata log's events to the handler. When this node switches between voter
+// and observer, the log is replayed. relay then skips the snapshots and batches that the handler
+// already has.
 type relay struct {
 	journal.Handler
 	end int64 // end is the offset after the last record that the handler has.

@@ -46,8 +46,9 @@ type MessageResponse struct {
 	Version   int16
 	ErrorCode int16
 	Text      string // Text describes the error, for the sender's log.
-	// VotersOffset tells the request's sender that it is not a voter. It is the log offset of the
-	// receiver's committed voter set, if the sender is missing from that set. Otherwise it is -1.
+	// VotersOffset is -1 unless the requesting node is missing from the responding node's committed
+	// voter set. In that case it is the log offset of that voter set, and tells the requesting node
+	// that it is not a voter.
 	VotersOffset int64
 }
 

@@ -75,9 +75,10 @@ func (e *Observer) connect() {
 	})
 }
 
-// countAttempt counts a connection attempt. Once all controllers have been tried a few times, it
-// stops skipping the controller that timed out, which may have recovered and may be the leader. The
-// skipping also has a time limit, because after a long outage the attempts are far apart.
+// countAttempt counts an attempt to connect to a controller. A controller that has timed out is
+// skipped, but not for ever, because it may have recovered and may be the leader. countAttempt ends
+// the skipping after a few passes over all controllers, or after maxAvoidance. The time limit
+// matters in a long outage, when attempts are far apart.
 func (r *route) countAttempt(candidates int) {
 	r.avoided++
 	if r.avoided > 4*candidates || time.Since(r.slowAt) >= maxAvoidance {

@@ -60,11 +60,12 @@ func (e *Observer) openTakeover() error {
 	return nil
 }
 
-// markObserver notes in the quorum-state file that this node is an observer, which implies that its
+// markObserver notes in the quorum-state file that this node is an observer. That implies that its
 // whole log is committed.
 //
-// The file also matters if the node later becomes a voter. Without it, the node would have to
-// assume that it has voted before and lost the record of that vote.
+// It creates the file if necessary, which matters if the node later becomes a voter. A voter
+// without a quorum-state file must assume that it has voted before and has lost the record of that
+// vote.
 func (e *Observer) markObserver() error {
 	state, found, err := metalog.ReadQuorumState(e.o.FS, e.dir)
 	if err != nil {
@@ -142,8 +143,9 @@ func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c metalog.Checkpo
 	case c.End <= t.from.Offset || c.Epoch < t.from.LastEpoch:
 		return e.handleOtherHistory(to, differsAt(id))
 	case c.End <= e.log.EndOffset() && !e.log.IDAt(c.End).Excludes(id):
-		// The leader's snapshot ends at an offset and epoch that match the local log. Continue to
-		// compare the two logs from there. The local batches that this skips are never compared.
+		// The leader's snapshot ends at an offset and epoch that match the local log. Continue
+		// comparing the two logs from the snapshot's end. The remaining local batches before that
+		// point are never compared.
 		t.from, e.check.shared = journal.FetchPosition{Offset: c.End, LastEpoch: c.Epoch}, false
 		e.sendFetch()
 		return nil
@@ -155,8 +157,9 @@ func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c metalog.Checkpo
 	return e.endTakeover(conn, -1)
 }
 
-// replaceEnd handles a batch of the leader that conflicts with the local log. If Raft's rules allow
-// such a conflict, it truncates the local log. Otherwise it rejects the leader.
+// replaceEnd is called when batch b, fetched from the leader, conflicts with the local log. If
+// Raft's rules let the leader overwrite the local batch, replaceEnd truncates the local log.
+// Otherwise it rejects the leader.
 func (e *Observer) replaceEnd(conn *peer.Conn, to target, b metalog.BatchID) error {
 	// Raft lets a leader replace a local batch only if all of the following hold:
 	//

@@ -48,8 +48,9 @@ func (e *eventLoop) tickProblems() {
 }
 
 // leftOut is the subject of the health problem that is reported when the other voters do not count
-// this node as a voter. The problem must outlive the engine, because the node continues as an
-// observer. So it is set directly in Options.Problems, and the next engine clears it.
+// this node as a voter. The node then closes its Raft engine and continues as an observer. To stay
+// visible after that, the problem is set directly in Options.Problems. It is cleared when the node
+// is a voter again.
 const leftOut = "this controller is left out"
 
 // noteProblem sets a health problem, or clears it if detail is empty.

@@ -12,9 +12,9 @@ func (c *Client) CommittedEnd(ctx context.Context) (end int64, err error) {
 		return 0, errors.New("this broker has no connection to ZooKeeper, or may not read the metadata there")
 	}
 	err = c.inSession(ctx, func(s *session) error {
-		// The read below must not be stale. A sync is not enough, because a deposed ZooKeeper
-		// leader may still answer it. A multi needs a majority of the ensemble, even if it changes
-		// nothing.
+		// Send a ZooKeeper multi that changes nothing, so that the read below cannot be stale. A
+		// multi succeeds only with a majority of the ensemble. ZooKeeper's sync operation would not
+		// be enough, because even a deposed ZooKeeper leader may answer it.
 		if err := s.multi(ctx, ops{s.check(headPath, anyVersion)}); err != nil {
 			return err
 		}

@@ -153,8 +153,9 @@ func (c *Client) refuseForeign(ctx context.Context, s *session) error {
 	if foreign == "" {
 		return nil
 	}
-	// The znode may come from another gregor broker that started at the same time. Such a broker
-	// creates /gregor first, so look for /gregor again.
+	// The znode that was found need not belong to Apache Kafka. Another gregor broker may have
+	// started just now and created it. That broker would have created /gregor first, so look for
+	// /gregor again.
 	if stat, err := s.exists(ctx, ownPath); err != nil || stat != nil {
 		return err
 	}

@@ -9,20 +9,22 @@ import (
 	"gregor/internal/controller/journal/zk/zkdata"
 )
 
-// withheld is a placeholder in the config znode of a user or a broker. It stands for the value that
-// the cluster metadata has for the same key.
+// withheld is a placeholder that replaces an untrusted value in the config znode of a user or a
+// broker. It means "keep the value that the cluster metadata has for this key".
 //
-// If anyone could write such a znode for a while, its values may come from an unauthorized client.
-// They would all take effect with the next change notification from Apache Kafka's kafka-configs.
-// The placeholder is used because the alternatives do not work:
-//   - Only a controller can restore the right values, but all brokers may be stopped.
-//   - If the values were deleted, the next notification would delete them from the metadata too.
+// Values are untrusted if the znode was writable by everyone for a while. Left in place, they would
+// take effect with the next change notification from Apache Kafka's kafka-configs. The alternatives
+// to a placeholder do not work:
+//   - Writing the correct values needs a controller, but all brokers may be stopped.
+//   - Deleting the values would make the next notification delete them from the metadata.
 const withheld = "unknown until a broker runs"
 
-// numericSetting protects older releases from the placeholder text that replaces untrusted values
-// in a broker's config znode. This setting is always added to such a znode, with the placeholder as
-// its value. An older release fails to parse that as a number. It then refuses the whole znode,
-// instead of applying the placeholders as real values.
+// numericSetting is a setting whose value must be a number. When the untrusted values in a broker's
+// config znode are replaced with a placeholder text, this setting is added with the placeholder as
+// its value.
+//
+// That protects older releases, which do not know the placeholder. They fail to parse the number
+// and refuse the whole znode, instead of applying the placeholders as real values.
 const numericSetting = "log.index.interval.bytes"
 
 // listEntities returns the paths of the znodes of users and brokers, as far as their parents are
@@ -59,8 +61,8 @@ func (s *session) withholdValues(ctx context.Context, check any) error {
 	return parallel(len(paths), aclRequests, func(i int) error {
 		p := paths[i]
 		err := s.withholdValuesOf(ctx, p, check)
-		// After a conflict, another broker or tool is doing the same work, and wrote this znode
-		// first.
+		// A conflict means that another broker or tool is also writing placeholders, and wrote this
+		// znode first. Try once more.
 		if isConflict(err) {
 			err = s.withholdValuesOf(ctx, p, check)
 		}

@@ -7,23 +7,27 @@ import (
 	"gregor/internal/base/clock"
 )
 
-// Tools send requests to the controller by creating znodes below /admin and /config/changes. The
-// deletion of such a znode confirms that the change is in effect, so the deletion waits until the
-// broker of this node has applied the change.
+// Tools send requests to the controller by creating znodes below /admin and /config/changes. After
+// the controller has carried out a request, it takes three steps:
 //
-// If this node died during that wait, the next controller would repeat the request, and could undo
-// a later change. So the request is first emptied: its data is replaced with data that requests
-// nothing. The wait runs in its own goroutine, so that a hung broker delays neither other requests
-// nor the mirror.
+//  1. It empties the request, by overwriting the znode with data that requests nothing. Otherwise,
+//     if this node died during step 2, the next controller would repeat the request and could undo
+//     a later change.
+//  2. It waits until the broker on this node has applied the change. The wait has its own
+//     goroutine, so that a hung broker delays neither other requests nor updates of other znodes.
+//  3. It deletes the znode, which tells the tool that the change is in effect.
 
-// brokerWait limits how long the deletion of a finished request's znode waits for the local broker
-// to apply the change. The limit is needed because the broker's disk may hang.
+// brokerWait limits the wait for the local broker to apply a change that a tool has requested
+// through a znode. After the wait, the znode is deleted to tell the tool that the change is done.
+// The limit is needed because the broker's disk may hang.
 const brokerWait = 4 * time.Second
 
 // confirmEmptied reads the admin requests that tools have written to the znodes at paths, and
-// returns the unfinished ones in order. A request is finished if its data equals the empty
-// argument. Finished znodes are deleted in the background, which tells the tool that its change is
-// in effect.
+// returns the unfinished ones in order.
+//
+// The argument named empty is the data that a znode has once its request is finished. Znodes with
+// that data are deleted in the background. The deletion tells the tool that its change is in
+// effect.
 func (m *Mirror) confirmEmptied(f *fence, paths []string, empty string) (open []requestZnode, err error) {
 	requests, err := m.readRequests(f, paths)
 	if err != nil {

@@ -20,10 +20,10 @@ type EngineOptions struct {
 	// Endpoint is the address (host:port) where this node answers requests for the active
 	// controller: its inter-broker listener.
 	Endpoint string
-	// Directory is the id of a log directory that this process has locked, or "". ZooKeeper may
-	// still show a leader with the same node id and directory. That must be an earlier process that
-	// has died, because this process now holds the lock. If Directory is empty, the node learns
-	// that only after it has registered as a broker.
+	// Directory is the id of a log directory that this process has locked, or "". It lets the node
+	// recognize its own dead predecessor. If ZooKeeper shows a leader with the same node id and
+	// directory, that process must have died, because this one now holds the lock. Without
+	// Directory, the node knows that its predecessor is dead only after registering as a broker.
 	Directory string
 	// Passive keeps the node out of elections until Activate is called; it only reads the log. A
 	// broker must not become the controller while its startup checks may still fail. It would stall
@@ -172,9 +172,9 @@ func (e *Engine) Activate(directory string) {
 	})
 }
 
-// PeerEnded reports that the process of a node has ended. If that node is the leader, this node
-// takes over at once instead of waiting for the end of its session. A wrong report does no harm,
-// because the old leader can no longer write.
+// PeerEnded tells the engine that the process of another node has ended. If that node is the
+// leader, this node takes over at once, without waiting for the leader's ZooKeeper session to
+// expire. A mistaken call is safe, because the takeover blocks further writes by the old leader.
 func (e *Engine) PeerEnded(id int32) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -203,8 +203,8 @@ func (e *Engine) Endpoint(id int32) (addr string, ok bool) {
 	return e.endpoint, true
 }
 
-// Close implements journal.Journal. If this node leads, others can take over only when the Client
-// is closed.
+// Close implements journal.Journal. It does not end the ZooKeeper session. So if this node is the
+// active controller, no other node can take over until the ZooKeeper Client is closed.
 func (e *Engine) Close() error {
 	e.mu.Lock()
 	already := e.closed

@@ -6,10 +6,11 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// reclaimDistrusted handles the znodes whose ACLs have excluded the brokers for a while. It runs
-// before their data is compared with the metadata. If the cluster uses ACLs, it resets their ACLs,
-// and skips the znodes where that fails. In a cluster without ACLs it leaves them unchanged,
-// because a reset would open the znodes to everybody.
+// reclaimDistrusted regains control of znodes whose ACLs have locked the brokers out at some time.
+// It runs before the data of these znodes is compared with the metadata.
+//
+// If the cluster uses ZooKeeper ACLs, each znode's ACL is reset, and the znode is skipped if that
+// fails. Otherwise the ACLs stay unchanged, because a reset would open the znodes to everybody.
 func (w *mirrorWrite) reclaimDistrusted(distrusted subtrees) error {
 	if len(distrusted) == 0 {
 		return nil
@@ -47,33 +48,34 @@ func (w *mirrorWrite) resetACLs(p string, owners []gozk.ACL) error {
 	if len(c.Locked) == 0 {
 		return nil
 	}
-	// Stop mirroring the znodes whose ACLs could not be reset. c.walk has already marked them as
-	// distrusted.
+	// Stop writing metadata to the znodes whose ACLs could not be reset. c.walk has already marked
+	// their data as untrusted.
 	for locked := range c.lockedTrees() {
 		w.leftOut[itemOf(locked)] = true
 	}
 	return w.yieldIfSlow()
 }
 
-// distrustAfterCorrection applies to a znode whose ACL had excluded the brokers, and whose data has
-// just been rewritten from the metadata. The znode is not trusted for at least this long. Apache
-// Kafka's kafka-configs may have read forged values just before the rewrite, and may still write
-// them back.
+// distrustAfterCorrection is the minimum time for which a znode stays untrusted after its data has
+// been rewritten from the metadata. A znode is untrusted if its ACL has locked the brokers out,
+// because its values may be forged. Apache Kafka's kafka-configs may have read the forged values
+// just before the rewrite, and may still write them back.
 const distrustAfterCorrection = 3 * time.Second
 
-// correction records when the mirror first restored the data of a znode whose ACL had excluded the
-// brokers.
+// correction records when an untrusted znode was first overwritten with the correct data from the
+// metadata. A znode is untrusted if its ACL has locked the brokers out at some time.
 type correction struct {
 	markerVersion int32
 	at            time.Time
 }
 
-// trustAgain ends the special treatment of znodes whose ACLs once excluded the brokers. Each such
-// znode has a marker znode, and is repeatedly compared with the metadata while the marker exists.
-// trustAgain deletes the marker if the data was corrected at least distrustAfterCorrection ago.
+// trustAgain ends the extra checks on znodes whose ACLs once locked the brokers out. Each of these
+// znodes is flagged by a separate marker znode. While the marker exists, the znode's data is
+// repeatedly corrected from the metadata. trustAgain deletes the marker once
+// distrustAfterCorrection has passed since the first correction.
 //
-// It first flushes all pending writes, because only their results show which znodes still exclude
-// the brokers.
+// It first flushes all pending writes, because only their results show which znodes still lock the
+// brokers out.
 func (w *mirrorWrite) trustAgain(distrusted subtrees) error {
 	if err := w.flush(); err != nil {
 		return err

@@ -13,14 +13,13 @@ import (
 	"gregor/internal/controller/journal/zk/transport"
 )
 
-// A server that has lost its data, or was restored from a backup, refuses the session of a client
-// that has seen a later transaction. It simply closes the connection, just like a server that is
-// starting or has no quorum. The four-letter command srvr distinguishes these cases, because it
-// returns the server's last zxid.
+// A ZooKeeper server refuses a client that has seen a higher zxid than the server has. That
+// protects the brokers from a server that has lost its data or was restored from a backup. But the
+// server just closes the connection, exactly as if it were starting or had no quorum. To tell these
+// cases apart, the client asks for the server's last zxid with the four-letter command srvr.
 //
-// Opening a new session would reveal that zxid too, but is itself a transaction. Enough such probes
-// would advance the server past the zxid that the brokers have seen, and so end the refusal that
-// protects them.
+// The client must not get the zxid by opening a new session, because each new session raises the
+// server's zxid. After enough attempts, the stale server would accept the brokers again.
 
 const (
 	// examineEvery is how often the client asks the servers for their last zxid while they refuse

@@ -206,8 +206,8 @@ func (s *scrape) disks() {
 		metrics.ProcValue("io", "write_bytes:"))
 }
 
-// setAside adds the amount of data that is kept on the disks but not served. Controllers report it
-// too, because metadata logs can be set aside.
+// setAside adds the metrics for directories whose records are kept on disk but no longer served.
+// Controllers have these metrics as well as brokers, because they may keep old metadata logs.
 func (s *scrape) setAside() {
 	directories, bytes := s.SetAside()
 	s.Gauge("gregor_set_aside_directories", "Directories with records that are kept but not served.").Int("", int64(directories))

@@ -21,8 +21,9 @@ import (
 func (d *Dirs) Close() error {
 	defer d.stopWatchdogs()
 	d.background.interrupt()
-	// Compaction and the background check of segments serve all directories, and may be stuck on a
-	// hung disk. It is safe not to wait for them then: when they resume, they find the logs closed.
+	// Wait for compaction and the background check of segments to stop, unless a disk hangs. They
+	// work on all directories, so any hung disk can block them. Giving up is safe, because they
+	// find the logs closed when they resume.
 	vfs.AwaitAll(d.watchdogs(), d.background.wg.Wait)
 	errs := make([]error, len(d.dirs))
 	logio.Parallel(len(d.dirs), d.dirThreads(), func(i int) { errs[i] = d.closeUnlessHung(d.dirs[i]) })
@@ -59,10 +60,10 @@ func (d *Dirs) unlockClosed(dir *logDir) {
 	}
 }
 
-// closeDir closes the logs of one directory. The next start takes each file as proof that the
-// earlier ones are complete. So they are synced in this order: the logs, the checkpoints, the clean
-// shutdown marker, and the lists of segments. A crash before the marker only causes a normal
-// recovery.
+// closeDir closes the logs of one directory. It syncs, in this order: the logs, the checkpoints,
+// the clean shutdown marker, and the lists of segments. The order matters, because the next start
+// takes each of these as proof that the ones before it are complete. A crash before the marker is
+// written only causes a normal recovery.
 func (d *Dirs) closeDir(dir *logDir) error {
 	// Unlock last, so that no other process can load the directory while this process still writes.
 	defer d.unlockClosed(dir)
@@ -168,9 +169,10 @@ func (d *Dirs) closedLogs(dir *logDir) map[ident.TopicPartition]brokenLog {
 	return closed
 }
 
-// noteUnconfirmed creates a marker file if any log's saved high watermark may be too low, so that
-// the next start knows that later records may be committed. Otherwise it removes the file. It does
-// not sync, because the directory is synced later for the clean shutdown marker.
+// noteUnconfirmed creates a marker file if any log's saved high watermark may be too low, and
+// otherwise removes the file. The file tells the next start that records above the saved high
+// watermarks may be committed. No sync is needed here, because the directory is synced later for
+// the clean shutdown marker.
 func (d *Dirs) noteUnconfirmed(dir *logDir, list []placed) error {
 	path := filepath.Join(dir.path, logfile.UnconfirmedFile)
 	if slices.ContainsFunc(list, func(p placed) bool { return p.l.Unconfirmed() }) {

@@ -116,8 +116,8 @@ func (d *Dirs) candidates(p Placement) ([]candidate, error) {
 		}
 		list = append(list, c)
 	}
-	// A log that has lost its topic id may belong to another topic of the same name. Rule such logs
-	// out if there is a log that has the right id and is not empty.
+	// A log without a topic id may belong to another topic of the same name. So if any non-empty
+	// log has the right topic id, rule out the logs that have no id.
 	if slices.ContainsFunc(list, func(c candidate) bool { return c.ofTopic && !c.inDoubt && c.End > 0 }) {
 		for i, c := range list {
 			list[i].ofTopic = c.ofTopic && !c.inDoubt
@@ -145,13 +145,13 @@ func (d *Dirs) candidateOf(b brokenLog) (candidate, error) {
 // compare orders the logs that one partition has in different log directories, from worst to best.
 // A log with the wrong topic id always loses.
 //
-// If the partition has other replicas, the later leader epoch wins, and then the longer log, as in
-// an election. This normally favors the log in the assigned directory, which has fetched from the
-// leader most recently. That log loses only if it has not caught up with the other one.
+// If the partition has other replicas, the log with the later leader epoch wins. With equal epochs,
+// the longer log wins. The winner is normally the log in the directory that the metadata assigns,
+// unless that log is still catching up.
 //
 // If the partition has only this replica, the epochs are ignored and the longer log wins. The
-// replica may have been recreated at offset 0 while its disk was absent. The new log then has the
-// later epoch, but none of the earlier records.
+// reason is that the replica may have been recreated at offset 0 while its disk was absent. The
+// recreated log has the later epoch, but none of the earlier records.
 func (p Placement) compare(a, b candidate) int {
 	epoch := cmp.Compare(a.LastEpoch, b.LastEpoch)
 	if p.Sole {
@@ -171,8 +171,9 @@ func compareBool(a, b bool) int {
 	return -1
 }
 
-// setCopyAside takes b out of use, for a partition that has logs in several log directories. It
-// renames the log's directory and keeps the files. The partition's lock in Dirs.moving is held.
+// setCopyAside retires log b, which is one of several logs that a partition has in different log
+// directories. It renames the log's directory and keeps the files. The partition's lock in
+// Dirs.moving is held.
 func (d *Dirs) setCopyAside(name ident.TopicPartition, b brokenLog, reason string) error {
 	l := removedLog{TopicPartition: name, dir: b.dir, path: b.path, offsets: b.offsets}
 	if err := d.writeNote(&l, reason); err != nil {

@@ -14,12 +14,13 @@ import (
 // The file logfile.SegmentListFile lets startup detect segments that an operator has removed; see
 // recover_removed.go in package log. It has two forms:
 //   - After a clean stop, it lists the segments.
-//   - While the broker runs, it is empty. That promises that no leader-epoch-checkpoint begins
-//     before its log's first segment. So if one does, segments were removed.
+//   - While the broker runs, it is empty. The empty file means that every leader-epoch-checkpoint
+//     is up to date. If a checkpoint then begins before its log's first segment, somebody has
+//     removed segments.
 //
 // On a full disk, retention must delete segments even if it cannot update leader-epoch-checkpoint.
-// The empty file is then removed until the update succeeds, so that a crash does not lead to a
-// false report.
+// After a crash, that would look like removed segments. So the empty file is deleted until the
+// checkpoint has been updated.
 
 // overdueEpochs tracks the logs of a directory that could not store their leader epochs.
 type overdueEpochs struct {
@@ -27,8 +28,8 @@ type overdueEpochs struct {
 	// logs is the number of logs with unsaved epochs. A deleted log keeps counting until the next
 	// start.
 	logs int
-	// withdrawn is true if logfile.SegmentListFile was removed because of these logs, and must be
-	// created again.
+	// withdrawn is true if logfile.SegmentListFile was removed because some logs have unsaved
+	// leader epochs. The file is created again when all epochs are saved.
 	withdrawn bool
 }
 
@@ -63,8 +64,8 @@ func (d *Dirs) writeSegmentLists(dir *logDir, logs []placed, brokerEpoch int64) 
 			lists[filepath.Base(p.l.Dir())] = list
 		}
 	}
-	// The next start uses the broker epoch to check that the file belongs to this stop, so the file
-	// is useless without an epoch.
+	// The next start checks the broker epoch in the file, to make sure that the file comes from the
+	// latest shutdown. So do not write the file if the broker has no epoch.
 	if len(lists) == 0 || brokerEpoch < 0 {
 		return
 	}

@@ -44,8 +44,9 @@ type dirSpace struct {
 	// lastPart is true if the disk is so full that it only accepts writes that help to free space,
 	// such as metadata records; see lastPartBytes.
 	lastPart atomic.Bool
-	// lastHalf is true if the disk is almost completely full: more than half of the space kept for
-	// writes that help to free space (see lastPartBytes) is used up.
+	// lastHalf is true if the disk is almost completely full. The last free bytes of a disk
+	// (lastPartBytes) are reserved for writes that help to free space, and less than half of them
+	// is left.
 	lastHalf        atomic.Bool
 	writtenSince    atomic.Int64 // bytes written since the last check of the free space
 	checkAfterBytes atomic.Int64 // checkAfterBytes is the value of writtenSince that triggers a check.
@@ -93,8 +94,9 @@ func (d *Dirs) logDiskFull(dir *logDir, cause error) {
 	}
 }
 
-// The reserve does not help if another program fills the disk. For that case each directory
-// contains a ballast file, which the node deletes to gain enough space to start.
+// Refusing appends before the disk is full does not help if another program fills the disk. For
+// that case each log directory contains a ballast file, which only occupies space. The node deletes
+// it to gain enough space to start.
 
 // ballastFile is the name of the file that holds space for emergencies. Apache Kafka ignores it.
 const ballastFile = ".gregor_ballast"
@@ -137,9 +139,9 @@ func (d *Dirs) keepBallast(dir *logDir, free int64) {
 	}
 }
 
-// watchSpace checks whether a directory has less free space than its reserve. It accepts records
-// again when a quarter more than the reserve is free, so that the state does not change with every
-// deleted segment.
+// watchSpace measures a directory's free space. The directory refuses clients' records once only
+// the space reserved for internal writes is left. It accepts them again when 1.25 times that amount
+// is free, so that the state does not flip with every deleted segment.
 func (d *Dirs) watchSpace(dir *logDir) {
 	if dir.offline() != nil {
 		return
@@ -199,15 +201,16 @@ func (d *Dirs) Full() [][16]byte {
 	return d.idsWhere(func(dir *logDir) bool { return dir.staysFull.Load() })
 }
 
-// Exhausted is like Full, but returns only the directories that have also used up their reserve. A
-// directory stays in the list until it accepts records again.
+// Exhausted is like Full, but returns only the directories that have used up even the disk space
+// reserved for the broker's internal writes. A directory stays in the list until it accepts
+// clients' records again.
 func (d *Dirs) Exhausted() [][16]byte {
 	return d.idsWhere(func(dir *logDir) bool { return dir.exhausted.Load() })
 }
 
-// spaceCheck returns the log.Options.Room function for a log of the given topic, or nil if the
-// topic is never refused. The function measures the free space again whenever enough bytes have
-// been written.
+// spaceCheck returns the function that refuses appends to a log when its disk is too full
+// (log.Options.Room). It returns nil for a topic that may be written even on a full disk. The
+// returned function measures the free space again whenever enough bytes have been written.
 func (d *Dirs) spaceCheck(dir *logDir, topic string) func(bytes int, origin log.Origin) error {
 	if strings.HasPrefix(topic, ident.MetadataTopic) || logreport.FreesSpace(topic) {
 		return nil

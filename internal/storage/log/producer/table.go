@@ -181,9 +181,9 @@ func (ps *Table) Commit(aborted func(txn logfile.AbortedTxn) error) error {
 	return nil
 }
 
-// awaitReplication records that txn has ended, but holds back the last stable offset until its
-// marker is replicated. Recorded transactions that lie entirely within txn are dropped, because txn
-// holds the offset back further and for longer.
+// awaitReplication adds txn to the list of ended transactions whose markers are not replicated yet.
+// These transactions still limit the last stable offset. Entries that began after txn are dropped
+// from the list. They are redundant, because txn begins earlier and ends later.
 func (ps *Table) awaitReplication(txn completedTxn) {
 	n := len(ps.unreplicated)
 	for n > 0 && ps.unreplicated[n-1].firstOffset > txn.firstOffset {
@@ -326,6 +326,7 @@ func (ps *Table) AbortsPending() bool {
 	return slices.ContainsFunc(ps.completed, func(txn completedTxn) bool { return txn.aborted })
 }
 
-// TakeUnreplicated copies the ended transactions that still limit the last stable offset from
-// another table of the same log. A snapshot does not contain these transactions.
+// TakeUnreplicated copies from another table of the same log the transactions whose markers are
+// written but not yet replicated. They still limit the last stable offset, but a producer snapshot
+// does not contain them.
 func (ps *Table) TakeUnreplicated(other *Table) { ps.unreplicated = other.unreplicated }

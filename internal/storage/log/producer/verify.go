@@ -26,8 +26,8 @@ type verification struct {
 	adds  bool // adds is true for transaction version 2, where the coordinator also adds the partition.
 
 	// lowestSequence is the lowest sequence number among the producer's batches that wait for the
-	// coordinator's verification. If a later batch were written first, that batch would be refused
-	// as out of order forever.
+	// coordinator's verification. The batch with this number must be written first. If another
+	// overtook it, it would be refused as out of order forever.
 	lowestSequence int32
 }
 
@@ -117,8 +117,8 @@ func (ps *Table) checkNotOvertaking(p *entry, b record.Batch, offset int64) erro
 	return nil
 }
 
-// endsVerification reports whether the producer has a batch that waits for the coordinator's
-// verification, and the marker ends that batch's transaction.
+// endsVerification reports whether a marker ends a transaction for which a batch is still waiting
+// to be verified by the coordinator (KIP-890).
 //
 // In transaction version 2, a marker has a higher producer epoch than the transaction that it ends.
 // So a batch with the same epoch as the marker belongs to the next transaction, and keeps waiting.

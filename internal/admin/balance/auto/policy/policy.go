@@ -132,9 +132,9 @@ func (b *broker) observe(now Broker, share int) {
 		b.leaveAlone = now.State == Emptied || b.leaveAlone && b.State != Emptied
 	}
 	if now.Replaced != b.Replaced {
-		// The metadata counts the outages in which the broker's replicas were moved away. Adopt
-		// that count. This process may be that very broker, and so have missed the moves while it
-		// was down.
+		// Replaced is the number of outages in which the broker's replicas were moved away. Prefer
+		// this count from the metadata to the one in memory. This code may be running on the broker
+		// that was down, and so may have missed the moves.
 		isNews := now.Replaced > b.replacements
 		b.needsFilling = b.needsFilling || isNews && !b.leaveAlone && 2*now.Replicas < share
 		b.replacements = now.Replaced
@@ -214,8 +214,10 @@ func (p *Policy) Responsible() int32 {
 }
 
 // States returns the running brokers whose State in the metadata is stale, each with its correct
-// State. It must not be called while an action runs. It never returns Filling: the caller stores
-// that state itself when it begins to move replicas to a broker.
+// State. It must not be called while automatic balancing is carrying out an action.
+//
+// The correct State is never Filling. The caller stores Filling itself when it begins to move
+// replicas to a broker.
 func (p *Policy) States() (outdated []Broker) {
 	for _, b := range p.brokers {
 		want := Ordinary
@@ -233,8 +235,10 @@ func (p *Policy) States() (outdated []Broker) {
 }
 
 // Replacements counts, for each broker, the outages in which its replicas were moved to other
-// brokers. The caller stores the counts in the metadata. A broker is omitted once its uptime
-// exceeds the longest possible wait before it gets replicas again.
+// brokers. The caller stores the counts in the metadata.
+//
+// The higher the count, the longer a returning broker must stay up before it gets replicas again. A
+// broker is omitted once it has been up for longer than the maximum of that wait.
 func (p *Policy) Replacements(nowMs int64, s Settings) map[int32]int {
 	counts := map[int32]int{}
 	for _, b := range p.brokers {
