@@ -18,15 +18,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// FindCoordinator: versions 0-6 (KIP-98 kinds in 1, KIP-699 several keys in 4, KIP-932 share groups
-// in 6).
+// FindCoordinator: versions 0-6. Version 1 adds coordinator types (KIP-98), version 4 several keys
+// (KIP-699), and version 6 share groups (KIP-932).
 //
-// The coordinator of a group is the leader of the group's partition of __consumer_offsets. For a
-// transactional id it is the leader of a partition of __transaction_state. If the topic does not
-// exist, this request creates it, and the response waits until it exists. Kafka answers
-// COORDINATOR_NOT_AVAILABLE, and the client must retry.
+// A coordinator is the leader of a partition of an internal topic:
+//   - __consumer_offsets, for a group.
+//   - __transaction_state, for a transactional id.
+//   - __share_group_state, for a share partition. Its key is "GROUP:TOPIC_ID:PARTITION".
 //
-// The key of a share coordinator is group:topic id:partition, and its topic is __share_group_state.
+// If the topic does not exist, the broker creates it before it responds. Apache Kafka instead
+// answers COORDINATOR_NOT_AVAILABLE, and the client must retry.
 func (b *Broker) findCoordinator(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.FindCoordinatorRequest)
 	topic := coordinatorTopics[req.CoordinatorType]

@@ -92,8 +92,8 @@ func badCursor(req *kmsg.DescribeTopicPartitionsRequest) *kmsg.DescribeTopicPart
 	return resp
 }
 
-// topicsFrom yields the requested topics in order of their names, starting at the name first. If
-// requested is empty, it selects all topics. An unknown name is yielded with a nil topic.
+// topicsFrom yields the requested topics in order of their names. It skips names that sort before
+// the given one. An empty list selects all topics. An unknown name is yielded with a nil topic.
 func topicsFrom(
 	image *metadata.Image, requested []kmsg.DescribeTopicPartitionsRequestTopic, first string,
 ) iter.Seq2[string, *metadata.Topic] {

@@ -23,13 +23,12 @@ type Validator interface {
 
 // validate returns an error if a batch violates the schema validation rules of its topic.
 //
-// An unknown schema id may just have been registered at another broker. So before it refuses the
-// batch, this broker reads the schemas topic to its end and checks again. It does so at most once
-// per request.
+// An unknown schema id may just have been registered at another broker. So before refusing the
+// batch, this broker reads the schemas topic to its end and checks again, at most once per request.
 //
-// Meanwhile, later requests on the connection wait. That keeps the batches in order without a
-// queue, and also works for producers that cannot retry. A valid schema causes this wait only once,
-// and invalid ids slow down only the client that sends them.
+// Later requests on the connection wait while the topic is read, which keeps the batches in order.
+// Unlike a retriable error, waiting also works for producers that cannot retry. A valid schema
+// causes the wait only once, and invalid ids slow down only the client that sends them.
 func (p *produceState) validate(rules *metadata.Validation, batch record.Batch) error {
 	validator := p.b.validator
 	final, err := validator.Check(rules, batch)
@@ -47,10 +46,10 @@ func (p *produceState) validate(rules *metadata.Validation, batch record.Batch) 
 	return err
 }
 
-// refuse fails a batch that violates schema validation, unless it is a retry of a batch that is
-// already in the log. It runs only when it is the batch's turn to be appended. The connection
-// tracks which batches of a producer were refused (sequenceGaps), and must see the results in
-// order.
+// refuse fails a batch that violates schema validation, unless the batch is a retry of one that is
+// already in the log. Like an append, refuse runs only after the earlier batches have been handled.
+// The order matters because the connection tracks the gaps that refused batches leave in a
+// producer's sequence numbers.
 func (w producedBatch) refuse() {
 	info, err := w.part.RefuseUnlessDuplicate(w.batch, w.request.Acks, w.refusal)
 	if errors.Is(err, w.refusal) && errors.Is(err, record.ErrInvalidRecord) {

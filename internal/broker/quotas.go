@@ -70,8 +70,8 @@ func (p *produceState) countProduced() (throttleMs int32) {
 	size := float64(p.request.Size())
 	if t := p.conn().postponed; t != nil {
 		// Earlier Produce requests of this connection are queued for writing. The first of them has
-		// recorded how many more bytes the quota allows. If this request fits, only add its size to
-		// a sum. That sum is charged to the quota when the queue is written.
+		// noted, in first.room, how many more bytes the quota allows. If this request fits, just
+		// add its size to t.uncounted, which is charged to the quota when the queue is written.
 		if first := t.waiting[0].request; first.request.ClientID == p.request.ClientID && t.uncounted+size <= first.room {
 			t.uncounted += size
 			return 0

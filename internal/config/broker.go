@@ -84,8 +84,8 @@ func parseBroker(props map[string]string) (_ *Values, _ []Warning, err error) {
 	return v, warnings(v, props), nil
 }
 
-// withNodeID copies the properties. node.id and broker.id are the new and the old name of the same
-// setting.
+// withNodeID returns a copy of the properties in which node.id and broker.id have the same value.
+// They are the new and the old name of one setting, so a conflict is an error.
 func withNodeID(props map[string]string) (map[string]string, error) {
 	static := maps.Clone(props)
 	if static == nil {
@@ -144,10 +144,10 @@ func (v *Values) CordonedLogDirs() []string {
 // (KIP-1066).
 const CordonKey = "cordoned.log.dirs"
 
-// CordonMarkPrefix starts the name of a dynamic broker setting which records that gregor
-// decommission, and not the operator, has cordoned a directory. Such a mark is set and deleted in
-// the same request as the cordon. The rest of the name identifies the directory, because brokers
-// hide the values of unknown settings.
+// CordonMarkPrefix is the name prefix of a dynamic broker setting. The setting records that a log
+// directory was cordoned by gregor decommission, and not by the operator. It is set and deleted in
+// the request that changes cordoned.log.dirs. The directory is identified in the setting's name,
+// because brokers hide the values of unknown settings.
 const CordonMarkPrefix = "decommission.cordon."
 
 // CheckCordoned checks cordoned.log.dirs, with the changes in props, against the log directories of

@@ -20,12 +20,13 @@ type JavaKey struct {
 	// Name is the name of the property. A final * matches all properties with that prefix that are
 	// not listed separately.
 	Name string
-	// Kind says whether Java reads this as a system or a security property: "system", "security" or
-	// "both". With these values, gregor accepts it as either. With "only system" or "only
-	// security", gregor ignores a property of the other kind.
+	// Kind says whether Java reads this as a system property or as a security property:
+	//   - "system", "security" or "both": gregor accepts the property in either form.
+	//   - "only system" or "only security": gregor accepts only the named form, and ignores the
+	//     other.
 	Kind string
-	// Subject is the set of features that the property affects. It is checked only in a process
-	// that uses one of them.
+	// Subject is the set of features that the property affects. A process validates the property
+	// only if it uses one of these features.
 	Subject Uses
 	Status  Status // Used, Refused or Irrelevant
 	// Harmless lists values that are always accepted, because they request nothing, or only
@@ -171,11 +172,12 @@ const (
 	allowedURLsKey = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
 )
 
-// ignores reports whether o must be ignored because it is the wrong kind of property. For example,
-// it is given as a system property, but Java reads only the security property of that name.
+// ignores reports whether the JVM option o must be ignored because it is the wrong kind of
+// property. For example, o is a system property, but Java reads only the security property of that
+// name.
 //
-// Only properties that could weaken security are ignored this way. All others are honoured as
-// either kind, because the operator evidently wants the protection.
+// The kind matters only for properties that could weaken security. A property that adds protection
+// is honoured as either kind, because the operator evidently wants that protection.
 func (k *JavaKey) ignores(o jvm.Option) bool {
 	return k.Kind == "only security" && o.Kind == jvm.System || k.Kind == "only system" && o.Kind == jvm.Security
 }

@@ -107,9 +107,9 @@ func (m *machine) checkISR(
 		return nil, standardError(kerr.InvalidRequest)
 	}
 	if slices.Equal(isr, p.ISR) && logreport.ProgressOf(want) != nil {
-		// The ISR is unchanged: the leader only reports how far its log has got. Do not check
-		// whether the ISR members are eligible, because the leader may be unable to commit records
-		// until this request succeeds.
+		// The ISR is unchanged: the leader only reports its committed offsets. Skip the check that
+		// the ISR members are eligible. A refusal could stall the partition, because the leader may
+		// have to wait for this request to succeed before it commits more records.
 		return isr, nil
 	}
 	for _, member := range members {

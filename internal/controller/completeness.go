@@ -7,14 +7,14 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// A replica is known to be complete, that is to have all committed records, while it is in the ISR
-// or the ELR. If there is no such replica, the partition is in recovery. It has no leader until all
-// replicas that may have the newest records have reported their logs. The replica with the most
-// complete log is then elected (KIP-966). The departures (see departures.go) determine which
-// replicas must report.
+// A replica in the ISR or the ELR is known to be complete: it has all committed records. If both
+// sets are empty, the partition is in recovery, and has no leader. The controller waits until all
+// replicas that may have the newest records have reported where their logs end. It then elects the
+// most complete log (KIP-966). To know which replicas to wait for, the controller records how far
+// each one had got when it left the ISR (see departures.go).
 //
-// Kafka's records have no field for this state. A partition in recovery has no leader, and one of
-// these forms:
+// Kafka's metadata records have no field for being in recovery. The state is stored as a partition
+// without a leader, in one of these forms:
 //
 //	ISR  ELR  LastKnownELR  recovery state
 //	[]   []   [x]           any             x was the last leader
@@ -23,8 +23,7 @@ import (
 //
 // A controller of Apache Kafka or of an older gregor release elects x in the first two forms.
 //
-// The last leader stays in the record only while electByReports may rely on its log. See
-// markPossiblyIncomplete.
+// The record names x only as long as an election may rely on x's log. See markPossiblyIncomplete.
 
 // logState is what the controller knows about the log of a replica.
 type logState int8
@@ -45,7 +44,8 @@ type replicaLog struct {
 	// holeEnd is the end of a gap in the log where an operator has removed segments, or 0 if there
 	// is no gap.
 	holeEnd int64
-	// graceOver is true once this replica has waited long enough for other brokers to start. See
+	// graceOver is true once the controller has waited long enough for other brokers to start and
+	// report their logs. The wait normally begins when this replica's broker is unfenced. See
 	// reports.graceLeftMs.
 	graceOver bool
 	// filling is true if the replica is a new copy that may never have caught up, because it
@@ -56,12 +56,12 @@ type replicaLog struct {
 	epochs [logreport.MaxEpochs]logreport.EpochStart
 }
 
-// hasMoreThan reports whether l is more complete than other.
+// hasMoreThan reports whether l is more complete than the other log.
 //
-// A log with a record of epoch e contains everything that the leader of e had before that record,
-// and that leader had all records committed earlier. So a later epoch wins against a longer log,
-// whose extra tail was not committed before e. There is one exception, which isOverruled handles: a
-// leader after e may have committed that tail without writing a record of its own.
+// The log that ends in the later leader epoch wins, even if it is shorter. The leader of that epoch
+// had all records committed before its election, so the winning log has them too. The extra records
+// of the longer log were therefore uncommitted at that election. A still later leader may have
+// committed them without writing a record of its own; isOverruled handles that exception.
 //
 // A log whose records were all deleted may have no known epoch. In that case only the offsets are
 // compared.
@@ -75,8 +75,10 @@ func (l replicaLog) hasMoreThan(other replicaLog) bool {
 	return l.endOffset > other.endOffset
 }
 
-// contradicts reports whether l ends in a later epoch than other, and other is known not to be a
-// prefix of l.
+// contradicts reports whether two logs have diverged, with l as the newer one. Both of these must
+// hold:
+//   - l ends in a later leader epoch than the other log.
+//   - The other log is known not to be a prefix of l.
 func (l replicaLog) contradicts(other replicaLog) bool {
 	switch {
 	case other.lastEpoch < 0 || l.lastEpoch <= other.lastEpoch:
@@ -90,14 +92,14 @@ func (l replicaLog) contradicts(other replicaLog) bool {
 	return i >= 0 && l.epochs[i].Epoch != other.lastEpoch
 }
 
-// lacksRecordsOf reports whether an operator has removed segments from l whose records the other
-// log may still have.
+// lacksRecordsOf reports whether the other log may have records that l lacks because an operator
+// has removed segments from l.
 func (l replicaLog) lacksRecordsOf(other replicaLog) bool {
 	return other.state == logPresent && other.endOffset > 0 && other.holeEnd < l.holeEnd
 }
 
-// hasDoubtfulISR reports whether the ISR of a leaderless partition merely records its last leader,
-// which may have lost records.
+// hasDoubtfulISR reports whether a partition has no leader, and the only member of its ISR may have
+// lost records. That member stays in the ISR merely to record that it was the last leader.
 func hasDoubtfulISR(p *metadata.Partition) bool {
 	return p.Leader == metadata.NoLeader && len(p.ISR) == 1 && p.RecoveryState == metadata.LeaderRecovering
 }
@@ -132,8 +134,8 @@ func ForRecovery(image *metadata.Image, r *metadata.PartitionRecord) {
 	if len(r.Replicas) != 1 {
 		return
 	}
-	// A sole replica must have been the last leader. Recording that lets it be elected even if its
-	// broker sends no log reports.
+	// A sole replica must have been the last leader. Record it as the last leader, so that it can
+	// be elected even if its broker never reports where its log ends.
 	if image.HasELR() {
 		r.LastKnownELR = slices.Clone(r.Replicas)
 	} else {
@@ -151,18 +153,23 @@ func (c *partitionChange) trustedLastLeader() int32 {
 	return last
 }
 
-// isOverruled reports whether the log l of replica id ends with records that the log of another
-// candidate proves to be uncommitted.
+// isOverruled reports whether another candidate's log proves that log l ends with uncommitted
+// records. The id argument is the broker that has l.
 //
-// A replica that is not marked as behind had all committed records. If l has a different record at
-// one of its offsets, that record was never committed, and neither was the rest of l, however late
-// its epoch. l is not overruled if it merely extends the other log. Nor is it overruled if it ends
-// in or after the last leader's epoch, because then the metadata may be older than the logs.
+// The proof uses a replica that had all committed records, that is, one that the metadata does not
+// mark as behind. Suppose that its log and l have different records at the same offset. Then l is
+// uncommitted from that offset on, however late its last epoch is. There is no proof in these
+// cases:
+//   - l merely extends the other log.
+//   - l ends in or after the last leader's epoch. The metadata may then be older than the logs.
 //
-// If the other log is not known to be intact, it may be an old copy with an uncommitted tail of its
-// own. It then overrules l only if replica id is behind, and the other log reaches the last epoch
-// in which replica id helped to commit records. That is enough, because records of an earlier epoch
-// can be committed in conflict with l only while replica id is outside the ISR.
+// If the other log is not known to be intact, it may be an old copy that itself ends with
+// uncommitted records. The proof then has two more conditions:
+//   - The broker that has l is marked as behind.
+//   - The other log reaches the last epoch in which that broker helped to commit records.
+//
+// They are enough, because records of an earlier epoch that conflict with l can be committed only
+// while the broker that has l is outside the ISR.
 func (c *partitionChange) isOverruled(id int32, l replicaLog, candidate func(broker int32) bool) bool {
 	// The last leader's epoch is at most this value, because losing the leader began a new epoch.
 	lastLedEpoch := c.old.LeaderEpoch - 1
@@ -185,8 +192,9 @@ func (c *partitionChange) isOverruled(id int32, l replicaLog, candidate func(bro
 // electByReports chooses a leader when no replica in the ISR or the ELR can lead. It compares the
 // log ends that the brokers have reported. It returns the constant none if the partition must wait.
 func (c *partitionChange) electByReports() int32 {
-	// If a live replica is proven to have all committed records, the missing brokers are not
-	// needed. The most complete live log is at least as good.
+	// If a live replica is proven to have all committed records, do not wait for the brokers that
+	// are down. Elect the live replica with the most complete log, which must then have all
+	// committed records as well.
 	for _, id := range c.replicas {
 		if c.canLead(id) && c.logOf(id).graceOver && c.isProvenComplete(id) {
 			return c.mostComplete(func(id int32) bool { return c.canLead(id) && c.logOf(id).holeEnd == 0 })
@@ -199,8 +207,8 @@ func (c *partitionChange) electByReports() int32 {
 	}
 	if last := c.trustedLastLeader(); last != none && c.canLead(last) {
 		lastLog := c.logOf(last)
-		// Apply Kafka's rule, which elects the last leader. Nothing better is known if its broker
-		// sends no reports, and there is no choice if it is the only replica.
+		// Elect the last leader without comparing logs, as Kafka does, in two cases: its broker
+		// never reports where its log ends, or it is the only replica.
 		if lastLog.state == logNeverReported || len(c.replicas) == 1 {
 			return last
 		}
@@ -218,15 +226,16 @@ func (c *partitionChange) registered(brokers []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(brokers), func(id int32) bool { return isUnregistered(c.image, c.old, id) })
 }
 
-// mayHaveAll reports whether a replica may have all committed records: its log exists and no record
-// was committed without it, or the log is proven complete.
+// mayHaveAll reports whether a replica may have all committed records. One of these must hold:
+//   - Its log exists, and nothing has been committed since the replica left the ISR.
+//   - Its log is proven to be complete.
 func (c *partitionChange) mayHaveAll(id int32) bool {
 	return c.logOf(id).state == logPresent && !c.departureOf(id).Behind || c.isProvenComplete(id)
 }
 
-// coversMissingReplica reports whether an election can proceed without an absent replica. The
-// missing argument is that replica's broker id. The grace period must be over, and l must contain
-// all records that were committed while that replica was in sync.
+// coversMissingReplica reports whether log l may be elected while the given broker is down. The
+// grace period for other brokers to start must be over. And l must contain all records that were
+// committed while the given broker was in sync.
 func (c *partitionChange) coversMissingReplica(l replicaLog, missing int32) bool {
 	return l.graceOver && l.reaches(c.departureOf(missing))
 }
@@ -256,18 +265,18 @@ func (c *partitionChange) electMostComplete() int32 {
 				return none
 			}
 		case logNeverReported:
-			// This broker will never report its log. Skipping it is acceptable if the last leader's
-			// log is among the candidates: the choice is then at least as good as Kafka's, which
-			// elects the last leader.
+			// This broker runs Apache Kafka or an older release, and never reports where its log
+			// ends. The election can go ahead without it if the last leader is a candidate. The
+			// result is then at least as good as in Kafka, which elects the last leader.
 			if c.logOf(c.trustedLastLeader()).state != logPresent && !bestLog.reaches(c.departureOf(id)) {
 				return none
 			}
 		}
 	}
 	if anyLost && bestLog.filling {
-		// The best log belongs to a new replica that may never have caught up. The log that it was
-		// copying may be on the missing disk. So elect only a replica that did catch up, and that
-		// has at least as many records.
+		// A replica's log is lost, and the best remaining log belongs to a new replica that may
+		// never have caught up. The new replica may have been copying from the lost log. So elect
+		// only a replica that did catch up, and that has at least as many records as the new one.
 		finished := c.mostComplete(func(id int32) bool { return !c.logOf(id).filling })
 		if finished == none || bestLog.hasMoreThan(c.logOf(finished)) {
 			return none
@@ -351,17 +360,20 @@ func (c *partitionChange) electLive() int32 {
 // markPossiblyIncomplete records that a replica may have lost committed records, because its broker
 // registers after an unclean shutdown or without the replica's directory.
 //
-// It also decides whether the replica stays recorded as the last leader, which can be elected while
-// other replicas are down. That is safe only if its log is intact. The decision is written to the
-// metadata log, so it survives a failover, and a later restart cannot undo it: a log that lost
-// records in a power failure does not become intact by surviving a kill -9.
+// It also decides whether the metadata keeps naming the replica as the last leader. The last leader
+// can be elected while other replicas are down, which is safe only if its log is intact.
+//
+// The decision is written to the metadata log, so that neither a controller failover nor another
+// restart of the broker undoes it. A restart that loses nothing does not bring back the records
+// that an earlier power failure has lost.
 func (m *machine) markPossiblyIncomplete(c *partitionChange, start brokerStart) {
 	id := start.broker
 	c.unclean = id
 	switch hasDir := start.hasDir(c.old.Dir(id)); {
 	case !start.reports:
-		// Without log reports, Kafka's rule applies, and the last leader is elected again. If the
-		// broker creates the replica anew in another directory, assignDir disqualifies it.
+		// This broker does not report where its logs end, so its log cannot be compared with
+		// others. Follow Kafka's rule: if it was the last leader, it is elected again. If it
+		// recreates the replica in another directory, assignDir rules out that election.
 		c.staysInISR = hasDir
 	case !hasDir:
 		c.notLast = id
@@ -373,9 +385,9 @@ func (m *machine) markPossiblyIncomplete(c *partitionChange, start brokerStart) 
 	}
 }
 
-// hasNonReportingReplica reports whether any replica other than except is on a broker that sends no
-// log reports. The logs of such a partition cannot all be compared, so its election needs to know
-// the last leader.
+// hasNonReportingReplica reports whether any of p's brokers, apart from the given one, never tells
+// the controller where its logs end. If so, an election cannot compare all of p's logs, and needs
+// to know the last leader.
 func (m *machine) hasNonReportingReplica(p *metadata.Partition, except int32) bool {
 	return slices.ContainsFunc(p.Replicas, func(id int32) bool { return id != except && neverReports(m.hard.image.Broker(id)) })
 }

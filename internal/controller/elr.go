@@ -9,9 +9,12 @@ import (
 )
 
 // The ELR (KIP-966) is correct only if leaders and the controller use the same min.insync.replicas.
-// A leader with a lower value would commit records while the controller assumes that it cannot, and
-// the ELR would lack these records. So while the feature is enabled, the default is set for the
-// whole cluster, single brokers cannot override it, and a change of the value clears the ELR.
+// The controller assumes that nothing is committed while the ISR is below that size. A leader with
+// a lower value would still commit records, and the replicas in the ELR would lack them. So these
+// rules apply while the feature is enabled:
+//   - min.insync.replicas has a cluster-wide default.
+//   - Single brokers cannot override the default.
+//   - A change of the value clears the ELR.
 
 // minISRRecords returns the records that must accompany enabling the ELR feature. They set a
 // cluster-wide min.insync.replicas if it is missing, and remove the values of single brokers.

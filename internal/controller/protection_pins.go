@@ -11,18 +11,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Any replica may become the leader, and followers delete the records that their leader deletes. So
-// no replica of a topic with deletion.protection may inherit a broker default that shortens its
-// retention. To prevent that, the controller pins the current value: it writes the value as a
-// setting of the topic, which applies on every broker.
+// A topic with deletion.protection must not inherit a shorter retention from the defaults of any of
+// its brokers. One such broker is enough to lose records: it may become the leader, and followers
+// delete what their leader deletes. So the controller pins the current retention: it stores the
+// value as a topic setting, which applies on every broker.
 //
-// Pins may be needed when the protection is enabled, when replicas are added or moved, when a
-// broker registers with a changed properties file, and when kafka-configs --zookeeper changes a
-// default. In each case the pins come first in the metadata log, so no broker sees the change
-// without them.
+// These changes may need a pin:
+//   - The protection is enabled.
+//   - Replicas are added or moved.
+//   - A broker registers with a changed properties file.
+//   - kafka-configs --zookeeper changes a default.
 //
-// The controller knows the brokers' files only from their registrations. So all inherited values
-// are pinned before the last such registration among a topic's brokers is removed.
+// The pin precedes the change in the metadata log, so no broker sees the change without it.
+//
+// The controller learns the defaults in a broker's properties file only from the broker's
+// registration. Before it removes the last registration that shows a topic's defaults, it pins all
+// values that the topic inherits.
 //
 // A topic whose brokers all have the same defaults gets no pins, and so still benefits when the
 // defaults are raised.
@@ -76,12 +80,12 @@ func (s pendingSettings) pins(topic string, overrides map[string]string, before,
 	return pins, nil
 }
 
-// beginProtection prepares a topic whose settings, given as overrides, enable deletion.protection.
-// It adds explicit retention settings to overrides, so that no replica deletes records sooner than
-// the others. It does nothing for other topics.
+// beginProtection prepares a topic for deletion.protection. The overrides map has the topic's
+// settings. If they enable the protection, beginProtection adds explicit retention settings to the
+// map, so that no replica deletes records sooner than the others.
 //
-// For a new topic, candidates lists all brokers that could have received a replica. Their defaults
-// count too, so that the retention does not depend on the random placement.
+// For a new topic, candidates lists all brokers that could have received a replica. The retention
+// is derived from the defaults of all of them, so that it does not depend on the random placement.
 func (m *machine) beginProtection(
 	s pendingSettings, topic string, overrides map[string]string, partitions []*metadata.Partition, candidates []int32,
 ) *apiError {
@@ -136,8 +140,9 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 		if !config.IsProtected(overrides) {
 			continue
 		}
-		// Ignore a conflict between the replicas' retention settings, because it must not keep the
-		// broker from starting. In a conflict, this broker's previous value wins.
+		// config.Pins returns an error if the replicas' retention settings conflict. Ignore it, so
+		// that the registering broker can still start. In a conflict, that broker's previous value
+		// wins.
 		before := s.cleanupsOn(slices.Concat(self, brokersOf(topic.Partitions)), overrides)
 		pins, _ := config.Pins(before, []config.Cleanup{next.With(overrides)})
 		if len(pins) > 0 {
@@ -151,10 +156,12 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 	return records, warnings
 }
 
-// pinsForRollback returns the records that copy the inherited retention into the settings of all
-// protected topics. It is used when a broker is downgraded to a release without
-// deletion.protection. The copy cannot wait until the last broker is downgraded, because by then
-// the controller may be downgraded too.
+// pinsForRollback is called when a broker is downgraded to a release without deletion.protection.
+// Protected topics may inherit their retention from broker defaults. The returned records store
+// that retention as settings of each protected topic.
+//
+// The controller cannot put this off until the last broker is downgraded, because by then it may
+// run the old release itself.
 func (m *machine) pinsForRollback(broker int32) (records []metadata.Record) {
 	if m.newPendingSettings().lacksAllDefaultsOf([]int32{broker}) {
 		return nil
@@ -165,9 +172,10 @@ func (m *machine) pinsForRollback(broker int32) (records []metadata.Record) {
 	return records
 }
 
-// pinsForUnregistration handles topics with deletion.protection whose inherited retention is known
-// only from this broker's registration. It returns records that write that retention into the
-// topics' own settings. They must precede the unregistration.
+// pinsForUnregistration preserves the retention of topics with deletion.protection when a broker is
+// unregistered. The controller knows the defaults that a topic inherits only from the registrations
+// of the topic's brokers. If this broker's registration is the last source, the returned records
+// store the retention as topic settings. The records must precede the unregistration.
 func (m *machine) pinsForUnregistration(broker int32) (records []metadata.Record) {
 	s := m.newPendingSettings()
 	for _, topic := range m.sortedTopics(m.hard.replicasOn[broker]) {
@@ -190,10 +198,12 @@ func PinsForAnyBroker(image *metadata.Image, topic *metadata.Topic) map[string]s
 	return pins
 }
 
-// pinsForDefaults handles changes of the brokers' defaults. It returns records that write the
-// current retention into the settings of topics with deletion.protection. These records must
-// precede the changes in the log. The changes cannot be refused, because kafka-configs --zookeeper
-// may have reported success while the brokers were stopped.
+// pinsForDefaults keeps changes of the brokers' defaults from shortening the retention of topics
+// with deletion.protection. It returns records that store the current retention as settings of
+// these topics. The records must precede the changes in the metadata log.
+//
+// Refusing the changes is not an option. They come from kafka-configs --zookeeper, which may
+// already have reported success while the brokers were stopped.
 func (m *machine) pinsForDefaults(changes []metadata.Record) (records []metadata.Record, warnings []warning) {
 	before := m.newPendingSettings()
 	after := m.newPendingSettings()

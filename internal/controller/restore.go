@@ -57,8 +57,8 @@ func (b *topicBatch) prepareRestore(name string, r *metadata.Restore, partitions
 	}
 	next := max(b.nextProducerID, b.hard.image.NextProducerID())
 	if r.ProducerID > next || len(skipped) > 0 {
-		// Every ProducerIdsRecord must raise the next producer id, even if it is written only for
-		// the schema ids.
+		// A ProducerIdsRecord also carries the highest schema ids. Even if only those have changed,
+		// the record must raise the next producer id.
 		b.nextProducerID = max(r.ProducerID, next+1)
 		b.records = append(b.records, &metadata.ProducerIdsRecord{
 			BrokerID: -1, BrokerEpoch: -1, NextProducerID: b.nextProducerID, HighestSchemas: skipped,
@@ -66,18 +66,17 @@ func (b *topicBatch) prepareRestore(name string, r *metadata.Restore, partitions
 	}
 }
 
-// applyRestoreChange validates a change of a topic's settings from old to next. A topic has the
-// setting remote.log.restore while it is being restored from tiered storage. The restore tool ends
-// the restore by setting a special value, and applyRestoreChange then removes the setting from
-// next.
+// applyRestoreChange validates a change of the topic setting remote.log.restore, which marks a
+// topic that is being restored from tiered storage. The arguments are the topic's settings before
+// and after the change. The restore tool ends the restore by writing a special value.
+// applyRestoreChange then removes the setting from the next map.
 //
-// Deleting the setting directly is refused, because a tool that replaces all settings would do so
-// by accident. A partition whose local log does not yet start after its remote records would then
-// start at offset 0. Its new segments would hide the old ones, and deleting the topic would delete
-// both.
+// Deleting the setting directly is refused, because a tool that replaces all settings would delete
+// it by accident. A partition that is not restored yet would then start at offset 0. Its new remote
+// segments would hide the old ones, and deleting the topic would delete the old segments too.
 //
-// Ending the restore by hand is refused too, because consumer groups would continue without their
-// restored offsets.
+// Ending the restore without the tool is refused, because the offsets of the consumer groups would
+// not be restored.
 func applyRestoreChange(old, next map[string]string) *apiError {
 	text, has := next[metadata.RestoreKey]
 	was, had := old[metadata.RestoreKey]

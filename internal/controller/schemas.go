@@ -40,9 +40,10 @@ func (m *machine) checkNewSchemasTopic(topic string, partitions int, overrides m
 	return nil
 }
 
-// checkSchemasCleanup refuses changes of the retention or the cleanup policy of the schemas topic,
-// unless the result is cleanup.policy=compact. An uncompacted topic may keep its settings, because
-// gregor recover creates the topic with unlimited retention.
+// checkSchemasCleanup refuses a change of the schemas topic's retention or cleanup policy, unless
+// the topic has cleanup.policy=compact afterwards. Other settings may change even while the topic
+// is not compacted. That state is legitimate: gregor recover creates the topic with unlimited
+// retention instead of compaction.
 func (m *machine) checkSchemasCleanup(topic string, old, next map[string]string) *apiError {
 	changes := func(key string) bool { return old[key] != next[key] }
 	if isOnlyCompacted(next) || !slices.ContainsFunc([]string{cleanupPolicyKey, "retention.ms", "retention.bytes"}, changes) {
@@ -57,9 +58,10 @@ func isOnlyCompacted(overrides map[string]string) bool {
 	return strings.TrimSpace(overrides[cleanupPolicyKey]) == "compact"
 }
 
-// keepSchemasCompacted sets cleanup.policy=compact on the schemas topic of a registering broker, if
-// the topic so far only inherits that policy. It never enables compaction on an uncompacted topic,
-// because schema.registry.topic may name the wrong topic.
+// keepSchemasCompacted is called when a broker registers, with the topic in the broker's
+// schema.registry.topic. If the topic is compacted only because of the brokers' defaults, the
+// returned records set cleanup.policy=compact on the topic itself. An uncompacted topic is left
+// alone, because schema.registry.topic may name the wrong topic.
 func (m *machine) keepSchemasCompacted(e env, topic string) []metadata.Record {
 	_, isSet := m.hard.image.Config(metadata.TopicConfig, topic)[cleanupPolicyKey]
 	if isSet || m.hard.image.Topic(topic) == nil {

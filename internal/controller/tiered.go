@@ -16,10 +16,10 @@ import (
 // treats it like any other topic, so one operator mistake can make all remote records unreachable.
 // The functions here refuse such mistakes.
 
-// validateTopic validates the settings of a topic together with the defaults of this node. A tiered
-// topic is also accepted if its settings are valid with the defaults of one of its brokers. That
-// matters with ZooKeeper, where the controller may be a broker that compacts by default, or has no
-// remote store.
+// validateTopic validates a topic's settings in combination with the controller's own defaults. If
+// a tiered topic fails this check, it is enough that it passes with the defaults of one of its
+// brokers. With ZooKeeper, any broker may be the controller, even one whose defaults rule out
+// tiering: it may compact by default, or have no remote store.
 func (m *machine) validateTopic(v *config.Values, name string, old, next map[string]string) error {
 	// A dedicated controller need not have a remote store configured. If __remote_log_metadata
 	// exists, the brokers have tiered storage, because they create that topic.

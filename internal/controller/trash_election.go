@@ -28,12 +28,12 @@ func (c *partitionChange) awaitsTransactions(broker int32) bool {
 	return !listed || c.old.Comeback.AwaitsTransactions(c.image.TopicByID(c.topic).Name, broker)
 }
 
-// completeAfterTrash returns a replica that has all records that were committed before the topic
-// was deleted, or none.
+// completeAfterTrash chooses a leader for a partition that is restored from the trash. It returns a
+// replica with all records that were committed before the topic was deleted, or the constant none.
 //
-// It waits for the reports of all running replicas that were in sync, because the former leader is
-// among them, and may have additional records written with acks=1. It prefers these replicas to an
-// out-of-sync replica with an equally long log, which may have missed a DeleteRecords.
+// It chooses only after all running replicas that were in sync have reported their log ends. One of
+// them may be the former leader, with additional records written with acks=1. If logs are equally
+// long, it prefers a replica that was in sync, because the others may have missed a DeleteRecords.
 func (c *partitionChange) completeAfterTrash() int32 {
 	wasInSync := func(id int32) bool { return c.canLead(id) && !c.departureOf(id).Behind }
 	if slices.ContainsFunc(c.replicas, func(id int32) bool { return wasInSync(id) && c.logOf(id).state == logNotReported }) {
@@ -48,8 +48,9 @@ func (c *partitionChange) completeAfterTrash() int32 {
 		// replica reaches that offset, so any election would lose records.
 		return none
 	}
-	// The brokers stopped before they could report their log ends, so elect as after a power
-	// failure.
+	// No in-sync replica reported its log end after the topic was deleted, because the brokers
+	// stopped first. So it is unknown which records were committed. Compare the replicas' logs, and
+	// elect the most complete one.
 	longest := c.electMostComplete()
 	if longest != none && best != none && !c.logOf(longest).hasMoreThan(c.logOf(best)) {
 		return best

@@ -67,10 +67,10 @@ func (b *Broker) Endpoint(listener string) (Endpoint, bool) {
 // HasLost reports whether the metadata marks a replica on broker b as lost. dir is the directory id
 // that the metadata stores for the replica. b may be nil.
 //
-// One id is ambiguous: dirLostInFormat1 means "lost" in older gregor releases, but UNASSIGNED in
-// Apache Kafka. A Kafka broker with several directories keeps that id for a newly reassigned
-// replica until it restarts. So if b has several directories, that id means "lost" only if b runs
-// gregor.
+// The id dirLostInFormat1 is ambiguous. It means "lost" in older gregor releases, but UNASSIGNED in
+// Apache Kafka. On a Kafka broker with several directories, a newly reassigned replica stays
+// UNASSIGNED until the broker restarts. So if b has several directories, the id counts as "lost"
+// only if b runs gregor.
 func (b *Broker) HasLost(dir UUID) bool {
 	if dir == dirLostInFormat1 && b != nil && len(b.Dirs) > 1 {
 		return b.Features[logreport.Feature].Max >= 1

@@ -40,8 +40,9 @@ func TrashRefusal(role string, id int32) string {
 			"To delete topics for good, set %s=0 as the default of the cluster, which also empties the trash.", role, id, TrashRetentionKey)
 }
 
-// TrashRetentionMs returns the largest effective deleted.topic.retention.ms of all nodes. self and
-// file are the id and the static properties of the calling node, which may not be registered.
+// TrashRetentionMs returns the largest effective deleted.topic.retention.ms of all nodes. The
+// calling node passes its own id and static properties, because it may not be registered in the
+// image.
 func (i *Image) TrashRetentionMs(self int32, file map[string]string) (longest int64) {
 	consider := func(node int32, inFile string) {
 		text := cmp.Or(i.Config(BrokerConfig, strconv.Itoa(int(node)))[TrashRetentionKey],
@@ -93,10 +94,12 @@ func (d *Delta) markUnregistered(broker int32, unregistered bool) {
 	}
 }
 
-// noteOlderNode handles the start of a node whose release does not support the trash. When a
-// transaction ends while one of its topics is in the trash, the outcome must be stored for that
-// topic. Such a node does not do that. So the stored outcomes are marked as incomplete (EndsLost),
-// in every partition that has had no leader since its deletion.
+// noteOlderNode handles the start of a node whose release does not support the trash.
+//
+// When a transaction ends while one of its topics is in the trash, its outcome must be stored in
+// the metadata. An older node stores no outcomes. So noteOlderNode marks the list of outcomes as
+// incomplete (EndsLost). This affects each partition that is in the trash, or was restored and has
+// had no leader yet.
 func (d *Delta) noteOlderNode(features map[string]VersionRange) {
 	if HasTrash(features) {
 		return

@@ -38,8 +38,8 @@ func (d *Delta) applyTrash(r *NoOpRecord) error {
 		}
 	}
 	for _, id := range r.PurgedTopics {
-		// A topic that was restored from the remote store is not remembered as deleted; deleteTopic
-		// explains why.
+		// Do not list a topic as permanently deleted if it was once restored from the remote store.
+		// It may be restored again under the same id; see deleteTopic.
 		if t := d.takeFromTrash(id); t != nil && !t.Restored {
 			d.rememberDeleted(id)
 			d.deletions = true

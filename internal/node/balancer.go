@@ -31,8 +31,8 @@ func (n *Node) activeController() policy.Controller {
 }
 
 // connectBalancer returns a client for all brokers, and a function that closes the client. Requests
-// that any broker could serve go to the local broker, which responds to a change only after its own
-// metadata contains the change.
+// that any broker could serve go to the local broker. So once a request that changes the cluster
+// has been answered, the local metadata contains the change.
 func (n *Node) connectBalancer() (balancerun.Client, func()) {
 	links := n.brokerDialer().Links("balance", n.logs.Part("broker"))
 	client := func(id int32) kmsg.Requestor {

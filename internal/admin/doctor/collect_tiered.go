@@ -59,8 +59,9 @@ const (
 	readCommitted   = 1
 )
 
-// listOffsets returns the offsets of partitions that the broker leads. If a partition has an error,
-// it is omitted, and the doctor check named by the check argument is reported as incomplete.
+// listOffsets returns the offsets of partitions that the broker leads. The last argument names the
+// doctor check that needs them. If a partition has an error, the partition is omitted, and the
+// check is reported as incomplete.
 func (v *visit) listOffsets(
 	ctx context.Context, led []ident.TopicPartition, timestamp int64, isolation int8, check string,
 ) (map[ident.TopicPartition]int64, error) {

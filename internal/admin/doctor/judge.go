@@ -93,8 +93,8 @@ func (all *findings) addAbout(a affected, severity Status, problem, advice strin
 	}
 }
 
-// addNaming adds a finding without a list of affected items, for a problem text that already names
-// its targets.
+// addNaming adds a finding whose problem text already names what is affected. So the finding gets
+// no separate list of affected items.
 func (all *findings) addNaming(targets Targets, severity Status, problem, advice string) {
 	*all = append(*all, Finding{Severity: severity, Problem: problem, Advice: advice, Targets: targets})
 }

@@ -18,8 +18,9 @@ type unsupportedError string
 
 func (e unsupportedError) Error() string { return string(e) }
 
-// convert returns an error with a command that writes a converted copy next to the store's file.
-// command is a format string that receives the source and target paths.
+// convert returns an error whose message tells the user how to convert the store to a supported
+// format. The suggested shell command writes a copy next to the original file. The command argument
+// is a format string that receives the source and target paths.
 func (r *reader) convert(cause, extension, settings, command string) error {
 	from := words.Path(r.Path)
 	if from == "" {
@@ -35,8 +36,8 @@ func (r *reader) convertToPEM(cause, command string) error {
 	return r.convert(cause, ".pem", " with "+r.Names.Type+"=PEM", command)
 }
 
-// convertPKCS12 returns an error with the command that extracts the keys or certificates of a
-// PKCS12 store to PEM.
+// convertPKCS12 returns an error whose message suggests an openssl command. The command extracts
+// the keys or certificates of a PKCS12 store to PEM.
 func (r *reader) convertPKCS12(cause string) error {
 	command := "openssl pkcs12"
 	if r.needsLegacy {

@@ -16,9 +16,9 @@ var scramNumbers = map[string]int8{sasl.ScramSHA256: 1, sasl.ScramSHA512: 2}
 type scramUsers struct {
 	mechanism string
 	image     func() *metadata.Image // nil if the metadata is not loaded yet
-	// node is this node's own credential, which the other nodes share. Controller listeners accept
-	// it, because controllers must connect to each other before they can read the users from the
-	// metadata. It is nil on other listeners.
+	// node is the SCRAM credential with which the cluster's nodes log in to each other. Controller
+	// listeners accept it, because controllers must connect to each other before they can read the
+	// users from the metadata. It is nil on other listeners.
 	node   *nodeUser
 	tokens tokens
 	models scramModels
@@ -41,14 +41,15 @@ func newNodeUser(mechanism string, c sasl.Credentials) *nodeUser {
 	})}
 }
 
-// noUsers stands in for a real user's credential while no user exists. Unknown users get fake
-// credentials that are modelled on it, so its salt and iterations resemble the output of Kafka's
-// tools. Clients never see this random salt, so it is the only secret that the fake credentials
-// need.
+// noUsers is the template for fake credentials while the cluster has no SCRAM users. A login with
+// an unknown name gets a fake credential, which is normally derived from a real user's. The salt
+// and iterations of noUsers resemble those that Kafka's tools create. Clients never see this random
+// salt, so they cannot predict the fake credentials.
 var noUsers = metadata.UserScramCredentialRecord{Salt: []byte(strings.ToLower(rand.Text())), Iterations: sasl.MinIterations}
 
-// find implements [sasl.ScramLookup]. The fake credential for an unknown user is derived from the
-// cluster id. That id can serve as a secret, because a SASL listener reveals it only after a login.
+// find implements [sasl.ScramLookup]. For an unknown user it returns a fake credential, so that
+// clients cannot tell which users exist. The cluster id is the secret from which the fake is
+// derived: a SASL listener reveals that id only after a login.
 func (u *scramUsers) find(name string, token bool) (c sasl.ScramCredential, user string, expiresMs int64) {
 	if token && u.tokens.secret != "" {
 		return u.tokens.find(u.mechanism, name)

@@ -172,10 +172,10 @@ func (k *keys) fileHasChanged() bool {
 func (k *keys) newerThan(old *keySet) *keySet {
 	k.mu.Lock()
 	running := k.demanded
-	// Anyone can send a token with an unknown key, which must not turn into a flood of requests to
-	// the provider. So only one on-demand request runs at a time. The next may start after the
-	// maximum backoff, or after a growing backoff if the request failed. Until then, such tokens
-	// are refused immediately.
+	// A token with an unknown key triggers a request for the provider's keys. Anyone can send such
+	// tokens, so limit the requests to one at a time, with a pause after each. The pause is the
+	// maximum backoff after a success, and a growing backoff after a failure. During the pause,
+	// tokens with unknown keys are refused immediately.
 	begin := running == nil && !isFile(k.address) && !time.Now().Before(k.nextDemand)
 	if begin {
 		k.demanded = make(chan struct{})

@@ -128,8 +128,9 @@ func (s *scramServer) final(message string) ([]byte, error) {
 		return nil, fmt.Errorf("%w: the proof has the wrong length", errMessage)
 	}
 	key := digest(s.newHash, xor(proof, signature))
-	// Refuse an unknown user only now, so that it looks like a wrong password. The check of s.user
-	// also refuses an expired token, whose proof is correct.
+	// s.user is empty for an unknown user, and for an expired delegation token, even if the proof
+	// is correct. Refuse these logins only at this last step, so that the failure looks like a
+	// wrong password.
 	if subtle.ConstantTimeCompare(key, s.credential.StoredKey) != 1 || s.user == "" {
 		return nil, errors.New("wrong user or password")
 	}

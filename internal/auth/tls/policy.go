@@ -73,9 +73,10 @@ func readPolicy(s Settings, r role, w *warnings) (*policy, error) {
 	return p, nil
 }
 
-// disabledAlgorithms parses one of Java's lists of disabled algorithms. The second argument is the
-// default value. It always adds jdk.disabled.namedCurves, even without an include entry, because an
-// operator who sets that property wants the curves disabled.
+// disabledAlgorithms parses a Java property that lists disabled algorithms. The second argument is
+// the property's default value. The result always contains the curves in jdk.disabled.namedCurves,
+// even if the list lacks Java's "include" directive for them. An operator who lists curves there
+// wants them disabled.
 func (s Settings) disabledAlgorithms(property, otherwise string) (disabled.List, error) {
 	value, set := s(property)
 	if !set {

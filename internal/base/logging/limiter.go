@@ -46,8 +46,8 @@ type Limiter struct {
 	reporting sync.Mutex
 }
 
-// LeftOut counts the suppressed log lines of one kind from one client. It does not include
-// repetitions whose count was already logged with a later occurrence of the line.
+// LeftOut counts the suppressed log lines of one kind from one client. If a suppressed line is
+// later logged again, it carries its own count of repetitions, and LeftOut omits them.
 type LeftOut struct {
 	Source  Source
 	Class   string
@@ -209,8 +209,9 @@ func (t *table) sweep(now time.Time, all bool) (reports []LeftOut) {
 		s.spent, s.excess = 0, 0
 		for hash, known := range s.lines {
 			keep := LimitInterval
-			// If repetitions of a line were suppressed, remember the line twice as long. Should it
-			// occur again, the count is logged with it, and needs no separate report.
+			// If repetitions of a line were suppressed, remember the line twice as long. If the
+			// line is logged again in that time, it includes the number of repetitions, which saves
+			// a separate log message.
 			if known.repeats > 0 {
 				keep *= 2
 			}

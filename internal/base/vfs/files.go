@@ -97,10 +97,12 @@ func ReadSmall(fsys FS, name string) ([]byte, error) {
 	return nil, ErrNotSmall
 }
 
-// SyncAbove syncs all ancestors of dir, so that dir survives a power failure even if an earlier
-// process created it and was killed before it could sync. SyncAbove stops without an error at an
-// ancestor that this user may not open, or whose file system is read-only or cannot sync, such as a
-// container's image. An earlier process cannot have created that part of the path.
+// SyncAbove syncs all ancestors of dir, so that dir survives a power failure. An earlier process
+// may have created the path, and been killed before it could sync.
+//
+// SyncAbove stops without an error at an ancestor that this user may not open. It also stops at a
+// file system that is read-only or cannot sync, such as a container's image. The earlier process
+// cannot have created anything there.
 func SyncAbove(fsys FS, dir string) error {
 	for dir = filepath.Clean(dir); filepath.Dir(dir) != dir; dir = filepath.Dir(dir) {
 		switch err := fsys.SyncDir(filepath.Dir(dir)); {

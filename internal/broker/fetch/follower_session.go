@@ -9,26 +9,27 @@ import (
 type followerPartition struct {
 	newPosition bool // the leader does not know the follower's latest position yet
 	recordsSent bool // the follower got records or a diverging epoch, and has not sent a new position since
-	// throttled is set if the last read returned no records. If the log has records for the
-	// follower nonetheless, the replication throttle has held them back. Such records do not end a
+	// throttled is set if the leader's last read for this follower returned no records. Any records
+	// that were waiting then have been held back by the replication throttle. They do not end a
 	// long poll until the partition changes again.
 	throttled bool
 }
 
 func (s *session) isFollower() bool { return s.followerID != noFollower }
 
-// reportAgainElsewhere is called when a fetch has lowered the offsets that the leader has recorded
-// for a follower. It makes the follower's other fetch sessions record their offsets for these
-// partitions again. That prevents the following:
+// reportAgainElsewhere runs on the leader, after a fetch has lowered the offsets recorded for a
+// follower. It makes the follower's other fetch sessions record their offsets for these partitions
+// again. Otherwise this could happen:
 //
 //  1. A delayed fetch arrives on a connection that the follower has abandoned, and overwrites a
 //     newer offset.
 //  2. The follower does not resend its offset, because it gets no new records.
-//  3. It seems to lag, and leaves the ISR.
-//  4. With too few replicas in sync, no new record ever arrives to correct that.
+//  3. The follower seems to lag, and leaves the ISR.
+//  4. The ISR is now too small to accept records, so the follower never sends a new offset.
 //
-// Kafka records all offsets of a session with every fetch. Here it is enough to do so after an
-// offset was lowered, because a delayed fetch may never raise one ([replica.ErrOldConnection]).
+// Kafka avoids the problem by recording all offsets of a session with every fetch. Here only
+// lowered offsets need correcting, because a delayed fetch is not allowed to raise an offset
+// ([replica.ErrOldConnection]).
 func (c *Call) reportAgainElsewhere(keys []ident.PartitionKey) {
 	for _, s := range c.service.sessions.ofFollower(c.follower.ID) {
 		if s == c.session {

@@ -143,8 +143,9 @@ func (s registrySettings) transport(warnings io.Writer) (http.RoundTripper, erro
 	return routes.Transport(&net.Dialer{Timeout: timeout}, registryHandshake(secure)), nil
 }
 
-// registryHandshake returns the TLS handshake for a registry. The advice in handshake errors names
-// the settings for broker connections, so it substitutes the registry's setting names.
+// registryHandshake returns the TLS handshake for a schema registry. Handshake errors normally name
+// the settings for broker connections, such as ssl.truststore.location. The returned function
+// replaces them with the registry's settings.
 func registryHandshake(secure *tls.Client) proxy.Handshake {
 	names := strings.NewReplacer(" ssl.", " "+RegistryPrefix+"ssl.", "security.protocol=PLAINTEXT", "http://")
 	return func(ctx context.Context, conn net.Conn, host string) (net.Conn, error) {

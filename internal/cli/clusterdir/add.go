@@ -99,9 +99,10 @@ func (c *Cluster) draftsOf(id int, host string) (drafts []draft) {
 	return drafts
 }
 
-// renamed adapts a value copied from an existing broker, by replacing that broker's name, host and
-// id with the new broker's. It keeps the leading components that are the same for all brokers:
-// given /disk-1/kafka-1 and /disk-1/kafka-2, only the last number changes.
+// renamed adapts a setting that was copied from an existing broker. It replaces that broker's name,
+// host and id with the new broker's. Leading path components stay unchanged if all brokers share
+// them. For example, if brokers 1 and 2 use /disk-1/kafka-1 and /disk-1/kafka-2, broker 3 gets
+// /disk-1/kafka-3.
 func (d draft) renamed(key string, drafts []draft, value, host string) string {
 	separators := regexp.MustCompile(`[^/\\,;:@"= ]+`)
 	own := separators.FindAllString(d.model.props[key], -1)
@@ -163,11 +164,11 @@ func (d draft) separateFiles(neighbours []*Node) {
 	})
 }
 
-// portsFor chooses the ports of a new broker whose settings are copied from the broker model. The
-// result maps each old port to its replacement.
+// portsFor chooses the ports of a new broker. The model argument is the existing broker whose
+// settings are copied. The result maps each of that broker's ports to the new broker's port.
 //
-// For each listener, the search starts at the port that the cluster's first broker uses, or at
-// a.Port. It skips the ports of other nodes on the same machine.
+// For each listener, the search for a free port starts at the port that the cluster's first broker
+// uses, or at a.Port. It skips the ports of other nodes on the same machine.
 func (c *Cluster) portsFor(a Addition, model *Node, neighbours []*Node) map[int]int {
 	keys := append([]string{"listeners"}, httpKeys...)
 	taken := map[int]bool{}

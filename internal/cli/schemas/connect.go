@@ -37,10 +37,11 @@ func (o *options) connect(warnings io.Writer) (*registry.Client, error) {
 	return client.Registry(props, warnings)
 }
 
-// inheritSecurity reuses the tool's TLS and SASL settings for its connection to the schema
-// registry. It fails unless the registry's URL uses HTTPS. If bootstrap.servers is set and does not
-// include the registry's host, it only prints a warning, so that the password is not sent to
-// another machine.
+// inheritSecurity reuses the TLS and SASL settings for brokers for the connection to the schema
+// registry. It fails if there are settings to reuse, but the registry's URL does not use HTTPS.
+//
+// If bootstrap.servers is set and lacks the registry's host, inheritSecurity reuses nothing and
+// prints a warning. So the password is not sent to another machine.
 func inheritSecurity(props map[string]string, warnings io.Writer) (map[string]string, error) {
 	urls, bootstrap := props[client.RegistryURLKey], props["bootstrap.servers"]
 	protocol := strings.ToUpper(props["security.protocol"])

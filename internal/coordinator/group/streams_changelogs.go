@@ -91,9 +91,9 @@ const measurementTimeoutMs = 15_000
 // one second, rising to five seconds for the largest groups.
 func measurementIntervalMs(plan *topology.Plan) int64 { return max(1000, int64(plan.TaskCount)/20) }
 
-// measureIfNeeded returns a new Measurement if the member does not know the lag of one of its
-// warm-up tasks, and otherwise nil. The measurement covers all tasks of the group, so that tasks
-// with little state can move without waiting for a warm-up.
+// measureIfNeeded returns a request to look up the sizes of the group's changelogs, if the member
+// does not know the lag of one of its warm-up tasks. Otherwise it returns nil. The request covers
+// all tasks of the group, so that tasks with little state can be reassigned without a warm-up.
 func (m *Machine) measureIfNeeded(g *epochGroup, mb *epochMember) *Measurement {
 	if m.now < g.soft.measureMs || len(warmupsIn(g.target[mb.id])) == 0 {
 		return nil
@@ -128,9 +128,9 @@ func (m *Machine) noteCommitted(g *epochGroup, t assign.Task, c *Measurement) {
 	}
 }
 
-// measured stores the changelog sizes that the broker has looked up for a streams group. It drops
-// them if the group's topology has been resolved again since the lookup began. The sizes may then
-// be for other topics, or for an earlier group or coordinator.
+// measured stores the changelog sizes that the broker has looked up for a streams group. It ignores
+// them if the group's topics and tasks have been recomputed since the lookup began, because the
+// sizes may then be for the wrong topics or group.
 func (m *Machine) measured(g *epochGroup, c *Measurement) {
 	if c.plan != m.planOf(g) {
 		return

@@ -9,14 +9,14 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A topic in the trash keeps its offsets. They cannot stay under the topic's name, which a new
-// topic may take. So they are parked: moved to a name that is derived from the topic id. Parked
-// offsets are ordinary records, which Apache Kafka and older releases load and let expire.
+// A topic in the trash keeps its committed offsets. They cannot stay under the topic's name, which
+// a new topic may take. So they are parked: moved to a name that is derived from the topic id.
+// Parked offsets are ordinary records, so Apache Kafka and older releases can load and expire them.
 //
-// The name under which an offset belongs, its home, follows from its topic id and the current
-// metadata alone. So a coordinator that has missed the deletion, the restore or both needs no
-// history. It sweeps all groups for misplaced offsets after its election, and after each change of
-// the trash.
+// The topic name under which an offset should be stored is called its home. The home depends only
+// on the offset's topic id and the current metadata. So a coordinator can find it without having
+// seen the topic's deletion or restore. The coordinator checks the offsets of all groups after its
+// election, and after each change of the trash.
 
 // resweepMs is the delay before sweepTrash revisits the groups whose offsets were stored under the
 // wrong topic name.
@@ -141,9 +141,9 @@ func (m *Machine) sweepSoon() {
 	}
 }
 
-// noteMisplaced schedules another check of a group's offsets. The group may have just stored an
-// offset under the old name of a topic that has entered or left the trash, and the last check may
-// have run too early to see it.
+// noteMisplaced schedules another search for offsets that a group has under an outdated topic name.
+// A topic is renamed when it enters or leaves the trash. The group may have stored an offset under
+// the old name just after the last search.
 func (m *Machine) noteMisplaced(group string) {
 	addTo(&m.trashSweep.pending, group)
 	m.sweepSoon()
@@ -188,11 +188,13 @@ func (m *Machine) moveOffsets(group string) (work int) {
 	return m.offsets[group].count()
 }
 
-// hasOffsetOf reports whether p already holds a committed offset for the topic with the given id.
-// It is called before an offset is moved back to p after its topic has left the trash.
+// hasOffsetOf reports whether a committed offset for the given topic id is stored under p, which
+// names a group, topic and partition. It is called after a topic was restored from the trash,
+// before a saved offset is moved back to p.
 //
-// An existing offset is at least as new as the one being moved. Either it was left by a move that a
-// failover interrupted, or a coordinator without support for the trash accepted it as a new commit.
+// An offset that is already there is at least as new as the saved one. Either it is the same
+// offset, left by a move that a failover interrupted. Or it is a new commit, accepted by a
+// coordinator without support for the trash.
 func (m *Machine) hasOffsetOf(p place, id metadata.UUID) bool {
 	o := m.offsets[p.group].get(p.topic, p.partition).seen(true)
 	return o != nil && o.topicID == id

@@ -48,9 +48,10 @@ func (m *Machine) commitInTransaction(t coordinator.Token, req *kmsg.TxnOffsetCo
 			m.out.Append(record)
 		}
 	}
-	// The transaction may have ended since the broker verified it. The log checks the guard during
-	// the append, and refuses the batch in that case. Otherwise the offsets would land behind the
-	// marker, and stay pending or join the producer's next transaction.
+	// The transaction may have ended since the broker verified it. Pass the verification guard
+	// (KIP-890), so that the log refuses the batch in that case. Otherwise the offsets would be
+	// written after the transaction's marker. They would stay pending, or join the producer's next
+	// transaction.
 	m.out.Guard = guard
 	m.out.Reply(t, r)
 }

@@ -46,12 +46,11 @@ type source struct {
 	forgotten bool
 }
 
-// check makes a new session wait until the share partition p has compared its state with the share
-// coordinator's. That is needed because an administrator may have reset the group's offsets since p
-// was loaded.
+// check makes a new share session wait until the share partition p has compared its state with the
+// share coordinator's. An administrator may have reset the group's offsets since p was loaded.
 //
-// The comparison runs in p's background loop, and p.ended counts the finished iterations of that
-// loop. The session may be served once p.ended >= round.
+// The comparison runs in p's background loop. The round field is the iteration of that loop that
+// must finish before the session is served.
 type check struct {
 	p     *partition
 	round int64
@@ -140,9 +139,10 @@ func (q *poll) markQuiet(drained []visit) {
 	s := q.s
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// Do not start to skip idle partitions if another fetch of the session overlaps with this one.
-	// If that fetch is still running, it would read a partition twice once the partition is woken.
-	// If it has finished, it may have seen newer permissions than this fetch.
+	// Do not mark partitions as idle if another fetch of the session overlaps with this one:
+	//   - If the other fetch is still running, it may already have read a partition. Waking the
+	//     idle partition would make it read the partition a second time.
+	//   - If the other fetch has finished, it may have seen newer permissions than this one.
 	if len(s.polls) > 0 || s.access != q.Access {
 		return
 	}

@@ -26,8 +26,8 @@ var (
 	ErrTimeout = errors.New("timed out while waiting for the peer")
 	// ErrProtocol is the error of pending requests when the peer sent invalid data.
 	ErrProtocol = errors.New("the peer sent data that is not valid in Kafka's protocol")
-	// ErrUnsupported means that the peer does not support any version of a request that this
-	// program supports. The connection can still be used.
+	// ErrUnsupported means that the peer and this program have no version of the request in common.
+	// The connection can still be used.
 	ErrUnsupported = errors.New("the peer does not support this request")
 	// ErrBusy means that more than maxQueuedBytes are waiting to be sent. The connection can still
 	// be used.
@@ -56,8 +56,9 @@ type Options struct {
 	// MaxResponseBytes is the maximum size of a response; 0: DefaultMaxResponseBytes. Memory is
 	// allocated only as the response arrives.
 	MaxResponseBytes int
-	// Timeout closes the connection if requests are pending and no response comes for this long; 0:
-	// DefaultTimeout. It must be longer than any time that a request asks the peer to wait.
+	// Timeout closes the connection if requests are pending and no response comes for this long.
+	// Zero means DefaultTimeout. It must exceed any wait that a request asks for, such as the
+	// MaxWaitMillis of a Fetch.
 	Timeout time.Duration
 	Logger  *slog.Logger
 }

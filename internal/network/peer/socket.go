@@ -31,8 +31,9 @@ const (
 )
 
 // NoticeLoss configures TCP to close a connection between nodes soon after the other machine
-// becomes unreachable. Both sides must call it, because a side that only waits for a response sends
-// nothing that could remain unacknowledged. It does nothing if c is not a TCP connection.
+// becomes unreachable. A side that is sending notices the missing acknowledgements, and a side that
+// only waits uses keepalive probes. Both sides must call NoticeLoss. It does nothing if c is not a
+// TCP connection.
 func NoticeLoss(c net.Conn) {
 	tc := wire.TCP(c)
 	if tc == nil {

@@ -7,8 +7,10 @@ import (
 	"sync/atomic"
 )
 
-// Sizes of the copy buffers. A large buffer saves a sixth of the CPU time for serving a consumer.
-// Only largeCopies of them are used at a time, because a slow client holds on to its buffer.
+// These are the sizes of the buffers through which responses are copied, for example for TLS.
+// Compared with a small buffer, a large one saves a sixth of the CPU time for serving a consumer.
+// The constant largeCopies limits the number of large buffers in use, because a slow client holds
+// on to its buffer.
 const (
 	smallCopy = 64 << 10
 	// largeCopy is chosen so that the encrypted buffer fits into four 64 KB packets, the largest
@@ -44,8 +46,8 @@ func (c *copyBuffers) put(out *bufio.Writer, pool *sync.Pool) {
 	c.used.Add(-1)
 }
 
-// copyReplies writes responses to a TLS connection. Small responses and small ranges of files share
-// their TLS records and system calls.
+// copyReplies writes responses to a TLS connection. It collects small responses and small parts of
+// segment files in a buffer, so that they need fewer TLS records and system calls.
 func (w *progressConn) copyReplies(batch []outgoing) error {
 	out, pool := w.copies.get(w)
 	defer w.copies.put(out, pool)

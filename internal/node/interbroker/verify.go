@@ -28,10 +28,10 @@ func (t *Transactions) Verify(v replica.Verification, done func([]error)) {
 // verify asks the coordinator of a transaction whether the partitions belong to the transaction, or
 // adds them if v.Add is set.
 //
-// No partition can be added while the producer's previous transaction is ending, and the client
-// would retry only after a long pause. So verify lets the coordinator delay its response until the
-// markers are written. Apache Kafka's coordinator cannot do that, and verify then retries after
-// short pauses.
+// No partition can be added while the producer's previous transaction is ending. If the producer
+// got an error, it would retry only after a long pause. So verify lets the coordinator delay its
+// response until the previous transaction's markers are written. An Apache Kafka coordinator cannot
+// delay its response, so verify falls back to retries after short pauses.
 func (t *Transactions) verify(v replica.Verification) []error {
 	values := t.live.Load()
 	timeout := values.Millis("add.partitions.to.txn.retry.backoff.max.ms")
@@ -41,8 +41,9 @@ func (t *Transactions) verify(v replica.Verification) []error {
 	pause := values.Millis("add.partitions.to.txn.retry.backoff.ms")
 	began := time.Now()
 	errs := t.ask(v, firstTryLanes)
-	// Retry at once only after a fast response. A slow response means that the coordinator has
-	// waited already, or that the brokers are so busy that another request costs more than a pause.
+	// On CONCURRENT_TRANSACTIONS, retry without a pause only if the response was fast. A slow
+	// response has one of two causes. Either the coordinator has already waited for the previous
+	// transaction to end, or the brokers are so busy that an extra request would hurt.
 	if stillEnding(errs) && time.Since(began) < pause/4 {
 		errs = t.ask(v, maxLanes)
 	}
@@ -59,10 +60,13 @@ func stillEnding(errs []error) bool {
 
 // ask sends one AddPartitionsToTxn request to the transaction coordinator.
 //
-// If the lanes argument is above 0, the coordinator may delay its response until the markers of the
-// previous transaction are written. Such a delay must not block the shared connection, which
-// carries those markers and the requests for all other producers. So a remote coordinator may delay
-// only if a dedicated connection is free. The lanes argument says how many of those to try.
+// The request can allow the coordinator to hold back its response until the markers of the previous
+// transaction are written. For a coordinator on another broker, this needs a free dedicated
+// connection, called a lane. The shared connection must not be blocked, because it carries those
+// markers and the requests for all other producers.
+//
+// The lanes argument is the number of lanes to try. If it is 0, even a local coordinator must not
+// hold back its response.
 func (t *Transactions) ask(v replica.Verification, lanes int) []error {
 	broker, known := t.coordinatorOf(v.TransactionalID)
 	if !known {

@@ -43,8 +43,8 @@ func (m *Member) KeepMetadataCopy() metadata.Publisher {
 	return c
 }
 
-// Publish implements metadata.Publisher. It has the MetadataCopyFile rewritten, unless only
-// transient state such as leaders and ISRs has changed.
+// Publish implements metadata.Publisher. It triggers a rewrite of the broker's metadata snapshot
+// (MetadataCopyFile), unless only transient state such as leaders and ISRs has changed.
 func (c *copier) Publish(delta *metadata.Delta, _ *metadata.Image) {
 	if changesDefinitions(delta) {
 		wake.Up(c.changed)
@@ -58,9 +58,9 @@ func changesDefinitions(delta *metadata.Delta) bool {
 	for range delta.ACLs() {
 		return true
 	}
-	// The features in a broker's registration count too, because they also carry the retention
-	// defaults from its properties file. `gregor recover` needs those for topics with deletion
-	// protection.
+	// A change of a broker's registered features must be saved, because the features carry the
+	// retention defaults from the broker's properties file. `gregor recover` needs these defaults
+	// for topics with deletion protection.
 	for _, b := range delta.Brokers() {
 		if b.New != nil && (b.Old == nil || !maps.Equal(b.Old.Features, b.New.Features)) {
 			return true

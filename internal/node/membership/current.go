@@ -26,9 +26,9 @@ type endQuestions struct {
 
 func (q *endQuestions) areOpen() bool { return q.asked.Load() > q.answered.Load() }
 
-// answer stores the end of the metadata log that the controller has returned in a heartbeat
-// response. The asked argument is the number of callers that had asked for it when the heartbeat
-// began.
+// answer stores the end of the metadata log from a heartbeat response. The first argument counts
+// the callers that had asked for the end before that heartbeat began. The response is recent enough
+// only for those callers.
 func (q *endQuestions) answer(asked int64, end *logreport.MetadataEnd) {
 	if asked > q.answered.Load() {
 		q.end.Store(end)
@@ -36,10 +36,14 @@ func (q *endQuestions) answer(asked int64, end *logreport.MetadataEnd) {
 	}
 }
 
-// AwaitCurrent waits until two conditions hold: the active controller has confirmed that this
-// broker is unfenced, in a heartbeat that began after the call, and the broker has applied all
-// metadata that was committed before the call. A broker that is cut off never meets them, even if
-// it still considers itself a leader. Decision 33 in docs/decisions describes the limits.
+// AwaitCurrent waits until both of these hold:
+//   - The active controller has confirmed that this broker is unfenced, in a heartbeat that began
+//     after the call.
+//   - The broker has applied all metadata that was committed before the call.
+//
+// So the call never succeeds on a broker that is cut off from the controller, even if the broker
+// still considers itself a leader. Decision 33 in docs/decisions describes the limits of this
+// check.
 func (g *Registration) AwaitCurrent(ctx context.Context) error {
 	for {
 		end, err := g.askForEnd(ctx)

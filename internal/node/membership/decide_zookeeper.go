@@ -43,12 +43,13 @@ func zooKeeperHasNoCluster(s *situation) *Finding {
 		as(ErrIdentity)
 }
 
-// olderZooKeeperDiffers returns a finding if ZooKeeper has older metadata than this broker has
-// saved, and topics, settings, ACLs, users or quotas may differ. Starting would silently lose these
-// changes, or bring back a revoked permission.
+// olderZooKeeperDiffers checks at startup whether the metadata in ZooKeeper is older than the
+// metadata that this broker has saved. It returns a finding only if the two may differ in topics,
+// settings, ACLs, users or quotas. Starting would then silently undo changes, such as the
+// revocation of a permission.
 //
-// Without such differences, ZooKeeper lacks only leaders, epochs and producer ids. The replicas
-// report these to the controller, so the broker may start.
+// If only leaders, epochs and producer ids are outdated, the broker may start, because the replicas
+// report their current values to the controller.
 func olderZooKeeperDiffers(s *situation) *Finding {
 	if s.Settings.ZooKeeper == nil || s.whyOlder() == "" {
 		return nil
@@ -64,8 +65,8 @@ func olderZooKeeperDiffers(s *situation) *Finding {
 	default:
 		differences = differencesOf(s.Metadata, s.MetadataCopy, s.NowMs)
 	}
-	// Check the partition directories too, because the broker's copy of the metadata may lack the
-	// topics that were created in its last seconds.
+	// Also look for topics that have a partition directory but are missing in ZooKeeper. The
+	// broker's saved metadata may lack topics that were created just before the broker stopped.
 	for _, d := range s.Disks {
 		for _, name := range d.Topics {
 			if s.Metadata.Topic(name) == nil && !slices.Contains(differences, missingTopic(name)) {
@@ -118,8 +119,8 @@ func differencesOf(current, known *metadata.Image, nowMs int64) (differences []s
 }
 
 // definitionsOf returns the name and the value of each configuration, ACL, user, quota and valid
-// delegation token in image. It includes a topic's configuration only if the topic exists in the
-// second image, known. Values may be secret, so only the names may be shown to the operator.
+// delegation token in the first image. It omits the configurations of topics that the second image
+// lacks. Values may be secret, so only the names may be shown to the operator.
 func definitionsOf(image, known *metadata.Image, nowMs int64) map[string]string {
 	all := map[string]string{}
 	for resource, values := range image.Configs() {

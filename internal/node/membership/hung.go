@@ -54,10 +54,12 @@ func (h *hungDisks) answered(req *kmsg.BrokerHeartbeatRequest, resp *kmsg.Broker
 	}
 }
 
-// disksNeedFence returns why hung disks require this broker to be fenced, or nil. Fencing is the
-// fallback that every controller supports. Apache Kafka's broker exits if the controller has not
-// acted on a failed directory for log.dir.failure.timeout.ms. A fenced broker can instead resume
-// when its disk responds again.
+// disksNeedFence returns an error if this broker must ask to be fenced because of hung disks. That
+// is so if no disk works, or if the controller has ignored a reported hung disk for
+// log.dir.failure.timeout.ms. Every controller supports fencing.
+//
+// Apache Kafka's broker exits after that timeout. A fenced broker can instead resume when its disk
+// responds again.
 func (g *Registration) disksNeedFence() error {
 	since := g.hung.ignoredSince.Load()
 	switch {

@@ -124,8 +124,10 @@ func (d *Directory) readMetadataLog(fsys vfs.FS, seen journal.Mark) (err error) 
 // topicsIn returns the topics that have a partition in dir.
 //
 // An unrelated subdirectory may be named like a partition. So the result is nil unless at least one
-// of them looks real: it contains a segment or partition.metadata, or is unreadable, or is empty,
-// as it can be after a power failure.
+// subdirectory with a partition's name meets one of these conditions:
+//   - It contains a segment or partition.metadata.
+//   - It is unreadable.
+//   - It is empty, as a partition can be after a power failure.
 func topicsIn(fsys vfs.FS, dir string, entries []fs.DirEntry) (topics []string) {
 	isPartition := false
 	for _, e := range entries {

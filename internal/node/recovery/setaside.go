@@ -193,8 +193,8 @@ func (r *removal) isFromBeforeRecovery(a aside, p *metadata.Partition) bool {
 }
 
 // isForgotten reports whether a topic has vanished from the metadata without a record of its
-// deletion. That is so if the given former metadata log has the topic, but the current metadata
-// lists it neither as existing nor as deleted.
+// deletion. The first argument is an earlier metadata log that the node has kept. The topic must
+// exist in that log, and be listed neither as existing nor as deleted in the current metadata.
 func (r *removal) isForgotten(old aside, id metadata.UUID) bool {
 	return old.copy != nil && old.copy.Image.TopicByID(id) != nil &&
 		r.current.Image.TopicByID(id) == nil && !slices.Contains(r.current.Deleted, id)

@@ -20,7 +20,7 @@ import (
 )
 
 // survey is what was read from the cluster in order to plan a migration between ZooKeeper and KRaft
-// controllers. The steps of the plan update the field stored whenever they write to ZooKeeper.
+// controllers. Each step of the plan that writes to ZooKeeper also updates survey.stored.
 type survey struct {
 	*Migration
 	plan     *Plan
@@ -87,9 +87,9 @@ func (s *survey) checkNotOlder(n *node) error {
 	if s.metadata.Covers(n.dirs) {
 		return nil
 	}
-	// The migration has already switched directories of this node from ZooKeeper to KRaft
-	// controllers. On this node, gregor recover would therefore refuse the properties file for
-	// ZooKeeper mode. Advise running the command on another broker.
+	// The operator may need to run gregor recover in ZooKeeper mode. The command would refuse to
+	// run on this node, because the migration has already converted some of the node's directories
+	// to KRaft. So advise running it on another broker.
 	if dirs := s.metadataDirs(n); len(dirs) > 0 && !n.isWholly(onZooKeeper) {
 		return fmt.Errorf(
 			"broker %d has seen later metadata than %s has; put the newest data of ZooKeeper back. If a rollback has opened ZooKeeper without that metadata, "+
@@ -102,8 +102,9 @@ func (s *survey) checkNotOlder(n *node) error {
 }
 
 // describeMissingDirectory warns if log.dirs lacks a directory that the broker used at its last
-// start. That is not an error, because the disk may be broken, and in the middle of a migration the
-// broker may be unable to start and record the removal.
+// start. The operator may have removed a broken disk. Only a start of the broker would record the
+// removal, and in the middle of a migration the broker may be unable to start. So an error could
+// block the migration.
 func (s *survey) describeMissingDirectory(n *node) {
 	if dir := n.missingDirectory(); dir != "" {
 		s.plan.found(

@@ -63,9 +63,12 @@ type TxnEnd struct {
 // Outcome says how a transaction has ended.
 type Outcome int8
 
-// The outcomes of a transaction. InDoubt withdraws an earlier Aborted or Committed. A coordinator
-// sends it if the producer starts its next transaction while a replica of the deleted partition may
-// still accept records. It is then unclear which of the two transactions is open in that replica.
+// These are the outcomes of a transaction that a coordinator reports for a partition of a deleted
+// topic.
+//
+// InDoubt withdraws an earlier Aborted or Committed. It is sent if the producer starts its next
+// transaction while a replica of the partition may still accept records. An open transaction in
+// that replica could then be either the old or the new one.
 const (
 	Aborted Outcome = iota
 	Committed

@@ -13,8 +13,8 @@ const (
 	// After a failed check, its slot stays occupied for penaltyFactor times the duration of the
 	// check. Wrong passwords can therefore keep a processor busy for only a quarter of the time.
 	penaltyFactor = 3
-	// maxPenalty caps the pause after a failed check, in case the check was slow only because the
-	// machine stalled.
+	// maxPenalty caps the pause after a failed password check. The pause is a multiple of the
+	// check's duration, which can be very long if the machine stalls.
 	maxPenalty = 200 * time.Millisecond
 )
 
@@ -23,11 +23,14 @@ var errBusy = errors.New("too many passwords are waiting to be checked")
 // hashLimiter limits the processor time spent on hashing passwords. With SCRAM the client does the
 // hashing, but with HTTP Basic the broker does.
 //
-// A check passes three FIFO queues: one for its source address and user name, one for its source
-// address, and one for the slots in which checks run. The first two queues admit one check at a
-// time. So however many wrong passwords a source sends, it is ahead of another source by at most
-// one check. The same holds for the user names of one source. Failures are not counted, so an
-// attacker cannot lock a user out.
+// A password check passes through three FIFO queues:
+//  1. The queue for its source address and user name, which admits one check at a time.
+//  2. The queue for its source address, which also admits one check at a time.
+//  3. The queue for all sources, which limits how many checks run at once.
+//
+// So a source that sends many wrong passwords delays another source by at most one check. Likewise,
+// one user name delays another name from the same source by at most one check. Failures are not
+// counted, so an attacker cannot lock a user out.
 type hashLimiter struct {
 	slots chan struct{}
 

@@ -170,8 +170,8 @@ func (d *decoder) string() {
 	d.out = jsontree.AppendString(d.out, string(d.take(d.long())))
 }
 
-// bytes writes size input bytes as a JSON string, with each byte as the code point of the same
-// value.
+// bytes converts the given number of input bytes to a JSON string. Each byte becomes one code
+// point: 0xE9 becomes U+00E9.
 func (d *decoder) bytes(size int64) {
 	var text []byte
 	for _, b := range d.take(size) {

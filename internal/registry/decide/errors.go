@@ -64,8 +64,8 @@ func CodeOf(err error) Code {
 	return 0
 }
 
-// schemaError converts an error from parsing or comparing schemas to an *Error. It returns
-// parsing.ErrBusy and errors that already have a code unchanged.
+// schemaError converts an error from parsing or comparing schemas to an *Error. It does not convert
+// parsing.ErrBusy, or an error that already has a code.
 func schemaError(err error) error {
 	switch {
 	case err == nil || CodeOf(err) != 0 || errors.Is(err, parsing.ErrBusy):

@@ -65,8 +65,9 @@ func (p *parsed) WithTags(add, remove []schema.Tagged) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// Parse and print again, so that default and json_name move after a newly added option, as the
-	// stored form requires.
+	// In a stored schema, the field options "default" and "json_name" must follow the other
+	// options. Adding an option may have broken that order. Parse and print the schema again to
+	// restore it.
 	var again parsed
 	err = again.read(text, new(schema.Meter))
 	return again.text, err

@@ -17,8 +17,9 @@ const (
 )
 
 // Meter measures the cost of parsing a schema and its imports. Text length is a poor measure,
-// because three bytes of text can become hundreds in memory. The unit is the part: a value, token
-// or node that uses about bytesPerPart. A Meter is not safe for concurrent use.
+// because three bytes of text can become hundreds in memory. So a Meter counts the parsed values,
+// tokens and nodes, which it calls parts. Each part uses about bytesPerPart of memory. A Meter is
+// not safe for concurrent use.
 type Meter struct {
 	parts      int
 	otherSteps int
@@ -34,8 +35,8 @@ func (m *Meter) Add(parts int) bool {
 	return m.parts <= MaxParts
 }
 
-// AddIfSlow counts extra parts if a number is slow to parse, because it is very long or its
-// exponent has three or more digits.
+// AddIfSlow adds an extra cost to the meter for a number that is slow to parse. A number is slow if
+// it is very long, or if its exponent has three or more digits.
 func (m *Meter) AddIfSlow(number string) {
 	mark := strings.IndexAny(number, "eEpP")
 	if len(number) > 100 || mark >= 0 && len(strings.TrimLeft(number[mark+1:], "+-")) > 2 {

@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// aloneHeader is a record header that says that no other schema registry was active in any consumer
-// group. It is set on the first record written after that check. Brokers that read it need not
-// repeat the check.
+// aloneHeader is the key of a record header in the schemas topic. A broker sets it on its first
+// record after it has checked that no other schema registry is active in any consumer group.
+// Brokers that read the header need not repeat the check.
 const aloneHeader = "gregor.alone"
 
 func hasAloneHeader(r record.Record) bool {
@@ -32,13 +32,13 @@ func isOfOtherWriter(b record.Batch, r record.Record) bool {
 	return b.HasProducerID() || len(r.Headers) > 0 || bytes.Contains(r.Key, []byte(`"keytype":"NOOP"`))
 }
 
-// checkOtherGroups returns an error if another schema registry is active in any consumer group, not
-// only in the configured one.
+// checkOtherGroups is called before a write to the schemas topic. It returns an error if another
+// schema registry is active in any consumer group, not only in the configured one.
 //
-// A group does not reveal which topic its registry uses, so even an unrelated registry would block
-// the write. The check therefore runs only if another program has written to this topic since the
-// last successful check. That is enough, because a registry that starts later writes a record
-// before it decides anything. Once a migration has ended, unrelated groups cannot block writes.
+// A group does not reveal which topic its registry uses, so even an unrelated registry fails the
+// check. To limit such false alarms, the check runs only if another program has written to the
+// topic since the last successful check. No registry of this topic is missed, because a starting
+// registry writes a record before it accepts any change.
 func (s *Store) checkOtherGroups(ctx context.Context, basis view) error {
 	if !basis.hasOtherWriter {
 		return nil

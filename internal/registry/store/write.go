@@ -68,16 +68,20 @@ func (s *Store) Write(ctx context.Context, decide func(*subjects.State) (subject
 	if err != nil {
 		return nil, fmt.Errorf("%w: the change is stored, but cannot be read back: %v", registry.ErrTimeout, err)
 	}
-	// Save a new id in the metadata before the client can put it into records. If the topic loses
-	// this write later, the id is still not assigned again.
+	// If the write has assigned a new schema id, save the id in the cluster metadata before the
+	// client can use it. Then the id is never assigned again, even if the schemas topic loses this
+	// write.
 	s.saveBeforeAnswer(state)
 	return state, nil
 }
 
-// recordLostIDs writes the ids that this broker has reserved in memory to the topic, so that other
-// brokers do not assign them. It retries until it succeeds or the store is closed. It writes
-// nothing if the cluster only validates records, because the topic then belongs to another
-// registry.
+// recordLostIDs is called after the schemas topic may have lost records. This broker has reserved,
+// in memory, the schema ids that the lost records may have used. recordLostIDs writes the
+// reservations to the topic, so that other brokers do not assign these ids. It retries until it
+// succeeds or the store is closed.
+//
+// It writes nothing if the cluster serves no schema registry and only validates records, because
+// the topic then belongs to another registry.
 func (s *Store) recordLostIDs() {
 	for schemausage.IsServed(s.o.Image(), s.o.Topic) {
 		state, err := s.Write(s.ctx, func(state *subjects.State) (subjects.Decision, error) {
@@ -106,9 +110,10 @@ func (w *write) repeat(ctx context.Context) error {
 }
 
 // attempt tries once to compute the records and append them. An append needs exclusive permission
-// from the leader, but attempt computes the records before it asks for that. So the many requests
-// that change nothing never wait for a writer. And other writers are not blocked while schemas are
-// parsed and compared for the first time.
+// from the leader of the schemas topic. attempt computes the records before it requests the
+// permission, for two reasons:
+//   - The many requests that change nothing never wait for a writer.
+//   - Other writers are not blocked while schemas are parsed and compared for the first time.
 func (w *write) attempt(ctx context.Context) error {
 	if err := w.update(ctx); err != nil || w.isEmpty() {
 		return err
@@ -132,9 +137,9 @@ func (w *write) attempt(ctx context.Context) error {
 	if err := w.updateInTurn(ctx, endTurn); err != nil || w.isEmpty() {
 		return err
 	}
-	// Check that no other registry, such as Confluent's, writes to the topic. This must happen
-	// between the last read and the append. A registry that starts after the check then either
-	// reads this write, or makes it fail by appending first.
+	// Check that no other registry, such as Confluent's, writes to the topic. The check must come
+	// between the last read of the topic and the append. If another registry starts after the
+	// check, either it reads our records, or it appends first and our conditional append fails.
 	if err := w.s.checkAlone(ctx); err != nil {
 		return err
 	}
@@ -189,9 +194,9 @@ func (w *write) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 	if w.s.writing.Lock(ctx) != nil {
 		return nil, request.Transient(errOtherWriters)
 	}
-	// The requests below ask the leader for exclusive permission to append, and give it back. They
-	// use the store's context, not ctx. Otherwise a client that disconnects would cancel them, and
-	// the leader could keep the permission reserved for a write that has ended.
+	// The requests below acquire and release the leader's exclusive permission to append. They use
+	// the store's context, because ctx is cancelled when the client disconnects. After a cancelled
+	// request, the leader could keep the permission reserved for a write that has ended.
 	l := w.basis.leadership
 	endTurn = sync.OnceFunc(func() {
 		if w.inTurn {

@@ -65,11 +65,12 @@ func (b *Batch) PartialDecision() Decision {
 	return d
 }
 
-// Repairs returns the records to append to the schemas topic so that a replay yields this state, no
-// matter what compaction removes. It returns about one batch at most, so more may remain.
+// Repairs returns records to append to the schemas topic. With them, replaying the topic yields
+// this state, no matter what compaction removes. One call returns at most about one batch, so
+// further calls may be needed.
 //
-// A tombstone can erase the last trace of a schema id. So the records that mark ids as taken come
-// first.
+// The records that mark schema ids as taken come first, because the tombstones that follow may
+// delete the last other record of an id.
 func (s *State) Repairs() []Record {
 	b := s.NewBatch()
 	for id := range s.unrecorded.ascend(contextID{}) {
@@ -78,9 +79,9 @@ func (s *State) Repairs() []Record {
 			return b.records
 		}
 	}
-	// Write all tombstones before all values. If compaction has left a reader with only the wrong
-	// schema for an id, the reader must delete that schema first, or it would skip the right record
-	// as a conflict.
+	// Write all tombstones before all values. After compaction, a reader of the schemas topic may
+	// know an id only with the wrong schema. That reader would skip the correct record as a
+	// conflict, unless a tombstone has first deleted the wrong schema.
 	values := s.NewBatch()
 	for e := range s.unsettled.ascend(entry{}) {
 		value := s.valueOf(e)
@@ -108,8 +109,9 @@ func (s *State) valueOf(e entry) []byte {
 // write adds a record that sets an entry, or deletes it if value is nil. The key is encoded as in
 // Confluent's registry.
 //
-// Other registries may have written the same key with different bytes, so write adds a tombstone
-// for each such variant. These come first, because they would otherwise delete the new value.
+// Other registries may have encoded the same key differently, so write adds a tombstone for each
+// other encoding. The tombstones precede the new value, because a reader would otherwise delete
+// that value.
 func (b *Batch) write(e entry, value []byte) {
 	standard := e.appendKey(nil)
 	for _, key := range b.state.keys.get(e) {
@@ -179,9 +181,9 @@ func (b *Batch) retire(id contextID, guid GUID) {
 	b.write(entry{kind: kindDeleteSubject, scope: subject}, EncodeJSON(deleteSubjectValue{subject, new(int32(1)), retired}))
 }
 
-// SoftDeleteSubject marks all versions of a subject as deleted. The DELETE_SUBJECT record also
-// covers versions that were deleted before, because compaction keeps only the subject's last such
-// record.
+// SoftDeleteSubject marks all versions of a subject as deleted. Compaction keeps only a subject's
+// last DELETE_SUBJECT record. So the new record must cover all versions, including those that are
+// already deleted.
 func (b *Batch) SoftDeleteSubject(subject string) {
 	highest := b.state.Highest(subject, All)
 	key := entry{kind: kindDeleteSubject, scope: subject}.appendKey(nil)

@@ -127,13 +127,14 @@ func (c *batchCheck) whyRefused(side int) string {
 	return ""
 }
 
-// isBare handles a key or value whose schema is named in a record header, but whose first bytes
-// look like a prefix with an invalid schema id. It reports whether these bytes are really just
-// data.
+// isBare reports whether a key or value is plain data, although its first bytes look like a schema
+// id prefix. It is called if a record header names the schema, and the apparent prefix has an
+// invalid id.
 //
-// A real but invalid prefix must be refused, because older consumers ignore the header. JSON and
-// Protobuf data never begins with the prefix's magic byte, 0 or 1. Avro data often does, for
-// example with a null. So it is accepted if the header's schema can decode all of it.
+// A real prefix with an invalid id must be refused, because older consumers ignore the header. JSON
+// and Protobuf data never begins with a prefix's magic byte, 0 or 1. Avro data often does, for
+// example if it begins with a null. So Avro data counts as plain if the header's schema decodes all
+// of its bytes.
 func (c *batchCheck) isBare(s *side) bool {
 	if s.header == nil || s.header.Type != schema.Avro {
 		return false

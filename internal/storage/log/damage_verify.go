@@ -8,18 +8,21 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Readers and the scrub hold no lock, so a batch may look invalid only because the file changed
-// during the read: a size, an index entry or a buffer from before the change no longer matches.
-// Published bytes change in three ways:
+// Fetches and the background scrub read segments without a lock. So a batch may look invalid only
+// because the file changed during the read. Bytes that readers can see change in three ways:
 //
 //   - Retention, compaction and Close remove the whole segment, and mark it as gone.
-//   - A truncation holds Log.mu throughout, and increments the revision when it ends.
-//   - A repair increments the revision under segment.mu, at the moment when it forgets the damage.
+//   - A truncation holds Log.mu throughout. When it ends, it increments a counter, the log's
+//     revision.
+//   - A repair overwrites a damaged range. It increments the revision under segment.mu, at the
+//     moment when it stops listing the range as damaged.
 //
-// A reader loads the revision first, and treats a failure as damage only if the revision is still
-// the same under Log.mu. No truncation is running at that moment, so any truncation that overlapped
-// the read has ended and has changed the revision. Incrementing at the beginning instead would miss
-// a truncation that was already running when the read began.
+// A reader notes the revision before it reads. If it finds an invalid batch, it takes Log.mu, which
+// waits for any running truncation to end. It treats the batch as damaged only if the revision is
+// still the same.
+//
+// A truncation must increment the revision at its end, not at its start. Otherwise a read that
+// began during the truncation would see no change.
 
 // revision counts the finished truncations and repairs of a log.
 type revision int64
@@ -34,8 +37,9 @@ func (l *Log) rewrittenSince(seen revision) bool {
 	return l.revision() != seen
 }
 
-// addDamage adds a damaged range to its segment. Errors: errGone; errReadAgain if the range is
-// known, or may have changed.
+// addDamage records the damaged range d in segment s. It returns errGone if the segment was removed
+// or the log is unusable. It returns errReadAgain if the damage is already recorded, or if the log
+// has changed since the caller read it.
 func (l *Log) addDamage(s *segment, d *Damage, seen revision) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

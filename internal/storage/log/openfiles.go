@@ -129,9 +129,9 @@ func (l Maintenance) Sweep() *IdleFile {
 // Close closes the file, unless it contains records that are not durable. It does nothing if f is
 // nil.
 //
-// Pass synced=true if the whole disk has been synced since Sweep returned f. Otherwise Close
-// flushes the log first. A flush after closing could miss a write error, because the kernel
-// reliably reports one only to descriptors that were open when it happened.
+// Pass synced=true if the whole disk has been synced since Sweep returned f. If synced is false,
+// Close flushes the log first. The flush cannot be left for later, because the kernel reliably
+// reports a write error only to descriptors that were open when the error happened.
 func (f *IdleFile) Close(synced bool) error {
 	if f == nil {
 		return nil

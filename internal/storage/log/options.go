@@ -51,8 +51,8 @@ type Options struct {
 	PagesLost bool
 
 	// Tiered is true if the broker has tiered storage. The log start offset may then lie below the
-	// first local segment. This holds even without the file gregor-remote-part, which logs written
-	// by Apache Kafka lack.
+	// first local segment. Open accepts such an offset even if the log lacks the marker file
+	// gregor-remote-part, because Apache Kafka does not write that file.
 	Tiered bool
 
 	ProducerExpirationMs int64 // producer.id.expiration.ms; the default is one day
@@ -85,8 +85,8 @@ type Options struct {
 	// once.
 	Damaged func(l *Log)
 
-	// Unconfirmed is true if records above HighWatermark may be committed, despite a clean
-	// shutdown.
+	// Unconfirmed is true if HighWatermark may be too low even after a clean shutdown. Records
+	// above it may then be committed.
 	Unconfirmed bool
 	// MustExist makes Open return ErrNoLog instead of creating a missing directory.
 	MustExist bool
@@ -118,7 +118,7 @@ type Options struct {
 	// Watchdog monitors the log's disk. It may be nil.
 	Watchdog *vfs.Watchdog
 	// NoteID records the topic id of a log that was never flushed. It returns a function that makes
-	// the id durable, which the log calls before its first append. NoteID may be nil.
+	// the id durable. The log calls that function before its first append. NoteID may be nil.
 	NoteID func(topicID [16]byte) (sync func() error)
 
 	// InTurn runs read-heavy work in the background, one function at a time per disk. If it is nil,

@@ -15,8 +15,9 @@ import (
 
 // abortedForRead returns the aborted transactions for a read of [from, to) within one segment.
 //
-// A transaction index must be verified before it is used. To avoid that wait, abortedForRead scans
-// the log for the commit and abort markers instead. It waits only if the markers are too far away.
+// It uses the transaction indexes if they are already verified. Verifying an index is slow, so
+// otherwise it scans the log for the commit and abort markers. Only if the markers are too far away
+// does it wait for the verification.
 //
 // It returns an *undecidedError if corruption hides the outcome of a transaction.
 func (l *Log) abortedForRead(list []*segment, from, to int64) ([]logfile.AbortedTxn, error) {
@@ -88,14 +89,14 @@ func (l *Log) indexedAborts(list []*segment, from, to int64, transactional bool,
 	return txns, nil
 }
 
-// nextWithMarkers skips segments in the search for commit and abort markers. Only transactions that
-// began below the given offset matter. It returns the index of the first segment from list[i] on
-// that may contain such a marker, or len(list).
+// nextWithMarkers speeds up the search for the commit and abort markers of transactions that began
+// below the given offset. It returns the index of the first segment from list[i] on that may
+// contain one of these markers, or len(list).
 //
-// Each segment's producer snapshot lists the transactions that are open at its start, and has a
-// checksum. If two snapshots past the offset list the same relevant transactions, none ended in
-// between, so those segments are skipped. Nothing is skipped without this proof. A lost snapshot
-// therefore costs time, but never hides a marker.
+// A segment's producer snapshot lists the transactions that are open at the segment's start. If the
+// same relevant transactions are open in two snapshots, none of them ended in between. Only then
+// are the segments in between skipped. So a missing or corrupt snapshot costs time, but never hides
+// a marker.
 func (l *Log) nextWithMarkers(list []*segment, i int, offset int64) int {
 	if i == len(list) || list[i].base < offset {
 		return i
@@ -128,7 +129,7 @@ type openTxns struct {
 }
 
 // openAtBase returns the first offsets of the transactions that are open at the start of segment s.
-// It includes only offsets that are less than the below argument.
+// It omits transactions that begin at or after the given offset.
 func (l *Log) openAtBase(s *segment, below int64) (firstOffsets []int64, known bool) {
 	open := s.openTxns.Load()
 	if open == nil {
@@ -194,8 +195,9 @@ func (m *markerSearch) run(l *Log, list []*segment) error {
 	return nil
 }
 
-// endAt returns the result of a search for markers that could not continue past the damaged range
-// d.
+// endAt ends a search for transaction markers that has run into the damaged range d. It returns the
+// aborted transactions found so far, or an undecidedError if the damage may hide a marker that is
+// needed.
 func (m *markerSearch) endAt(d *Damage) ([]logfile.AbortedTxn, error) {
 	undecided := min(d.Offset, m.producers.FirstOpen())
 	if undecided < m.to {

@@ -90,9 +90,10 @@ func (s Slice) Bytes() ([]byte, error) {
 	return b[:n], err
 }
 
-// WriteTo writes the range. To a socket it uses sendfile if the system has it: then the bytes are
-// not copied through this process. It neither uses nor moves the file's own position, because the
-// file is shared. Error: io.ErrUnexpectedEOF if the log was truncated meanwhile.
+// WriteTo writes the slice's batches to w. If w is a socket, it uses sendfile where available, so
+// that the bytes are not copied through this process. It neither uses nor moves the file position,
+// because the file is shared. It returns io.ErrUnexpectedEOF if a truncation of the log has removed
+// some of the bytes.
 func (s Slice) WriteTo(w io.Writer) (int64, error) {
 	if s.n == 0 {
 		return 0, nil

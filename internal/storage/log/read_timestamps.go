@@ -47,8 +47,8 @@ func (l *Log) OffsetForTimestamp(ts int64) (offset, timestamp int64, leaderEpoch
 // the log is empty.
 func (l *Log) MaxTimestampOffset() (offset, timestamp int64, leaderEpoch int32, err error) {
 	found, err := l.search(func(totals *sealedTotals) (timestampOffset, error) {
-		// Among the sealed segments, only the first one with the largest timestamp needs to be
-		// searched, unless that record has been deleted.
+		// Search only one of the sealed segments: the first that contains their largest timestamp.
+		// The others are needed only if the record with that timestamp has been deleted.
 		list := *totals.of
 		known, largestMs := totals.olderThan(math.MaxInt64)
 		if largestMs >= 0 {

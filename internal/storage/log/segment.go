@@ -420,9 +420,9 @@ func (s *segment) acquireAt(offset int64) (f *segmentFile, position int64, err e
 	return f, s.idx.Lookup(offset - s.base), err
 }
 
-// headersNear passes the batch headers around an offset to the do function. It starts at the last
-// index entry at or before the offset. It stops when the file position reaches limit, or when the
-// function returns false. It returns the position at which it stopped.
+// headersNear passes batch headers to the callback, starting at the last index entry at or before
+// the given offset. It stops when the file position reaches limit, or when the callback returns
+// false. It returns the position at which it stopped.
 func (s *segment) headersNear(offset, limit int64, do func(record.Batch) bool) (int64, error) {
 	f, position, err := s.acquireAt(offset)
 	if err != nil {

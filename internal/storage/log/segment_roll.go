@@ -113,11 +113,12 @@ func (l *Log) syncFirstName() error {
 // directory.
 const onlyNames = 0
 
-// prepareRoll starts a background sync of a new log's directory when its first segment is one
-// eighth full, unless the log was already flushed. Otherwise the first roll would do that sync, and
-// block appends for hundreds of milliseconds on a busy disk.
+// prepareRoll syncs a new log's directory in the background, ahead of the first roll. Otherwise the
+// roll would have to sync it, and would block appends for hundreds of milliseconds on a busy disk.
+// The sync starts when the first segment becomes one eighth full, unless the log was already
+// flushed.
 //
-// The before argument is the segment's size before the last append. mu is held.
+// The second argument is the segment's size before the last append. mu is held.
 func (l *Log) prepareRoll(s *segment, before int64, cfg *Config) {
 	if mark := int64(cfg.SegmentBytes / 8); before < mark && s.written >= mark && l.flush.neverFlushed.Load() && l.o.Flusher != nil {
 		l.o.Flusher(l, onlyNames)
@@ -136,9 +137,9 @@ func (l *Log) syncFirstNameEarly() error {
 	return nil
 }
 
-// trimForRoll removes the preallocated zeros from the end of the old segment. If all its records
-// are already flushed, it also syncs the file. Recovery would skip that segment after the roll, and
-// so would not remove the zeros.
+// trimForRoll removes the preallocated zeros from the end of the old segment. If all of the
+// segment's records are already flushed, trimForRoll also syncs the file. Without the sync, a crash
+// could bring the zeros back for good, because recovery skips flushed segments.
 func (l *Log) trimForRoll(old *segment, base int64) error {
 	if trimmed, err := old.trim(); err != nil || !trimmed || l.flush.point.Load() < base {
 		return err

@@ -52,8 +52,9 @@ func (d *directory) open(path string) (vfs.File, int64, error) {
 	if err != nil && !isMissing(err) {
 		return nil, 0, err
 	}
-	// The root is checked after the file, so that an object is never reported as missing because a
-	// mount went away in between.
+	// The file may seem to be missing only because the store's root directory was unmounted. Check
+	// the root after the file, because an earlier check would miss an unmount between the two
+	// steps.
 	if err := d.checkRoot(); err != nil {
 		return nil, 0, err
 	}
@@ -150,8 +151,8 @@ func (d *directory) walk(ctx context.Context, prefix string, visit func(Object) 
 	return nil
 }
 
-// readDir returns the files of a directory that begin with prefix, and the directories in it that
-// can have such files.
+// readDir lists one directory. It returns the files whose object keys begin with prefix, and the
+// subdirectories that could contain matching files.
 func (d *directory) readDir(dirKey, prefix string) ([]Object, error) {
 	dir := filepath.Join(d.root, filepath.FromSlash(dirKey))
 	entries, err := d.fs.ReadDir(dir)

@@ -2,8 +2,10 @@ package replica
 
 import "slices"
 
-// ack is a request that waits until the high watermark (acks=all), the flushed log end (acks=1) or
-// the replicas' log start (DeleteRecords) reaches an offset.
+// ack is a request that waits until one of these positions reaches an offset:
+//   - The high watermark, for a Produce with acks=all.
+//   - The flushed end of the log, for a Produce with acks=1.
+//   - The replicas' log start offset, for a DeleteRecords.
 type ack struct {
 	id     uint64
 	offset int64 // the offset that the request waits for

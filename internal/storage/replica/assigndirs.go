@@ -47,16 +47,16 @@ func (m *Manager) place(p *Partition, mp *metadata.Partition) {
 		return
 	}
 	if target := p.switchingTo.Load(); target != nil && target.id == mp.Dir(m.o.NodeID) {
-		// The replica is moving to a log directory whose disk has hung during the last step. The
-		// broker has deliberately told the controller that the replica is already there, so that
-		// another leader is elected (see reportStuckSwitch). Do not undo that report.
+		// The replica was about to finish a move to another log directory when the target disk
+		// hung. To get another leader elected, the broker has told the controller that the replica
+		// is already on the hung disk (see reportStuckSwitch). Do not undo that report.
 		m.placements.confirm(p.key(), target.id)
 		return
 	}
 	if m.awaitsLeader(p, l, mp) {
 		// The replica's log was lost, and this log is its empty replacement. Do not report the new
-		// directory yet. The controller must consider the replica lost until a leader has answered
-		// its first fetch.
+		// directory to the controller yet. The controller must consider the replica lost until the
+		// replica has received its first fetch response from a leader.
 		m.placements.confirm(p.key(), mp.Dir(m.o.NodeID))
 		return
 	}
@@ -100,8 +100,8 @@ func (ps *placements) forget(key ident.TopicIDPartition) {
 	delete(ps.want, key)
 }
 
-// due returns when a failed request may be retried, or the zero time if no placement waits for a
-// retry.
+// due returns when a failed AssignReplicasToDirs request may be retried, or the zero time if there
+// is nothing to retry.
 func (ps *placements) due() time.Time {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -158,9 +158,9 @@ func placementRequest(broker int32, epoch int64, asked map[ident.TopicIDPartitio
 // requests.
 const dirsSubject = "log directories"
 
-// answered handles the response to AssignReplicasToDirs. A replica's assignment leaves the queue if
-// the controller has accepted it. It also leaves if the controller no longer knows the replica,
-// because this broker will then soon lose the replica too. All other assignments are retried.
+// answered handles the response to AssignReplicasToDirs. It removes the assignments that the
+// controller has accepted from the queue. It also removes those of replicas that the controller no
+// longer knows, which this broker will soon delete. All other assignments are retried.
 func (ps *placements) answered(asked map[ident.TopicIDPartition]metadata.UUID, resp *kmsg.AssignReplicasToDirsResponse, err error) {
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)

@@ -16,7 +16,7 @@ var (
 	ErrFencedEpoch = errors.New("leader epoch is older than the partition's")
 	// ErrUnknownEpoch: the caller's leader epoch is newer than ours (UNKNOWN_LEADER_EPOCH).
 	ErrUnknownEpoch = errors.New("leader epoch is newer than the partition's")
-	// ErrNotEnoughReplicas: fewer in sync than min.insync.replicas; nothing was written
+	// ErrNotEnoughReplicas: the ISR is smaller than min.insync.replicas, so nothing was written
 	// (NOT_ENOUGH_REPLICAS).
 	ErrNotEnoughReplicas = errors.New("fewer in-sync replicas than min.insync.replicas")
 	// ErrNotEnoughReplicasAfterAppend: the records were written and committed, but the ISR is now
@@ -39,8 +39,8 @@ var (
 	// ErrTierUnavailable: remote records exist, and cannot be read now. Clients must get an error
 	// after which they try again.
 	ErrTierUnavailable = errors.New("the remote tier is not available")
-	// ErrNeedsTier: the answer needs the remote tier, so the caller must use
-	// [Partition.ListOffsetWaiting]. No client gets it.
+	// ErrNeedsTier: an offset lookup needs the remote store, so the caller must use
+	// [Partition.ListOffsetWaiting]. This error is never sent to a client.
 	ErrNeedsTier = errors.New("the remote tier must be asked")
 )
 

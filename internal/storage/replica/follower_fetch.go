@@ -78,9 +78,9 @@ func (f *follower) FetchDelay(offset, leaderHW int64) time.Duration {
 	if f.awaitsDisk(offset, leaderHW) {
 		return syncPoll
 	}
-	// The throttle must not pause a member of the ISR, because requests with acks=all wait for its
-	// fetch. Until the leader has sent its high watermark, only the metadata shows whether the
-	// replica lags.
+	// Throttle only a lagging replica, because producers with acks=all wait for the fetches of
+	// in-sync replicas. A replica lags if it is behind the leader's high watermark. While that is
+	// unknown, the replica counts as lagging if the metadata shows it outside the ISR.
 	if leaderHW == fetcher.UnknownHighWatermark {
 		return f.throttled(!f.p.inISR.Load())
 	}

@@ -8,16 +8,16 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// When a follower dies, the controller removes it from the ISR, and records that as a
-// metadata.Departure. The leader may have died at the same time. In that case the follower still
-// has all committed records, and may lead when it returns.
+// When a follower dies, the controller removes it from the ISR, and records a metadata.Departure.
+// If the leader has died at the same time, the follower still has all committed records, and may
+// lead when it returns. The controller assumes this until the leader tells it otherwise.
 //
-// So a leader that is alive must tell the controller before it commits anything without that
-// follower. It sends AlterPartition with its unchanged ISR, and waits until the controller has
-// marked the follower as Behind.
+// So before the leader commits anything without that follower, it sends AlterPartition with the
+// unchanged ISR. It then waits until the controller has recorded that the follower may lack
+// committed records (Departure.Behind).
 //
-// Each such request also carries an upper bound of the committed offsets. From that, the controller
-// learns which records a replica had when it left.
+// The request also carries an upper bound of the committed offsets. The bound tells the controller
+// which records the follower had when it left the ISR.
 
 // departures tracks what a leader still has to report to the controller about the replicas that
 // have left the ISR. leader.mu guards it.
@@ -31,9 +31,9 @@ type departures struct {
 	// lacksEnd is set if a replica has left the ISR, and the controller does not know yet up to
 	// which offset that replica has the committed records.
 	lacksEnd bool
-	// answered is set if the leader has announced that it will commit without the replicas that
-	// left the ISR, and the controller has agreed without writing a metadata record. Such a
-	// controller does not track these replicas.
+	// answered is set if the controller turns out not to track the replicas that have left the ISR.
+	// The leader concludes this when it announces that it will commit without them, and the
+	// controller agrees without writing a metadata record.
 	answered bool
 	// askAt is the earliest time for the next AlterPartition request that leaves the ISR unchanged.
 	askAt time.Time
@@ -57,13 +57,13 @@ func departuresOf(mp *metadata.Partition) departures {
 // assumes that a replica which has left the ISR has all committed records.
 func (ds *departures) holdCommits() bool { return ds.unmarked && !ds.answered }
 
-// inheritedEnd returns how far the high watermark may advance although the ISR is smaller than
-// min.insync.replicas. This exception covers only records of earlier leader epochs. The result is
-// -1 if some follower has not fetched yet. ld.mu is held.
+// inheritedEnd returns how far the high watermark may advance while the ISR is smaller than
+// min.insync.replicas. It may then advance only over records of earlier leader epochs. The result
+// is -1 if some follower has not fetched yet. ld.mu is held.
 //
-// The exception is needed because the stored high watermark may be too low after a crash. Records
-// above it are neither tiered nor deleted, so a follower with a full disk would never get the space
-// to catch up.
+// After a crash, the stored high watermark may be too low. Records above it are neither tiered nor
+// deleted. If the high watermark could not advance, a follower with a full disk would never free
+// the space that it needs to rejoin the ISR.
 func (ld *leader) inheritedEnd() int64 {
 	end := ld.start
 	// Every replica must have the records, not only the ISR, because any replica may be elected.
@@ -96,10 +96,10 @@ func (ld *leader) inheritedEnd() int64 {
 	return end
 }
 
-// endInLog returns the offset up to which a replica that has left the ISR has the same records as
-// this log. That may be below the end offset in d: the replica may have uncommitted records of a
-// former leader, which this log has replaced. endInLog does not call Log.EndOffsetForEpoch, because
-// that could read the disk while ld.mu is held.
+// endInLog returns the offset up to which the leader's log matches the log of a replica that has
+// left the ISR. The result may be below the replica's end offset in d, because the replica may have
+// uncommitted records of a former leader. endInLog avoids Log.EndOffsetForEpoch, which could read
+// the disk while ld.mu is held.
 func (ld *leader) endInLog(d metadata.Departure) int64 {
 	last := d.LastEpoch
 	if last < 0 {
@@ -130,9 +130,9 @@ func (ld *leader) reportProgress(now time.Time, todo *effects) {
 }
 
 // progress returns an upper bound of the committed offsets, which the leader sends with
-// AlterPartition. The high watermark alone is not enough, because a new leader's may be too low. So
-// the bound is at least the start of this leader's epoch: earlier leaders have committed nothing
-// beyond it. ld.mu is held.
+// AlterPartition. The bound is the larger of the high watermark and the start offset of this
+// leader's epoch. A new leader's high watermark may be too low, but earlier leaders cannot have
+// committed anything beyond that start offset. ld.mu is held.
 func (ld *leader) progress(isr []int32) logreport.Progress {
 	end := max(ld.log.Load().HighWatermark(), ld.start)
 	return logreport.Progress{EndOffset: end, LastEpoch: ld.log.Load().EpochForOffset(end - 1), Commits: len(isr) >= ld.minISR()}

@@ -34,9 +34,11 @@ func (m *Manager) noteForReport(p *Partition, mp *metadata.Partition) {
 }
 
 // leadsWhenUnfenced reports whether the controller will elect this replica without being told where
-// its log ends. That requires that it is the partition's only replica, and that the metadata lists
-// it as having all committed records or as the last leader. So a single-broker cluster need not
-// report its logs when it starts or stops.
+// its log ends. This spares a single-broker cluster from reporting its logs when it starts or
+// stops. All of these must hold:
+//   - This broker is fenced or shutting down.
+//   - The partition has no other replica.
+//   - The metadata lists the replica in the ISR, in the ELR, or as the last leader.
 func (m *Manager) leadsWhenUnfenced(mp *metadata.Partition) bool {
 	self := m.broker(m.o.NodeID)
 	inactive := self != nil && (self.Fenced || self.ShuttingDown)
@@ -92,8 +94,8 @@ func latestEpochs(l *log.Log, end int64) [logreport.MaxEpochs]logreport.EpochSta
 }
 
 // maxProducerIDGap is how far a producer id in a log may lie above the known ids, and still be
-// treated as allocated by a controller. A client can write any id, and must not be able to exhaust
-// the id space that way.
+// treated as allocated by a controller. New ids continue above the allocated ones. So without this
+// limit, a client could exhaust the ids by writing a batch with a huge producer id.
 const maxProducerIDGap = 1 << 36
 
 // unknownProducerIDs looks for producer ids that are in use, although the metadata does not show

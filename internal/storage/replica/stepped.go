@@ -12,8 +12,8 @@ import (
 
 // This file lets a simulation run a Manager without goroutines and connections (see
 // Options.Inline). The simulation collects the fetch requests of one Manager, passes them to other
-// Managers, and hands the responses back. ISR changes are sent through Options.Alter when it calls
-// Tick.
+// Managers, and hands the responses back. When the simulation calls Tick, the Manager sends its ISR
+// changes through Options.Alter.
 
 // Remotes lists the brokers that this one fetches from, or has fetched from.
 func (m *Manager) Remotes() []int32 { return m.fetchers.Leaders() }

@@ -42,9 +42,9 @@ type Opening struct {
 
 // Verify asks the transaction coordinator whether the partition of each batch belongs to the
 // producer's open transaction. It passes the result to the batch's Append callback. All batches
-// must have the same producer epoch of transactionalID.
+// must belong to transactionalID, and have the same producer epoch.
 //
-// Verify sends at most one request. It leaves out the partitions that are already being verified.
+// Verify sends at most one request, which omits the partitions that are already being verified.
 func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 	if m.o.Verify == nil || !add && m.o.Verified != nil && !m.o.Verified() {
 		for i := range batches {
@@ -94,13 +94,14 @@ func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 	})
 }
 
-// holdBehind calls holdOpening, which appends the batch or queues it until the transaction
-// coordinator has verified it. In addition, it keeps a hung disk from blocking other partitions.
+// holdBehind is like holdOpening, which appends the batch or queues it until the transaction
+// coordinator has verified it. In addition, holdBehind keeps a hung disk from blocking other
+// partitions.
 //
-// The earlier argument has the queues in which previous batches of the same request wait. Their
-// verification is sent only after this call returns. So if this partition's disk hangs, holdBehind
-// fails these batches and clears the list. Otherwise the producer's retries would queue behind
-// them, and hang even on healthy disks.
+// Earlier batches of the same Produce request wait in the given queues. The caller asks the
+// coordinator about them only after holdBehind returns. If this partition's disk hangs, they would
+// wait indefinitely, and so would the producer's retries behind them. So holdBehind then fails the
+// earlier batches, and clears the list of queues.
 func (o *Opening) holdBehind(earlier *[]*heldQueue, add bool) (q *heldQueue, err error) {
 	returned := make(chan struct{})
 	ended := o.Partition.awaitDisk(func() {
@@ -162,10 +163,12 @@ func (p *Partition) hold(o *Opening, add bool) (*heldQueue, error) {
 		return nil, err
 	}
 	if q := p.held.queues[key]; q != nil && (guard == q.guard || guard == 0) {
-		// Earlier batches of this transaction are still queued, so this batch must follow them. If
-		// the verification guard is the same, they wait for the coordinator. If it is 0, the
-		// transaction is open and they are being written. Any other guard belongs to the producer's
-		// next transaction in the same epoch, which gets a new queue below.
+		// Earlier batches of this transaction are still queued, so this batch must follow them. The
+		// verification guard (KIP-890) shows that it is the same transaction:
+		//   - If it equals the queue's guard, the queued batches wait for the coordinator.
+		//   - If it is 0, the transaction is open, and the queued batches are being written.
+		//
+		// Any other guard belongs to the producer's next transaction, which gets a new queue below.
 		q.waiting = append(q.waiting, o.Append)
 		p.held.mu.Unlock()
 		return nil, nil

@@ -15,14 +15,15 @@ import (
 const writerTimeout = 4 * owner.DefaultLease
 
 // challengeOwner makes sure that the checked cluster is not a clone of the cluster that owns the
-// remote store. A clone does not know the original's newest segments, so they would be deleted as
-// orphans.
+// remote store. A clone does not know the owner's newest segments, so checking a clone would delete
+// them as orphans.
 //
-// It asks the owner's brokers to write a new ownership token. A clone does not have that token, so
-// it fails either this call or the next checkOwner.
+// Through the store, challengeOwner asks the owner's brokers to write a new token: a random record
+// in their __remote_log_metadata. A clone lacks that record, so either this call or the next
+// checkOwner fails.
 //
-// Getting no answer is an error, because the original cluster may just be stopped. The exception is
-// a cluster whose release is too old to answer.
+// If no broker reacts, challengeOwner returns an error, because the owner may just be stopped. The
+// exception is a checked cluster whose release is too old to react.
 func (c *Check) challengeOwner(ctx context.Context) error {
 	deadline := time.Now().Add(writerTimeout)
 	for {
@@ -42,10 +43,11 @@ func (c *Check) challengeOwner(ctx context.Context) error {
 	}
 }
 
-// checkRolledBack checks that the cluster is not a clone of the cluster that owns the remote store.
-// It is used after a downgrade to a release that does not renew the ownership token. The token then
-// proves nothing, because a clone made since the downgrade has it too. Instead, the newest segments
-// in the store are compared with the cluster's remote segment metadata.
+// checkRolledBack checks that a downgraded cluster owns the remote store, and is not a clone of the
+// owner. It compares the newest segments in the store with the cluster's remote segment metadata.
+//
+// Normally a cluster proves its ownership with a token that its brokers renew. Older releases do
+// not renew the token, so a clone made since the downgrade has the same one.
 func (c *Check) checkRolledBack(ctx context.Context) error {
 	claim, err := owner.Read(ctx, c.bucket.Store(), c.Prefix)
 	if err != nil || !claim.HadWriters() {

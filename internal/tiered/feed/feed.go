@@ -83,8 +83,9 @@ type Feed struct {
 	saveDue      chan struct{}
 	problems     health.Board
 	stopWatching func()
-	// tokenHome selects the partition of __remote_log_metadata to which the next catalog.Token is
-	// written. It is taken modulo the partition count, and advances when a write fails.
+	// tokenHome selects the partition of __remote_log_metadata for the next catalog.Token, a no-op
+	// record that serves to detect clones of the cluster. The value is taken modulo the partition
+	// count, and is incremented when a write fails.
 	tokenHome atomic.Int32
 
 	// mu guards the fields below and the shards. No other lock is acquired while it is held.
@@ -146,8 +147,9 @@ func (f *Feed) View(p tiered.Partition) (catalog.View, error) {
 	return s.state.View(p), nil
 }
 
-// Reachable returns an error while the catalog partition responsible for p has no leader or cannot
-// be fetched. Sync and writes would block in that case. Reachable itself never blocks.
+// Reachable checks the partition of __remote_log_metadata that holds the records about p. It
+// returns an error if that partition has no leader or cannot be fetched, in which case Sync and
+// writes would block. Reachable itself never blocks.
 func (f *Feed) Reachable(p tiered.Partition) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -158,8 +160,8 @@ func (f *Feed) Reachable(p tiered.Partition) error {
 	return fmt.Errorf("%s is not available: %w", s.name(), s.failure)
 }
 
-// shardOf returns the shard that stores the records about p, or nil while the topic does not exist.
-// The caller holds mu.
+// shardOf returns the state of the __remote_log_metadata partition that stores the records about p.
+// It returns nil while __remote_log_metadata does not exist. The caller holds mu.
 func (f *Feed) shardOf(p tiered.Partition) *shard {
 	if len(f.shards) == 0 {
 		return nil

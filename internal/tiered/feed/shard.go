@@ -156,12 +156,12 @@ func (f *Feed) decode(s *shard, b record.Batch) (records []catalog.Record, skipp
 	return records, skipped, firstErr
 }
 
-// publish is called after records were read from a partition of __remote_log_metadata, and verified
-// against its leader's log. It wakes the goroutines that wait for them, and announces which data
-// partitions have changed remote segments.
+// publish is called after this broker has read and verified records from s, a partition of
+// __remote_log_metadata. It wakes the goroutines that wait for the records. It also announces each
+// data partition whose list of remote segments has changed.
 //
-// The end argument is a recent end offset of the leader's log. Once reading has reached it, the
-// partition counts as loaded.
+// The end argument is a recent log end offset of the leader of s. Once the broker has read that
+// far, s counts as loaded.
 func (f *Feed) publish(s *shard, end int64, changed changes) {
 	becameLoaded := !s.loaded && s.position >= end
 	partitions := slices.Collect(maps.Keys(changed))
@@ -242,9 +242,10 @@ func (f *Feed) settleMissed(s *shard) (again bool) {
 			"records about remote segments were deleted before this broker read them; it does not know the segments that they added",
 			"partition", s.name(), "from", missed.from, "to", missed.to)
 	case missed.from > 0:
-		// The missed records were deleted on purpose. They may have said that segments which this
-		// broker still lists are gone. The remaining records describe all existing segments, so
-		// discard the list and read the partition again.
+		// The records that this broker missed were deleted on purpose. Some of them may have
+		// announced the deletion of a remote segment, so this broker's list of segments may be
+		// outdated. Discard the list and read the partition again. Its remaining records describe
+		// all existing segments.
 		f.forget(s)
 		return true
 	}

@@ -36,8 +36,9 @@ func (g *Guard) checkUntilPassed(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		// A bucket prefix without an owner is no problem at first. One broker registers the cluster
-		// as the owner, and it may come last in the rolling restart that enables tiered storage.
+		// At first it is normal that no cluster owns the bucket prefix. Only one of the brokers
+		// registers the cluster as the owner. In the rolling restart that enables tiered storage,
+		// that broker may come last.
 		isEarly := errors.Is(err, ErrNotYet) && (time.Since(began) < claimWarningDelay || !g.Needed())
 		if err == nil || isForeign(err) || isEarly || errors.Is(err, ErrClusterUnknown) {
 			g.Board.Clear(health.RemoteStoreUnusable, "")

@@ -54,9 +54,9 @@ var (
 	ErrBehind error = &specialError{
 		ErrNotOwner, "the store has gone on without this cluster, which is a copy, or has lost its newest state",
 	}
-	// ErrWaiting means that the broker may not write yet, because it is still checking whether
-	// other brokers with its cluster's ids use the store. The wait ends without an operator. It
-	// wraps ErrNotYet.
+	// ErrWaiting means that the broker may not write to the store yet. It is still checking whether
+	// a clone of its cluster, with the same ids, uses the store. The wait ends by itself.
+	// ErrWaiting wraps ErrNotYet.
 	ErrWaiting error = &specialError{ErrNotYet, "this broker waits to see whether other brokers with the ids of its cluster use the store"}
 
 	errNotAdmitted error = &specialError{ErrBehind, "the brokers that write to the store do not know this one, which may be a copy"}
@@ -127,8 +127,8 @@ func (c Claim) HasWriters() bool {
 }
 
 // HadWriters reports whether gregor/owner.json lists any broker process that has or had write
-// access. If a tool or an older release wrote the object, that is false until the first broker adds
-// itself.
+// access. Tools and older releases write gregor/owner.json without this list, so the result is
+// false until the first broker adds itself.
 func (c Claim) HadWriters() bool { return len(c.writers) > 0 }
 
 // HasApplicants reports whether a process has requested write access, and is waiting to be admitted
@@ -221,13 +221,14 @@ func write(ctx context.Context, store objstore.Store, prefix string, claim Claim
 	return nil
 }
 
-// Replace makes the given cluster the owner of a prefix of the store. It overwrites
-// gregor/owner.json, unless that has changed since the old argument was read. The token must
-// identify a record in the new owner's __remote_log_metadata. Replace returns the object's
-// resulting content, even with ErrNotOwner.
+// Replace makes the given cluster the owner of a prefix of the store, by overwriting
+// gregor/owner.json. The caller passes the content that it has read earlier, and nothing is written
+// if the object has changed since. The token must identify a record in the new owner's
+// __remote_log_metadata. Replace returns the object's resulting content, even if the error is
+// ErrNotOwner.
 //
-// The former owner's brokers may not notice the change until old.Lease has passed, and may begin
-// writes and deletions until then. So the new object keeps the same Lease.
+// The new content keeps old.Lease, which says how long the former owner's brokers may take to
+// notice the change. Until then they may still begin writes and deletions.
 func Replace(ctx context.Context, store objstore.Store, prefix string, old Claim, cluster Cluster, token catalog.Token) (Claim, error) {
 	wanted := Claim{Cluster: cluster, Since: time.Now(), Lease: old.Lease, Version: old.Version, Token: token, revision: old.revision}
 	wanted.moved = wanted.Since

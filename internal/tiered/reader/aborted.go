@@ -11,9 +11,10 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// laterAborts caches the search for abort markers that end a segment's transactions in later remote
-// segments. Each read resumes the search where the previous read stopped, so the later segments are
-// visited once, and need not all fit into the cache.
+// laterAborts is the cached state of a search for abort markers. A transaction that is open at the
+// end of a remote segment has its marker in a later segment. Each read of the first segment resumes
+// the search where the previous read stopped. So each later segment is visited once, and they need
+// not all fit into the cache.
 type laterAborts struct {
 	txns   []logfile.AbortedTxn // aborted transactions that begin below from; never modified in place
 	from   int64                // end offset of the segment
@@ -76,8 +77,8 @@ func (r *Reader) abortedIn(rd *read, c *contents, end int64, undecided bool) ([]
 // searchLater searches later remote segments for abort markers. It stops when all transactions that
 // begin below end have ended, or at the local log start.
 func (r *Reader) searchLater(rd *read, later *laterAborts, end int64) (log.Pending, error) {
-	// Read the local start before taking the view. A segment is in the catalog before it is deleted
-	// locally, so the view then covers all offsets below localStart.
+	// Read the local log start offset before the list of remote segments. A segment is listed as
+	// remote before it is deleted locally, so the list then covers all offsets below localStart.
 	localStart := rd.log.LocalStartOffset()
 	if later.stable >= end || later.upTo >= localStart {
 		return nil, nil
@@ -137,8 +138,9 @@ func (l *laterAborts) add(index []logfile.AbortedTxn) {
 }
 
 // markersBetween returns the entries of a transaction index whose markers are in [from, end). The
-// bounds matter because a segment may overlap the previous segment, and may end with records of an
-// abandoned history.
+// lower bound is needed because a remote segment may overlap the previous one. The upper bound is
+// needed because the segment may end with records that are no longer part of the log, as after an
+// unclean election.
 func markersBetween(index []logfile.AbortedTxn, from, end int64) []logfile.AbortedTxn {
 	index = index[:sort.Search(len(index), func(i int) bool { return index[i].LastOffset >= end })]
 	return index[sort.Search(len(index), func(i int) bool { return index[i].LastOffset >= from }):]

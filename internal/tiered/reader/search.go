@@ -20,11 +20,11 @@ type timeSearch struct {
 }
 
 // OffsetForTimestamp returns the offset, timestamp and leader epoch of the first remote record at
-// or after timestamp. It searches from the log start to the local start, and returns offset -1 if
-// no record matches. It fails if the record may be in an unreadable segment.
+// or after timestamp. It searches from the log start offset to the local log start offset, and
+// returns offset -1 if no record matches. It fails if the record may be in an unreadable segment.
 //
-// If ctx has already ended, it consults only the catalog, which is enough for a timestamp after all
-// remote records.
+// If ctx has already ended, it consults only the metadata of the remote segments. It can then still
+// answer for a timestamp that is later than all remote records.
 func (r *Reader) OffsetForTimestamp(ctx context.Context, l tiered.Log, timestamp int64) (offset, found int64, epoch int32, err error) {
 	search := &timeSearch{timestamp: timestamp, offset: -1, found: -1, epoch: -1}
 	for {

@@ -67,10 +67,12 @@ func (c *candidate) wasDeleted(b *backup.Backup) bool {
 	return c.modified.Add(clockSlack).Before(b.CompleteAt)
 }
 
-// isLocal reports whether the topic had no tiered storage. The metadata backup may say that it had
-// none although the store contains segments of it. Then tiering was presumably enabled after the
-// backup, and the result is false. The exception is a backup whose settings show that tiering had
-// been switched off.
+// isLocal reports whether the topic had no tiered storage. The metadata backup must say so, and one
+// of these must hold:
+//   - The remote store has no segments of the topic.
+//   - The segments are older than the backup, whose settings show that tiering was switched off.
+//
+// Any other segments suggest that tiering was enabled after the backup.
 func (c *candidate) isLocal() bool {
 	if c.saved == nil || c.saved.Tiered {
 		return false

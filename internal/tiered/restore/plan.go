@@ -34,8 +34,8 @@ type Options struct {
 	// partition's log if the remote store has diverging ones. The zero value selects the latest
 	// state.
 	At time.Time
-	// Latest confirms that the user wants the latest state, even if the old cluster had lost data
-	// before.
+	// Latest confirms that the user wants to restore the latest state, even if the old cluster had
+	// recently lost data that an earlier state still contains.
 	Latest bool
 
 	// ReadOnly leaves the ownership of the remote store's key prefix unchanged, so this cluster
@@ -91,8 +91,8 @@ type Schemas struct {
 	SkippedTo int32 `json:"newIdsAbove,omitempty"`
 
 	history *history
-	// skips are appended after the restored records. They reserve the schema ids that the old
-	// cluster may have assigned since the backup.
+	// skips are records that reserve the schema ids which the old cluster may have assigned since
+	// the backup. They are appended to the schemas topic after the restored records.
 	skips  []subjects.Record
 	losses []*backup.Loss
 	from   int64           // current end offset of the topic in the cluster
@@ -144,8 +144,8 @@ type Partition struct {
 	// Missing is the number of offsets after End that the partition had at the last backup, or
 	// Unknown. What was produced after that backup is missing too.
 	Missing int64 `json:"missingOffsets"`
-	// MissingBefore is the number of offsets before Start that the partition had at the last
-	// backup. Retention may have deleted them since.
+	// MissingBefore counts the offsets below Start that the partition still had at the last backup.
+	// Retention may have deleted their records after that backup.
 	MissingBefore int64 `json:"missingOffsetsBefore"`
 	// Gaps are the ranges of offsets between Start and End that the remote store lacks.
 	Gaps []Range `json:"gaps,omitempty"`

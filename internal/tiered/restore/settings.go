@@ -25,9 +25,10 @@ const (
 	minISRKey          = "min.insync.replicas"
 )
 
-// The new cluster skips these numbers of leader epochs and producer ids. The old cluster may have
-// used more of both after its last backup, and its clients may still be running. A client that has
-// seen a higher leader epoch would ignore the new metadata, and a producer keeps using its old id.
+// These margins say how many leader epochs and producer ids the new cluster skips. The old cluster
+// may have used further epochs and ids after its last backup, and its clients may still be running.
+// Without the margins, a client that has seen a higher leader epoch would ignore the new metadata,
+// and an old producer could share its id with a new one.
 const (
 	epochMargin    = 100
 	producerMargin = metadata.ProducerIDMargin
@@ -37,8 +38,8 @@ const (
 // has at most 32,767 bytes.
 const startsBytes = 32_000
 
-// planContinuation fills t.restore with the topic id, leader epoch, producer id and log starts from
-// which the new cluster continues.
+// planContinuation fills t.restore with the values that the restored topic starts with in the new
+// cluster: its topic id, leader epoch, next producer id and log start offsets.
 func (r *restorer) planContinuation(plan *Plan, t *Topic, id metadata.UUID) {
 	t.restore = metadata.Restore{TopicID: id, Starts: map[int32]int64{}, RefusesDone: true}
 	lastEpoch := int64(-1)
@@ -48,8 +49,8 @@ func (r *restorer) planContinuation(plan *Plan, t *Topic, id metadata.UUID) {
 		lastProducer = max(lastProducer, p.lastProducer)
 	}
 	t.restore.LeaderEpoch = int32(min(lastEpoch+1+epochMargin, math.MaxInt32))
-	// Clients can send arbitrary producer ids, so cap the value. The cluster never assigns ids that
-	// high.
+	// A log can contain a huge producer id, because clients can send any id. Cap the value. The
+	// cluster never assigns ids as high as the cap.
 	t.restore.ProducerID = min(lastProducer, metadata.MaxRestoreProducerID-producerMargin) + producerMargin
 
 	if lacking := t.fitStarts(); lacking > 0 {

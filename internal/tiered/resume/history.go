@@ -97,12 +97,12 @@ func newerThan(segments []tiered.Segment, local catalog.Lineage) []tiered.Segmen
 	return newer
 }
 
-// savedStartOf returns the highest log start offset that the backup files record for p. The history
-// argument has the leader epochs of the log for which the offset is needed.
+// savedStartOf returns the highest log start offset that the backup files record for p. It ignores
+// offsets that belong to a log which has diverged from the given history.
 //
-// A saved offset is ignored if the record just below it was written by a later leader than the one
-// that saved it. A leader cannot have deleted the records of a later leader, so that offset must
-// refer to a log that has diverged from this one.
+// Each offset is saved with the epoch of the leader that saved it. That leader cannot have deleted
+// records of a later epoch. So if the history has a later epoch just below the offset, the offset
+// belongs to a diverged log.
 func savedStartOf(files []*backup.File, p tiered.Partition, history catalog.Lineage) int64 {
 	var start int64
 	for _, f := range files {
@@ -116,12 +116,11 @@ func savedStartOf(files []*backup.File, p tiered.Partition, history catalog.Line
 	return start
 }
 
-// localStartIn returns the start offset to keep when the local log is replaced by the remote log
-// that the history argument describes.
-//
-// The local start offset is kept if it is below the remote log's end, and both logs have the same
-// leader epoch there. For an empty local log the epochs are not compared. In all other cases the
-// result is 0.
+// localStartIn returns the log start offset to use when the local log is replaced by a log from the
+// remote store. The first argument describes the remote log. The result is the local log's start
+// offset if both of these hold, and otherwise 0:
+//   - The offset is below the end of the remote log.
+//   - Both logs have the same leader epoch at that offset, or the local log is empty.
 func localStartIn(history, local catalog.Lineage) int64 {
 	if local.Start < history.End && (local.Start == local.End || local.EpochAt(local.Start) == history.EpochAt(local.Start)) {
 		return local.Start
@@ -129,8 +128,9 @@ func localStartIn(history, local catalog.Lineage) int64 {
 	return 0
 }
 
-// firstCopied returns the first offset that is in a fully uploaded segment, for the log that the
-// history argument describes. It returns history.End if there is none.
+// firstCopied returns the lowest offset of a log that is in a fully uploaded remote segment. The
+// history argument gives the log's offsets and leader epochs. If no segment is uploaded, the result
+// is history.End.
 func firstCopied(view catalog.View, history catalog.Lineage) int64 {
 	for s := range view.From(history, history.Start) {
 		return max(s.First, history.Start)
@@ -138,9 +138,10 @@ func firstCopied(view catalog.View, history catalog.Lineage) int64 {
 	return history.End
 }
 
-// firstUnsaved returns the offset of the first local record that is not safely in the remote store.
-// The search starts at the from argument. A remote segment counts only if isStored returns true for
-// it, and only as far as its leader epochs agree with both local and history.
+// firstUnsaved returns the first local offset, at or after the given one, that is not safely in the
+// remote store. A record is safe if a remote segment contains it, and both of these hold:
+//   - isStored returns true for the segment.
+//   - Up to that record, the segment's leader epochs agree with both given lineages.
 func firstUnsaved(view catalog.View, history, local catalog.Lineage, from int64, isStored func(tiered.Segment) bool) int64 {
 	end := from
 	for s := range view.From(local, from) {
@@ -156,8 +157,8 @@ func firstUnsaved(view catalog.View, history, local catalog.Lineage, from int64,
 
 // segmentBefore returns the remote segment that contains the record just before the start of the
 // local log. After an unclean election, several segments may have different records at that offset.
-// The record with the latest leader epoch wins, unless that epoch is above the one of the first
-// local record.
+// segmentBefore chooses the record with the highest leader epoch that does not exceed the epoch of
+// the first local record.
 func segmentBefore(segments []tiered.Segment, local catalog.Lineage) (best tiered.Segment, found bool) {
 	offset := local.Start - 1
 	bestEpoch := int32(-1)

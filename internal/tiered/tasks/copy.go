@@ -86,8 +86,9 @@ func (t *Tasks) tryCopy(ctx context.Context, p *partition, l *log.Log, f facts, 
 	return err
 }
 
-// checkLeadership catches up with the catalog once per leader epoch, so that a new leader continues
-// where the previous leader stopped.
+// checkLeadership returns an error if this leader must not upload segments. Once per leader epoch,
+// it brings its list of remote segments up to date, so that a new leader continues where the
+// previous leader stopped.
 func (t *Tasks) checkLeadership(ctx context.Context, p *partition, role Role) error {
 	if p.copier.checkedRole == role {
 		return p.copier.refusal
@@ -170,8 +171,8 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 	// replica to delete its local segment.
 	err = t.finishCopy(ctx, s)
 	if errors.Is(err, catalog.ErrIgnored) {
-		// The segment's deletion began during the upload, and may have missed objects that were
-		// stored later. Delete them again.
+		// The segment was marked for deletion while it was being uploaded. The deletion may have
+		// missed the objects that were uploaded last, so delete the segment's objects again.
 		t.abandon(s)
 		return nil
 	}
@@ -267,8 +268,9 @@ func (t *Tasks) repeatFinish(ctx context.Context, p *partition) error {
 	return nil
 }
 
-// finishCopy records CopyFinished for a completely uploaded segment. The leader's log learns of the
-// copy through the catalog, as the followers do.
+// finishCopy writes a CopyFinished record to __remote_log_metadata for a completely uploaded
+// segment. It does not update the local log. The leader and the followers all learn of the upload
+// by reading that record.
 func (t *Tasks) finishCopy(ctx context.Context, s tiered.Segment) error {
 	if err := t.record(ctx, tiered.CopyFinished, s); err != nil {
 		return err
@@ -280,8 +282,9 @@ func (t *Tasks) finishCopy(ctx context.Context, s tiered.Segment) error {
 	return nil
 }
 
-// outage throttles retries while the uploads of many partitions fail. Each failed attempt adds
-// three records to the catalog's topic, which keeps them for at least 30 days.
+// outage throttles retries while the uploads of many partitions fail. Retries are costly: each
+// failed attempt adds three records to __remote_log_metadata, which keeps them for at least 30
+// days.
 type outage struct {
 	mu      sync.Mutex                 // no other lock is acquired while mu is held
 	failed  map[tiered.Partition]error // last error of each partition since the last successful upload

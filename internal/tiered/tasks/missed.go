@@ -13,10 +13,10 @@ import (
 // noteMissedDeletions finds topics that are deleted in the cluster's metadata, but not in
 // __remote_log_metadata. It schedules their remote segments for deletion.
 //
-// That is safe only if this cluster already owned the remote store when it deleted the topic. If it
-// had only read access then, the segments belonged to another cluster, and must be kept. The
-// metadata does not record when a topic was deleted. So the proof is that a broker uploaded a
-// segment of the topic after this cluster became the owner.
+// The segments may be deleted only if this cluster already owned the remote store when it deleted
+// the topic. Otherwise they belonged to another cluster. The metadata does not record when a topic
+// was deleted. So noteMissedDeletions looks for a segment that was uploaded after this cluster
+// became the owner, which proves that the topic still existed then.
 func (t *Tasks) noteMissedDeletions(ctx context.Context, views []catalog.View, marked map[metadata.UUID]bool) {
 	if t.o.TopicDeleted == nil {
 		return
@@ -45,12 +45,12 @@ func (t *Tasks) noteMissedDeletions(ctx context.Context, views []catalog.View, m
 }
 
 // hasCopySince reports whether a broker has uploaded a segment of the partition at or after the
-// given time.
+// given time. If so, and the metadata lists the topic as deleted, the caller deletes the remote
+// segments.
 //
-// Segments that a restore has recorded (broker id -1) do not count, so that they are not mistaken
-// for the leftovers of a deleted topic. A restore records its segments before it creates the topic.
-// Until then, the metadata may list the topic id as deleted, if an earlier read-only restore had
-// created the same topic.
+// Segments that a restore has recorded (broker id -1) do not count. A restore records its segments
+// before it creates the topic. Between these steps, the metadata may still list the topic id as
+// deleted, from an earlier read-only restore of the same topic.
 func hasCopySince(view catalog.View, since time.Time) bool {
 	for s := range view.All() {
 		if s.Broker >= 0 && s.State != tiered.DeleteStarted && s.EventMs >= since.UnixMilli() {

@@ -46,8 +46,8 @@ type Catalog interface {
 	// View returns a partition's segments without blocking. It fails until this broker has loaded
 	// them.
 	View(tiered.Partition) (catalog.View, error)
-	// Reachable returns an error if it is already known that the partition's entries can be neither
-	// written nor brought up to date with Sync. It does not block.
+	// Reachable returns an error if the catalog is known to be unavailable for the partition, so
+	// that neither writes nor Sync would succeed. It does not block.
 	Reachable(tiered.Partition) error
 	// Sync waits until View reflects all records that were committed before the call.
 	Sync(context.Context, tiered.Partition) error
@@ -91,9 +91,9 @@ type Options struct {
 	// OwnerSince returns when this cluster became the owner of its key prefix in the remote store,
 	// or an error if it is not the owner. It is required if TopicDeleted is set.
 	OwnerSince func(context.Context) (time.Time, error)
-	// LateDeletions reports whether an earlier leader's deletion of the partition's remote segments
-	// may still arrive. If so, the local segments are kept for a grace period (see grace.go). It
-	// may be nil.
+	// LateDeletions reports whether a former leader may still be deleting remote segments of the
+	// partition. If so, this broker keeps its local segments for a grace period (see grace.go). The
+	// field may be nil.
 	LateDeletions func(tiered.Partition) LateDeletions
 	// CommitPending waits until the catalog of remote segments reflects all records in
 	// __remote_log_metadata about the partition. Unlike Catalog.Sync, it includes records that are

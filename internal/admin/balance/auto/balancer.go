@@ -45,8 +45,9 @@ type Balancer struct {
 	policy  *policy.Policy // policy is nil while automatic balancing is off.
 	running bool           // running is set while the work goroutine runs.
 
-	// marked is the newest image if automatic balancing is off and the image contains the stored
-	// state of a balancing run (see run.IsMark). Otherwise marked is nil.
+	// marked is the newest metadata image, but only while both of these hold. Otherwise it is nil.
+	//   - Automatic balancing is off.
+	//   - The image has dynamic settings in which a balancing run has stored its state.
 	marked   *metadata.Image
 	watching bool // watching is set while the awaitAbandoned goroutine runs.
 }
@@ -134,8 +135,8 @@ type worker struct {
 	// broker epoch at the time of the check.
 	checked map[int32]int64
 
-	// leftovers lists the cluster settings that balancing runs have left behind, followed by the
-	// ids of the running brokers. It dates from the last check of the cluster.
+	// leftovers is a result of the last check of the cluster. It lists the cluster settings that
+	// earlier balancing runs have not removed, followed by the ids of the running brokers.
 	leftovers []string
 	// cleanedUp is the value of leftovers at the last successful cleanup. No further cleanup starts
 	// while the two are equal.
@@ -199,9 +200,9 @@ func (w *worker) step() {
 	w.setBlocked(d.Blocked)
 	if d.Action != policy.None {
 		w.act(d)
-		// The action may have replaced the replicas of a dead broker, and such replacements are
-		// counted per broker. Store the counts right away. By the next step, that broker may be
-		// back and have taken over automatic balancing, and this worker would never store them.
+		// The balancer counts how many times it has replaced the replicas of each dead broker, and
+		// the action may have changed these counts. Store them now. There may be no later chance,
+		// because the dead broker may come back and take over automatic balancing from this one.
 		w.storeReplacements()
 		w.surveyed = time.Time{}
 		return

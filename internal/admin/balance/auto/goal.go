@@ -97,9 +97,8 @@ func (w *worker) checkNothingMoves() error {
 }
 
 // replaceableTopics returns the topics whose replicas on a dead broker can all be recreated on
-// other brokers. If that is impossible for some topics, it omits them, and the error gives the
-// reason for the first one. Including such a topic would make the planner refuse the whole plan, so
-// that no topic would be repaired.
+// other brokers. If it has to omit topics, the error explains the first omission. A single topic
+// that cannot be repaired would otherwise make the planner refuse the whole plan.
 func replaceableTopics(image *metadata.Image, dead int32) (movable []string, left error) {
 	running := 0
 	for b := range image.Brokers() {

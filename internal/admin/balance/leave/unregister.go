@@ -16,8 +16,8 @@ import (
 // observer.
 const observerDelay = 10 * time.Second
 
-// unregisterStopped unregisters the nodes that have stopped, and completes the outcome. It returns
-// false if the nodes have received new replicas.
+// unregisterStopped unregisters the nodes that have stopped, and adds the final messages for the
+// user to d.outcome. It returns false if the nodes have received new replicas.
 func (d *decommission) unregisterStopped(ctx context.Context, p *Preview) (done bool, err error) {
 	m, running, empty, err := d.awaitStop(ctx)
 	if err != nil || !empty {
@@ -77,14 +77,14 @@ func (d *decommission) awaitStop(ctx context.Context) (m *members, running []int
 	}
 }
 
-// findRunning returns the task's nodes whose process is running, and the members on which that
-// result is based.
+// findRunning returns those of the nodes to be removed whose process is still running. It also
+// returns the state of the cluster's members that it has read last.
 //
-// The registration alone is not reliable. A broker is fenced while it starts, and Apache Kafka
-// leaves a killed broker unfenced until its session expires. So a node counts as running if it
-// responds as a broker, or fetches the metadata log again. It counts as stopped if it is fenced or
-// unregistered, and has not fetched for a while. A node whose state is still unclear at the timeout
-// counts as running.
+// A broker's registration is not reliable evidence. A broker is fenced while it starts, and Apache
+// Kafka leaves a killed broker unfenced until its session expires. So these rules apply:
+//   - A node is running if it responds as a broker, or fetches the metadata log during this call.
+//   - A node is stopped if it is fenced or unregistered, and has not fetched for a while.
+//   - A node whose state is still unclear at the timeout counts as running.
 //
 // A node that is merely cut off from the cluster counts as stopped. This is safe, because the node
 // has no replicas and no vote.
@@ -125,12 +125,12 @@ func (d *decommission) answers(ctx context.Context, id int32) bool {
 	return err == nil
 }
 
-// unregister removes a stopped node from the cluster. p is the preview from before the decommission
-// changed anything.
+// unregister removes a stopped node from the cluster. The argument p describes the decommission as
+// it was planned at its start.
 //
-// Of the node's dynamic settings, it deletes only the one with which the decommission cordoned the
-// node. The node may still be alive, or be restarted, and then needs its key stores, logins and
-// retention settings.
+// unregister deletes the dynamic setting with which the decommission has cordoned the node. It
+// keeps the node's other dynamic settings, such as key stores, logins and retention, because the
+// node may still be alive or be restarted.
 func (d *decommission) unregister(ctx context.Context, m *members, id int32, p *Preview) error {
 	to := d.client(run.AnyBroker)
 	wasBroker := slices.Contains(p.goal.Empty, id)

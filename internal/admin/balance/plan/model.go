@@ -36,7 +36,7 @@ type model struct {
 	replicas      []replica // replicas is grouped by topic, and then by partition.
 
 	// negligibleBytes is 5 % of the average replica size. Smaller improvements in balance are
-	// ignored. These errors can add up over all replicas of a broker, but the sum stays within the
+	// ignored. Even if one is ignored for every replica of a broker, their sum stays within the
 	// allowed imbalance (byteMargin).
 	negligibleBytes float64
 
@@ -49,8 +49,9 @@ type model struct {
 	neededSteps int
 	work        int  // work counts the candidate moves that the search has considered.
 	isCutShort  bool // the search has ended at one of its limits
-	// With Goal.Partial, a partition stays in place if every possible target broker would harm it.
-	// The withheld field is the explanation for the first such partition.
+	// withheld explains why a partition that should move was left in place. That happens with
+	// Goal.Partial, if all possible target brokers have settings that would harm the partition.
+	// Only the first explanation is kept.
 	withheld string
 }
 
@@ -112,8 +113,8 @@ type partition struct {
 }
 
 // replica records where one replica of a partition is placed. The replicas of a partition are
-// interchangeable. So placing one on a disk copies no data if any of them was on that disk when the
-// current pass of the search began.
+// interchangeable. So a placement needs no copying if the disk had any replica of the partition
+// when the current pass of the search began.
 type replica struct {
 	partition int32
 	disk      int32 // disk is none if the replica is dropped or not yet placed.

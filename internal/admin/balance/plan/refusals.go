@@ -129,8 +129,8 @@ func (m *model) refuseWithoutSpace(p int32, full []int32) error {
 		m.nameOf(p), words.Size(m.partitions[p].bytes), brokersNamed(full), 100*demandedFull)
 }
 
-// racksOf counts the racks of a partition before the plan and in the model. The count before the
-// plan ignores brokers without a rack name.
+// racksOf counts the racks that a partition's replicas are in, before and after the moves planned
+// so far. The first count ignores brokers without a rack name.
 func (m *model) racksOf(p int32) (before, now int) {
 	racks := make([]int32, 0, 8)
 	for _, r := range m.given(p).Replicas {

@@ -114,9 +114,11 @@ func (g *gauge) surplus() float64 { return g.value - g.share }
 // fluctuation of sizes.
 func (g *gauge) gainedMuch() bool { return g.distanceChange(g.start-g.value) >= byteMargin(g.share) }
 
-// isNearEnough reports whether a broker or disk stores nearly the right number of bytes. Either the
-// number is within the acceptable range, or this iteration of the search has improved it
-// significantly and brought it close to the fair share.
+// isNearEnough reports whether a broker or disk stores nearly the right number of bytes. One of
+// these must hold:
+//   - Its size is within the acceptable range.
+//   - Its size is close to the ideal, and has improved significantly in this iteration of the
+//     search for a plan.
 func (g *gauge) isNearEnough() bool {
 	return g.outside(0) == 0 || g.gainedMuch() && math.Abs(g.surplus()) <= 1.6*byteMargin(g.share)
 }

@@ -56,9 +56,9 @@ func (c Client) survey(ctx context.Context) (*survey, error) {
 	}
 	s := &survey{registered: registered.Brokers}
 
-	// The metadata of a partition that is being reassigned has the old and the new replicas
-	// together. Only the list of reassignments tells them apart, so it is read before and after: a
-	// reassignment may end or begin in between.
+	// During a reassignment, the metadata lists a partition's old and new replicas together. Only
+	// the list of reassignments tells them apart. Read that list both before and after the
+	// metadata, because a reassignment may begin or end between the requests.
 	s.reassignments, err = c.reassignments(ctx)
 	if err != nil {
 		return nil, err
@@ -128,8 +128,9 @@ func brokersUp(metadata *kmsg.MetadataResponse) map[int32]bool {
 // observe polls only the partitions of the given moves, so its cost does not grow with the cluster.
 // A broker that fails to describe its logs is omitted from facts.disks.
 func (c Client) observe(ctx context.Context, moves []*move) (*facts, error) {
-	// Read the reassignments before the metadata. If a move is no longer listed, the metadata then
-	// either shows how the move ended, or is stale.
+	// Read the list of reassignments before the metadata. If a move is not in the list, it has then
+	// ended before the metadata is read. So the metadata shows the move's result, unless the
+	// broker's metadata lags.
 	reassignments, err := c.reassignments(ctx)
 	if err != nil {
 		return nil, err

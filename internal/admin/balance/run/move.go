@@ -135,9 +135,9 @@ func (m *move) outcome(f *facts) outcome {
 	case reassigning:
 		return superseded
 	}
-	// While a reassignment only adds replicas, the metadata already shows the final replica list.
-	// So that list does not prove completion if the metadata may be stale. In that case, also
-	// require the new replicas to be in the ISR.
+	// If a reassignment removes no replicas, the metadata shows the final replica list from the
+	// start. So in stale metadata, the final list does not prove that the move has completed.
+	// Unless the metadata is known to be current, also require the new replicas to be in the ISR.
 	arrived := slices.Equal(state.replicas, m.to) && (f.current || containsAll(state.isr, m.adding()))
 	switch {
 	case arrived:
@@ -158,8 +158,9 @@ func (m *move) isOfTopic(state partitionState) bool {
 	return m.topicID == [16]byte{} || m.topicID == state.topicID
 }
 
-// outcomeOfDirs determines the state of a move's copies between directories. Each broker reports
-// its own logs, so these facts cannot be stale.
+// outcomeOfDirs returns the state of the part of a move that copies replicas between the log
+// directories of one broker. It relies on each broker's description of its own logs, which, unlike
+// metadata, cannot lag.
 func (m *move) outcomeOfDirs(f *facts) outcome {
 	result := complete
 	for _, broker := range m.betweenDirs {

@@ -43,12 +43,13 @@ func entriesOf(moves []*move, topic, list string) []string {
 	return entries
 }
 
-// chooseEntries decides which PARTITION:BROKER entries this move must add to the topic's
-// throttled-replicas lists, and remove afterwards. It leaves out entries that another tool has
-// added. The marked argument lists gregor's own moves, whose entries may still be in the lists.
+// chooseEntries decides which PARTITION:BROKER entries this move adds to the topic's
+// throttled-replicas lists, and removes afterwards. It skips entries that another tool has already
+// added. An existing entry counts as another tool's unless it belongs to one of the given moves,
+// which are gregor's own.
 //
-// The list for leaders gets the old and the new replicas, because any of them may become leader
-// during the move.
+// leader.replication.throttled.replicas gets the old and the new replicas, because any of them may
+// become leader during the move.
 func (m *move) chooseEntries(lists settings, marked []*move) {
 	if len(m.adding()) == 0 {
 		return
@@ -187,10 +188,9 @@ func (k rateKind) in(values settings) int64 {
 // operatorsRate returns the dynamic throttle rate that a broker, or the whole cluster, would have
 // if gregor's rebalancing had never changed it.
 //
-// The marked argument lists the rates that gregor has set, each with its previous value. The
-// current rate counts as gregor's only if it matches one of them exactly. Otherwise the operator
-// has since changed or deleted the rate, and that choice wins. So an operator's rate is never
-// raised, and a deleted rate is never restored.
+// The last argument lists the rates that gregor has set, each with the value that it replaced. If
+// the present rate is in the list, the result is the replaced value. Otherwise the operator has
+// since changed or deleted the rate, and the result is the present rate.
 func operatorsRate(broker int32, kind rateKind, present int64, marked []rateMark) int64 {
 	for _, r := range slices.Backward(marked) {
 		if r.broker == broker && r.kind == kind && r.set == present {
@@ -218,8 +218,9 @@ func changeRate(broker int32, kind rateKind, found layers, marked []rateMark, li
 	switch {
 	case limit == noRate:
 	case operators == noRate && inFile != noRate && inFile < limit:
-		// Our cluster-wide rate would override the lower rate in the properties file. Preserve that
-		// rate as a per-broker setting.
+		// The broker's properties file sets a lower rate than the cluster-wide throttle of this
+		// rebalancing, which would override it. Preserve the lower rate as a dynamic setting of the
+		// broker.
 		wanted = inFile
 		c.lower = inFile
 	case operators == noRate && inherits:

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// topic returns the named topic. If the cached state lacks the topic, it refreshes the state,
-// except during a live update.
+// topic returns the named topic. If the cached cluster state lacks the topic, the cache is
+// refreshed first, unless the request is an automatic update of an open page.
 func (r *Request) topic(ctx context.Context, name string) (*cluster.Topic, error) {
 	if r.state.Topic(name) == nil && !r.Live {
 		if err := r.refresh(ctx); err != nil {

@@ -83,8 +83,8 @@ func Indent(b []byte) (text string, ok bool) {
 	return indented.String(), true
 }
 
-// indentedBytes is about the size of JSON after indenting, which can grow with the square of its
-// length.
+// indentedBytes estimates the size of the JSON text b after indenting. With deep nesting, that size
+// grows with the square of len(b).
 func indentedBytes(b []byte) int64 {
 	size, depth, inString := int64(len(b)), int64(0), false
 	for i := 0; i < len(b); i++ {

@@ -33,8 +33,8 @@ type apacheVoter struct {
 	// logged is the last error that was logged for the voter. It suppresses repetitions.
 	logged error
 
-	// While the voter leads, from is the offset of this node's next fetch. It is valid only in the
-	// epoch fromEpoch.
+	// These two fields are used while the Apache Kafka voter is the leader. They hold the offset of
+	// this node's next fetch, and the only leader epoch in which that offset is valid.
 	fromEpoch int32
 	from      int64
 
@@ -115,8 +115,8 @@ func (e *eventLoop) serveApache() error {
 				e.announce(p)
 			}
 		case e.guard.refused[p.id] != nil:
-			// This node has rejected that voter as a leader, so it must not fetch from it. In
-			// KRaft, a fetch acknowledges the leader's batches.
+			// This node has rejected voter p as a leader. Do not fetch from p, because in KRaft a
+			// fetch acknowledges the leader's batches.
 		case s.Lead == raftID(p.id) || s.Lead == 0: // If no leader is known, fetch from every voter to find it.
 			e.fetchFromApache(p)
 		}

@@ -74,10 +74,10 @@ func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 // committed (done), or may have been replaced by a later leader (lost).
 func (e *eventLoop) outcome(index uint64, epoch int32) (done, lost bool) {
 	if index < e.log.FirstIndex() {
-		// The entry at this index is committed, but a snapshot has replaced it, so it cannot be
-		// examined. If another leader was elected meanwhile, it may not be the proposed entry.
-		// Report it as lost then, so that the caller retries. After a false success, an operator
-		// might switch off a voter that is still needed.
+		// The entry at this index is committed, but it cannot be examined, because a snapshot has
+		// replaced it. If the leader epoch has changed, another leader may have written a different
+		// entry there. In that case report the change as lost, so that the caller retries. After a
+		// false success, an operator might switch off a voter that is still needed.
 		sameEpoch := e.quorum.LeaderEpoch == epoch
 		return sameEpoch, !sameEpoch
 	}
@@ -91,8 +91,8 @@ func (e *eventLoop) outcome(index uint64, epoch int32) (done, lost bool) {
 const recentlyMs = 5000
 
 // awaitCaughtUp waits until a prospective voter has fetched the committed log. Adding a voter that
-// is far behind could delay or block commits. If paused is true, the voter does not fetch while it
-// waits to be added, so it suffices that it was caught up recently.
+// is far behind could delay or block commits. The paused argument is true for a voter that stops
+// fetching while it waits to be added. That voter only needs to have been caught up recently.
 func (e *Engine) awaitCaughtUp(ctx context.Context, v journal.Voter, paused bool) error {
 	if s := e.Status(); s.Leader != e.o.NodeID {
 		return fmt.Errorf("%w: %d leads", journal.ErrNotLeader, s.Leader)
@@ -152,8 +152,9 @@ func (e *eventLoop) proposeChange(change journal.VoterChange) (uint64, error) {
 	// majority of the new set. Two uncommitted changes would break that overlap and allow two
 	// leaders. So two conditions must hold:
 	//   - This log has no uncommitted change.
-	//   - This leader has committed a batch of its own epoch, which handlerLeads implies. After
-	//     that, no unseen change by an earlier leader can still be committed.
+	//   - This leader has committed a batch of its own epoch, as it has if handlerLeads is true.
+	//     Until then, an earlier leader's change that is missing from this log could still be
+	//     committed.
 	if !e.handlerLeads || e.log.ChangesVotersAfter(e.applied) {
 		return 0, journal.ErrChangePending
 	}
@@ -171,8 +172,9 @@ func (e *eventLoop) proposeChange(change journal.VoterChange) (uint64, error) {
 		return 0, err
 	}
 	if next.Find(e.o.NodeID) == nil {
-		// The change would take effect at once, and leave a leader that is not a voter. Transfer
-		// the leadership instead, so that the next leader removes this node.
+		// The change removes this node, which is the leader. A change takes effect as soon as it is
+		// appended, so the leader would no longer be a voter. Transfer the leadership instead, and
+		// let the next leader remove this node.
 		if !e.transfer() {
 			return 0, fmt.Errorf("%w: the leader cannot remove itself while no other voter can take over", journal.ErrNotLeader)
 		}
@@ -189,20 +191,22 @@ func (e *eventLoop) proposeChange(change journal.VoterChange) (uint64, error) {
 	return index, err
 }
 
-// recordVersion proposes a batch with the KRaftVersion and Voters records if only a snapshot
-// contains them. It returns true if the call of Handler.Lead must wait for that batch.
+// recordVersion runs on a new leader. If the KRaftVersion and Voters records are only in the
+// snapshot, it proposes a batch that adds them to the log. It returns true if the call of
+// Handler.Lead must wait for that batch.
 //
-// Other nodes need the records in the log: no node fetches the snapshot at offset 0 (KIP-853), and
-// a node that keeps up never fetches a later snapshot. Earlier releases omitted the records, and a
-// snapshot does not show whether the log before it contained them. So a new leader writes them
-// again after every snapshot, which is harmless for nodes that already have them.
+// Other nodes may never see this leader's snapshot: none fetches the snapshot at offset 0
+// (KIP-853), and only a lagging node fetches a later one. So the records must be in the log. The
+// leader cannot assume that they were in the part that the snapshot has replaced, because earlier
+// releases omitted them. Writing them twice is harmless.
 func (e *eventLoop) recordVersion() bool {
 	if e.voters.Version == 0 || e.log.HasVersion() {
 		return false
 	}
 	if e.node.HasReady() {
-		// Raft has unprocessed output, which may already contain the batch. Do not propose it
-		// twice. The event loop will call recordVersion again.
+		// An earlier call may already have proposed the batch of voters, which would now be in
+		// Raft's unprocessed output. Do not propose it twice. The event loop will call
+		// recordVersion again.
 		return true
 	}
 	_, err := e.proposeVoters(e.voters)
@@ -218,9 +222,10 @@ func (e *eventLoop) proposeVoters(next metalog.VoterSet) (uint64, error) {
 		return 0, err
 	}
 	index := e.log.LastIndex() + 1
-	// Apply the new voter set before the entry is sent, so that a removed voter does not receive
-	// the entry. If it did, it would stop campaigning. It would also refuse to vote for candidates
-	// that lack the entry. That could block elections if the change is never committed.
+	// Switch to the new voter set before replicating the entry, so that a removed voter does not
+	// receive the entry. A removed voter with the entry would neither campaign, nor vote for
+	// candidates that lack the entry. If the change were never committed, elections could then be
+	// blocked.
 	before := e.config
 	e.configure(next)
 	m := &pb.Message{
@@ -236,9 +241,11 @@ func (e *eventLoop) proposeVoters(next metalog.VoterSet) (uint64, error) {
 }
 
 // votersForLog returns the current voters, each with the directory id and endpoint that a Voters
-// record requires. controller.quorum.voters has no directory ids, so they come from the messages
-// that the voters have sent. The voter that is being removed needs neither: it will not be written,
-// and may have died before this node was elected.
+// record requires. The setting controller.quorum.voters has no directory ids, so the ids are taken
+// from the voters' messages.
+//
+// A voter that is being removed needs no id or endpoint, because it will not be in the record. It
+// may have died without ever sending a message to this leader.
 func (e *eventLoop) votersForLog(removed *journal.VoterKey) (metalog.VoterSet, error) {
 	if e.voters.Version > 0 {
 		return e.voters, nil

@@ -8,24 +8,27 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 )
 
-// A voter that was restored from a backup has forgotten its later acknowledgements, and nothing on
-// its disk shows the loss. In a quorum of three, it forms a majority with a lagging voter. While
-// the third voter is down, these two would elect a leader that lacks committed records. Brokers can
-// prevent that as witnesses: a broker without a leader keeps reporting its newest committed batch
-// to the controllers.
+// A voter that was restored from a backup has lost entries that it had acknowledged, and cannot
+// detect the loss. In a quorum of three, it forms a majority with a lagging voter. While the third
+// voter is down, these two would elect a leader that lacks committed records.
 //
-// From its start until it first has a leader, a voter supports no candidate, including itself, that
-// lacks a witness's batch. This rule never blocks voters that have forgotten nothing: every
-// majority of them contains a voter with all committed batches, and Raft elects only such a voter.
-// A blocked voter still requests pre-votes, because the responses reveal a removal or a recovery.
+// Brokers help to prevent this. While a broker knows no Raft leader, it keeps reporting its newest
+// committed batch to the controllers. The broker is then called a witness. A voter that has not had
+// a leader since its start supports a candidate only if the candidate has every reported batch. The
+// same rule applies to the voter's own candidacy. The voter still requests pre-votes, because the
+// responses tell it if it was removed from the quorum, or if the metadata was recovered.
 //
-// Waiting helps only while an absent voter may still bring the batch. So witnesses are ignored once
-// all voters have been present for deferTicks without electing a leader. The witness may be left
-// over from an earlier cluster with the same id, and it refuses a leader without its batch anyway.
+// If no voter has lost entries, the rule blocks no election: Raft then elects only a voter that has
+// all committed batches anyway.
+//
+// Blocking an election helps only while an absent voter may still bring the missing batch. So
+// witnesses are ignored once all voters have been present for deferTicks without electing a leader.
+// An ignored witness may be left over from an earlier cluster with the same id. In any case it
+// refuses to follow a leader that lacks its batch.
 
-// Witness is another node of this cluster that has been in contact within the last few seconds. A
-// restarted voter avoids electing a candidate that lacks a batch which a witness knows to be
-// committed.
+// Witness is another node of this cluster that has contacted this voter within the last few
+// seconds. It reports a batch that it knows to be committed. A restarted voter avoids electing a
+// candidate that lacks this batch.
 type Witness struct {
 	NodeID int32
 	Seen   journal.Mark // Seen is a batch that the node knows to be committed, or zero.
@@ -83,18 +86,20 @@ func (e *eventLoop) witnessAgainst(epoch int32, end int64) (Witness, bool) {
 // tolerates.
 const maxClockDifference = time.Minute
 
-// isOfEarlierCluster reports whether node w is left over from an earlier cluster with the same id.
-// That is assumed if the batch it reports is much older than this voter's newest committed batch.
-// Such a batch cannot come later in the same log.
+// isOfEarlierCluster reports whether node w seems to be left over from an earlier cluster with the
+// same id. It compares the timestamps of two committed batches: the one that w reports, and this
+// voter's newest. If w's batch is much older, it cannot be a later part of this voter's log.
 func (e *eventLoop) isOfEarlierCluster(w Witness) bool {
 	own := e.guard.seen
 	return !own.IsZero() && w.Seen.TimestampMs != 0 && w.Seen.TimestampMs < own.TimestampMs-maxClockDifference.Milliseconds()
 }
 
-// tickWitnesses has an effect only while this voter rejects candidates that lack committed
-// metadata. Once it has heard from all voters, it counts the ticks, so that the rejections can time
-// out. Until then it warns periodically if its own log lacks a batch that another node has seen
-// committed.
+// tickWitnesses handles a clock tick while this voter rejects candidates that lack a batch that
+// other nodes report as committed. There are two cases:
+//   - All voters have been heard from. It counts the tick towards the timeout that ends the
+//     rejections.
+//   - Some voter is still absent. It warns periodically if this voter's own log lacks a reported
+//     batch.
 func (e *eventLoop) tickWitnesses() {
 	if !e.heedsWitnesses() {
 		return

@@ -23,8 +23,8 @@ type waitingChanges struct {
 	inherited  bool
 	distrusted subtrees
 
-	// baselinesZxid is the zxid at which the znode /gregor/baselines was created. Its use here is
-	// as a point in time: no controller of an older release has been active since then.
+	// baselinesZxid is a zxid since which no controller of an older release has been active. It is
+	// taken from the creation of the znode /gregor/baselines.
 	baselinesZxid int64
 }
 
@@ -131,8 +131,9 @@ func (m *Mirror) readChange(r requestZnode, waiting waitingChanges) (*announcedC
 	return m.withValuesOfZnode(change, entity, r)
 }
 
-// withOwnValues handles a change notification from gregor's kafka-configs, which contains the
-// changed values itself. It returns the change to apply, or nil if a newer write has superseded it.
+// withOwnValues handles a change notification that contains the new values, as those of gregor's
+// kafka-configs do. It returns the change to apply, or nil if a later write to the config znode has
+// superseded the change.
 func (m *Mirror) withOwnValues(change configChange, entity znode, r requestZnode, waiting waitingChanges) (*announcedChange, error) {
 	if waiting.overwritten(entity, change, r) {
 		m.log.Warn(
@@ -154,13 +155,14 @@ func (m *Mirror) withOwnValues(change configChange, entity znode, r requestZnode
 		m.entities.spared[b.path] = unexpectedData{since: time.Now(), urgent: true}
 	} else if entity.stat.Mzxid < r.created || entity.stat.Mzxid == b.zxid {
 		// The change is only in the notification, and not in the config znode. Either kafka-configs
-		// skipped that znode because of a wrong ACL, or a controller has overwritten it since. So
-		// the controller's record of the znode's values needs no update.
+		// skipped the znode because of a wrong ACL, or a controller has overwritten the znode
+		// since. So do not add the change to b, which remembers the znode's last known values.
 		return announced, nil
 	}
-	// The controller keeps a record of the znode's last known values (the baseline). Add only this
-	// change to that record. Other new values in the znode may come from Apache Kafka's
-	// kafka-configs, and must still count as changes when its notification arrives.
+	// The controller detects changes by comparing the znode with its last known values (the
+	// baseline). Add only this notification's change to the baseline. Apache Kafka's kafka-configs
+	// may have written other new values to the znode. Those must still differ from the baseline
+	// when their own notification arrives.
 	announced.baseline = b.updateWith(r.under.s, change, b.prints.after(change))
 	return announced, nil
 }
@@ -188,9 +190,9 @@ func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r requestZ
 	if entity.stat != nil {
 		next = fingerprintsOf(values)
 		// Skip the settings that a client's request has changed since the znode was written.
-		// Normally the comparison above, with the znode's last known values, has already excluded
-		// them. It misses them if those values had to be rebuilt because a controller of an older
-		// release was active.
+		// Normally changeTo has already excluded them, because they match the znode's last known
+		// values in b. But b is rebuilt after a controller of an older release was active, and then
+		// they may not match.
 		if change, err = m.withoutOvertaken(s, change, entity.stat.Mzxid); err != nil {
 			return nil, err
 		}
@@ -227,9 +229,9 @@ func (m *Mirror) warnOfOutdated(change configChange, values map[string]string, r
 	}
 }
 
-// withoutZnode handles a change notification when the znode of its user or broker is unreadable or
-// cannot be trusted. It accepts the change if the notification itself contains the values.
-// Otherwise it logs a refusal and returns nil.
+// withoutZnode handles a notification that the config of a user or broker has changed, when the
+// config znode is unreadable or cannot be trusted. If the notification itself contains the new
+// values, withoutZnode accepts the change. Otherwise it logs a refusal and returns nil.
 func (m *Mirror) withoutZnode(change configChange) *announcedChange {
 	if change.hasValues() {
 		return &announcedChange{configChange: change}
@@ -241,8 +243,9 @@ func (m *Mirror) withoutZnode(change configChange) *announcedChange {
 // withUnreadableZnode handles a change notification if ACLs keep the controller from reading the
 // config znode. There are three cases:
 //   - The notification itself contains the values. They are applied.
-//   - The user or broker has no settings yet. The notification stays pending, because Apache
-//     Kafka's kafka-configs may have been given a ZooKeeper login before the brokers.
+//   - The user or broker has no settings yet. The notification stays pending, because the znode may
+//     become readable: the operator may have set up a ZooKeeper login for Apache Kafka's
+//     kafka-configs, but not yet for the brokers.
 //   - Any other change is refused. If it stayed pending, it could undo a later change.
 func (m *Mirror) withUnreadableZnode(change configChange, refusal error) (*announcedChange, error) {
 	if change.hasValues() || len(settingsOf(m.currentImage(), change.path())) > 0 {

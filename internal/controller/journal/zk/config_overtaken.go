@@ -17,18 +17,19 @@ import (
 
 // Apache Kafka's kafka-configs changes a setting by writing a znode and a change notification. A
 // client may change the same setting through the admin API before the notification is processed.
-// The notification must not undo that later request, even days later and under another controller.
-// The controller stores two things in ZooKeeper to prevent that:
+// The notification must not undo the client's request, even days later and under another
+// controller. So the controller stores two things in ZooKeeper:
 //
-//   - The current zxid, for each setting that the request changes. Older notifications skip that
-//     setting.
-//   - The znode's outdated value, marked as already seen (the baseline). kafka-configs writes that
-//     value again whenever it changes another key, which must not count as a change. A really new
-//     value differs from the baseline, and is applied.
+//   - The current zxid, for each setting that the request changes. A notification with an older
+//     zxid leaves that setting alone.
+//   - The outdated value that is still in the znode, called the baseline. kafka-configs rewrites
+//     the whole znode, including the outdated value, whenever it changes any key. So the controller
+//     applies a value only if it differs from the baseline.
 
-// overtaking is a snapshot of config znodes. It is taken just before clients' config requests are
-// handled ahead of older change notifications that still wait in ZooKeeper. If a tool changes a
-// znode after the snapshot, its change wins over the requests.
+// overtaking is a snapshot of config znodes. The controller takes it before it handles clients'
+// config requests, if change notifications of kafka-configs are still pending in ZooKeeper. The
+// requests win over changes made before the snapshot. Changes made after the snapshot win over the
+// requests.
 type overtaking struct {
 	f        *fence
 	zxid     int64
@@ -43,10 +44,10 @@ type overtakenEntity struct {
 	unreadable bool
 }
 
-// beginOvertaking is called before clients' config requests are handled while older change
-// notifications still wait in ZooKeeper. It reads the current zxid and the znodes of the given
-// users and brokers. With these, overtaking.record later keeps the notifications from undoing the
-// requests. The caller must hold m.ordering until after that call.
+// beginOvertaking prepares the controller to handle clients' config requests ahead of older change
+// notifications that still wait in ZooKeeper. It reads the current zxid, and the znodes of the
+// given users and brokers. overtaking.record later uses the result to keep the notifications from
+// undoing the requests. The caller must hold m.ordering until overtaking.record has returned.
 func (m *Mirror) beginOvertaking(f *fence, entities subtrees) (*overtaking, error) {
 	before, err := m.newestImage(f)
 	if err != nil {
@@ -81,11 +82,12 @@ func (m *Mirror) beginOvertaking(f *fence, entities subtrees) (*overtaking, erro
 	return o, err
 }
 
-// readOvertaken reads two znodes: the config znode p of a user or broker, and its baseline, which
-// records the values in p that the controller already knows.
+// readOvertaken reads two znodes: the config znode p of a user or broker, and its baseline. The
+// baseline records which of the values in p the controller already knows.
 //
-// It reads the baseline first. The controller updates the baseline when it rewrites p. So if that
-// happens after p was read, a later conditional write of the baseline is sure to fail.
+// The baseline is later updated from the values read here, on the condition that it has not
+// changed. That update must fail if the controller has rewritten p since p was read. Reading the
+// baseline first ensures the failure, because a rewrite of p also changes the baseline.
 func (s *session) readOvertaken(ctx context.Context, p string) (e overtakenEntity, err error) {
 	var n znode
 	e.baseline, err = s.readBaseline(ctx, p)
@@ -101,10 +103,10 @@ func (s *session) readOvertaken(ctx context.Context, p string) (e overtakenEntit
 	return e, err
 }
 
-// keysOfBrokers returns the names of the settings that each broker had before the clients' config
-// requests. An earlier attempt of a request may already have deleted a setting from the metadata.
-// So the result also includes the settings that the controller last knew to be in the broker's
-// znode.
+// keysOfBrokers returns the names of the settings that each broker had before the config requests
+// that are now being handled. The metadata alone is not enough: if a request is a retry, its first
+// attempt may already have deleted a setting. So the result adds the names that the controller last
+// saw in the broker's znode.
 func (o *overtaking) keysOfBrokers() entityKeys {
 	known := entityKeys{}
 	for _, e := range o.entities {
@@ -135,9 +137,9 @@ func (o *overtaking) record(ctx context.Context, changed entityKeys) error {
 	writeBaseline := func(write mirrorOp) error {
 		err := o.f.writeBaseline(ctx, write.path, write.ops)
 		if isConflict(err) && !isDeposed(err) {
-			// The controller has meanwhile copied the current settings from the metadata into the
-			// znode. The values that the client's request replaced are gone from it, so there is
-			// nothing to record.
+			// A conflict means that the controller has rewritten the config znode since it was
+			// read. The znode now has the current settings, so there are no outdated values to
+			// record.
 			return nil
 		}
 		return err
@@ -149,8 +151,8 @@ func (o *overtaking) record(ctx context.Context, changed entityKeys) error {
 	)
 }
 
-// takeOver returns a copy of f in which the given keys have their values from other. A key that
-// other lacks is deleted.
+// takeOver returns a copy of f, with the values of the given keys taken from the other map. If the
+// other map lacks one of these keys, the result lacks it too.
 func (f fingerprints) takeOver(other fingerprints, keys []string) fingerprints {
 	next := fingerprints{}
 	maps.Copy(next, f)
@@ -163,10 +165,10 @@ func (f fingerprints) takeOver(other fingerprints, keys []string) fingerprints {
 	return next
 }
 
-// warnUnlessDeposed returns err if it means that this node no longer leads, and only logs any other
-// error. err comes from marking a change notification as superseded, which on a leader fails only
-// because of a wrong ACL below /gregor. The newer change must go ahead even then, because it may
-// delete a credential.
+// warnUnlessDeposed handles an error from recording that a newer change supersedes a pending change
+// notification. It returns err if this node is no longer the active controller. Any other failure
+// comes from a wrong ACL below /gregor, and is only logged. The newer change must still go ahead,
+// because it may delete a credential.
 func (m *Mirror) warnUnlessDeposed(err error) error {
 	if err == nil || isDeposed(err) {
 		return err

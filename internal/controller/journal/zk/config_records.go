@@ -18,9 +18,9 @@ type configChange struct {
 	Version int `json:"version"`
 	// Entity is the path of the changed znode relative to /config, such as users/ann.
 	Entity string `json:"entity_path"`
-	// Set and Delete list the changed settings. Without them, the change must be read from the
-	// entity's znode, which the controller may overwrite at any time. They are gregor's additions:
-	// Apache Kafka's tool does not write them, and its brokers ignore them.
+	// Set and Delete list the changed settings. Only gregor's kafka-configs writes these fields,
+	// and Apache Kafka's brokers ignore them. If they are absent, the change must be read from the
+	// entity's znode, which the controller may overwrite at any time.
 	Set    map[string]string `json:"set,omitempty"`
 	Delete []string          `json:"delete,omitempty"`
 }

@@ -33,11 +33,13 @@ type Mirror struct {
 	helpers sync.WaitGroup
 
 	// ordering keeps an older change by kafka-configs --zookeeper from undoing a newer client
-	// request. It is held while a change notification is applied, and while a request is handled
-	// ahead of pending notifications.
+	// request. The mutex is held during each of these operations:
+	//   - Applying a change notification of kafka-configs.
+	//   - Handling a client request while notifications are pending, and recording the request in a
+	//     znode below overtakenPath.
 	//
-	// Such a request is recorded in a znode below overtakenPath. So a notification is either
-	// applied before the request, or finds that znode. Lock ordering before mu.
+	// So either the notification is applied first, or the code that applies it sees the recorded
+	// request. Lock this mutex before mu.
 	ordering sync.Mutex
 	// rereadMarkers is true if the list of untrusted config znodes, below distrustedPath, may have
 	// grown and must be read from ZooKeeper again. The ordering mutex guards it.
@@ -99,8 +101,8 @@ type Mirror struct {
 	// listed contains the paths of the notifications that were in /config/changes when its watch
 	// was set.
 	listed []string
-	// nextPoll fires when /config/changes and its ACLs must be checked again. It is nil while that
-	// check is due.
+	// nextPoll fires when /config/changes and its ACLs must be checked again. A nil channel means
+	// that the check is due now.
 	nextPoll <-chan time.Time
 	// closingZxid is the zxid at which the ACLs of /config were last restricted after everybody
 	// could write there. Older change notifications are ignored, because anybody may have written
@@ -133,12 +135,12 @@ func NewMirror(e *Engine, store ConfigStore) *Mirror {
 func (m *Mirror) Publish(delta *metadata.Delta, image *metadata.Image) {
 	m.mu.Lock()
 	m.image = image
-	// Only the active controller tracks which topics and configs have changed. A newly elected one
-	// starts by comparing all znodes with the image.
+	// Only the active controller tracks which topics and configs have changed. A newly elected
+	// controller starts by comparing all znodes with m.image.
 	//
-	// No change is lost during an election, because Mirror.step checks that this node leads before
-	// it reads m.image. If it has read an older image, the node already leads, and the change is
-	// tracked here.
+	// No change is missed during an election. Mirror.step reads m.image for the comparison only
+	// after this node has become the active controller. So every change is either in the compared
+	// image, or is tracked here.
 	if m.e.leading() != nil {
 		for t := range delta.Topics() {
 			m.topics[t.Name()] = struct{}{}
@@ -212,9 +214,9 @@ func (m *Mirror) run() {
 	}
 }
 
-// step applies the pending changes of tools to the metadata, and then writes the metadata to
-// Kafka's znodes. As in Kafka, settings are written before topics. A failure with the settings does
-// not block the topics.
+// step first applies the changes made with kafka-configs --zookeeper to the metadata. It then
+// copies the metadata to Kafka's znodes. As in Kafka, settings are written before topics. The
+// topics are written even if writing the settings fails.
 func (m *Mirror) step() {
 	if m.currentImage() == nil {
 		return
@@ -250,8 +252,9 @@ func (m *Mirror) step() {
 		// yet. Write nothing there, so as not to overwrite it.
 		m.configsCopy.written = nil
 	}
-	// A znode with unexpected data is corrected if no change notification arrives in time, so set a
-	// timer for the next such deadline. After a failure no timer is needed, because a retry follows
+	// If a config znode differs from the metadata, the mirror waits a while for a change
+	// notification before it overwrites the znode. Set a timer for the earliest end of these waits.
+	// If the settings could not be copied above, no timer is needed, because a retry follows
 	// anyway.
 	if m.configsCopy.written != nil {
 		m.sparingEnds = m.entities.spared.nextDeadline()
@@ -267,8 +270,9 @@ func (m *Mirror) step() {
 	}
 }
 
-// startOver resets the mirror after a change of leadership. f is nil if this node does not lead.
-// Reported failures are cleared; if they persist, the new leader reports them again.
+// startOver resets the mirror after the active controller has changed. The f argument is nil if
+// this node is not the active controller. startOver clears the failures that the mirror has
+// reported. If a failure persists, the new controller reports it again.
 func (m *Mirror) startOver(f *fence) {
 	m.under = f
 	m.changes = nil

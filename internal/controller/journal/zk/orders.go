@@ -175,7 +175,8 @@ func (o *orders) ask(req kmsg.Request) (kmsg.Response, error) {
 }
 
 // checkTrust checks whether only authorized clients can write admin requests below /admin, and
-// stores the result in o.trusted. The result applies to the requests that are read afterwards.
+// stores the result in o.trusted. The result says nothing about requests that were read before the
+// check.
 func (o *orders) checkTrust() error {
 	st, err := o.f.s.readProtection(o.m.ctx)
 	o.trusted = err == nil && !st.ordersOpen
@@ -186,9 +187,9 @@ func (o *orders) checkTrust() error {
 	return err
 }
 
-// dropLeft removes the admin requests that were written below /admin before it was protected by
-// ACLs, because anybody could have written them. Normally ProtectZnodes does that. dropLeft is for
-// a controller without zookeeper.set.acl in a cluster that uses ACLs.
+// dropLeft removes the admin requests that were written below /admin before ACLs protected it,
+// because anybody could have written them. Normally ProtectZnodes removes them. dropLeft is needed
+// if the cluster uses ACLs, but this controller runs without zookeeper.set.acl.
 func (o *orders) dropLeft() error {
 	c := &aclChange{s: o.f.s, ctx: o.m.ctx, hasLog: true, replace: true}
 	st, err := c.resumeClosing()

@@ -15,9 +15,12 @@ import (
 // To tell the two cases apart, brokers and tools record that they have seen /config protected. If
 // they later find it open, they protect it again, and drop the pending notifications.
 const (
-	// configsClosedPath is a znode that is created once a broker or tool has seen /config protected
-	// by ACLs. While untrusted change notifications still have to be deleted, its data is
-	// configsFoundOpen, so that this work resumes after a crash.
+	// configsClosedPath is a znode that records that /config has been protected by ACLs. The first
+	// broker or tool that sees the protection creates it.
+	//
+	// If /config is later found writable by everybody, the pending change notifications cannot be
+	// trusted and must be deleted. Until they are gone, this znode contains configsFoundOpen, so
+	// that the deletion resumes after a crash.
 	configsClosedPath = ownPath + "/config-closed"
 	configsFoundOpen  = "the znodes were found open"
 )
@@ -27,8 +30,9 @@ const (
 // kafka-configs would include in its change.
 var changeParents = []string{configsPath, changesPath, usersPath, brokerConfigsPath}
 
-// configsAreOpen reports whether everybody may change one of changeParents. Distrusted znodes are
-// skipped, because their data is never applied.
+// configsAreOpen reports whether everybody may write to /config, or to its children for change
+// notifications, users or brokers. It skips znodes that are already marked as untrusted, because
+// their data is never applied.
 func (s *session) configsAreOpen(ctx context.Context) (bool, error) {
 	distrusted, err := s.readDistrusted(ctx)
 	if err != nil {
@@ -39,8 +43,8 @@ func (s *session) configsAreOpen(ctx context.Context) (bool, error) {
 			continue
 		}
 		found, err := s.getACL(ctx, p)
-		// An unreadable configsPath is an error, because its ACL may let everybody replace
-		// changesPath. The other znodes may be unreadable without risk: if changesPath is
+		// Skip znodes whose ACL cannot be read, except /config: its ACL might let everybody replace
+		// /config/changes. Skipping the others is safe. For example, if /config/changes is
 		// unreadable, no change notification can be listed or applied.
 		if errors.Is(err, gozk.ErrNoNode) || errors.Is(err, gozk.ErrNoAuth) && p != configsPath {
 			continue
@@ -56,9 +60,11 @@ func (s *session) configsAreOpen(ctx context.Context) (bool, error) {
 }
 
 // readConfigsState returns the znode at configsClosedPath, and whether the ACLs of /config let
-// everybody write. It returns gozk.ErrBadVersion if another broker or tool changes that znode
-// during the call. The two results are consistent with each other, because closeConfigsAgain writes
-// the znode before it repairs any ACL.
+// everybody write.
+//
+// Another broker or tool may start to repair the ACLs during the call, which would make the two
+// results inconsistent. A repair begins by writing the znode. So readConfigsState returns
+// gozk.ErrBadVersion if the znode changes during the call.
 func (s *session) readConfigsState(ctx context.Context) (note znode, open bool, err error) {
 	note, err = s.find(ctx, configsClosedPath)
 	if err != nil {
@@ -112,9 +118,11 @@ func (s *session) keepConfigsClosed(ctx context.Context) (closingZxid int64, err
 var errClusterOpen = errors.New("the whole cluster has been opened")
 
 // closeConfigsAgain replaces the ACLs below /config, and deletes the data that unauthorized clients
-// may have written. The note argument is the znode at configsClosedPath. Each deletion checks that
-// this znode is unchanged. Otherwise another broker or tool may have finished the same work, and
-// new change notifications would be valid.
+// may have written. The caller passes the znode at configsClosedPath.
+//
+// Each deletion is conditional on that znode being unchanged. If the znode has changed, another
+// broker or tool may have finished the repair. Change notifications written since then are valid,
+// and must not be deleted.
 func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 	owners, err := s.findOwners(ctx)
 	if err != nil {
@@ -149,8 +157,9 @@ func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 	}
 	for _, p := range childPaths(changesPath, names) {
 		_, err := s.removeTree(ctx, p, unchanged)
-		// A change notification that cannot be deleted is harmless. The controller ignores it,
-		// because it is older than the write of configsClosedPath below.
+		// A change notification that cannot be deleted is harmless. This function ends by writing
+		// the znode configsClosedPath, and the controller ignores all notifications that are older
+		// than that write.
 		if err != nil && !isStuck(err) {
 			return fmt.Errorf("znode %s: %w", s.c.path(p), err)
 		}

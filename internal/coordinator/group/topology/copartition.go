@@ -80,10 +80,12 @@ func (p *planner) copartition(names []string) {
 	}
 }
 
-// commonSize returns the partition count of a copartition group. The count is taken from the
-// group's source topics, or else from repartition topics with a fixed count, or else from the
-// group's largest topic. Under kafkaRules, all fixed repartition topics of the topology count, even
-// if they are outside the group.
+// commonSize returns the partition count of a copartition group. It takes the count from the first
+// of these that exists:
+//  1. The group's source topics.
+//  2. The group's repartition topics with a fixed partition count. If the planner follows Apache
+//     Kafka's rules, it uses those of the whole topology.
+//  3. The group's largest topic.
 func (p *planner) commonSize(sources, internal []string) int32 {
 	if len(sources) > 0 {
 		return p.sameSize(sources)

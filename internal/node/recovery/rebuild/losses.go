@@ -106,9 +106,9 @@ func (b *builder) evidenceOfLater() (evidence string, isOlder bool) {
 	})
 	for _, d := range b.Directories {
 		r := c.relationTo(d)
-		// If the node has seen a metadata log that diverges from the chosen copy, that matters only
-		// if the node has partitions. A dedicated controller may have seen records that no broker
-		// has acted on.
+		// A node may have seen a metadata log that diverges from the one being recovered. Ignore
+		// the divergence if the node has no partitions: a dedicated controller may have seen
+		// records that no broker has acted on.
 		if r == behind || r == forked && b.hasPartitions(d.NodeID) {
 			evidence = fmt.Sprintf("node %d has seen offset %d (%s)", d.NodeID, d.Seen.Offset, timeOf(d.Seen.TimestampMs))
 			switch {

@@ -144,9 +144,9 @@ func (d *Dirs) prepareDirs(o OpenOptions) error {
 func (d *Dirs) prepareDir(dir *logDir, o OpenOptions) error {
 	d.dropBallast(dir)
 	dir.lastRun = dir.lastRunFile.resume(d.fs, dir.path)
-	// In these cases records may have been lost. Write that to the previous process's .gregor_run
-	// file before changing anything else. If this process is killed during startup, the next one
-	// may have no other way to find out.
+	// If this condition holds, the previous run may have lost records. Note the possible loss in
+	// the .gregor_run file before changing anything else. If this process is killed during startup,
+	// the next process may find no other evidence of the loss.
 	if o.Unclean || o.DirMissing || !dir.sameBoot || dir.pagesLost {
 		dir.lastRunFile.setSince(-1)
 	}

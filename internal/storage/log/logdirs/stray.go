@@ -57,9 +57,10 @@ func (d *Dirs) MarkStrays(names ...ident.TopicPartition) error {
 	return d.setAside(logfile.ReasonStray, names...)
 }
 
-// Abandon is like MarkStrays, but renames a log's directory even if its logfile.AsideNote cannot be
-// written. Use it when the names must become free. If the topic id cannot be read either, the log
-// can be restored only after a restart.
+// Abandon renames the partitions' directories to -stray, like MarkStrays. It goes ahead even if it
+// cannot write the file that saves a log's offsets (logfile.AsideNote). Use it when the directory
+// names must become free. If that write fails and the log's topic id is unreadable, the log can be
+// restored only after a restart.
 func (d *Dirs) Abandon(names ...ident.TopicPartition) error {
 	defer d.moving.lock(names...)()
 	return d.removeWith(names, func(l *removedLog) error {
@@ -296,8 +297,8 @@ func (d *Dirs) bringBack(key ident.TopicPartition, s strayLog) error {
 	if err != nil {
 		return err
 	}
-	// writtenByThisProcess makes recovery report damage, instead of truncating the log as after a
-	// power failure.
+	// Set writtenByThisProcess, so that recovery reports an invalid batch as damage. Otherwise
+	// recovery would blame a power failure, and truncate the log.
 	b := brokenLog{path: s.dir.pathOf(key), dir: s.dir, err: errNotOpened, offsets: noOffsets, writtenByThisProcess: true}
 	b.offsets[logfile.LogStartCheckpoint] = note.LogStartOffset
 	b.offsets[logfile.RecoveryPointCheckpoint] = note.RecoveryPoint

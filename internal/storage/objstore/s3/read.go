@@ -114,8 +114,8 @@ func (d *download) Read(p []byte) (int, error) {
 	if d.left > 0 {
 		d.left -= int64(n)
 	}
-	// The caller must not get io.ErrUnexpectedEOF, which io.ReadFull also returns at the end of an
-	// object.
+	// The response was cut short. Do not return io.ErrUnexpectedEOF, because a caller that uses
+	// io.ReadFull would mistake it for the normal end of the object.
 	if err == io.EOF && d.left > 0 || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = errors.New("the connection was closed before the end of the answer")
 	}

@@ -28,8 +28,9 @@ type peerConn struct{ *peer.Conn }
 
 func (c peerConn) SendFetch(req *kmsg.FetchRequest, done func(*kmsg.FetchResponse, func(), error)) {
 	if wait := IdleWait(req); wait > 0 && c.RenewsWithin(wait) {
-		// The connection must soon reauthenticate, so do not let the leader hold this fetch for
-		// longer than usual. The login would have to wait for it, and would delay the next fetch.
+		// Do not let the leader hold this fetch beyond MaxWaitMillis, because the connection must
+		// soon reauthenticate. Reauthentication has to wait for this fetch's response, and would
+		// delay the next fetch.
 		SetIdleWait(req, 0)
 	}
 	c.Conn.SendFetch(req, func(f *peer.Fetched, err error) {

@@ -78,8 +78,8 @@ type followedPartition struct {
 	sequence  uint64 // sequence identifies the request that carried Position.
 
 	movedToTier bool // movedToTier is set after OFFSET_MOVED_TO_TIERED_STORAGE.
-	// tierStart collects the leader's answers about where this log should continue after the remote
-	// records.
+	// tierStart collects the leader's answers after OFFSET_MOVED_TO_TIERED_STORAGE. They tell the
+	// follower at which offset to restart its local log.
 	tierStart TierStart
 
 	failures int
@@ -184,8 +184,9 @@ func (m *Machine) queuePosition(fp *followedPartition, now time.Time) {
 	}
 }
 
-// minFetchPause is the first pause of a partition that failed. It is short: usually the leader does
-// not know yet that it leads, and requests with acks=all wait for this fetch.
+// minFetchPause is the pause after a partition's first failed fetch. It is short, because the usual
+// cause soon passes: the new leader has not yet learned of its election. Producers with acks=all
+// have to wait until the follower fetches again.
 const minFetchPause = 10 * time.Millisecond
 
 // fail pauses a failed partition with exponential backoff, or stops it if a retry cannot help.

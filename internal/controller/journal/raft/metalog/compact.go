@@ -9,9 +9,10 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// CheckpointFor returns the checkpoint under which s is to be stored, and the voters at its end.
-// applied is the Raft index of the last applied entry, and s must not extend beyond it. If the log
-// already has a snapshot that is at least as new, the checkpoint's Index is 0.
+// CheckpointFor returns the checkpoint under which to store the snapshot s, and the voters at the
+// end of s. The second argument is the Raft index of the last applied entry. The snapshot must not
+// extend beyond that entry. If the log already has a snapshot that is at least as new, the
+// checkpoint's Index is 0.
 func (l *Log) CheckpointFor(s journal.Snapshot, applied uint64) (Checkpoint, VoterSet, error) {
 	c := Checkpoint{End: s.LastOffset + 1, Epoch: s.Epoch}
 	if c.End <= l.snapshot.End {

@@ -17,20 +17,20 @@ import (
 const sectorBytes = 512
 
 // cutTail handles invalid bytes at position pos of a segment, where the batch with the given offset
-// should start. It removes a torn write, and returns an error for damage.
+// should start. If they come from a torn write, it truncates the segment. If they are damage to
+// synced records, it returns an error, because truncating would lose acknowledged records.
 //
-// Each write is synced before the next write starts. If power fails before the sync ends, any of
-// the write's pages may be missing, but this node has acknowledged none of its records. A missing
-// page reads as zeros, or the file ends before it. So a torn write is at the end of the last
-// segment, and one of the following holds:
+// Each write is synced before the next one starts, so only the last write of the last segment can
+// be torn. This node has acknowledged none of that write's records. After a power failure, any of
+// the write's pages may read as zeros, or the file may end early. So invalid bytes in the last
+// segment count as a torn write in two cases:
 //
-//   - No valid batch follows. Damage to the very last batch also counts as a torn write, as in
-//     internal/storage/log.
-//   - A valid batch follows, but a whole sector before it reads as zeros, and no valid batch begins
-//     WriteBytes or more after pos. All batches of one write begin within that distance.
+//   - No valid batch follows them. Damage to the very last batch looks the same, and is truncated
+//     too.
+//   - A whole sector of zeros lies between pos and the next valid batch, and all later batches
+//     could belong to the same write. That is, they begin less than WriteBytes after pos.
 //
-// Everything else, such as a flipped bit before a valid batch, is damage to synced records.
-// Truncating the log at such damage would silently lose acknowledged records.
+// Everything else, such as a flipped bit before a valid batch, is damage.
 func cutTail(seg *segment, pos, offset int64, last bool, cause error, logger *slog.Logger) error {
 	name := seg.log.Name()
 	next, found, err := findBatch(seg, pos+1, offset)
@@ -69,8 +69,9 @@ func isDamage(seg *segment, pos, next, offset int64) (bool, error) {
 // lostSector reports whether a disk sector between the file positions pos and next contains only
 // zeros.
 //
-// A batch with the given base offset should start at pos, and its first bytes are usually zero. If
-// only these bytes lie before a sector boundary, that sector does not count as lost.
+// The first sector is examined only from pos on, which may leave just a few bytes. A batch with the
+// given base offset should start there. Zeros that match the leading bytes of that offset are
+// expected, and do not count.
 func lostSector(seg *segment, pos, next, offset int64) (bool, error) {
 	var zeros, sector [sectorBytes]byte
 	begin := binary.BigEndian.AppendUint64(nil, uint64(offset))
@@ -87,8 +88,8 @@ func lostSector(seg *segment, pos, next, offset int64) (bool, error) {
 	return false, nil
 }
 
-// findBatch searches a segment from pos on for a valid batch whose base offset could plausibly
-// follow offset, and returns its position.
+// findBatch returns the file position of the first valid batch at or after pos. The batch's base
+// offset must be above the given offset, but not implausibly far above.
 func findBatch(seg *segment, pos, offset int64) (int64, bool, error) {
 	s := record.NewScanner(seg.log, logfile.ScanChunk)
 	defer s.Close()
