@@ -20,8 +20,8 @@ import (
 // Metadata: versions 0-13 (KIP-4, KIP-430 authorized operations, KIP-516 topic ids, KIP-1102
 // rebootstrap).
 //
-// If a topic is created on demand, the response waits for the controller and contains the new
-// partitions. Kafka answers UNKNOWN_TOPIC_OR_PARTITION, and the client must retry.
+// If the request auto-creates a topic, gregor waits for the controller and responds with the new
+// partitions. Apache Kafka instead answers UNKNOWN_TOPIC_OR_PARTITION, and the client must retry.
 func (b *Broker) metadata(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.MetadataRequest)
 	if all := req.Topics == nil || r.Version == 0 && len(req.Topics) == 0; all {
@@ -149,8 +149,8 @@ func (b *Broker) metadataOf(
 			if t == nil {
 				bad.Name, bad.ErrorCode = nil, kerr.UnknownTopicID.Code
 			} else if denied[t.Name] || !b.caller(r).Sees(toDescribe, topics, t.Name) {
-				// The second check covers a topic that was created after the request's topics were
-				// authorized. The response repeats the id, but must not reveal the name.
+				// Sees is needed for a topic that was created after the denied map was computed.
+				// The response repeats the topic id, but must not reveal the name.
 				t, bad.Name, bad.ErrorCode = nil, nil, topicDenied
 			}
 		case requested.Topic == nil:

@@ -142,9 +142,10 @@ func (w *writeMarkersState) writeToGroups(
 		done(nil, err)
 		return
 	}
-	// Report the current log end to the transaction coordinator as the marker's position. All
-	// offset commits of the transaction lie before that position. The reason is that a producer
-	// that keeps its epoch waits for its TxnOffsetCommit responses before it ends a transaction.
+	// The transaction coordinator needs a log position that lies after all offset commits of this
+	// transaction. The marker is not written yet, so report the current log end. That is late
+	// enough: if a producer keeps its epoch, it waits for its TxnOffsetCommit responses before it
+	// ends the transaction.
 	txn.ReportPosition(m, answer, txn.NewPosition(part.TopicID(), answer.Partition, end.LeaderEpoch, end.Offset))
 	w.b.groups.EndTransaction(answer.Partition, coordinator.Marker{
 		ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed,

@@ -139,8 +139,8 @@ func (n *node) tableOf(rows []api) *server.Table {
 // run. If it returns false, it has already ended the request.
 func (n *node) authorize(r *server.Request) bool {
 	if key := kmsg.Key(r.Key); n.isBroker && (key == kmsg.Produce || key == kmsg.Fetch) {
-		// The broker's Produce and Fetch handlers check permissions themselves, which avoids
-		// allocating a caller. A Fetch on a controller listener reads the metadata log, and must
+		// The broker's Produce and Fetch handlers check permissions themselves, which saves the
+		// allocation of c below. A Fetch on a controller listener reads the metadata log, and must
 		// not take this shortcut.
 		return true
 	}

@@ -117,8 +117,8 @@ func checkLocalRetention(v *Values) error {
 	return nil
 }
 
-// checkCopyDisabled refuses a shorter local retention for a topic whose records are no longer
-// copied (KIP-950).
+// checkCopyDisabled requires the local retention to equal the total retention if
+// remote.log.copy.disable has stopped a topic's uploads (KIP-950).
 func checkCopyDisabled(v *Values) error {
 	if !v.Bool("remote.log.copy.disable") {
 		return nil

@@ -82,10 +82,12 @@ func (c *Controller) env() env {
 	}
 }
 
-// Fencing many brokers in a row produces records faster than the loader, which applies committed
-// records, can process them. So the event loop pauses when it is maxRecordsAhead records ahead, and
-// checks again every catchUpPause. Otherwise heartbeat replies would queue behind all the records.
-// Also, the state machine and the loader would each hold a copy of every changed partition.
+// The event loop writes metadata records, and the loader applies them once they are committed. When
+// many brokers are fenced in a row, the loader falls behind. Heartbeat replies then queue behind
+// the backlog, and every changed partition is in memory twice.
+//
+// So the event loop pauses when it is maxRecordsAhead records ahead of the loader, and checks again
+// every catchUpPause.
 const (
 	maxRecordsAhead = 30_000
 	catchUpPause    = 5 * time.Millisecond
@@ -113,8 +115,9 @@ func (c *Controller) tick() time.Duration {
 			return time.Nanosecond
 		}
 	}
-	// The tick timer stops here. Clear the flag, so that the timer is restarted even if this node
-	// becomes the active controller again in the event loop's next iteration.
+	// This node is no longer the active controller, so the tick timer stops. Clear c.ticking now,
+	// so that the event loop restarts the timer even if the node becomes active again in the very
+	// next iteration.
 	c.ticking = false
 	return time.Hour
 }
@@ -170,14 +173,14 @@ func (c *Controller) decide(e event, d decision) {
 		c.upgradeQuorum(e, d.reply)
 		return
 	}
-	// A reply waits until all changes so far are committed, not only its own records. The machine
-	// runs ahead of the committed log, so even a reply without records can reveal uncommitted
+	// A reply waits until all records so far are committed, not only those of its own request. The
+	// state machine applies records before they are committed, so any reply can reveal uncommitted
 	// state.
 	//
-	// For example, a leader shrinks its ISR, and then sends a request that changes nothing. The
-	// second reply contains the smaller ISR. If it were sent at once and the first record were lost
-	// in a failover, the leader would commit without a replica that the next controller still
-	// considers in sync.
+	// For example, a partition leader asks to shrink its ISR, and then sends a request that changes
+	// nothing. The second reply shows the smaller ISR. Suppose that it were sent at once, and a
+	// controller failover then lost the ISR change. The leader would stop waiting for a replica
+	// that the new controller still considers in sync.
 	if c.changed > c.committed {
 		c.waiting = append(c.waiting, pendingReply{c.changed, e, d.reply})
 	} else {
@@ -231,9 +234,9 @@ func (c *Controller) releaseReplies(offset int64) {
 	c.committed = offset
 	c.commits.end(offset, c.tenure.epoch, c.o.Now())
 	n := 0
-	// Comparing offsets is enough, although another leader may commit different records at the same
-	// offsets. The event loop always learns of the new leader (through Follow) before it sees those
-	// records, and empties c.waiting at that point.
+	// Comparing offsets is enough. A new leader could commit different records at the same offsets,
+	// but c.waiting is empty by the time they arrive here. The event loop learns of the new leader
+	// first, through Follow, and then fails all waiting requests.
 	for n < len(c.waiting) && c.waiting[n].offset <= offset {
 		c.renewSessions(c.waiting[n : n+1])
 		c.waiting[n].done(c.waiting[n].reply)
@@ -243,10 +246,10 @@ func (c *Controller) releaseReplies(offset int64) {
 	c.waiting = c.waiting[n:]
 }
 
-// renewSessions looks through unsent replies for accepted heartbeats, and renews the sessions of
-// their brokers. A reply waits for a commit, and the broker may wait for the reply before its next
-// heartbeat. So a slow commit must not count against its session. A dead broker sends no further
-// heartbeat, so its fencing is delayed by at most one commit.
+// renewSessions renews the session of each broker whose heartbeat was accepted, but is still
+// unanswered. A reply is held until the metadata log is committed, and the broker may send no
+// further heartbeat until it has the reply. Without the renewal, a slow commit could get a healthy
+// broker fenced. The fencing of a dead broker is delayed by at most one commit.
 func (c *Controller) renewSessions(replies []pendingReply) {
 	for _, w := range replies {
 		resp, ok := w.reply.(*kmsg.BrokerHeartbeatResponse)

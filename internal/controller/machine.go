@@ -35,9 +35,9 @@ type env struct {
 	// mayPostpone is true if the request may still be delayed until brokers have reported the state
 	// of their logs. See decision.awaitsReports.
 	mayPostpone bool
-	// mayLackRecords is true if this controller's metadata log may be missing committed records,
-	// which only a voter that has not answered yet still has. firstProducerID then avoids the
-	// producer ids that such records may have handed out.
+	// mayLackRecords is true if this controller may have lost committed metadata records, and has
+	// not yet heard from a voter that could still have them. The lost records may have allocated
+	// producer ids, so firstProducerID skips ahead.
 	mayLackRecords bool
 	// epoch is this controller's leader epoch in the metadata log.
 	epoch       int32
@@ -117,9 +117,9 @@ func (m *machine) apply(records []metadata.Record, lastOffset int64, epoch int32
 // shareTopics makes the machine use the committed image's topics instead of its own copies. The
 // machine's indexes stay valid.
 //
-// Comparing the offset and the epoch is enough, because each epoch has one writer. If the metadata
-// log drops records of this machine, the machine is discarded (by Follow) before other records are
-// committed.
+// Two images with the same offset and epoch reflect the same records, because each epoch has one
+// writer. The metadata log may drop records that this machine has written. But Follow then discards
+// the machine before other records are committed in their place.
 func (m *machine) shareTopics(committed *metadata.Image) {
 	if own := m.hard.image; committed.Offset() == own.Offset() && committed.Epoch() == own.Epoch() {
 		m.hard.image, m.sharedAt = own.WithTopicsOf(committed), own.Offset()

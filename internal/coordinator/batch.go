@@ -18,8 +18,9 @@ type batch struct {
 	pending   []Record
 }
 
-// mark ties the end of an appended batch to a record's sequence number. Once the high watermark
-// reaches mark.next, all records up to number mark.position are committed.
+// mark describes the end of an appended batch. The next field is the offset after the batch, and
+// position is the state machine's sequence number for its last record. Once the high watermark
+// reaches that offset, all records up to that sequence number are committed.
 type mark struct{ next, position int64 }
 
 // recordOverhead is an upper bound of the bytes that a record needs besides its key, value and

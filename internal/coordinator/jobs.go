@@ -57,9 +57,9 @@ func (q *jobQueues) wait() {
 // jobQueue runs cheap jobs before costly ones, and starves none. It has goroutines only while it
 // has jobs.
 //
-// The queue counts the cost of all jobs that it has started. A new job's rank is that count plus
-// its own cost, and the lowest rank runs first. So a job is overtaken only until the queue has
-// started as much work as the job itself costs.
+// A new job's rank is its own cost plus the total cost of all jobs started so far. The lowest rank
+// runs first. For example, new jobs can overtake a waiting job of cost 100 only until the queue has
+// started 100 more units of work.
 type jobQueue struct {
 	maxWorkers int
 	running    sync.WaitGroup

@@ -93,8 +93,9 @@ func (p *replies[R]) release(committed int64, send func(R)) {
 // expire answers with ErrTimeout each request that has waited too long for its records to be
 // committed.
 //
-// The records stay applied, and may still be committed later. So the messages in p.outgoing never
-// expire. For example, a transaction whose decision is committed late still needs its markers.
+// The records are not rolled back, and may still be committed later. So expire keeps p.outgoing,
+// the messages to be sent after the commit. For example, a transaction's markers must be sent even
+// if its EndTxn request has timed out.
 func (p *replies[R]) expire(now int64) {
 	var none R
 	n := 0

@@ -13,14 +13,15 @@ import (
 	"gregor/internal/base/tagged"
 )
 
-// The metadata stores the highest id that the schema registry has assigned in each context, so that
-// no id is reused if the registry's topic loses records. The ids are sent along with a request for
-// producer ids, in tagged fields of AllocateProducerIds and ProducerIdsRecord. Every controller
-// accepts that request from a broker; Apache Kafka and older releases just ignore the field.
-//
-// A restore from the remote store sends the same field with each topic in CreateTopics, with the
-// schema ids that the restored records may use. So these ids are reserved before any record is
-// readable, even if the registry's topic is missing or cannot be written.
+// The metadata stores the highest schema id that the schema registry has assigned in each context,
+// so that no id is reused if the registry's topic loses records. The ids reach the controller in a
+// tagged field of one of two requests:
+//   - A broker uses AllocateProducerIds, because every controller accepts that request from a
+//     broker. gregor's controller stores the ids in a tagged field of ProducerIdsRecord. Apache
+//     Kafka and older releases ignore them.
+//   - A restore from the remote store uses CreateTopics, and sends the schema ids that the restored
+//     records may use. So these ids are reserved before any record is readable, even if the
+//     registry's topic is missing or cannot be written.
 
 const (
 	schemaIDsTag = 26550
@@ -28,9 +29,9 @@ const (
 	// record. It is enough for about 20,000 contexts.
 	maxSchemaIDsBytes = 512 << 10
 	schemaIDOverhead  = 8
-	// maxSavedSchemaID is the highest schema id that the metadata stores. A stored id never
-	// decreases, so one mistaken import of an id near the maximum would otherwise exhaust a context
-	// permanently.
+	// maxSavedSchemaID caps the schema ids that the metadata stores. New schemas get ids above the
+	// stored id, which never decreases. Without the cap, one mistaken import of an id near MaxInt32
+	// would leave a registry context without free ids forever.
 	maxSavedSchemaID = math.MaxInt32 - 100_000
 	// skippedPrefix is prepended to the name of a registry context to mark schema ids that were
 	// reserved by a restore from the remote store. No real context starts with this prefix.

@@ -29,9 +29,10 @@ var (
 // can run with. These releases use a different directory id for a lost replica: dirLostInFormat1.
 const lastLevelOfFormat1 = 30
 
-// IsLostDir reports whether a directory id marks a replica as lost. Such a replica must not lead or
-// join the ISR until its broker has reported a real directory. This includes Kafka's UNASSIGNED,
-// which a new replica has for a moment. For a replica on another broker, use [Broker.HasLost].
+// IsLostDir reports whether a directory id marks a replica as lost. A lost replica must not lead or
+// join the ISR until its broker has reported a real directory. Kafka's id UNASSIGNED, which a new
+// replica has for a moment, also counts as lost. For a replica on another broker, use
+// [Broker.HasLost].
 func IsLostDir(dir UUID) bool { return dir == DirLost || dir == dirLostInFormat1 }
 
 // LostDir returns the directory id with which a broker reports a lost replica. The id depends on

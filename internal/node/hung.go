@@ -30,9 +30,10 @@ func (n *Node) hangChanged(hung bool) {
 		return
 	}
 	n.broker.replicas.DiskHangs()
-	// Close the connections that are blocked on the disk, which are recognized by their lack of
-	// progress. Wait first, so that those that have only just blocked are recognized too. No
-	// further connections can block meanwhile, because new requests no longer reach the disk.
+	// Close the connections that are blocked on the hung disk. A connection counts as blocked if it
+	// has made no progress for half the disk timeout. So sleep that long first, to include
+	// connections that have only just blocked. None can block during the sleep, because new
+	// requests no longer reach the disk.
 	silence := n.diskTimeout() / 2
 	time.Sleep(silence)
 	if closed := n.broker.server.Server().CloseStuck(silence); closed > 0 {

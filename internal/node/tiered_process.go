@@ -14,9 +14,10 @@ import (
 // block the start.
 const originsTimeout = 10 * time.Second
 
-// ownProcess returns the identity under which this process writes to the remote store. It includes
-// the file system's identity ([vfs.Origin]) of the broker's files and directories, which a copy
-// does not inherit. So a broker that runs on copied directories has a different identity.
+// ownProcess returns the identity under which this process writes to the remote store. A broker
+// that runs on copied directories must get a different identity. So the result includes the ids
+// that the file system has given to the broker's files and directories ([vfs.Origin]), which
+// copying does not preserve.
 func (n *Node) ownProcess() owner.Process {
 	self := owner.Process{Broker: n.NodeID(), Incarnation: n.broker.registration.Incarnation()}
 	host := ""

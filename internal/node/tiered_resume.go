@@ -32,8 +32,9 @@ func (n *Node) questionsForStore() []resume.Question {
 	return questions
 }
 
-// questionOf decides what a replica must compare with the remote store: the end of its log, its
-// start, or gaps between its remote segments. It returns false if there is nothing to compare.
+// questionOf decides what must be checked against the remote store for the replica p: the log end
+// offset, the log start offset, or gaps between the remote segments. It returns false if nothing
+// needs a check.
 func questionOf(p *replica.Partition, image *metadata.Image) (q resume.Question, has bool) {
 	wait := p.Waits()
 	c := p.Config()

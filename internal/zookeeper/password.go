@@ -5,9 +5,9 @@ import "crypto/subtle"
 const (
 	passwordBytes = 16
 
-	// superSecret is the constant ZooKeeperServer.superSecret. It is not secret. With the same
-	// value, clients can continue their sessions when Apache ZooKeeper takes over the data
-	// directory, and vice versa.
+	// superSecret is Apache ZooKeeper's constant ZooKeeperServer.superSecret, which is public
+	// despite its name. Using the same value lets clients keep their sessions when Apache ZooKeeper
+	// takes over gregor's data directory, or the other way round.
 	superSecret = 0xB3415C00
 )
 

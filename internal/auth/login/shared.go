@@ -173,10 +173,10 @@ func (s *Shared) open(v *config.Values, listener string, log *slog.Logger) (*oau
 	if err != nil {
 		return nil, err
 	}
-	// A listener that has checked signatures must never stop doing so, or anyone could log in as
-	// any user. Refusing the AlterConfigs request on this node is not enough: the change may be
-	// made on a controller or in ZooKeeper, or may already be in the metadata when the node starts
-	// from its properties file. So the check is here, where settings take effect.
+	// A listener that has checked the signatures of OAuth tokens must never stop doing so, or
+	// anyone could log in as any user. Enforce this here, where settings take effect, and not only
+	// in this node's AlterConfigs handler. A change bypasses that handler if it is made on a
+	// controller or in ZooKeeper, or is already in the metadata when the node starts.
 	if checker.Unsecured() && s.signed[listener] {
 		return nil, errors.New("it checks the signatures of tokens, and a change at run time cannot turn that off; " +
 			"for tokens that everybody can make, open a listener with another name")

@@ -17,11 +17,12 @@ const maxHeaderBytes = 64 << 10
 // Handshake performs a TLS handshake on conn, and verifies the host's certificate.
 type Handshake func(ctx context.Context, conn net.Conn, host string) (net.Conn, error)
 
-// Transport returns an HTTP transport that uses the routes. It keeps no idle connections, so it
-// need not be closed. The dialer's timeout also limits the proxy negotiation and the TLS handshake.
+// Transport returns an HTTP transport that connects directly or through a proxy, as r specifies. It
+// keeps no idle connections, so it need not be closed. The dialer's timeout also limits the proxy
+// negotiation and the TLS handshake.
 //
-// Every https connection goes through handshake. To guarantee that, this package builds the tunnels
-// itself: if net/http handled the proxy, it would skip DialTLSContext and trust the system's CAs.
+// Every https connection must use the given handshake function, so this package opens proxy tunnels
+// itself. If net/http opened them, it would skip DialTLSContext and trust the system's CAs.
 func (r *Routes) Transport(dialer *net.Dialer, handshake Handshake) *http.Transport {
 	return &http.Transport{
 		DisableKeepAlives:      true,

@@ -135,8 +135,8 @@ func (r *responders) request(ctx context.Context, q *question, address string, b
 // before argument). An attacker on the network can replay old responses, so only a newer response
 // can lift a revocation.
 //
-// The latest argument is the latest plausible date. A cached response with a later date comes from
-// a wrong clock, so a replacement need not be newer.
+// There is one exception. If the cached response is dated after the latest argument, its date comes
+// from a wrong clock. The dates of the two responses are then not compared.
 func (a *answer) checkReplaces(before *answer, latest time.Time) error {
 	wasRevoked := before.status == ocsp.Revoked
 	switch {

@@ -122,9 +122,9 @@ func readClient(s Settings, r role, h revocationHistory) (read *clientConfig, er
 	return read, nil
 }
 
-// readKeys loads the key store, if there is one. Only HTTPS clients fall back to
-// javax.net.ssl.keyStore, as in Kafka. That store is often set for JMX, and its certificate would
-// give a Kafka client a different principal.
+// readKeys loads the client's key store, if there is one. If none is configured, an HTTPS client
+// falls back to javax.net.ssl.keyStore. A Kafka client does not, as in Java. The property is often
+// set for JMX, and presenting the JMX certificate would change the Kafka client's principal.
 func (c *clientConfig) readKeys(s Settings) error {
 	store := s.keyStore()
 	isJavas := !store.isSet() && c.role == asHTTPSClient

@@ -17,9 +17,9 @@ func CreatePrivate(fsys FS, name string) (File, error) {
 	if _, simulated := dir.(simulatedInfo); simulated {
 		return fsys.Create(name) // A simulated file system has no links or permissions.
 	}
-	// An existing file cannot be reused: another user may have opened it already, and a change of
-	// the mode would not take that descriptor away. O_EXCL makes sure that the file is new, and
-	// fails if a link has appeared since the removal.
+	// Remove any existing file instead of changing its mode. Another user may already have the file
+	// open, and could keep reading it whatever its mode. O_EXCL below makes sure that the file is
+	// new, and fails if someone has put a link in its place after the removal.
 	if err := fsys.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
@@ -28,9 +28,9 @@ func CreatePrivate(fsys FS, name string) (File, error) {
 		return nil, err
 	}
 	defer func() { _ = created.Close() }()
-	// Open the file again through fsys, whose wrappers must see the writes and syncs. A user who
-	// may write to the directory can put another file under the name in between, so compare the
-	// two.
+	// Open the file again through fsys, because wrappers of the file system must see the writes and
+	// syncs. Another user may have replaced the file since it was created, so check that both
+	// descriptors refer to the same file.
 	f, err := fsys.Reopen(name)
 	if err != nil {
 		return nil, err

@@ -20,9 +20,9 @@ import (
 type positions struct {
 	mu sync.Mutex
 	at map[string]map[int32]position
-	// lost holds the positions of partitions that were lost before they could be committed, for
-	// example when the coordinator restarted. If such a partition is assigned again, its records
-	// are not printed twice.
+	// lost holds the positions in partitions that the consumer lost before it could commit its
+	// offsets, for example when the coordinator restarted. If the consumer gets one of these
+	// partitions back, the saved position keeps it from printing records twice.
 	lost map[string]map[int32]position
 }
 
@@ -125,9 +125,9 @@ func (p *positions) lose(partitions map[string][]int32) {
 	}
 }
 
-// found is called when a partition is assigned to the consumer. If the consumer lost that partition
-// earlier, it returns the position that the consumer had reached. It returns false if the group's
-// committed offset is already there or beyond.
+// found returns the position that the consumer had reached in a partition which it lost and has now
+// been assigned again. The second result is false if the partition was not lost, or if the group's
+// committed offset is at or beyond that position.
 func (p *positions) found(topic string, partition int32, committed int64) (kgo.EpochOffset, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -17,14 +17,15 @@ type kafkaClient struct {
 	props     map[string]string
 }
 
-// registrySettings returns the settings for the connection to the schema registry. The own argument
-// holds the properties of a message reader or formatter. They override the Kafka client's
-// properties, which often include registry settings too. Two rules keep credentials from reaching
-// the wrong server:
+// registrySettings returns the settings for the connection to the schema registry. They come from
+// two sources: the Kafka client's properties, and the own argument, which holds the properties of a
+// message reader or formatter. The second source wins.
 //
-//   - If the client's properties name a different registry, their registry login is not used.
-//   - The login for the brokers is used by default only if the registry uses HTTPS, and runs on a
-//     bootstrap host.
+// Two rules keep credentials from reaching the wrong server:
+//   - If the sources name different registries, the registry login in the Kafka client's properties
+//     is not used.
+//   - The login for the brokers is the default for the registry only if the registry uses HTTPS,
+//     and runs on a bootstrap host.
 func (k kafkaClient) registrySettings(own map[string]string) map[string]string {
 	theirURL, ownURL := k.props[client.RegistryURLKey], own[client.RegistryURLKey]
 	prefixes := []string{"sasl.", "config.providers"}

@@ -9,9 +9,10 @@ import (
 	"syscall"
 )
 
-// LinkMounted links the mounted files into Kafka's configuration directory, to which Apache Kafka's
-// image would copy them. The only existing entries that it replaces are the image's links to sample
-// files. It does nothing in a read-only container.
+// LinkMounted makes the files that the user has mounted into the container appear in Kafka's
+// configuration directory. It creates symbolic links, where Apache Kafka's image would make copies.
+// It keeps existing entries, except for links to gregor's sample files. It does nothing in a
+// read-only container.
 func LinkMounted(root string) error {
 	entries, err := os.ReadDir(filepath.Join(root, mountedDir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

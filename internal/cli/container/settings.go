@@ -158,9 +158,11 @@ func (s *Settings) Explain(err error) error {
 	return fmt.Errorf("%w (settings come from KAFKA_* variables and %s/server.properties)", err, mountedDir)
 }
 
-// dataDir chooses the default log directory. It prefers an entry of dirs that is already formatted.
-// Otherwise it takes dirs[0], the default of the emulated image, where users mount their volumes.
-// If that path is read-only, it falls back to volumeDir.
+// dataDir chooses the default log directory. It takes the first of these that applies:
+//   - An entry of dirs that is already formatted.
+//   - dirs[0], unless it is read-only. This is the default of the Kafka container image that gregor
+//     imitates, so users mount their volumes there.
+//   - volumeDir.
 func dataDir(root string, dirs []string) string {
 	for _, dir := range dirs {
 		if exists(filepath.Join(root, dir, logfile.MetaPropertiesFile)) {

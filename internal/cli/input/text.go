@@ -71,8 +71,8 @@ func byteOrder(data []byte) (binary.ByteOrder, []byte) {
 		return binary.LittleEndian, data[2:]
 	case bytes.HasPrefix(data, []byte("\xfe\xff")):
 		return binary.BigEndian, data[2:]
-	// Without a mark, detect UTF-16 by a zero byte in the first character. The input files start
-	// with an ASCII character, and UTF-8 text contains no zero bytes.
+	// Without a byte-order mark, detect UTF-16 by a zero byte in the first character. The input
+	// files start with an ASCII character, and UTF-8 text contains no zero bytes.
 	case len(data) >= 2 && data[0] != 0 && data[1] == 0:
 		return binary.LittleEndian, data
 	case len(data) >= 2 && data[0] == 0 && data[1] != 0:

@@ -11,9 +11,9 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// Kafka's tools parse times with java.text.SimpleDateFormat. Where Java misreads the input, such as
-// the zone +0130 as +01:00 or a two-digit year literally, this parser reads it correctly or rejects
-// it.
+// Kafka's tools parse times with java.text.SimpleDateFormat, which misreads some input. For
+// example, it takes the zone +0130 for +01:00, and the year 25 for 25 AD. This parser either reads
+// such input correctly or rejects it.
 
 var isoDatetime = regexp.MustCompile(`^(\d+)-(\d\d?)-(\d\d?)T(\d\d?):(\d\d?)(?::(\d\d?)(?:\.(\d+))?)?(?:(Z)|([-+])(\d\d)(?::?(\d\d))?)?$`)
 

@@ -100,7 +100,7 @@ func (r *replay) readLog(ctx context.Context, dir string, offset int64) error {
 }
 
 // listLog returns the files of a metadata log, oldest first. It omits the bootstrap snapshot at
-// offset 0, because the first active controller also appends its records to the log.
+// offset 0, because the first active controller has copied that snapshot's records into the log.
 func listLog(dir string) (snapshots, segments []logFile, err error) {
 	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {

@@ -95,8 +95,8 @@ func (c *cluster) onlyOn(id int32) (n int) {
 // without replicas.
 func (c *cluster) needs(m *member) bool { return m.Voter || m.serves || c.replicasOn(m.ID) > 0 }
 
-// unhealthy describes the condition to wait for before any node may stop. It returns "" if the
-// cluster is healthy.
+// unhealthy returns what to wait for before any node may be stopped, for example "all replicas to
+// be in sync in ...". It returns "" if the cluster is healthy.
 func (c *cluster) unhealthy() string {
 	for _, m := range c.nodes {
 		switch {

@@ -145,8 +145,9 @@ func (n *nodes) identify(ctx context.Context, c *cluster) {
 			case peer.HasGregorTag(resp):
 				m.Program = gregor
 			case request.Supports(resp, kmsg.DescribeQuorum, 2) && request.Supports(resp, kmsg.CreateDelegationToken, 0):
-				// This is Apache Kafka 3.9 or later. gregor's first release also lacks the gregor
-				// tag, but the check for delegation tokens rules it out.
+				// The ApiVersions response lacks gregor's tagged field, so this is Apache Kafka 3.9
+				// or later. gregor's first release lacks that field too, but does not support
+				// CreateDelegationToken.
 				m.Program = apache
 			case request.Supports(resp, kmsg.DescribeQuorum, 0):
 				m.Program = tooOld

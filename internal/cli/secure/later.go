@@ -90,8 +90,8 @@ var userName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]*$`)
 // --add-config-file.
 func (c *Cluster) UserFile(user string) string { return filepath.Join(c.Dir, "clients", user+".user") }
 
-// AddClient writes the settings of a client with a new password, and the file that adds its user to
-// the cluster.
+// AddClient generates a password for a user, and writes two files: the properties for the user's
+// client, and the credentials with which the user can be added to the cluster.
 func (c *Cluster) AddClient(user string) error {
 	if !userName.MatchString(user) {
 		return fmt.Errorf("--add-client %q: use letters, digits, dots, dashes, underscores and @", user)

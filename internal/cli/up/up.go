@@ -76,8 +76,8 @@ func (s *start) parse(args []string) (err error) {
 	if s.dir, err = filepath.Abs(s.data.Value()); err != nil {
 		return err
 	}
-	// The data directory may have been created under another path, with its tiered store next to
-	// it. If --data is only a link to that path, use that path, so that the store is found.
+	// --data may be a link to the path where the data directory was created. The store for tiered
+	// storage lies next to that original path, and not next to the link, so use the original path.
 	if former := s.leftStore(); tool.SameFile(former, s.dir) {
 		s.dir = former
 	}

@@ -125,9 +125,9 @@ func isCacheable(program *pattern.Program, regex string) bool {
 	return program.Size() <= 1000+2*len(regex)
 }
 
-// nextScan returns the pass over the topic names that should run next. That is a copy of the
-// unfinished pass, if there is one. Otherwise it is a new pass over the topics that may have
-// changed.
+// nextScan returns the next scan that matches topic names against the regular expression. If a scan
+// is unfinished, it returns a copy of that scan. Otherwise it returns a new scan of the topics that
+// may have changed.
 func (x matching) nextScan(cluster *Cluster) scan {
 	if x.scan != nil {
 		s := *x.scan
@@ -206,11 +206,12 @@ type access struct {
 	version int64
 }
 
-// with returns a copy of v that knows which topics in list the client may describe. The sees
-// callback checks the ACLs of one topic, and is called only for topics that are new to v.
+// with returns a copy of v that records which of the listed topics the client may describe. The
+// sees callback checks the ACLs of one topic. It is called only for topics that v has not checked
+// yet.
 //
-// If long is false, the work is limited: with gives up and returns false if there are too many new
-// topics.
+// If there are many unchecked topics and the long argument is false, the method gives up and
+// returns false.
 func (v regexView) with(list *topicList, sees func(string) bool, long bool) (next *regexView, ok bool) {
 	if sees != nil && v.checked != list {
 		added := namesWithout(list.names, v.checked.names)

@@ -29,8 +29,9 @@ type epochIndex struct {
 	classicMembers   int
 	classicProtocols counts
 
-	// reads counts the members, resolved regular expressions and subtopologies that name each
-	// topic.
+	// reads has, for each topic, the number of references to it in the group. A reference is a
+	// member's subscription, a regular expression that matches the topic, or a subtopology that
+	// reads it.
 	reads counts
 	// readsVersion lets caches detect that they are stale. It rises when the group starts or stops
 	// reading a topic, and whenever a topology or share state record is applied.
@@ -137,8 +138,9 @@ func (g *epochGroup) countSettled(c *current, by int) {
 	}
 }
 
-// replaceOwned updates g.owners after a member's assigned or revoking list has changed. A member
-// appears among the owners of a task once for each entry in those two lists.
+// replaceOwned updates g.owners after a change to one of a member's two task lists: the tasks
+// assigned to it, or the tasks that it is revoking. If a task is in both lists, the member appears
+// twice among the task's owners.
 func (g *epochGroup) replaceOwned(mb *epochMember, before, after assign.Tasks) {
 	lost := before.Without(after)
 	if len(lost) > 0 {
@@ -156,8 +158,9 @@ func (g *epochGroup) replaceOwned(mb *epochMember, before, after assign.Tasks) {
 	}
 }
 
-// replaceReads updates g.reads after the topics of a member, a regular expression or the topology
-// have changed.
+// replaceReads updates g.reads, which counts the references to each topic, when a list of topics
+// has changed. The list is a member's subscription, the matches of a regular expression, or the
+// input of the streams topology.
 func (g *epochGroup) replaceReads(before, after []string) {
 	if slices.Equal(before, after) {
 		return

@@ -111,8 +111,9 @@ func (g *group) lastAssignments() func(*member) []byte {
 	}
 }
 
-// unusedGenerations is added to a group's generation to get a generation that no member has. It is
-// larger than the number of rebalances that a group goes through without writing a record.
+// unusedGenerations is added to a group's generation in order to store a generation that no member
+// has. Each rebalance raises the members' generation by one, but the group writes a new record long
+// before it has rebalanced this many times.
 const unusedGenerations = 1000
 
 // downgrade converts a consumer group that has only classic members into a classic group, and

@@ -20,8 +20,9 @@ type oversized struct {
 	stillApplies func() bool // returns false once the group or its oversized part no longer exists
 }
 
-// noteOversized records the health problem that a part of a group does not fit into a record. The
-// problem is soft state: the next coordinator detects it again when it tries to store that part.
+// noteOversized raises a health problem, because a part of a group's state does not fit into a
+// record. The problem is kept only in memory. After a failover, the new coordinator detects it
+// again when it tries to store the same part.
 func (m *Machine) noteOversized(key oversizedKey, detail string, matters func() bool) {
 	if _, known := m.oversized[key]; !known && len(m.oversized) >= maxOversized {
 		return
@@ -32,9 +33,9 @@ func (m *Machine) noteOversized(key oversizedKey, detail string, matters func() 
 	m.oversized[key] = oversized{detail, matters}
 }
 
-// noteFits clears the health problem, if any, which says that a part of the group's state is too
-// large to store. kind+name identifies the part. The two strings are passed separately to avoid
-// concatenating them when there are no problems.
+// noteFits records that a part of the group's state is small enough to store. If the part was
+// reported as too large, noteFits clears that health problem. The concatenation kind+name
+// identifies the part, and is built only if there are any problems.
 func (m *Machine) noteFits(group, kind, name string) {
 	if len(m.oversized) > 0 {
 		delete(m.oversized, oversizedKey{group, kind + name})

@@ -15,9 +15,9 @@ const stateCheckIntervalMs = 10 * 60 * 1000
 // prepareState returns the work that the share coordinators must do so that all subscribed
 // partitions of a share group have state.
 //
-// It compares the subscribed topics with the group's record of initialized partitions. It caches
-// only the result "nothing to do", in soft.ledgerFor. So if work fails or is lost, a later
-// heartbeat finds it again.
+// It finds the work by comparing the subscribed topics with the group's record of initialized
+// partitions. Later heartbeats repeat the comparison until nothing is left to do, so failed or lost
+// work is retried. Only then is the result cached, in soft.ledgerFor.
 func (m *Machine) prepareState(g *epochGroup) Work {
 	if m.now < g.soft.retryMs {
 		return Work{}
@@ -74,12 +74,13 @@ func (l stateLedger) subscribe(topic *metadata.Topic) []SharePartition {
 	return sharePartitions(topic, missing, 0)
 }
 
-// checkState returns work that verifies that the share coordinators still have the state of the
-// subscribed partitions. It does so once after loading, and then every stateCheckIntervalMs.
+// checkState returns a Work that asks the share coordinators whether they still have the state of
+// the subscribed partitions. The check is due once after the group is loaded, and then every
+// stateCheckIntervalMs.
 //
-// A delayed deletion, from gregor or Apache Kafka, can remove state that the group considers
-// initialized. The partition's leader would then refuse all consumers forever, and has no way to
-// notify the group.
+// The state can vanish if a request to delete older state, from gregor or Apache Kafka, arrives
+// after the group has initialized the partition again. The partition's leader would then refuse all
+// consumers forever, and has no way to notify the group coordinator.
 func (m *Machine) checkState(g *epochGroup) Work {
 	if m.now < g.soft.checkMs {
 		return Work{}
@@ -99,8 +100,9 @@ func (m *Machine) stateChecked(g *epochGroup, w *Work) {
 	if len(w.Missing) == 0 {
 		return
 	}
-	// If the group has changed since the check began, the state may have been deleted on purpose,
-	// so check again. Comparing epochs is not enough, because a recreated group repeats them.
+	// Some share state is missing. If the group has changed since the check began, that state may
+	// have been deleted on purpose, so just check again. Compare the group pointers as well as the
+	// epochs, because a deleted and re-created group goes through the same epochs.
 	if w.checker != g || w.StateEpoch != g.epoch {
 		g.soft.checkMs = 0
 		return
@@ -127,8 +129,9 @@ func (m *Machine) stateChanged(g *epochGroup, w *Work) {
 		switch t := l[id]; {
 		case t == nil:
 		case !t.deleting:
-			// The deletion finished after the group began to use the topic again, so it may have
-			// removed the topic's new share state. Make checkState verify that state soon.
+			// The topic's old share state has just been deleted, but the group is already using the
+			// topic again. The deletion may have removed the new share state too, so make
+			// checkState run soon.
 			g.soft.checkMs = 0
 		case m.areAllPartitions(id, deleted):
 			delete(l, id)
@@ -149,9 +152,9 @@ func (m *Machine) stateChanged(g *epochGroup, w *Work) {
 	}
 	m.storeLedger(g, l)
 
-	// An earlier group with this id may have left state with a higher epoch, which would fence
-	// every reset. Skip ahead to that epoch, unless it is so high that the epoch could overflow
-	// later.
+	// An earlier group with this id may have left share state with a higher epoch. The share
+	// coordinators would then refuse every offset reset of this group. So raise the group's epoch
+	// to that epoch, unless it is so high that it could overflow later.
 	if w.FoundEpoch > g.epoch && w.FoundEpoch < math.MaxInt32/2 {
 		m.write(g.epochRecord(w.FoundEpoch, g.topicsHash, nil))
 	}

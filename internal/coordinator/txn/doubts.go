@@ -5,9 +5,10 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Doubt is a partition leader's question about a transaction that is still open in its log, when
-// the log may have missed the transaction's marker (docs/decisions, number 44). The leader refuses
-// the producer's records until a coordinator has answered with a Ruling.
+// Doubt is a partition leader's question to the transaction coordinators. The leader asks it when a
+// transaction is still open in its log, but the log may have missed the transaction's marker
+// (docs/decisions, number 44). The leader refuses the producer's records until a coordinator has
+// answered with a Ruling.
 type Doubt struct {
 	Producer Producer
 	// Partition names the partition as it was called when the records were written. The topic may
@@ -19,9 +20,9 @@ type Doubt struct {
 	// First is the position of the transaction's first record. First.LeaderEpoch may be higher than
 	// the epoch in which that record was written.
 	First Position
-	// MayBeSkipped is set if the partition may have been missing from the metadata since the
-	// transaction's first record. A coordinator may then have skipped the marker. If it is not set,
-	// the marker can only be missing because the log lost its last records.
+	// MayBeSkipped is set if a coordinator may have skipped the marker, because the partition may
+	// have been absent from the metadata at some time after the transaction's first record. If
+	// MayBeSkipped is false, a marker can be missing only because the log lost its last records.
 	MayBeSkipped bool
 	// FromTrash is set if the topic was deleted and then restored from the trash.
 	FromTrash bool
@@ -55,8 +56,9 @@ func (m *Machine) rule(to coordinator.Token, e *askRulings) {
 		}
 		ruling, mayBeSame := t.ruleOn(d)
 		rulings[i] = ruling
-		// The leader will abort its records. If they may belong to the running transaction, abort
-		// that transaction as a whole. Otherwise it could later commit without those records.
+		// The partition leader will abort the records that it has asked about. If they may belong
+		// to the producer's current transaction, abort that whole transaction. Otherwise it could
+		// later commit without those records.
 		if ruling == RuledAbort && mayBeSame && !t.state.preparing() && !fenced[t] {
 			m.logger.Info("aborting a transaction, because a partition cannot continue it after a restore, a recovery or a loss of records",
 				"transactional_id", t.id, "producer_id", t.producerID, "epoch", t.epoch,
@@ -101,14 +103,16 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 	}
 	isSameEpoch := t.epoch == d.Producer.Epoch
 	isNextEpoch := t.epoch-1 == d.Producer.Epoch
-	// Never answer RuledRunning once a commit or abort is decided. The marker for this log may
-	// already have been written and lost, and would not be sent again.
+	// Once a commit or abort is decided, never answer RuledRunning, which would make the partition
+	// leader wait for a marker. That marker may already have been written and lost, and would not
+	// be sent again.
 	switch {
 	case t.history.committed.contains(d.Producer.Epoch), isNextEpoch && t.commitsAsV2(d.Partition):
 		return RuledCommit, false
 	case isSameEpoch && !d.MayBeSkipped && t.history.hasOnlyCommitsAfter(d.First):
-		// t.history omits two kinds of aborts: those that fenced the producer, and those that sent
-		// no marker to this partition. The first two conditions of this case rule them out.
+		// t.history shows only commits after these records, but it omits two kinds of aborts. An
+		// abort that fenced the producer is ruled out because the epoch is unchanged. An abort that
+		// sent no marker to this partition is ruled out by !d.MayBeSkipped.
 		return RuledCommitV1, false
 	case t.state == PrepareAbort && t.contains(d.Partition) && !d.MayBeSkipped && (isSameEpoch || isNextEpoch):
 		return RuledAborting, true
@@ -117,17 +121,18 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 	case t.state == Ongoing && isSameEpoch && t.contains(d.Partition) && !d.Renamed:
 		return RuledRunning, true
 	}
-	// With the same epoch, the producer must be fenced even if no transaction is open here: the
-	// coordinator's own log may have lost the start of the transaction.
+	// If the records have the producer's current epoch, make the caller fence the producer, even if
+	// this coordinator knows of no open transaction. The coordinator's own log may have lost the
+	// start of the transaction.
 	return RuledAbort, isSameEpoch
 }
 
 // commitsAsV2 reports whether the last transaction was committed with transaction version 2. It
-// cannot use t.history, because older coordinators do not store that.
+// cannot rely on t.history, which older coordinators do not store.
 //
-// With transaction.version=0, the stored state also lacks the client's version, which must then be
-// inferred. Only version 1 transactions fill t.stints, so an empty field is taken to mean version
-// 2.
+// If the cluster has transaction.version=0, the stored state does not say which version the client
+// used. The version is then inferred from the field t.stints, which only version 1 transactions
+// fill. If the field is empty, version 2 is assumed.
 func (t *transaction) commitsAsV2(p ident.TopicPartition) bool {
 	if t.version >= epochBump {
 		return t.state == PrepareCommit || t.state == CompleteCommit
@@ -135,14 +140,14 @@ func (t *transaction) commitsAsV2(p ident.TopicPartition) bool {
 	return t.state == PrepareCommit && t.contains(p) && !t.hasStints()
 }
 
-// ruleOnV1 is like ruleOn, but for transaction version 1. There, a producer's transactions share an
-// epoch, so the epoch does not show which of them wrote the open records.
+// ruleOnV1 decides whether a partition leader must commit, abort or keep open the records in d, for
+// transaction version 1. In that version a producer's transactions share an epoch. So the records
+// may belong to the current transaction, or to an earlier one whose marker the coordinator skipped.
 //
-// A coordinator skips a marker only while the partition is missing from the metadata. So ruleOnV1
-// compares two events: the write of the open records, and the current transaction adding the
-// partition. If the partition was in the metadata all the time in between (see Stint), no marker
-// was skipped. The records then belong to the current transaction, unless their marker was written
-// and then lost.
+// A coordinator skips a marker only while the partition is missing from the metadata. So no marker
+// was skipped if the partition was in the metadata all the time, from when the records were written
+// until the current transaction added it (see Stint). The records then belong to the current
+// transaction, unless their marker was written and then lost.
 func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 	added, found := t.stintOf(d.Partition)
 	isSameTopic := added.Topic == d.First.Topic
@@ -155,9 +160,10 @@ func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 	case !found: // the coordinator's own log may have lost the record that added the partition
 		return RuledAbort, true
 	case d.MayBeSkipped && !isSameTopic && added != Stint{}:
-		// The current transaction has added another topic of the same name. The open records may
-		// still belong to it, because the topic may have been deleted and re-created during the
-		// transaction.
+		// The current transaction includes a topic with the same name as the topic of the
+		// unfinished records, but with another id. The records may still belong to this
+		// transaction, because their topic may have been deleted and re-created while the
+		// transaction was running.
 		return RuledAbort, true
 	case t.state == Ongoing:
 		return RuledRunning, true

@@ -47,8 +47,9 @@ func (e *initProducer) lastEpoch() int16 {
 	return e.expected.Epoch
 }
 
-// mayInit reports whether the producer has the current producer id, or had the previous one until
-// its epochs were used up.
+// mayInit checks the producer id in an InitProducerId request. It accepts a request without an id,
+// or with the current id. It accepts the previous id only if the request's epoch is too high to be
+// incremented.
 func (t *transaction) mayInit(expected *Producer) bool {
 	return expected == nil || expected.ID == t.producerID || expected.ID == t.previousID && exhausted(expected.Epoch)
 }

@@ -7,20 +7,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Trash stores the outcomes of transactions for deleted topics that may still be restored: see
-// metadata/comeback_transactions.go. A transaction records only topic names, and a name may
-// meanwhile belong to a new topic. No method blocks. If a method tells the caller to wait, the
-// caller must call it again later.
+// Trash stores the commits and aborts of transactions for deleted topics that may still be
+// restored; see metadata/comeback_transactions.go. A transaction knows its topics only by name, and
+// one name can stand for both a deleted topic and a newly created one.
+//
+// No method blocks. If a method tells the caller to wait, the caller must call it again later.
 type Trash interface {
-	// StoreEnd begins to store a transaction's commit or abort in the metadata, for every deleted
-	// partition that had the name p. The shard argument is the transaction's partition of
+	// StoreEnd handles a transaction marker for p in case p's topic is in the trash. It starts to
+	// record the commit or abort in the cluster metadata, for every deleted partition with p's
+	// topic name and number. The shard argument is the transaction's partition of
 	// __transaction_state. The results are:
 	//   - present: the id of the existing topic that contains p, or zero
-	//   - wait: whether the transaction marker must wait until the commit or abort is stored
+	//   - wait: whether the marker must wait until the commit or abort is recorded
 	StoreEnd(shard int32, m *Markers, p ident.TopicPartition) (present [16]byte, wait bool)
-	// DelaysWrites reports whether the producer's new transaction must wait, because its previous
-	// one wrote to a deleted partition of the same name. AddPartitions then adds the partitions to
-	// the transaction, but returns a retriable error.
+	// DelaysWrites reports whether a producer's new transaction must wait before it writes to the
+	// given partitions. This can happen if the producer's previous transaction wrote to one of
+	// them, and the topic was then deleted. AddPartitions still adds the partitions to the
+	// transaction, but returns a retriable error.
 	DelaysWrites(producer Producer, partitions []ident.TopicPartition) bool
 	// HoldsUpRestore reports whether the transaction has written to a topic that is being restored
 	// under another name. Such a topic gets no leader until the transaction ends.

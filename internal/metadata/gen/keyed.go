@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// generateKeyed returns the Go source of the records of coordinators. They have a key and a value,
-// and one version.
+// generateKeyed returns the Go source for the record types that coordinators store. Each type has a
+// key, a value and a single version.
 func generateKeyed(kinds []kind) []byte {
 	var b bytes.Buffer
 	p := func(format string, args ...any) { fmt.Fprintf(&b, format, args...) }

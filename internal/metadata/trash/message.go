@@ -8,9 +8,11 @@ import (
 )
 
 const (
-	// trashTag is a tagged field with three uses. In DescribeCluster it requests the list of the
-	// trash, which the response contains as JSON. In a topic of CreateTopics it contains the id of
-	// the topic to restore. In a topic of DeleteTopics it requests a purge from the trash.
+	// trashTag is a tagged field with three uses:
+	//   - In DescribeCluster, it requests the list of topics in the trash. The response contains
+	//     the list as JSON.
+	//   - In a topic of CreateTopics, it contains the id of the topic to restore.
+	//   - In a topic of DeleteTopics, it requests a purge from the trash.
 	trashTag = 26520
 	// These tags encode Request.AcceptLoss and Request.EndWait in a topic of CreateTopics.
 	acceptLossTag = 26521

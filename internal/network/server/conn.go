@@ -401,7 +401,7 @@ func (c *Conn) serve(api *API, r *Request) (err error) {
 		}
 	}()
 	if c.server.authorize == nil || c.server.authorize(r) {
-		// Connections from other nodes are exempt from quotas. Set that flag only after
+		// fromNode exempts the connections of other nodes from quotas. Set it only after
 		// authorization, or any client could get the exemption by sending one inter-node request.
 		if api.Internode {
 			c.fromNode.Store(true)

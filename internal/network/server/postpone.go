@@ -4,8 +4,8 @@ package server
 // reader has dispatched all of them, and then do that work in one batch. This adds no waiting,
 // because only requests that are already in memory are batched.
 
-// MayPostpone reports whether the handler may call Postpone, and there is another request to batch
-// with.
+// MayPostpone reports whether the handler may call Postpone, to do the work of several pipelined
+// requests in one batch. It returns false if the connection has no other request for the batch.
 func (r *Request) MayPostpone() bool {
 	c := r.Conn
 	// Do not batch a request whose time is measured for request_percentage, because its postponed

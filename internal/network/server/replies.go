@@ -72,9 +72,9 @@ func (q *replyQueue) init(pool *wire.Pool) {
 
 func (q *replyQueue) at(id slotID) *slot { return &q.slots[id&slotID(len(q.slots)-1)] }
 
-// add reserves the next slot for a request's response. It is called by the goroutine that reads
-// requests, which thereby takes on the duty to write finished responses. That goroutine must call
-// uncork before it waits.
+// add reserves the next slot for a request's response. Only the goroutine that reads requests calls
+// add. From then on, that goroutine is responsible for writing finished responses, until it calls
+// uncork. It must call uncork before it blocks.
 func (q *replyQueue) add(parks bool) slotID {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -331,8 +331,8 @@ func (o *outgoing) memory() int {
 	return size
 }
 
-// join appends the bytes of another response to o. It returns false if o has ranges of files or not
-// enough capacity.
+// join appends the bytes of another response to o.head. It returns false if o.head lacks the
+// capacity, or if it is followed by other parts, such as ranges of segment files.
 func (o *outgoing) join(head []byte) bool {
 	if len(o.parts) > 0 || len(head) > cap(o.head)-len(o.head) {
 		return false

@@ -52,8 +52,9 @@ type TransactionsOptions struct {
 	Live   *config.Live
 	Image  *metadata.Image
 	Links  *Links // closed by Close
-	// Broker returns the local broker. It is not called until the coordinator leads a partition or
-	// records arrive, so the broker may be created later.
+	// Broker returns the local broker, which need not exist yet when these options are set. The
+	// function is first called when the transaction coordinator leads a partition, or when a
+	// producer's records arrive.
 	Broker func() LocalBroker
 	// TellTrash tells the active controller how transactions that wrote to deleted topics have
 	// ended. It must not block.
@@ -84,9 +85,9 @@ func NewTransactions(o TransactionsOptions) *Transactions {
 // Publish implements metadata.Publisher. It must receive an image before the coordinator learns
 // which partitions it leads in that image.
 func (t *Transactions) Publish(delta *metadata.Delta, image *metadata.Image) {
-	// Update t.trash, the index of deleted topics, before t.image. As soon as Leader reports that a
-	// topic is gone, the coordinator must find the topic in that index, or it would complete a
-	// transaction without storing the outcome.
+	// Update t.trash, the index of deleted topics, before t.image. Otherwise the coordinator could
+	// briefly find a deleted topic in neither of them. It would then complete a transaction without
+	// storing the commit or abort for that topic.
 	t.trash.publish(delta, image)
 	t.image.Store(image)
 	n := 0

@@ -13,13 +13,13 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// listTimeout is how long after the deletion of a topic a producer waits for the topic's brokers
-// to report their open transactions.
+// listTimeout limits how long a transactional producer is held back after a topic was deleted. The
+// wait gives the topic's brokers time to report which transactions were open in it.
 const listTimeout = 5 * time.Second
 
-// trashEnds implements txn.Trash. It asks the controller to store the outcomes ("ends") of
-// transactions that have written to deleted topics. It sends one request at a time, and considers
-// an end stored when this broker's metadata contains it.
+// trashEnds implements txn.Trash. A deleted topic cannot receive transaction markers, so trashEnds
+// asks the controller to store each commit or abort in the metadata instead. It sends one request
+// at a time. A commit or abort counts as stored once it appears in this broker's metadata.
 type trashEnds struct {
 	nodeID int32
 	tell   func(logreport.TrashNews, func(error)) // sends to the controller; calls back on another goroutine
@@ -28,7 +28,8 @@ type trashEnds struct {
 	mu    sync.Mutex
 	image *metadata.Image
 	// writtenAs maps each deleted topic to the names under which producers wrote to it. An entry
-	// remains until all partitions of the topic have a leader again, or the topic is purged.
+	// remains until the topic is purged from the trash, or until it is restored and all its
+	// partitions have a leader.
 	writtenAs map[metadata.UUID][]string
 	// byName lists the deleted topics by the name under which producers wrote to them.
 	byName     map[string][]deletedTopic
@@ -87,8 +88,8 @@ func (t *trashEnds) index(id metadata.UUID) {
 	}
 }
 
-// deleted returns the deleted partitions that producers knew by the given name, and that have had
-// no leader since their deletion.
+// deleted yields the partitions that had the given name when their topic was deleted. It omits a
+// partition that has been restored and has had a leader since.
 func (t *trashEnds) deleted(name ident.TopicPartition) iter.Seq2[deletedTopic, *metadata.Partition] {
 	return func(yield func(deletedTopic, *metadata.Partition) bool) {
 		for _, topic := range t.byName[name.Topic] {
@@ -112,9 +113,9 @@ func (t *trashEnds) StoreEnd(shard int32, m *txn.Markers, name ident.TopicPartit
 			continue
 		}
 		if own := t.image.Partition(ident.TransactionsTopic, shard); own == nil || own.Leader != t.nodeID {
-			// This broker is no longer the coordinator, and must store no outcome. Its successor
-			// may have completed this transaction, and the outcome would then be applied to a later
-			// transaction.
+			// This broker is no longer the transaction's coordinator, so it must not store the
+			// commit or abort. The new coordinator may already have completed the transaction. What
+			// this broker stores would then be applied to the producer's next transaction.
 			return present, true
 		}
 		end := logreport.TxnEnd{
@@ -133,10 +134,13 @@ func (t *trashEnds) StoreEnd(shard int32, m *txn.Markers, name ident.TopicPartit
 // DelaysWrites implements txn.Trash. It reports whether a producer's next transaction must wait
 // because its previous transaction has written to a topic that is now deleted.
 //
-// Before transaction version 2, the producer epoch does not change between transactions. So a
-// leader that has missed the deletion would add the new records to the previous transaction, whose
-// outcome is already stored. The records therefore wait until that leader has reported its open
-// transactions or, after listTimeout, until the stored outcome is marked as uncertain.
+// The commit or abort of the previous transaction was stored in the metadata, and not as a marker
+// in the log. A leader that has not yet learned of the deletion thus still considers that
+// transaction open. Before transaction version 2, both transactions have the same producer epoch,
+// so the leader would add the new records to the previous one.
+//
+// The wait ends when the leader has reported its open transactions. If that takes longer than
+// listTimeout, the stored commit or abort is marked as uncertain, which also ends the wait.
 func (t *trashEnds) DelaysWrites(producer txn.Producer, partitions []ident.TopicPartition) (wait bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -162,9 +166,9 @@ func (t *trashEnds) DelaysWrites(producer txn.Producer, partitions []ident.Topic
 	return wait
 }
 
-// mayStillBeWritten reports whether a broker may still accept records for p, a partition of a
-// deleted topic, because it has not learned of the deletion. Only brokers that had all records of p
-// at the deletion count.
+// mayStillBeWritten reports whether some broker may not know yet that p's topic was deleted, and so
+// may still accept records for p. It considers only the brokers that had all records of p when the
+// topic was deleted.
 func (t *trashEnds) mayStillBeWritten(p *metadata.Partition) bool {
 	return slices.ContainsFunc(p.Comeback.Unlisted, func(id int32) bool {
 		d, _ := p.Departure(id)
@@ -190,9 +194,12 @@ func (t *trashEnds) HoldsUpRestore(producerID int64, partitions []ident.TopicPar
 	return false
 }
 
-// store queues the outcome of a transaction for the controller. A controller of an older release
-// ignores the request. In that case the transaction waits only until the metadata shows that the
-// cluster has such a node. The caller must hold mu.
+// store queues a transaction's commit or abort, to be sent to the controller. The caller must hold
+// mu.
+//
+// A controller of an older release ignores the request, but the transaction does not wait forever.
+// Once the metadata shows a node of an older release, the partition gets the flag EndsLost, and
+// nothing more has to be stored for it.
 func (t *trashEnds) store(end logreport.TxnEnd) {
 	if !t.unanswered[end] {
 		t.unanswered[end] = true

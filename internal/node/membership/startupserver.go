@@ -29,10 +29,12 @@ const (
 	startupAPIVersion  = 4                // the highest version of ApiVersions
 )
 
-// startupServer serves a node's listeners until the real server runs. On the controller listeners
-// it answers Hello and logins, and closes the connection at any other request, so that the client
-// reconnects and later reaches the controller's own server. It also tells gregor doctor what the
-// node is waiting for.
+// startupServer serves a node's listeners until the real server runs. It tells "gregor doctor" what
+// the node is waiting for.
+//
+// On the controller listeners it answers logins and Hello, the request with which gregor nodes
+// identify each other. Any other request closes the connection, so that the client reconnects and
+// eventually reaches the real server.
 type startupServer struct {
 	who       func() peer.Identity
 	called    func(principal string, c Caller) // receives what a request reveals about its sender
@@ -243,9 +245,9 @@ func (s *startupServer) answer(frame []byte, from *unauthenticatedConn) []byte {
 	return wire.AppendResponse(nil, h.CorrelationID, resp)
 }
 
-// noteCaller reports the sender of a request if it is a Raft client, because such a node already
-// belongs to a cluster. Both gregor and Apache Kafka use the client id raft-client-N for Raft
-// connections.
+// noteCaller passes the sender of a request to s.called if the request came over a Raft connection.
+// A node that opens Raft connections already belongs to a cluster. Both gregor and Apache Kafka use
+// the client id raft-client-N for these connections.
 func (s *startupServer) noteCaller(h wire.RequestHeader, body []byte, from *unauthenticatedConn) {
 	number, isRaft := strings.CutPrefix(string(h.ClientID), "raft-client-")
 	id, err := strconv.ParseInt(number, 10, 32)

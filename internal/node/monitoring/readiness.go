@@ -10,10 +10,11 @@ import (
 
 // Ready returns an error if this node should receive no traffic.
 //
-// After a start, the node is not ready until its replicas have caught up and it has the keys of its
-// identity providers, so a rolling restart waits for both. Neither is checked again later. A
-// replica that falls behind is no reason to take the node from its clients, and a failed or changed
-// identity provider would affect all nodes at once.
+// Two conditions are checked only after a start, so that a rolling restart waits for them:
+//   - The node's replicas have caught up. If one falls behind later, the node can still serve its
+//     clients.
+//   - The node has the keys of its OAuth identity providers. If this were checked later, a failed
+//     or changed provider would make all nodes unready at once.
 //
 // If restart is set, Ready also returns an error if it is unsafe to stop any node of the cluster
 // now.

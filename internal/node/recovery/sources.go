@@ -333,8 +333,9 @@ func (s *sources) readMetadataLog(path string, kind rebuild.Kind, d *rebuild.Dir
 		return err
 	}
 	c.Directory = d.ID
-	// Older releases write no gregor-node.json, so it is unknown how much metadata the node has
-	// seen. Use the last batch of this log instead: it is committed, and the node has applied it.
+	// d.Seen, the last metadata batch that the node has applied, comes from gregor-node.json. Older
+	// releases do not write that file. Use the last batch of the node's metadata log instead: it is
+	// committed, and the node has applied it.
 	if d.Seen.IsZero() && c.IsCommitted && kind != rebuild.SetAsideLog {
 		d.Seen = c.LastData()
 	}

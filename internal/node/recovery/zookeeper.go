@@ -159,8 +159,8 @@ func (r *recovery) writeZooKeeper(ctx context.Context, dir string, stored zk.Sto
 }
 
 // saveAside saves the metadata c as a backup below dir, in the form of a metadata log with one
-// snapshot. While it is being written, the backup is named like a deleted partition. So after a
-// crash, a later recovery cannot pick up an incomplete backup.
+// snapshot. Until the backup is complete, its directory has the suffix -delete, which recoveries
+// ignore. So a backup that a crash has left incomplete is never used.
 func (r *recovery) saveAside(dir string, c *rebuild.Copy) error {
 	aside := asidePath(dir)
 	part := strings.TrimSuffix(aside, "-stray") + "-delete"

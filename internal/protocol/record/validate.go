@@ -70,17 +70,20 @@ func (e *RecordErrors) Unwrap() error {
 }
 
 // ValidateProduced performs all checks of a batch that a broker must do before it assigns offsets.
-// It also corrects the timestamp type and the maximum timestamp in the header, to those of the
-// records (or to NowMs with Rules.LogAppendTime). It changes nothing else, and nothing in a batch
-// that it refuses.
+// If the batch is valid, it also corrects the timestamp type and the maximum timestamp in the
+// header. The maximum is that of the records, or NowMs with Rules.LogAppendTime. Nothing else is
+// changed.
 //
-// Errors: ErrTooLarge, ErrCorrupt (checksum), ErrUnsupportedCodec, ErrInvalidRecord (counts,
-// offsets, sequence, payload, control records of a client), ErrMisnumbered, which Renumber can
-// correct, and *RecordErrors, which names the invalid records.
+// The errors are:
+//   - ErrTooLarge and ErrUnsupportedCodec
+//   - ErrCorrupt, for a wrong checksum
+//   - ErrInvalidRecord, for bad counts, offsets, sequence or payload, or a client's control records
+//   - ErrMisnumbered, which Renumber can correct
+//   - *RecordErrors, which names the invalid records
 //
-// A Produce request of version 3 or later has one batch of magic 2 for each partition. Apache Kafka
-// 4 does not support older versions (KIP-896), so requests never contain messages of format 0 or 1.
-// The Produce handler answers them with INVALID_RECORD.
+// Messages of format 0 or 1 need no validation. Only Produce versions before 3 may carry them, and
+// Apache Kafka 4 has dropped those versions (KIP-896). The Produce handler answers such messages
+// with INVALID_RECORD.
 func ValidateProduced(b Batch, rules Rules) error {
 	var s source
 	defer s.close()

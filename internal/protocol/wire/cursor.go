@@ -139,8 +139,8 @@ func (c *cursor) structure(sh *shape) {
 			c.fail(errShort)
 			return
 		}
-		// Only -1 means absent, exactly as in kmsg. With any other rule, kmsg could decode bytes
-		// that were not checked here.
+		// Only -1 means absent. This must match kmsg, which decodes the message after this check.
+		// Otherwise kmsg could decode a structure that the check has skipped.
 		there := int8(c.b[0]) != -1
 		c.b = c.b[1:]
 		if !there {

@@ -4,8 +4,9 @@ import "slices"
 
 const unmatched = -1
 
-// matching computes a maximum bipartite matching of reader and writer subschemas, with augmenting
-// paths. It calls fits lazily, and starts each search after the last matched reader, so two nearly
+// matching pairs the subschemas of a reader's schema with those of a writer's schema. It computes a
+// maximum bipartite matching, with augmenting paths. It tests a pair with the fits function only
+// when needed. Each search starts after the reader subschema that was matched last, so two nearly
 // identical lists take linear time.
 type matching struct {
 	fits     func(reader, writer int) bool
@@ -23,8 +24,8 @@ func (k *check) match(readers, writers int, fits func(reader, writer int) bool) 
 	return m
 }
 
-// place searches breadth first for an augmenting path from writer to an unmatched reader, and
-// applies the path.
+// place tries to find a partner for the writer subschema with the given index. It searches breadth
+// first for an augmenting path to an unmatched reader subschema, and applies the path.
 func (m *matching) place(writer int, k *check) {
 	wantedBy := map[int]int{}
 	for queue := []int{writer}; len(queue) > 0; queue = queue[1:] {
@@ -46,8 +47,10 @@ func (m *matching) place(writer int, k *check) {
 	}
 }
 
-// shift applies the augmenting path that ends at free, the index of an unmatched reader. Each
-// writer on the path moves to a new reader, and frees its old reader for the preceding writer.
+// shift adds one pair to the bipartite matching between the writer's and the reader's subschemas.
+// It applies the augmenting path that ends at the unmatched reader subschema with the index free.
+// Each writer subschema on the path gets a new partner, and leaves its old partner to its
+// predecessor on the path.
 func (m *matching) shift(free int, wantedBy map[int]int) {
 	m.size++
 	m.next = free + 1

@@ -129,8 +129,9 @@ func (p *pattern) matches(text string, budget *schema.Budget) bool {
 	return found
 }
 
-// backtrack matches with the backtracking engine. The timeout of javaregex bounds a single match,
-// and charging the elapsed time to the budget bounds many slow matches.
+// backtrack matches with the backtracking engine. A single match is limited by the timeout of
+// javaregex. To limit the total for many slow matches, the elapsed time is also charged to the
+// budget.
 func (p *pattern) backtrack(text string, budget *schema.Budget) bool {
 	start := time.Now()
 	marked, err := p.backtracking.ReplaceFirst(text, "$0.")

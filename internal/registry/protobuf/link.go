@@ -56,8 +56,8 @@ func (s *symbols) extension(fullName string) *field {
 	return cmp.Or(s.extensions[fullName], s.fallback(fullName).extensions[fullName])
 }
 
-// linker builds the symbol table, and resolves type names. It has a budget, because each name is
-// looked up once for every enclosing scope.
+// linker builds the symbol table, and resolves type names. Each name is looked up once in every
+// enclosing scope, which can be expensive, so the work is limited by a budget.
 type linker struct {
 	*symbols
 	budget   *schema.Budget

@@ -14,10 +14,10 @@ import (
 // registry. The Text method prints them last instead.
 func (p *parsed) Normalized() (string, error) {
 	return p.edited(func(f *file) error {
-		// f is a copy of the syntax tree whose names are not resolved yet. Declaring f gives its
-		// definitions their full names, but also adds them to a symbol table. Use a throwaway table
-		// for that, because p.symbols is shared. The type references are then resolved against
-		// p.symbols, which only reads it.
+		// f is a copy of the syntax tree whose names are not resolved yet. declareFile gives its
+		// definitions their full names, but also adds them to a symbol table. That must be a
+		// throwaway table, because p.symbols is shared. resolveFile can use p.symbols, because it
+		// does not modify the table.
 		newLinker(newSymbols(nil)).declareFile(f)
 		l := newLinker(p.symbols)
 		l.resolveFile(f)

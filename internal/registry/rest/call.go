@@ -139,9 +139,10 @@ func (c *call) currentWithin(timeout time.Duration) (decide.Decider, error) {
 	return c.decider(state), err
 }
 
-// currentOrLastKnown waits for the registry's up-to-date state. After fallbackDelay it tries the
-// last known state instead, so that running applications survive an outage. The callback must
-// confirm that this state answers the request, and that no later write can have changed the answer.
+// currentOrLastKnown waits for the registry's up-to-date state. After fallbackDelay it considers
+// the last known state, so that running applications survive an outage. It returns the last known
+// state if the suffices callback accepts it, and otherwise keeps waiting. The callback must accept
+// a state only if no later write can have changed the answer to the request.
 func (c *call) currentOrLastKnown(suffices func(decide.Decider) bool) (decide.Decider, error) {
 	if d, err := c.currentWithin(fallbackDelay); err == nil {
 		return d, nil

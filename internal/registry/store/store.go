@@ -73,8 +73,9 @@ type Store struct {
 	// lastRound is when the last read of the topic started. Only the reading goroutine uses it.
 	lastRound time.Time
 
-	// writing serializes this broker's writes. A write holds it while it waits for or has the
-	// leader's permission to append.
+	// writing serializes this broker's writes to the schemas topic. Each write needs a permission
+	// from the topic's leader. The lock is held both while waiting for that permission and while
+	// using it.
 	writing turn.Mutex
 	saved   atomic.Pointer[savedIDs]
 }
@@ -176,9 +177,9 @@ func (s *Store) Recent(ctx context.Context) (*subjects.State, error) {
 	return s.view.Load().state, nil
 }
 
-// nextView waits for the result of a read of the topic that starts after the call. A read that is
-// already running is not enough: it may have fetched the end offset before a write that was
-// acknowledged just before this call.
+// nextView requests a fresh read of the schemas topic, and waits for the resulting state. A read
+// that is already running is not enough, because it may miss a write that was acknowledged just
+// before this call.
 func (s *Store) nextView(ctx context.Context) (view, error) {
 	begun := s.rounds.Load()
 	s.Start()

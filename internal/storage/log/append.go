@@ -61,8 +61,8 @@ func (l *Log) appendLeader(records []byte, leaderEpoch int32, origin Origin, at 
 		return AppendInfo{}, fmt.Errorf("%w: the batch is for offset %d, but the log ends at %d", ErrUnexpectedOffset, *at, end)
 	}
 	stamped := cfg.LogAppendTime
-	// Load the configuration again under mu, so that appends see changes of flush.messages in the
-	// order in which they are written.
+	// Load the configuration again under mu. Otherwise an append could use an older value of
+	// flush.messages than the append that precedes it in the log.
 	cfg = l.config.Load()
 	info := AppendInfo{FirstOffset: l.next, LogAppendTimeMs: -1}
 	if dup, found := l.findDuplicate(records, origin); found {
@@ -119,8 +119,9 @@ func (l *Log) AppendFollower(records []byte) (AppendInfo, error) {
 }
 
 // AppendFetched is like AppendFollower, but stops before the first batch whose epoch is newer than
-// leaderEpoch. A fetch response can contain such a batch if the leader was deposed while sending:
-// it truncates its log, and appends its successor's batches to the file that is being sent.
+// leaderEpoch. A Fetch response can contain such a batch if its sender lost the leadership while
+// sending from a segment file. The sender then truncates that very file, and appends the new
+// leader's batches to it.
 func (l *Log) AppendFetched(records []byte, leaderEpoch int32) (AppendInfo, error) {
 	if err := l.hasRoom(records, Replication); err != nil {
 		return AppendInfo{}, err
@@ -225,8 +226,9 @@ func (l *Log) answerDuplicate(info AppendInfo, dup producer.Batch, cfg *Config) 
 	return l.finishLeader(info, cfg)
 }
 
-// finishLeader is like finish, but with flush.messages=1 and an OnFlushed callback it starts the
-// flush in the background instead of waiting for it.
+// finishLeader completes a leader's append by flushing the log, if flush.messages requires that. It
+// normally waits for the flush. If flush.messages is 1 and an OnFlushed callback is set, it only
+// starts the flush, and sets Pending in the result.
 func (l *Log) finishLeader(info AppendInfo, cfg *Config) (AppendInfo, error) {
 	if cfg.FlushMessages != 1 || info.LastOffset < l.RecoveryPoint() || l.flush.onFlushed.Load() == nil {
 		return l.finish(info, cfg)
@@ -250,16 +252,16 @@ func (l *Log) finish(info AppendInfo, cfg *Config) (AppendInfo, error) {
 
 // write appends batches whose offsets are already assigned. mu is held.
 //
-// The write to the segment file is the commit point. Every step that can fail with a retriable
-// error comes before it, and changes nothing that a reader or a retrying producer can observe.
-// After it, the state in memory must follow the file, or the log goes offline.
+// Writing to the segment file is the point of no return. All steps that can fail with a retriable
+// error come earlier, and change nothing that a reader or a retrying producer can observe. If a
+// later step fails, the state in memory no longer matches the file, so the log goes offline.
 func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t producer.AppendOptions, nowMs int64) error {
 	if len(records) > cfg.SegmentBytes {
 		return fmt.Errorf("%w: %d bytes, segment.bytes is %d", ErrTooLargeForSegment, len(records), cfg.SegmentBytes)
 	}
-	// This only stages the producers' new state. If that state were stored and the write then
-	// failed, the producer's retry would be acknowledged as a duplicate of records that do not
-	// exist.
+	// checkBatches computes the producers' new state, but does not apply it yet, because the write
+	// may still fail. Otherwise the producer's retry would be acknowledged as a duplicate of
+	// records that do not exist.
 	if err := l.checkBatches(records, info, t); err != nil {
 		return err
 	}

@@ -71,8 +71,9 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 		return nil
 	}
 	if err := rename(swapCleaned, swapAll, suffixes[:]...); err != nil {
-		// The .log file is renamed last, so it is still .cleaned, and the swap is not committed.
-		// The leftover files are harmless, and recovery deletes them.
+		// The .log file is renamed last, so after an error it still has the suffix .cleaned.
+		// Recovery therefore keeps the old segments, and deletes the leftover files of the
+		// compaction.
 		return false, err
 	}
 	if err := l.fs.SyncDir(l.dir); err != nil {
@@ -102,13 +103,15 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 	if err := l.removeSnapshotFiles(removed); err != nil {
 		return true, l.swapFailed(err)
 	}
-	// The deletions must be durable while the .log.swap file exists. Without that file, recovery
-	// would not delete an old segment that reappears, and two segments would overlap.
+	// Make the deletion of the old segments durable before the .log.swap file is renamed. If an old
+	// segment reappears after a power failure, recovery deletes it only if the .log.swap file still
+	// exists. Otherwise the old and the compacted segment would overlap.
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return true, l.swapFailed(err)
 	}
-	// The .log file is renamed durably before the indexes. As long as recovery sees a .log.swap
-	// file, it treats indexes with final names as old ones, and deletes them.
+	// Give the .log.swap file its final name, durably, before renaming the indexes. In the opposite
+	// order, recovery could find the .log.swap file next to new indexes that have their final
+	// names. It would take them for the old segment's indexes, and delete them.
 	for _, step := range []func() error{
 		func() error { return rename(swapAll, swapIndexes, logfile.LogSuffix) },
 		func() error { return rename(swapIndexes, swapDone, suffixes[:3]...) },

@@ -60,9 +60,9 @@ func (c *Config) Provisional() *Config {
 }
 
 // RetentionMsAt returns RetentionMs, or -1 (no limit) during a grace period after the topic was
-// restored from the trash. Consumers could not read the topic in the trash, so the grace period
-// lasts as long as the topic was there. It is capped at RetentionMs, so that the log at most
-// doubles in size.
+// restored from the trash. The grace period lasts as long as the topic was in the trash, to make up
+// for the time in which consumers could not read it. The period is capped at RetentionMs, so that
+// the log at most doubles in size.
 func (c *Config) RetentionMsAt(nowMs int64) int64 {
 	if c.TrashedMs > 0 && nowMs-c.RestoredMs < min(c.TrashedMs, c.RetentionMs) {
 		return -1
@@ -73,10 +73,12 @@ func (c *Config) RetentionMsAt(nowMs int64) int64 {
 // IsProvisional reports whether c comes from Provisional.
 func (c *Config) IsProvisional() bool { return c.provisional }
 
-// ForFuture returns a copy of c without retention by time or size, for the future log of a move
-// between directories. A future log gets no new settings while its move is paused, so it could
-// delete records that the current log keeps. It still deletes segments below its start offset,
-// which the move copies from the current log.
+// ForFuture returns a copy of c without retention by time or size. It is for a future log, the
+// target of a move between directories. While the move is paused, the future log gets no new
+// settings. With an outdated retention, it could delete records that the current log keeps.
+//
+// The future log still deletes the segments below its start offset, which follows the start offset
+// of the current log.
 func (c *Config) ForFuture() *Config {
 	f := *c
 	f.CleanupDelete = false

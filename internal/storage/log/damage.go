@@ -126,8 +126,9 @@ func (n *inspection) advance(from, to int64, throttle func(int) error) (reached,
 		}
 	}
 	if n.gap && pos < n.size {
-		// The last batch skipped offsets, which may be due to compaction or to a damaged base
-		// offset. It is damaged if it overlaps the next batch.
+		// There was a gap in the offsets before the batch that was just checked. The cause is
+		// either compaction or a damaged base offset in that batch. If the batch overlaps the next
+		// one, the cause is damage.
 		if b, _, err := n.w.Header(pos, n.size); err == nil && b.BaseOffset() < n.next {
 			return n.before, n.beforeEnd, errBatchBefore, nil
 		}
@@ -165,8 +166,9 @@ func (n *inspection) follows(b record.Batch) error {
 	// If the log has a leader epoch checkpoint, a batch's epoch counts as damaged only if it
 	// contradicts the checkpoint and is also out of order.
 	//
-	// Without a checkpoint, a falling epoch means that one of two batches is damaged. With the
-	// epochs 3, 9, 4 it is the previous batch (9). With 3, 4, 1 it is this one.
+	// Without a checkpoint, an epoch below the previous one means that either b or the previous
+	// batch is damaged. The batch before those two decides. If the last three epochs are 3, 9, 4,
+	// the 9 is wrong. If they are 3, 4, 1, the 1 is wrong.
 	switch e := b.LeaderEpoch(); {
 	case n.epochs == nil && e >= 0 && e < n.epoch && e >= n.earlier:
 		return errEpochBefore
@@ -269,9 +271,9 @@ func (l *Log) damagedAt(s *segment, f vfs.File, seen revision, size, top, pos, o
 }
 
 // nextIntact finds the first intact batch after the damaged batch at pos, and returns its file
-// position and base offset. It first tries the length in the damaged header, and then searches byte
-// by byte. If no intact batch follows, it returns the end of the segment, which is given by the
-// size and top arguments.
+// position and base offset. It first looks where the damaged batch ends according to its length
+// field, and then searches byte by byte. If no intact batch follows, it returns the arguments size
+// and top, which are the segment's size and end offset.
 func nextIntact(f io.ReaderAt, pos, size, offset, base, top int64) (end, endOffset int64, err error) {
 	head := make([]byte, record.LogOverhead)
 	if k, _ := f.ReadAt(head, pos); k == len(head) {

@@ -22,9 +22,11 @@ func (l *locatedError) Error() string {
 
 func (l *locatedError) Unwrap() []error { return []error{l.error, l.damage} }
 
-// locate finds the damaged range that made a recovery fail. The range may begin before the place
-// where the recovery failed, because checksums do not cover offsets and leader epochs. If there is
-// no such range, the error stays as it is.
+// locate finds the damaged bytes that made a recovery fail, and adds their location to the given
+// error. If it finds none, the error gets no location.
+//
+// The damage may lie before the batch at which the recovery failed. Checksums do not cover offsets
+// and leader epochs, so a wrong value may be noticed only at a later batch.
 func (l *Log) locate(list []*segment, top int64, cause error) error {
 	if !errors.Is(cause, ErrCorrupt) || errors.Is(cause, record.ErrOldMagic) {
 		return cause
@@ -45,9 +47,9 @@ func (l *Log) locate(list []*segment, top int64, cause error) error {
 	return fmt.Errorf("%w%s", cause, offlineAdvice)
 }
 
-// firstDamage returns the first damaged range of a segment, or nil. It does not use the leader
-// epochs of the checkpoint: the last ones may be missing, and the recovery may have added wrong
-// ones from damaged batches.
+// firstDamage returns the first damaged range of a segment, or nil. It does not check the batches
+// against the log's leader epoch cache, which is unreliable after a failed recovery. The cache may
+// lack the latest epochs, or contain wrong epochs from damaged batches.
 func (l *Log) firstDamage(s *segment, top int64) (*Damage, error) {
 	f, err := s.acquire()
 	if err != nil {

@@ -42,15 +42,15 @@ type Log struct {
 	start         atomic.Int64
 	end           atomic.Int64
 	highWatermark atomic.Int64
-	// unconfirmed matters after a crash, when the high watermark comes from a checkpoint that may
-	// be stale. Records below this offset may have been committed although they are above the high
-	// watermark, so TruncateAndKeep saves them instead of deleting them.
+	// unconfirmed is an offset that matters after a crash, when the high watermark comes from a
+	// checkpoint and may be too low. The records between the high watermark and this offset may
+	// have been committed, so TruncateAndKeep saves them instead of deleting them.
 	unconfirmed atomic.Int64
 	// unstable is the first offset of the oldest open or unreplicated transaction, or MaxInt64.
 	unstable atomic.Int64
-	// unreplicated is non-nil while the marker of an ended transaction may be above the high
-	// watermark. LastStableOffset then computes its result from these transactions, instead of
-	// reading l.unstable.
+	// unreplicated is non-nil while the marker of an ended transaction may still be above the high
+	// watermark. LastStableOffset then computes its result from the transactions in this field,
+	// instead of reading l.unstable.
 	unreplicated atomic.Pointer[producer.UnstableTxns]
 	failed       atomic.Pointer[error]
 	onStartMoved atomic.Pointer[func()] // onStartMoved is the callback of OnStartMoved, or nil.
@@ -374,8 +374,10 @@ func (l *Log) Fail(cause error) {
 	}
 }
 
-// writeFailed handles an error of writing. After a temporary error the log stays in use; a full
-// disk is reported. A broken disk takes the log offline. Other errors are returned unchanged.
+// writeFailed handles a write error, and returns the error for the caller:
+//   - After a temporary error, the log stays in use. If the disk is full, Options.Full is called.
+//   - If the disk is broken, the log goes offline.
+//   - Other errors are returned unchanged.
 func (l *Log) writeFailed(err error) error {
 	if err == nil {
 		return nil
@@ -409,9 +411,10 @@ func (l *Log) setSegments(list []*segment) {
 	l.totals.Store(nil) // The cached totals would keep removed segments in memory.
 }
 
-// addSegment appends a segment without copying the list. This cannot overwrite an element that a
-// reader still sees, because setSegments clips the capacity whenever the list is shortened. mu is
-// held.
+// addSegment appends a segment without copying the list. mu is held.
+//
+// A reader may still use an older, longer version of the list. The append cannot overwrite an
+// element of that version, because setSegments clips the capacity whenever it shortens the list.
 func (l *Log) addSegment(s *segment) {
 	list := append(*l.segments.Load(), s)
 	l.segments.Store(&list)

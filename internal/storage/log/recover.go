@@ -80,10 +80,10 @@ func (l *Log) recover(list []*segment, lostEpochs bool) error {
 
 // dropBelowStart removes the segments of a log whose end offset is below its checkpointed start
 // offset.
-//
-// After a crash, such segments hold records that were being deleted anyway. A clean shutdown never
-// leaves this state, so the checkpoint must have been written for other segment files. The segments
-// are then moved to a -stray directory instead of being deleted.
+//   - After a crash, it deletes the segments. Their records were being deleted anyway.
+//   - After a clean shutdown, it moves them to a -stray directory. A clean shutdown never leaves a
+//     log that ends before its start, so the checkpoint must belong to other segment files, and the
+//     records may still be needed.
 func (l *Log) dropBelowStart(list []*segment) error {
 	if !l.o.CleanShutdown || l.Size() == 0 {
 		return l.dropSegments(list)
@@ -125,8 +125,8 @@ func (l *Log) startEmpty(offset int64) error {
 	l.flush.reset(offset)
 	l.flush.lastMs.Store(l.now().UnixMilli())
 	s.closeFile() // The first append reopens the file.
-	// Losing a new, empty log is harmless. In any other case the segment's name is the record of
-	// the log's end offset, so it must be durable.
+	// A brand-new log at offset 0 needs no sync, because losing it is harmless. For any other empty
+	// log, the segment's file name is what preserves the end offset, so the name must be durable.
 	if offset == 0 && l.flush.neverFlushed.Load() {
 		return nil
 	}
@@ -208,9 +208,10 @@ func (l *Log) recoverSegments(list []*segment) ([]*segment, error) {
 	if err := l.restoreProducers(base, max(l.o.HighWatermark, l.start.Load())); err != nil {
 		return nil, err
 	}
-	// Forget the later producer snapshots, but keep their files until recovery is complete. A
-	// snapshot proves that an offset gap before it comes from compaction. If recovery were
-	// interrupted with the files gone, the next attempt would delete the segments after such a gap.
+	// Forget the producer snapshots above base, but keep their files until recovery is complete.
+	// Recovery accepts a gap in the offsets as the work of compaction if a snapshot file lies above
+	// the gap. If the files were gone and recovery had to start over, it would delete the segments
+	// after the gap.
 	old := l.forgetSnapshots(func(offset int64) bool { return offset > base })
 	l.next = base
 	epoch := int32(-1)
@@ -231,9 +232,9 @@ func (l *Log) recoverSegments(list []*segment) ([]*segment, error) {
 	if err := l.removeSnapshotFiles(old); err != nil {
 		return nil, err
 	}
-	// If a producer snapshot above the log end was removed, make the removal durable. Recovery
-	// takes a snapshot as proof that all records below it were synced. If this one reappeared after
-	// a power failure, that would be untrue for the records appended from now on.
+	// If a producer snapshot above the log end was removed, make the removal durable. Otherwise the
+	// snapshot could reappear after a power failure. Recovery assumes that all records below a
+	// snapshot were synced, so it would wrongly trust the records that are appended from now on.
 	if n := len(old); n > 0 && old[n-1] > l.next {
 		return list, l.fs.SyncDir(l.dir)
 	}
@@ -241,12 +242,12 @@ func (l *Log) recoverSegments(list []*segment) ([]*segment, error) {
 }
 
 // lostBefore reports whether a power failure has lost records between the previous segment and s.
-// The next argument is the end offset of the previous segment. Such a loss can end exactly at a
-// batch boundary, so the gap in the offsets may be its only sign. The caller then removes s and all
-// later segments, so that the log remains a prefix of what was written.
+// If so, the caller removes s and all later segments, so that the log remains a prefix of what was
+// written. The next argument is the end offset of the previous segment.
 //
-// A follower of a compacted log also has gaps between segments, which are harmless. A producer
-// snapshot at the base offset of s proves that the gap is harmless, because that file appears only
+// The previous segment may end with a complete batch, so a gap in the offsets may be the only sign
+// of the loss. But a follower of a compacted log has harmless gaps between segments. A producer
+// snapshot at the base offset of s proves that the gap is harmless, because a snapshot appears only
 // after all earlier records are durable.
 func (l *Log) lostBefore(s *segment, next int64) (bool, error) {
 	if l.o.SameBoot || s.base <= max(next, l.o.RecoveryPoint, l.start.Load()) {
@@ -479,8 +480,8 @@ func (l *Log) enterService(list []*segment, clean bool) error {
 		l.unconfirmed.Store(l.next)
 	}
 	l.end.Store(l.next)
-	// The recovery point may be below the log start offset, because neither deleted records nor
-	// their deletion need be durable.
+	// The recovery point may be below the log start offset. Records can be deleted before they were
+	// ever flushed, and their deletion need not be flushed either.
 	l.flush.reset(point)
 	empty := len(list) == 1 && active.written == 0 && !active.dirtyIndex
 	l.flush.dirty.Store(!clean && !empty || point < l.next)

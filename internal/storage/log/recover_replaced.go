@@ -8,14 +8,15 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Compaction merges several segments into one file, which has the name of the first. If a log is
-// copied to the same place before and after a compaction, the copy contains both the merged segment
-// and the segments that it replaced. The replaced segments must not be served: one of them may have
-// been incomplete at the first copy, and would hide later records of the merged segment.
+// Compaction merges several segments into one file, which gets the name of the first segment.
+// Suppose that an operator copies a log to the same destination twice, before and after a
+// compaction. The destination then has both the merged segment and the old segments that it
+// replaced. The old segments must not be served. One of them may have been copied while incomplete,
+// and would hide later records of the merged segment.
 //
-// The symptom is a segment whose offsets reach beyond the base of the next segment. A flipped bit
-// in an offset looks similar, so segments are set aside only on further proof. Otherwise they stay,
-// and a read reports the overlap as damage.
+// The symptom is a segment whose offsets reach beyond the base offset of the next segment. A
+// flipped bit in an offset has the same symptom, so further proof is needed to move segments out of
+// the log. Without such proof the segments stay, and a read reports the overlap as damage.
 
 // setAsideReplaced sets aside the segments that a merged segment has replaced, and returns the
 // remaining segments.
@@ -41,8 +42,9 @@ func (l *Log) setAsideReplaced(list []*segment) ([]*segment, error) {
 	}
 	l.slog.Info("segments of an older copy set aside; the log has their records",
 		"dir", aside.path, "reason", reason, "remove_with", logfile.RemoveSetAsideCommand)
-	// Segments that existed at the last clean shutdown are reported as missing if they are gone. An
-	// older release may have included the replaced segments in that list, so remove them from it.
+	// AtStop.Bases lists the segments that existed at the last clean shutdown. If an older release
+	// wrote the list, it may include the replaced segments. Remove them from the list, so that they
+	// are not reported as missing.
 	l.o.AtStop.Bases = slices.DeleteFunc(slices.Clone(l.o.AtStop.Bases), func(base int64) bool {
 		return slices.ContainsFunc(replaced, func(s *segment) bool { return s.base == base })
 	})
@@ -52,8 +54,8 @@ func (l *Log) setAsideReplaced(list []*segment) ([]*segment, error) {
 	return kept, l.fs.SyncDir(l.dir)
 }
 
-// mayReplace reports whether s might be the result of a compaction that also covers the next
-// segment. It is a cheap filter, because Open cannot read every segment.
+// mayReplace reports whether a compaction might have merged the next segment into s. It is only a
+// cheap first check, because reading every segment would make Open too slow.
 //
 // Without other evidence, it compares file times. A segment is normally older than the next one,
 // but a compacted file is at least as new as the files that it replaces.
@@ -79,9 +81,9 @@ func (l *Log) countReplaced(s *segment, later []*segment) int {
 		return 0
 	}
 	beyond, compacted, intact := s.surveyOverlap(later[0].base, later[n].base)
-	// Rule out that s overlaps the next segment only because an offset is corrupt. One corrupt
-	// offset cannot explain two overlapping batches. If there is only one, the time index must
-	// confirm its offset.
+	// s might overlap the next segment only because an offset is corrupt. That is ruled out if at
+	// least two batches of s overlap, since one corrupt offset affects only one batch. If just one
+	// batch overlaps, the time index must confirm that batch's offset.
 	if !intact || beyond < 2 && !s.timeIndexEndsAt(last.LastOffset()) {
 		return 0
 	}

@@ -9,8 +9,9 @@ import (
 
 // A follower learns the leader epochs from the batches that it fetches. If compaction has removed
 // the first batches of an epoch, the follower sees that epoch begin later than its leader does, or
-// not at all. Both replicas have the same history, but a remote segment that ends among the removed
-// offsets would seem to belong to a different history. AdoptEpochs removes the difference.
+// not at all. The two then disagree about the epoch of the removed offsets. If a remote segment
+// ends at one of these offsets, the follower would wrongly conclude that the segment comes from a
+// diverged log. AdoptEpochs corrects the follower's epochs.
 
 // NextBatchOffset returns the first offset at or above from that lies in a committed local batch,
 // or -1 if there is none.
@@ -27,12 +28,12 @@ func (l *Log) NextBatchOffset(from int64) (int64, error) {
 	return max(from, record.Batch(batches).BaseOffset()), nil
 }
 
-// AdoptEpochs fills in the leader epochs for a range of offsets that has no local records. The
-// range reaches from the given offset to the next local batch. The epochs come from another
-// replica, whose epoch history ends at theirEnd.
+// AdoptEpochs copies leader epochs from another replica, for offsets at which this log has no local
+// records. These offsets start at the from argument, and end at the next local batch. The other
+// replica's epochs are in theirs, and end at the offset theirEnd.
 //
-// It does nothing unless both replicas have the same epoch at that batch, which proves that their
-// histories agree up to there. It never changes the epoch of a local record.
+// AdoptEpochs does nothing unless both replicas have the same epoch at the next local batch, which
+// proves that their histories agree up to there. It never changes the epoch of a local record.
 func (l *Log) AdoptEpochs(from int64, theirs []logfile.EpochStart, theirEnd int64) (changed bool, err error) {
 	seen := l.revision()
 	next, err := l.NextBatchOffset(from)

@@ -5,8 +5,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// This file decodes the indexes of remote segments from memory. The argument name identifies the
-// source in errors, all of which wrap ErrCorrupt.
+// This file decodes the indexes of remote segments from memory. Each decoding function takes a name
+// for the index, which appears in its errors. All errors wrap ErrCorrupt.
 
 // OffsetIndex is the offset index of a segment. It is immutable.
 type OffsetIndex struct {

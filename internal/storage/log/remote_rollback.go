@@ -6,15 +6,17 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// An operator may start a release without tiered storage by mistake. Such a release raises the log
-// start offset to the first local segment, its own or its leader's, and writes that offset to
-// Kafka's checkpoint files. The records below it still exist in the remote store. So the log
-// prefers the start offset that it saved in a file of its own (logfile.RemoteNote).
+// By mistake, an operator may start a release that does not support tiered storage. That release
+// raises the log start offset to the first local segment of this replica or of its leader, and
+// writes the offset to Kafka's checkpoint files. But the older records still exist in the remote
+// store. So the log prefers the start offset that it saved in its own file, gregor-remote-part.
 //
-// If Apache Kafka has really deleted all remote records, the checkpoint files look the same, but
-// are right. That case is recognized by the missing lock file, which Kafka removes at a clean stop
-// (Options.Foreign). If Kafka has crashed instead, the start offset comes out too low, until the
-// catalog of remote segments corrects it; see remote_doubt.go.
+// The checkpoint files are right, however, if Apache Kafka has run on the directory and has really
+// deleted all remote records:
+//   - If Kafka stopped cleanly, it removed the directory's lock file. The log notices this
+//     (Options.Foreign), and trusts the checkpoint files.
+//   - If Kafka crashed, the log opens with a start offset that is too low. The offset is later
+//     corrected from __remote_log_metadata; see remote_doubt.go.
 
 // mayHaveRunWithoutTiering reports whether a release without tiered storage may have raised the log
 // start offset since the file gregor-remote-part was written. The note argument is that file's
@@ -39,8 +41,9 @@ func (l *Log) undoRaisedStart(note logfile.RemoteNote, base int64) {
 	epochs := l.epochs.entries()
 	l.start.Store(note.Start)
 	l.epochs.publish(joinEpochs(before(note.Epochs, epochs[0].Start), epochs))
-	// The file gregor-remote-part may lack recent leader epochs, and a missing epoch would hide
-	// that a follower has diverged. So recovery must rebuild the local epochs from the records.
+	// The leader epochs below epochs[0].Start now come from the file gregor-remote-part, which may
+	// be outdated. A missing epoch would hide that a follower has diverged. So if there are local
+	// records below that offset, recovery must rebuild the epochs from the records.
 	l.remote.epochsIncomplete = epochs[0].Start > base
 }
 

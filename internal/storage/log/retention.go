@@ -51,8 +51,9 @@ func (l *Log) SetStartOffset(offset int64) error {
 // FollowStart raises a follower's log start offset like SetStartOffset, but avoids disk I/O. The
 // replica fetcher calls it, so any delay would hold up producers with acks=all.
 //
-// Without tiered storage, the start offset is saved only by the periodic checkpoint. So saving the
-// trimmed leader epochs can wait until then too; see SaveFollowedStart.
+// Raising the start offset drops old entries from the leader epoch cache. Without tiered storage,
+// FollowStart changes the offset and the cache only in memory. Both are saved with the next
+// periodic checkpoint; see SaveFollowedStart.
 func (l *Log) FollowStart(offset int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -69,9 +70,9 @@ func (l *Log) FollowStart(offset int64) error {
 	return nil
 }
 
-// SaveFollowedStart saves the leader epochs after a follower has raised its log start offset only
-// in memory (see FollowStart). That is unnecessary if the start offset can be derived from the
-// first segment. It does not block appends.
+// SaveFollowedStart writes the leader epoch checkpoint if FollowStart has dropped old epochs only
+// in memory. It skips the write if the log start offset can be derived from the first segment. It
+// does not block appends.
 func (l Maintenance) SaveFollowedStart() error {
 	if l.checkpointedStart() < 0 || !l.epochs.followed.Swap(false) {
 		return nil
@@ -88,10 +89,12 @@ func (l Maintenance) SaveFollowedStart() error {
 	return l.writeFailed(err)
 }
 
-// raiseStart raises the log start offset, and saves the leader epochs and the file that describes
-// the log's remote part. The epochs are saved because Open trusts a checkpointed start offset only
-// if they confirm it; see startAfter. Temporary errors such as a full disk are ignored, so that
-// they do not prevent a deletion. mu is held.
+// raiseStart raises the log start offset, and saves the leader epoch checkpoint and the file
+// gregor-remote-part. It ignores temporary errors such as a full disk, so that they do not keep
+// segments from being deleted. mu is held.
+//
+// The epochs must be saved because Open trusts a checkpointed start offset only if it agrees with
+// the saved epochs; see startAfter.
 func (l *Log) raiseStart(offset int64) error {
 	if !l.moveStart(offset) {
 		return nil
@@ -132,9 +135,9 @@ func (l *Log) moveStart(offset int64) bool {
 }
 
 // DeleteOldSegments deletes the leading segments that exceed retention.ms or retention.bytes, or
-// that lie below the log start offset, and returns their number. It never deletes a record at or
-// above the high watermark, and deletes nothing while the configuration is provisional. If all
-// segments expire, a new empty segment remains.
+// that lie below the log start offset. It returns how many it deleted. It never deletes a record at
+// or above the high watermark. It deletes nothing until the topic's settings are known for certain.
+// If all segments expire, a new empty segment remains.
 //
 // With tiered storage, local retention applies instead, and the log start offset does not change;
 // see DeleteSeen.
@@ -214,8 +217,8 @@ func (l *Log) deleteUntiered(onlySynced bool, limit int) (int, error) {
 	if err := l.trySaveEpochs(); err != nil {
 		return 0, l.writeFailed(err)
 	}
-	// mu is not held here, so appends continue. A crash leaves a contiguous suffix of the old
-	// segments, which the next retention check deletes.
+	// mu is not held here, so appends continue. The segments are deleted oldest first, so a crash
+	// leaves no gap in the log. The next retention check deletes the rest.
 	if err := l.dropOldest(old); err != nil {
 		return 0, l.writeFailed(err)
 	}
@@ -295,8 +298,8 @@ func (l *Log) retentionOf(cfg *Config) retentionLimits {
 func (l *Log) countDeletable(limits retentionLimits) (int, error) {
 	list := *l.segments.Load()
 	hw, start, nowMs := l.highWatermark.Load(), l.start.Load(), l.now().UnixMilli()
-	// Stop before a range of missing segments, because fetching them again needs the neighbouring
-	// segments.
+	// If segments are missing from the middle of the log, delete nothing beyond the start of that
+	// hole. The segments next to the hole are needed to fetch the missing ones again.
 	if h, found := l.Hole(); found {
 		hw = min(hw, h.From)
 	}
@@ -336,9 +339,9 @@ func (l *Log) countDeletable(limits retentionLimits) (int, error) {
 	return len(list), nil
 }
 
-// isOverAge reports whether a segment exceeds the retention time. If its records stay in the remote
-// store, it also expires when the file's modification time is too old. Otherwise one record with a
-// timestamp in the future could make the disk fill up.
+// isOverAge reports whether a segment exceeds the retention time. Under the local retention of a
+// tiered topic, a segment also expires if its file's modification time is too old. Without this
+// rule, one record with a timestamp in the future could make the disk fill up.
 func (l *Log) isOverAge(s *segment, limits retentionLimits, nowMs int64) (bool, error) {
 	ts, err := l.ageTimestamp(s)
 	if err == nil && limits.local && nowMs-ts <= limits.ms {

@@ -12,14 +12,14 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A follower removes the records that its leader lacks. If these records were committed, the leader
-// has an empty or outdated log, and this replica may hold their last copy. So the truncation sets
-// them aside, as segment files in a separate directory.
+// A follower truncates the records that its leader lacks. If the leader's log is empty or outdated,
+// these can be committed records, of which the follower may hold the last copy. So records that may
+// be committed are not deleted, but moved to segment files in a separate directory.
 //
-// Records below the high watermark are committed. After a crash, the high watermark comes from a
-// checkpoint that may be seconds old, so any recovered record may be committed. Such records are
-// "unconfirmed" until the high watermark passes them. A follower that can prove from the metadata
-// that they were never committed uses TruncateTo instead.
+// Normally these are just the records below the high watermark. But after a crash, the high
+// watermark comes from a checkpoint that may be seconds old, so records above it may be committed
+// too. They are called "unconfirmed" until the high watermark passes them. If the metadata proves
+// that they were never committed, the follower deletes them with TruncateTo.
 
 // TruncateAndKeep is like TruncateTo, but if any removed record may be committed, it saves the
 // removed records in a separate directory. The given reason is shown to the operator. If the disk
@@ -68,8 +68,9 @@ func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) erro
 		i--
 	}
 	end := l.next
-	// The directory and the copied tail are durable before the log changes. So after a crash at any
-	// point, each record is in the log, in the new directory, or in both.
+	// Create the directory for the removed records. If the cut lies inside a segment, copy that
+	// segment's tail into it. Both steps are durable before the log changes. So after a crash at
+	// any point, each record is in the log, in the new directory, or in both.
 	aside := l.newAsideDir()
 	err := aside.create(logfile.AsideNote{Reason: reason, LogStartOffset: l.start.Load(), HighWatermark: l.highWatermark.Load()},
 		list[i+1:])
@@ -90,8 +91,9 @@ func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) erro
 	} else {
 		err = l.truncate(list, i, offset, aside.take)
 	}
-	// If the log is still online, the truncation has not begun, and the copy is not needed. If it
-	// went offline, the directory may hold the only copy, and must stay.
+	// If the truncation failed and the log is still online, the log is unchanged, so discard the
+	// set-aside directory. If the log went offline, that directory may hold the only copy of some
+	// records, and must stay.
 	if err != nil && l.Err() == nil {
 		aside.discard()
 		return err
@@ -114,9 +116,12 @@ func (l *Log) newAsideDir() asideDir {
 	return asideDir{l: l, path: logfile.NewRetiredPath(filepath.Dir(l.dir), l.Name(), logfile.StrayDirSuffix)}
 }
 
-// create creates the directory, and syncs the given segments, which will be moved into it. It
-// writes the note that describes the truncation before it writes the topic id. A directory with
-// only the id would be mistaken for a complete log of the partition, and could be restored.
+// create creates the directory for the removed records, and syncs the given segments, which will be
+// moved into it.
+//
+// It first writes the note, a file that says why the records were removed, and only then
+// partition.metadata with the topic id. A directory with a topic id but no note would be mistaken
+// for a complete log of the partition, and could be put back into use.
 func (a asideDir) create(note logfile.AsideNote, whole []*segment) error {
 	l := a.l
 	for _, s := range whole {
@@ -165,8 +170,9 @@ func (a asideDir) copyFrom(s *segment, position, base int64) error {
 	if _, err := io.CopyBuffer(to, io.NewSectionReader(from, position, bytes), buffer); err != nil {
 		return err
 	}
-	// Unlike a failed sync of a segment, a sync that fails here for lack of space may be retried.
-	// The log is still unchanged, and the next attempt writes a new copy.
+	// Commit syncs the copy. Retrying a failed sync is normally unsafe, but here the caller may
+	// retry if the disk was full. The log is still unchanged, and the next attempt writes a new
+	// copy.
 	return to.Commit()
 }
 
@@ -184,8 +190,8 @@ func (a asideDir) take(list []*segment) error {
 			return err
 		}
 	}
-	// Sync the new names before the caller syncs the removal of the old names, so that a power
-	// failure cannot lose both.
+	// Sync the directory into which the files were moved, before the caller syncs the log's
+	// directory. In the opposite order, a power failure could leave a file in neither directory.
 	if err := a.l.fs.SyncDir(a.path); err != nil {
 		return err
 	}

@@ -65,8 +65,8 @@ type sizedReader struct {
 	body io.Reader
 	size int64
 	read int64
-	// err is returned by all further reads, because io.ReadFull drops an error that comes with the
-	// last bytes that it wants.
+	// err is kept so that all further reads return it too. Returning it once is not enough, because
+	// io.ReadFull ignores an error from the Read that fills its buffer.
 	err error
 }
 
@@ -80,8 +80,8 @@ func (r *sizedReader) Read(p []byte) (int, error) {
 	case err != nil && err != io.EOF:
 		r.err = fmt.Errorf("reading what is to be stored: %w", err)
 	case r.size >= 0 && r.read > r.size:
-		// Drop the excess bytes, so that a caller that reads exactly size bytes gets the error
-		// next.
+		// The body is longer than announced. Do not pass on the excess bytes. A caller that has
+		// read exactly r.size bytes then gets the error from its next Read, and not more data.
 		n -= int(r.read - r.size)
 		r.err = fmt.Errorf("the object has more than the %d bytes that were announced", r.size)
 	case err == io.EOF && r.read < r.size:

@@ -17,15 +17,15 @@ import (
 )
 
 const (
-	// lockName is the name of the lock file in the store's root. Swap locks it. If it disappears,
-	// the root is no longer the same directory, as after an unmount.
+	// lockName is the name of the file in the store's root that the method Swap locks. The file
+	// also serves to detect an unmount: if it disappears, the root is no longer the same directory.
 	lockName = ".gregor-lock"
 	// uploadInfix is in the name of a file that is still being written: <name of the
 	// object><uploadInfix><random text>.
 	uploadInfix = ".gregor-upload-"
 
-	// maxDirectoryCalls limits the calls that are in the file system at once. Each one that hangs
-	// there holds a thread.
+	// maxDirectoryCalls limits the number of concurrent file system calls, because each call that
+	// hangs occupies a thread.
 	maxDirectoryCalls = 1024
 	// copyBytes is how much is read or written at a time.
 	copyBytes = 256 << 10
@@ -136,8 +136,9 @@ func await(ctx context.Context, result <-chan error) error {
 	}
 }
 
-// call checks the root, runs work, and waits for it. After an error work may still be running, so
-// the caller must not read the variables that work sets.
+// call checks that the store's root directory still exists, and runs the work function on another
+// goroutine. It waits until the function returns or ctx ends. So after an error the function may
+// still be running, and the caller must not read the variables that it sets.
 func (d *directory) call(ctx context.Context, work func() error) error {
 	return await(ctx, d.start(ctx, func() error {
 		if err := d.checkRoot(); err != nil {

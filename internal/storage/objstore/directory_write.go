@@ -169,8 +169,8 @@ func (d *directory) Delete(ctx context.Context, keys ...string) error {
 	return d.explain("deleting", keys[0], d.call(ctx, func() error { return d.remove(ctx, paths) }))
 }
 
-// remove deletes files and syncs their directories. A file that reappeared after a power failure
-// would never be deleted again.
+// remove deletes files and syncs their directories. Without the sync, a file could reappear after a
+// power failure. It would then stay forever, because the caller considers it deleted.
 func (d *directory) remove(ctx context.Context, paths []string) error {
 	dirs := map[string]bool{}
 	for _, path := range paths {

@@ -189,9 +189,9 @@ func (m *Manager) addSteps(r *round, steps []*step, first bool) {
 	}
 }
 
-// planDisk chooses the log directory of a replica that has no log yet. If the replica must wait for
-// the deletion of an older log with the same name, it prefers that log's disk, on which it depends
-// anyway.
+// planDisk chooses the log directory of a replica that has no log yet. An older log with the same
+// name may have to be deleted first. planDisk then prefers the older log's disk, because the
+// replica has to wait for that disk anyway.
 func (m *Manager) planDisk(s *step) {
 	known := s.p.disk.Load()
 	if s.p.log.Load() != nil {
@@ -211,8 +211,9 @@ func (m *Manager) planDisk(s *step) {
 // skip intermediate states. That is safe, because a single metadata delta can skip them too.
 func (m *Manager) takeStep(p *Partition) {
 	defer m.o.Dirs.Unplan(p.name())
-	// Clear the flag before reading the metadata. A concurrent Publish then either is visible to
-	// the read, or queues another job.
+	// Clear stepQueued before reading the metadata, so that no update is missed. If Publish runs
+	// concurrently, either the read below sees the new metadata, or Publish queues another call of
+	// takeStep.
 	p.stepQueued.Store(false)
 	mp := m.metadataOf(p)
 	if mp == nil {
@@ -232,9 +233,9 @@ func (m *Manager) takeStep(p *Partition) {
 
 // metadataOf returns the newest metadata of a replica, or nil if the replica is being removed.
 func (m *Manager) metadataOf(p *Partition) *metadata.Partition {
-	// Load the image before p.removed. The partition may have been reassigned to another broker and
-	// back. The image then lists this broker, but p is the old replica. In this order, p.removed is
-	// sure to be set in that case.
+	// The partition may have been reassigned to another broker and back. The metadata then lists
+	// this broker as a replica, and only p.removed shows that p is the old replica. p.removed is
+	// set before such metadata is published, so load the metadata first, and p.removed second.
 	t := m.current.Load().TopicByID(p.id)
 	if t == nil || int(p.index) >= len(t.Partitions) || p.removed.Load() {
 		return nil

@@ -17,12 +17,12 @@ const (
 )
 
 // AwaitLastReports is called after a controlled shutdown, which may have left some partitions
-// without a leader. It waits briefly until this broker has reported its log end offsets for them to
-// the controller.
+// without a leader. It waits briefly until this broker has told the controller the log end offsets
+// of these partitions.
 //
-// If this broker's disk is then lost, the controller can tell from these offsets whether another
-// replica has all records. Without a report no data is lost, but the partition waits for the
-// operator.
+// The offsets matter if this broker's disk is lost afterwards. With them, the controller can tell
+// whether another replica has all records. Without them, the partition stays without a leader until
+// the operator acts.
 func (m *Manager) AwaitLastReports(ctx context.Context) {
 	if m.o.ReportLogs == nil {
 		return

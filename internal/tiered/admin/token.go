@@ -15,8 +15,9 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// NewToken appends a record with a random id to __remote_log_metadata, and waits until it is
-// committed. This token distinguishes the cluster from clones made earlier, which lack the record.
+// NewToken appends a token, which is a record with a random id, to __remote_log_metadata, and waits
+// until it is committed. A clone of the cluster that was made earlier lacks the token, and so can
+// be told from the original.
 func (c *Catalog) NewToken(ctx context.Context) (catalog.Token, error) {
 	token := catalog.Token{ID: ident.NewUUID()}
 	home := c.partitions[token.Partition]
@@ -35,12 +36,12 @@ func (c *Catalog) NewToken(ctx context.Context) (catalog.Token, error) {
 }
 
 // CheckClaim verifies that this cluster owns its prefix in the remote store. The claim argument is
-// the content of gregor/owner.json. It must name this cluster, and the record that it refers to
-// must be in this cluster's __remote_log_metadata.
+// the content of the object gregor/owner.json, which contains a cluster id and the id of a record
+// in __remote_log_metadata. This cluster must have both the cluster id and the record.
 //
-// A very recent clone of the owner has that record too, and so passes. To rule that out, first call
-// [owner.Challenge], after which the object refers to a new record. Use [owner.IsRefusal] to tell a
-// refusal from a failed request.
+// A very recent clone of the owner has both too, and so passes the check. To exclude clones, first
+// call [owner.Challenge], after which gregor/owner.json refers to a new record. Use
+// [owner.IsRefusal] to tell "not the owner" from a failed request.
 func (c *Catalog) CheckClaim(ctx context.Context, bucket *layout.Bucket, claim owner.Claim) error {
 	switch {
 	case claim.Free():

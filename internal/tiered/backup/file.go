@@ -112,12 +112,12 @@ func (l *Log) HasSkipped(epoch int32) bool {
 	return len(l.Epochs) > 0 && l.Epochs[0] < epoch && epoch < l.LeaderEpoch && !slices.Contains(l.Epochs, epoch)
 }
 
-// HasGoneOnWithout reports whether the backup l shows that the partition has dropped the record
-// that the remote segment s has at offset. That happens if a restore omits the record, or an
-// unclean leader discards it.
+// HasGoneOnWithout looks at the record with the given offset in the remote segment s. It reports
+// whether, according to the backup l, the partition has since dropped that record. A record is
+// dropped if a restore omits it, or if an unclean leader lacks it.
 //
-// The segment must have been uploaded before the backup was taken, and one of these must hold:
-//   - At that offset, l has a later leader epoch than the record.
+// The result is true if the segment was uploaded before the backup was taken, and either:
+//   - l has a later leader epoch at that offset than the record, or
 //   - l has moved past the record's leader epoch, and has no record of that epoch.
 func (l *Log) HasGoneOnWithout(s tiered.Segment, offset int64) bool {
 	epoch := catalog.Lineage{Epochs: s.Epochs}.EpochAt(offset)

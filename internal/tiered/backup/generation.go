@@ -45,8 +45,8 @@ type Generation struct {
 	// back. A record of data loss ([Loss]) shares its number with the backup version that follows
 	// it.
 	Number int64
-	// At is the time of the backup, in whole milliseconds. For a record of data loss, it is the
-	// time of the last backup that still includes the lost data.
+	// At is the time of the backup, in whole milliseconds. If this Generation describes a [Loss],
+	// At is the time of the last backup that still includes the lost data.
 	At time.Time
 
 	checksum string
@@ -122,9 +122,10 @@ func listGenerations(ctx context.Context, store objstore.Store, prefix, folder s
 
 // at returns the newest backup version that was written at or before t.
 //
-// t may be the time of the last backup before a data loss (Loss.Before). That time comes from the
-// former leader's clock. If this broker's clock is behind, versions written after the loss can seem
-// older than t. So they are excluded by their sequence numbers.
+// Timestamps alone are not enough if t is the time of the last backup before a data loss
+// (Loss.Before). In that case t comes from the clock of the partition's former leader. The broker
+// that wrote s may have a slower clock, so that its backups from after the loss seem older than t.
+// These backups are recognized by their sequence numbers, and excluded.
 func (s series) at(t time.Time) (g Generation, found bool) {
 	earlier := slices.DeleteFunc(slices.Clone(s.files), func(g Generation) bool {
 		return g.At.After(t) || slices.ContainsFunc(s.losses, func(l Generation) bool { return l.At.Equal(t) && l.Number <= g.Number })

@@ -9,15 +9,15 @@ import (
 // plus one for each recent ten-minute period, hour and day. So frequent backups cannot push out
 // those of earlier hours and days.
 //
-// Periods without a backup are skipped, and the current time is never used. So a clock that jumps
-// by years uses up only one period of each length.
+// Only periods that have a backup are counted, and the current time is never used. So if the clock
+// jumps ahead by years, the older backups do not all expire at once.
 const (
 	keptLatest     = 20
 	keptTenMinutes = 18
 	keptHours      = 48
 	keptDays       = 30
-	// keptLosses limits the stored reports of data loss. A broker keeps this many of the latest
-	// reports, and this many of the first reports of each day.
+	// keptLosses limits how many reports of data loss a broker keeps in the remote store. It keeps
+	// the latest keptLosses reports, and also the first keptLosses reports of each day.
 	keptLosses = 10
 	day        = 24 * time.Hour
 )

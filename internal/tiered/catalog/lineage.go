@@ -38,9 +38,9 @@ func (l Lineage) EpochAt(offset int64) int32 {
 // is false for a segment that ends below Start. The segment's state is ignored.
 func (l Lineage) Has(s tiered.Segment) bool { return l.ValidEnd(s) > s.Last }
 
-// ValidEnd returns the offset up to which (exclusive) a remote segment has the same records as the
-// log that l describes. It returns s.First if they share no record at or above l.Start. The
-// segment's state is ignored.
+// ValidEnd compares the remote segment s with the log that l describes. It returns the offset after
+// the last record that both have. If they share no record at or above l.Start, it returns s.First.
+// The segment's state is ignored.
 func (l Lineage) ValidEnd(s tiered.Segment) int64 { return l.validEnd(s.First, s.Last, s.Epochs) }
 
 func (l Lineage) validEndOf(e *entry) int64 {

@@ -21,8 +21,8 @@ const (
 	trimInterval = 24 * time.Hour
 	// trimTimeout limits the trimming of one partition, which has to read the whole partition.
 	trimTimeout = time.Hour
-	// trimAge is the minimum age of trimmed records. Every running broker has long since read such
-	// records.
+	// trimAge is how old a record must be before it is deleted from __remote_log_metadata. By then
+	// every running broker has long since read it.
 	trimAge = 30 * 24 * time.Hour
 	// minTrimRecords is the minimum number of records that a trim must remove, since each trim also
 	// appends a record.
@@ -31,8 +31,9 @@ const (
 
 // TrimOptions are the parts of a broker that trimming needs.
 type TrimOptions struct {
-	// Allow reports whether the topic may be trimmed now. It also returns the position of the
-	// record that proves this cluster's ownership of the store, which must not be trimmed.
+	// Allow reports whether old records may be deleted from __remote_log_metadata now. It also
+	// returns the position of one record that must stay, because that record proves that this
+	// cluster owns the remote store.
 	Allow func(context.Context) (catalog.Token, bool)
 	// RaiseStart raises the log start of a catalog partition, if this broker still leads it in
 	// leaderEpoch.
@@ -111,9 +112,9 @@ func (f *Feed) trim(ctx context.Context, o TrimOptions, home, n int32) error {
 	return err
 }
 
-// repeat appends again the catalog records that show how far a partition's log was deleted, so that
-// trimming does not lose this information. The partition must have no remote segments. The records
-// come from [catalog.Needs.Repeats].
+// repeat appends the given records to __remote_log_metadata a second time, because the originals
+// are about to be trimmed from that topic. The records show up to which offset a partition's log
+// was deleted, and come from [catalog.Needs.Repeats]. That partition must have no remote segments.
 func (f *Feed) repeat(ctx context.Context, idle tiered.Partition, records []catalog.Record) error {
 	view, err := f.View(idle)
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 func (b *Bucket) Manifest(ctx context.Context, s tiered.Segment) (*Manifest, error) {
 	key := b.Keys(s).Manifest
 	data, err := b.readManifest(ctx, key)
-	// A segment's custom metadata can name another key prefix than the configured one. Aiven's
-	// plugin ignores that for the manifest, so try the configured prefix too.
+	// A segment's custom metadata can name a key prefix that differs from the configured prefix.
+	// Aiven's plugin always uses the configured prefix for the manifest, so look there too.
 	configured := b.configuredKeys(s).Manifest
 	if errors.Is(err, objstore.ErrNotFound) && configured != key {
 		key = configured

@@ -16,10 +16,10 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// Operators often test an upgrade on a clone of their cluster. That clone must not write to the
-// original's remote store. If the original runs an older release, the store's ownership object does
-// not show that it is still running. So this file looks for the objects that the original does
-// write: segments and backups.
+// Operators often test an upgrade on a clone of their cluster. The clone must not write to the
+// remote store while the original cluster still runs. Normally, the object in the store that names
+// the owner also shows whether the owner is running. With an older release it does not. So the code
+// in this file looks for other signs of life in the store: new segments and new backups.
 
 const (
 	// listedSegments limits the cost of finding a partition's newest segment in the store. If the
@@ -29,8 +29,8 @@ const (
 	// a cluster with an older release still runs.
 	longestBackupWait = 2 * time.Minute
 	// fencingTime is how long a controller takes to fence a silent broker, with the default session
-	// timeout. For that long, a cluster started from copied directories still shows the original's
-	// brokers as running.
+	// timeout. When a clone of a cluster starts from copied directories, its metadata lists the
+	// original cluster's brokers as running for this long.
 	fencingTime = 10 * time.Second
 )
 
@@ -38,8 +38,8 @@ const (
 // store's ownership object changes.
 type olderWatch struct {
 	version string
-	// wasUsed is set if an older release may have written to the store since the ownership token
-	// was last replaced.
+	// wasUsed is set if an older release may have written to the remote store since the last update
+	// of the object that names the store's owner.
 	wasUsed  bool
 	compared bool // the store was found to have no newer segments than the catalog
 	// behind caches ErrBehind if the store has segments that this cluster does not know. The error
@@ -58,9 +58,9 @@ func (e *Evidence) watchOf(version string) *olderWatch {
 	return &e.older
 }
 
-// compareOnce returns ErrBehind if the store has newer segments than this cluster knows of. Unless
-// the check itself fails, its result is cached for the given version of the store's ownership
-// object.
+// compareOnce returns ErrBehind if the remote store has newer segments than this cluster knows of.
+// The version argument is the version of the object that names the store's owner. A result of nil
+// or ErrBehind is cached until that version changes.
 func (e *Evidence) compareOnce(ctx context.Context, version string) error {
 	w := e.watchOf(version)
 	if w.compared || w.behind != nil {
@@ -110,8 +110,9 @@ func (e *Evidence) checkOlderRelease(ctx context.Context, claim Claim, failedRea
 	return e.checkAgeOfFiles(ctx, last.Modified)
 }
 
-// mayHaveUsedStore reports whether an older release may have written to the store, as happens after
-// a downgrade. Such a release does not update the token in the store's ownership object.
+// mayHaveUsedStore reports whether an older release may have written to the remote store, as
+// happens after a downgrade. An older release writes to the store without updating the object that
+// names the store's owner.
 func (e *Evidence) mayHaveUsedStore(ctx context.Context, claim Claim, lastBackup objstore.Object) (bool, error) {
 	if claim.Token.IsZero() || e.hasRolledBackWriter(claim) {
 		return true, nil
@@ -168,10 +169,10 @@ func (e *Evidence) watchBackups(ctx context.Context, w *olderWatch, cluster Clus
 	return last, nil
 }
 
-// checkSilence guards against this cluster being a clone of a cluster that still runs. Such an
-// original would keep writing backups to the store. checkSilence returns nil once the backups have
-// been unchanged for long enough to rule that out. Each store outage restarts the wait, because
-// even a short one can make a backup fail.
+// checkSilence guards against this cluster being a clone whose original still runs. A running
+// original would keep writing backups to the remote store. So checkSilence returns nil only once
+// the backups have been unchanged for long enough. Each outage of the store restarts the wait,
+// because the outage may have kept the original from writing a backup.
 func (e *Evidence) checkSilence(w *olderWatch, failedReadings int) error {
 	if len(w.backups) == 0 {
 		return nil
@@ -212,8 +213,9 @@ func CheckNewestSegments(ctx context.Context, bucket *layout.Bucket, views []cat
 	current func(context.Context, tiered.Partition) (catalog.View, error),
 ) error {
 	last := func(v catalog.View) tiered.Segment { return v.At(v.Len() - 1) }
-	// Skip partitions whose last segment was recorded by a restore (broker id -1), because a
-	// restore may omit segments on purpose.
+	// Skip partitions whose last segment was recorded by a restore (broker id -1). A restore may
+	// omit later segments on purpose, so finding them in the store would not prove that another
+	// cluster is writing.
 	views = slices.DeleteFunc(slices.Clone(views), func(v catalog.View) bool { return v.Len() == 0 || last(v).Broker < 0 })
 	slices.SortFunc(views, func(a, b catalog.View) int { return cmp.Compare(last(b).EventMs, last(a).EventMs) })
 	for _, view := range views[:min(len(views), sampledSegments)] {

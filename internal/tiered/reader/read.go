@@ -67,10 +67,10 @@ func (r *Reader) Read(l tiered.Log, q log.RemoteRead) (log.RemoteRecords, error)
 
 // allowance returns how many bytes a read may return.
 //
-// A response holds its memory until the client has read it, which may never happen. Once unsent
-// responses have exhausted their budget, only the first partition of each response gets records, up
-// to smallReadBytes. So stalled clients take little additional memory, and other clients are slower
-// but still served.
+// A Fetch response occupies memory until the client has read it, which may never happen. So all
+// unsent responses together are limited to half of CacheBytes. Beyond that limit, only the first
+// partition of each response gets records, up to smallReadBytes. Stalled clients then take little
+// additional memory, and other clients are slower but still served.
 func (r *Reader) allowance(q log.RemoteRead) int {
 	room := r.o.CacheBytes/2 - r.responseBytes.Load()
 	if q.AtLeastOne {
@@ -148,8 +148,9 @@ func (r *Reader) readFrom(rd *read, described tiered.Segment) (log.RemoteRecords
 	}
 }
 
-// beginRead looks up the cached segment and the consumer's position for rd. It returns the
-// segment's manifest and indexes if they are loaded, and otherwise a Pending or an error.
+// beginRead fills rd with the segment's cache entry and the consumer's read position. If the
+// segment's manifest and indexes are already downloaded, it returns them. Otherwise it returns a
+// Pending with which to wait for the download, or an error.
 func (r *Reader) beginRead(rd *read, described tiered.Segment) (*contents, log.Pending, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -258,9 +259,10 @@ func (r *Reader) serve(rd *read, w *walk, start int64, selected selection) (log.
 	now := time.Now()
 	key := keyOf(rd.segment.Segment)
 	before := rd.cursor.streamed
-	// Track how many bytes the consumer has read sequentially. A share group consumes only part of
-	// a read, so this read may start inside the previous one. In that case add the part that it has
-	// consumed. Bytes that a consumer skips by seeking do not count.
+	// Track how many bytes the consumer has read sequentially. A share group may consume only part
+	// of what a read returned, so this read may start inside the previous one. In that case, add
+	// the bytes between the starts of the two reads. Bytes that a consumer skips by seeking do not
+	// count.
 	if rd.cursor.segment == key && rd.cursor.offset < rd.Offset {
 		before += max(selected.first.position-rd.cursor.place.position, 0)
 	}

@@ -20,8 +20,8 @@ const (
 
 var errOtherHistories = errors.New("the topics come from clusters that had different schemas; restore those of one cluster with --topic")
 
-// history contains the records of a schema registry's topic. end is the offset after its last
-// batch.
+// history contains the records of the topic in which a schema registry stores its schemas. The end
+// field is the offset after the last batch.
 type history struct {
 	records []record.Record // sorted by offset; omits the records that a registry ignores
 	end     int64
@@ -90,13 +90,14 @@ func (h *history) countFrom(offset int64) int {
 	return len(h.records) - next
 }
 
-// isRestoreOf reports whether the records in h were restored from origin. The two need not be
-// equal: the restore may be unfinished, or h may have grown and been compacted since. For the
-// offsets that both cover, two conditions must hold:
+// isRestoreOf reports whether the schemas topic h was restored from the schemas topic origin. The
+// two need not be equal: the restore may be unfinished, or h may have grown and been compacted
+// since. For the offsets that both cover, two conditions must hold:
 //   - Every record of h is in origin.
-//   - Every value in origin is in h, unless h has a later record with the same key.
+//   - Every record of origin is in h, unless it is a tombstone, or h has a later record with the
+//     same key.
 //
-// In doubt the result is false.
+// When in doubt, isRestoreOf returns false.
 func (h *history) isRestoreOf(origin *history) bool {
 	lastOffsets := map[string]int64{}
 	for _, r := range h.records {
@@ -135,9 +136,9 @@ type schemasSource struct {
 // successive clusters, oldest first. The first belongs to the oldest cluster from which a topic is
 // restored.
 //
-// A later backup is chosen only if it continues the earlier one. Otherwise it could lack schemas
-// that the restored records use: its cluster may have been restored only partly, or may have
-// started again from schema id 1.
+// A later cluster's backup is chosen only if its schemas topic continues that of the earlier
+// cluster. This is not so if the later cluster was restored only partly, or started again from
+// schema id 1. Its backup could then lack schemas that the earlier cluster's records use.
 func chooseSource(sources []schemasSource) (schemasSource, error) {
 	chosen := sources[0]
 	for _, later := range sources[1:] {

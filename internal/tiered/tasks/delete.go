@@ -64,8 +64,9 @@ func (t *Tasks) unneededSegments(ctx context.Context, id tiered.Partition, view 
 	if _, plan := t.unconfirmedPlan(p, view); len(plan.segments) == 0 {
 		return nil, nil
 	}
-	// Check the store first. Confirming the leadership can cost the controller a write, which would
-	// be wasted on every retry during a long store outage.
+	// Check access to the remote store before calling confirmedPlan. That call can make the
+	// controller write a record, which would be wasted on every retry during a long outage of the
+	// store.
 	if err := t.allowDeletion(ctx, id); err != nil {
 		return nil, err
 	}
@@ -121,13 +122,12 @@ func (t *Tasks) unconfirmedPlan(p *partition, view catalog.View) (facts, deletio
 	return f, planDeletion(f)
 }
 
-// confirmedPlan waits for current cluster metadata, and then plans which remote segments to delete.
-// On an error it returns an empty plan.
+// confirmedPlan waits for current cluster metadata, and then plans which of the remote segments in
+// view to delete. On an error it returns an empty plan.
 //
-// A broker that is cut off from the controllers may still believe that it leads. It may also have
-// outdated settings, such as a short retention or disabled tiering. It would then delete segments
-// that the real leader has uploaded. So the metadata must be newer than the list of segments in the
-// view argument.
+// The wait ensures that the metadata is newer than view. Without it, a broker that is cut off from
+// the controllers could still believe that it leads, and apply outdated settings such as a short
+// retention or disabled tiering. It would then delete segments that the real leader has uploaded.
 func (t *Tasks) confirmedPlan(ctx context.Context, p *partition, view catalog.View) (facts, deletionPlan, error) {
 	if err := t.awaitMetadata(ctx); err != nil {
 		return facts{}, deletionPlan{}, err
@@ -166,8 +166,9 @@ func (t *Tasks) deleteSegments(ctx context.Context, id tiered.Partition, view ca
 	if err := t.allowDeletion(ctx, id); err != nil {
 		return err
 	}
-	// Commit DeleteStarted before removing any object. Otherwise a crash would leave a finished
-	// segment without objects, which readers and replicas would rely on.
+	// Commit DeleteStarted to __remote_log_metadata before removing any object. Otherwise, after a
+	// crash, readers and replicas would rely on a segment that is listed as uploaded, but whose
+	// objects are gone.
 	if err := t.record(ctx, tiered.DeleteStarted, notYet(tiered.DeleteStarted, view, segments)...); err != nil {
 		return err
 	}
@@ -201,12 +202,15 @@ func notYet(state tiered.State, view catalog.View, segments []tiered.Segment) []
 	})
 }
 
-// deleteObjects deletes segments from the remote store in order, and returns how many it has
-// deleted.
+// deleteObjects deletes segments from the remote store in order, in batches, and returns how many
+// it has deleted.
 //
 // Some stores need one request per object, so a large batch might never succeed on an unreliable
 // store. The batch size is therefore halved for each consecutive failure of the partition's
-// deletion job. Each successful batch earns one retry, so a store that is down gets no retries.
+// deletion job.
+//
+// Within one call, each successful batch allows one retry of a failed batch. So if the store is
+// down, the call returns at the first error.
 func (t *Tasks) deleteObjects(ctx context.Context, id tiered.Partition, segments []tiered.Segment) (deleted int, err error) {
 	failed := t.deletions.failureOf(id)
 	partSize := max(len(segments)>>failed.pauses.Failures(), 1)
@@ -247,16 +251,17 @@ func withAbandoned(batch, abandoned []tiered.Segment) []tiered.Segment {
 	return batch
 }
 
-// abandon schedules the deletion of a segment that this process began to upload. The upload can
-// never finish, because its CopyFinished record was never sent or was ignored. Only this process
-// knows that, so it deletes the segment even if it is no longer the leader.
+// abandon schedules the deletion of a segment whose upload by this process can never finish,
+// because the CopyFinished record was never sent or was ignored. Other brokers cannot know that the
+// upload has failed. So this process deletes the segment even if it is no longer the leader.
 func (t *Tasks) abandon(s tiered.Segment) {
 	t.abandoned.add(s)
 	t.deletions.add(s.Partition)
 }
 
-// maxAbandoned limits how many failed uploads per partition are remembered for deletion. The leader
-// still deletes the others, once finished segments cover their records.
+// maxAbandoned limits how many failed uploads per partition are remembered, so that their objects
+// can be deleted. Failed uploads beyond the limit are deleted later, by the leader, once their
+// records have been uploaded successfully.
 const maxAbandoned = 30
 
 // abandonedCopies tracks this process's uploads that can never finish, until their objects are

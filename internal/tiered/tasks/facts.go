@@ -50,14 +50,15 @@ type facts struct {
 	expiredEnd func(cfg *log.Config, from, nowMs int64) int64 // see [log.Log.ExpiredEnd]
 }
 
-// readFacts takes a snapshot of a replica. The returned log is nil if the replica is offline, or if
-// its role or log changed during the call.
+// readFacts reads a replica's role, configuration, offsets and size. The returned log is nil if the
+// replica is offline, or got another role or another log during the call.
 //
-// The log keeps changing while it is read. The order of the reads makes that harmless:
+// Appends and deletions continue during the call. The order of the reads makes them harmless:
 //   - The local start offset is read before the size. A segment that is deleted in between is not
 //     counted, so retention deletes less, never more.
-//   - The last stable offset is read before the high watermark. So a segment that may be uploaded
-//     always lies below the high watermark, and an existing upload of it is never overlooked.
+//   - The last stable offset, which limits uploads, is read before the high watermark, and so never
+//     exceeds it. Otherwise a segment above the high watermark could be chosen for upload, and its
+//     existing copy in the remote store be overlooked.
 func (t *Tasks) readFacts(replica Replica, view catalog.View) (facts, *log.Log) {
 	f := facts{view: view, role: replica.Role(), nowMs: t.o.Now().UnixMilli()}
 	l := replica.Log()

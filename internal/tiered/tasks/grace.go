@@ -9,32 +9,34 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// This file protects local segments against a late deletion of their remote copies.
+// This file keeps a replica from deleting a local segment while another broker is deleting the
+// segment's remote copy.
 //
-// Disabling tiering deletes the remote copies, even of segments that are still local. A leader that
-// runs Apache Kafka or an older release does not announce that deletion. Its deletion record may
-// reach the catalog after tiering was enabled again. A replica that was offline may not even know
-// that tiering was disabled.
+// When tiering is disabled, the leader deletes the remote copies, even of segments that are still
+// local. Apache Kafka and older releases do so without prior notice. Their deletion record may
+// reach __remote_log_metadata only after tiering was enabled again. A replica that was offline may
+// not even know that tiering was disabled.
 //
-// Wherever this can happen, a local segment is kept for a grace period (lateDeletion) after it
-// exceeds local retention. Then there are two cases:
-//   - The deletion was sent before the segment exceeded local retention. It has arrived by now, so
-//     the catalog shows it, and the local segment stays.
-//   - The deletion was sent later. Then tiering was disabled while the records were beyond local
-//     retention, so the operator has accepted their loss.
+// If there is a risk of such a late deletion, the replica keeps a local segment for a grace period
+// (lateDeletion) beyond local retention. There are two cases:
+//   - The deletion record was sent before the grace period began. It arrives within the period, so
+//     the replica sees it and keeps the local segment.
+//   - The deletion record was sent later. Then tiering was disabled while the segment was beyond
+//     local retention, so the operator has accepted its loss.
 //
-// A deletion record that has arrived can stay uncommitted, and so invisible, indefinitely. After
-// the grace period, the replica therefore commits another record behind it. A restarted broker does
-// so even if the old leader has been upgraded since.
+// A deletion record that has arrived is invisible until it is committed, which can take
+// indefinitely. So after the grace period, the replica appends a record of its own and waits for
+// the commit. After a restart it takes this step even if the former leader has been upgraded since.
 //
-// The setting remote.log.delete.on.disable is the usual sign that tiering may have been disabled.
-// If it was removed again, a restarted broker can only inspect the log. Disabling tiering raises
-// the log start to the first local offset before any deletion is sent. So the sign is a log that
-// already has remote segments, but no records that are only remote.
+// A restarted broker has two signs that tiering may have been disabled:
+//   - The topic has the setting remote.log.delete.on.disable.
+//   - The log has remote segments, but starts at its first local offset. Disabling tiering raises
+//     the log start to that offset before anything is deleted. This sign remains even if the
+//     setting was removed again.
 
-// LateDeletions describes whether a delayed deletion of a partition's remote segments may still
-// reach the catalog. Apache Kafka and older releases send such deletions unannounced when tiering
-// is disabled.
+// LateDeletions holds the signs that another broker may still be deleting a partition's remote
+// segments. When tiering is disabled, Apache Kafka and older releases of gregor delete the segments
+// without prior notice. Their deletion records can reach __remote_log_metadata late.
 type LateDeletions struct {
 	OldReplica     bool // a replica runs Kafka or a release that does not announce deletions
 	MayHaveBeenOff bool // the topic sets remote.log.delete.on.disable, to any value
@@ -44,8 +46,9 @@ type LateDeletions struct {
 type grace struct {
 	mu     sync.Mutex // no other lock is acquired while mu is held
 	wasOff bool       // this process has seen tiering disabled
-	// lastOld is when LateDeletions.OldReplica was last true. A deletion of remote segments that
-	// the old replica sent may still arrive after its upgrade.
+	// lastOld is when a replica of the partition was last seen to run Apache Kafka or an older
+	// release (LateDeletions.OldReplica). If that replica deleted remote segments, its deletion
+	// records may arrive even after it was upgraded.
 	lastOld time.Time
 	dueEnd  int64     // the segments below this offset are in their grace period
 	since   time.Time // start of the grace period
@@ -63,9 +66,10 @@ func (g *grace) noteOff() {
 	g.dueEnd = 0
 }
 
-// waitedEnd returns the offset below which local segments may be deleted now. The segments below
-// dueEnd have exceeded local retention. If a delayed deletion could still remove them from the
-// remote store, they must also wait for a grace period.
+// waitedEnd returns the offset below which local segments may be deleted now. Normally that is
+// dueEnd, below which the segments have exceeded local retention. But if tiering was disabled for a
+// while, another broker may still be deleting the remote copies. The local segments are then kept
+// for an extra grace period.
 func (g *grace) waitedEnd(late LateDeletions, f facts, dueEnd int64) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -93,8 +97,8 @@ func (g *grace) waitedEnd(late LateDeletions, f facts, dueEnd int64) int64 {
 	return g.dueEnd
 }
 
-// dueEnd returns the offset below which local segments may be deleted, once their remote copies
-// have been found readable.
+// dueEnd returns the offset below which local segments are due for deletion. Before one is deleted,
+// its remote copy must still be checked for readability.
 func (t *Tasks) dueEnd(p *partition, l *log.Log, f facts) int64 {
 	var late LateDeletions
 	if t.o.LateDeletions != nil {
@@ -103,9 +107,9 @@ func (t *Tasks) dueEnd(p *partition, l *log.Log, f facts) int64 {
 	return p.grace.waitedEnd(late, f, l.DueEnd())
 }
 
-// commitLateDeletions waits until all pending deletions of remote segments are committed and
-// visible in the catalog. Such deletions can come from a leader that runs Apache Kafka or an older
-// release.
+// commitLateDeletions waits until the records that have reached __remote_log_metadata for p are
+// committed and visible. They may include deletions of remote segments, which a leader that runs
+// Apache Kafka or an older release sends without prior notice.
 func (t *Tasks) commitLateDeletions(ctx context.Context, p *partition) error {
 	if !p.grace.mayBePending.Swap(false) {
 		return nil

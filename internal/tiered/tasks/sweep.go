@@ -124,9 +124,10 @@ func (s *sweeper) unknownTopics() map[string]time.Time {
 	return s.unknown
 }
 
-// isDeleted reports whether all segments of a partition must be deleted. This requires positive
-// evidence of the topic's deletion. If the topic exists again under its id, after a restore of the
-// metadata, it keeps its remaining segments.
+// isDeleted reports whether a partition's topic was deleted, so that all of its remote segments
+// must be deleted. It is not enough that the topic is absent from the metadata: the deletion must
+// be recorded in __remote_log_metadata, or this broker must have seen it. The result is false if a
+// restore of the metadata has brought the topic id back.
 func (t *Tasks) isDeleted(id tiered.Partition, view catalog.View) bool {
 	return (view.PartitionDeleted() || t.sweeper.sawDeleted(id.TopicID)) && !t.o.TopicExists(id.TopicID)
 }
@@ -153,12 +154,11 @@ func (t *Tasks) sweepCatalog(ctx context.Context) {
 // are left. The before argument is the result of the previous call.
 func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress) map[tiered.Partition]progress {
 	notOwner := sync.OnceValue(func() error { return t.notOwner(ctx) })
-	// If another cluster owns the bucket prefix, deleting a topic here must not delete its remote
-	// segments. So forget such topic deletions right away.
+	// If another cluster owns the bucket prefix, deleting a topic in this cluster must not delete
+	// the topic's remote segments. In that case, forget right away which topics were just deleted.
 	//
-	// markDeleted checks the ownership too, but may run much later: when this broker takes over
-	// another broker's work, or after a restore has added segments. By then this cluster may own
-	// the prefix, and would delete the segments.
+	// The ownership check in markDeleted is not enough, because it may run much later. By then this
+	// cluster may have become the owner, and would delete the segments.
 	for _, id := range t.sweeper.takeFresh() {
 		if notOwner() != nil {
 			t.sweeper.forgetDeleted(id)
@@ -191,15 +191,17 @@ func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress)
 		}
 		deleting[id] = last
 		// The segments should be deleted by the broker that leads their partition of
-		// __remote_log_metadata. But that broker may have missed the topic's deletion, or may be an
-		// Apache Kafka broker. So the others take over after one interval without progress.
+		// __remote_log_metadata. But that leader may have missed the topic's deletion, or may run
+		// Apache Kafka. So any other broker takes over if the number of segments has not changed
+		// for t.o.Interval.
 		if !leads && time.Since(last.since) < t.o.Interval {
 			continue
 		}
 		if !marked[id.TopicID] && t.reachable(id) == nil {
-			// Record in __remote_log_metadata right away that the topic was deleted. The queued
-			// task would do that too, but a hanging object store could block the queue. An error
-			// can be ignored, because the queued task tries again and reports it.
+			// Record in __remote_log_metadata right away that the topic was deleted. The deletion
+			// task that is queued below also calls markDeleted, but a hanging object store could
+			// delay that task. An error can be ignored here, because the task tries again and
+			// reports its own error.
 			_ = t.markDeleted(ctx, id, notOwner())
 			marked[id.TopicID] = true
 		}
@@ -228,12 +230,12 @@ func (t *Tasks) readCatalog() (views []catalog.View, marked map[metadata.UUID]bo
 	return views, marked
 }
 
-// markDeleted records in __remote_log_metadata that a partition's topic was deleted. Its remote
-// segments are then deleted even after a restart or an outage of the store.
+// markDeleted records in __remote_log_metadata that a partition's topic was deleted. The record
+// ensures that the remote segments get deleted, even after a restart or an outage of the store.
 //
 // The notOwner argument is non-nil if the segments belong to another cluster. markDeleted then
-// forgets the deletion, and returns that error. A recorded deletion would remove the segments if
-// this cluster became their owner later.
+// records nothing, forgets that the topic was deleted, and returns notOwner. Otherwise this cluster
+// would delete the segments if it became their owner later.
 func (t *Tasks) markDeleted(ctx context.Context, id tiered.Partition, notOwner error) error {
 	if notOwner != nil {
 		t.sweeper.forgetDeleted(id.TopicID)
@@ -272,8 +274,8 @@ func (t *Tasks) segmentsOfDeletedTopic(ctx context.Context, id tiered.Partition,
 	return segments, nil
 }
 
-// forgottenDeletions returns segments whose deletion began more than forgottenAfter ago. Their
-// partition may have no leader, or no longer use tiering.
+// forgottenDeletions returns the remote segments whose deletion began more than forgottenAfter ago,
+// and never finished. That can happen if their partition has no leader, or no longer uses tiering.
 func (t *Tasks) forgottenDeletions(view catalog.View) []tiered.Segment {
 	var segments []tiered.Segment
 	longAgoMs := t.o.Now().Add(-forgottenAfter).UnixMilli()

@@ -279,13 +279,17 @@ func (s *Store) checkTail(path string, r *entryReader, last bool, why error) err
 	return nil
 }
 
-// gapIsDamage reports whether the invalid bytes between r.pos and the valid entry at position at
-// are damage, as opposed to a torn write.
+// gapIsDamage examines a gap of invalid bytes that starts at r.pos and is followed by a valid
+// entry. The at argument is the position of that entry. The result is true for damage, and false
+// for a torn write.
 //
-// A disk writes the blocks of a file in any order. If the power fails during a sync, later
-// transactions of the batch may be on disk without earlier transactions. Nothing of that batch was
-// acknowledged, so it can be dropped. Such a gap contains an unwritten sector, and no entry starts
-// more than batchBytes after it. Apache ZooKeeper ends a log at any gap.
+// A disk writes the blocks of a file in any order. So a power failure during a sync can leave a gap
+// in the last batch of transactions. Nothing in that batch was acknowledged, so it can be dropped.
+// A gap counts as a torn write if:
+//   - it contains an unwritten sector, and
+//   - no entry starts more than batchBytes after the start of the gap.
+//
+// Apache ZooKeeper, in contrast, ends a log at any gap.
 func (s *Store) gapIsDamage(path string, r *entryReader, at int64) (damage bool, err error) {
 	missing, err := r.hasUnwrittenSector(r.pos, at)
 	if err != nil || !missing {
@@ -303,9 +307,9 @@ func (s *Store) gapIsDamage(path string, r *entryReader, at int64) (damage bool,
 // is on disk. After an error, all further calls fail.
 func (s *Store) Append(zxid int64, txn []byte) error { return s.w.append(zxid, txn) }
 
-// BeginSnapshot starts a snapshot of the tree after a zxid. The next transaction starts a new log.
-// Transactions can be appended while the nodes are written, and the nodes may include their
-// effects.
+// BeginSnapshot starts a snapshot of the znode tree as of the given zxid. The next transaction
+// starts a new log file. Transactions may be appended while the snapshot is being written, so the
+// snapshot may include some of their effects.
 func (s *Store) BeginSnapshot(zxid int64) (*SnapshotWriter, error) {
 	s.w.roll()
 	return newSnapshot(s.o.FS, s.snapDir, zxid, s.o.Gzip, s.w.wait)

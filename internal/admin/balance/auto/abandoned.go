@@ -10,9 +10,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// abandonedIntervals determines when a balancing run counts as abandoned. That is when the state
-// that it stores in the cluster has not changed for abandonedIntervals * balance.auto.interval.ms.
-// By default, this is longer than a run waits for a broker.
+// abandonedIntervals determines when a balancing run counts as abandoned. A run stores its state in
+// dynamic settings. It is abandoned if these have not changed for abandonedIntervals *
+// balance.auto.interval.ms. With default settings, a live run does not wait that long for a broker.
 //
 // Mistaking a live run for an abandoned one is harmless, because the cleanup then fails with
 // run.ErrBusy.
@@ -33,8 +33,9 @@ func (b *Balancer) watchMarks(image *metadata.Image) {
 	}
 }
 
-// markedImage returns the newest metadata image if it contains the stored state of a balancing run.
-// Otherwise it returns nil, and awaitAbandoned must exit.
+// markedImage returns the newest metadata image, provided that a balancing run has left its state
+// in the dynamic settings there. Otherwise it returns nil, and records that nobody is watching
+// anymore, so the calling goroutine must exit.
 func (b *Balancer) markedImage() *metadata.Image {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -239,8 +239,9 @@ func (m *model) regainRacks(p int32, targets *ranking) {
 	}
 }
 
-// bestPlace returns the best move of replica r to any broker. It spreads the partition less evenly
-// over the racks only if no broker in a better rack can take the replica.
+// bestPlace returns the best move of replica r to any broker. It first tries the racks that spread
+// the partition's replicas most evenly. It falls back to other racks only if no broker there can
+// take the replica.
 func (m *model) bestPlace(r int32, targets *ranking, demanded bool) choice {
 	for rackChange := m.bestRackChange(r); rackChange <= int(m.partitionOf(r).slots); rackChange++ {
 		best := m.bestPlaceWith(rackChange, r, targets, demanded)

@@ -8,10 +8,10 @@ import (
 
 // leaderSearch evens out the preferred leaders by reordering replica lists.
 //
-// A broker can hand the leadership of a partition only to another replica of that partition. So
-// reaching a taker, a broker that leads too few partitions, may need a chain of handovers through
-// other brokers. A breadth-first search finds the shortest chain. If no chain leads from any broker
-// to a broker with at least two fewer leaderships, the distribution is optimal.
+// A broker can hand the leadership of a partition only to another replica of that partition. If
+// broker A leads too many partitions and C too few, a chain may be needed: A hands one partition to
+// B, and B hands another to C. A breadth-first search finds the shortest chain. The distribution is
+// optimal when no broker has a chain to a broker with at least two fewer leaderships.
 type leaderSearch struct {
 	*model
 	counts []int // counts is the number of preferred leaderships per broker.
@@ -168,8 +168,9 @@ func (l *leaderSearch) fillUpTo(limit int, mayTake func(*broker) bool) {
 	}
 }
 
-// handOverFrom moves one leadership from giver to a broker that satisfies isTaker, along the
-// shortest chain of handovers.
+// handOverFrom makes the broker giver lead one partition less, and a broker that satisfies isTaker
+// lead one more. Other brokers may have to act as go-betweens, each taking one leadership and
+// giving up another. The shortest such chain is used.
 func (l *leaderSearch) handOverFrom(giver int32, isTaker func(b int32) bool) {
 	l.queue = append(l.queue[:0], giver)
 	l.visited[giver] = true

@@ -57,11 +57,12 @@ func (m *model) replacementOf(id int32, replicas []replica, added *[]replica) re
 	return replica{disk: none}
 }
 
-// chooseFirstLeader picks the preferred leader with which a partition enters the plan. It keeps the
-// old one, except in two cases, where it picks the first replica that may lead:
+// chooseFirstLeader picks a partition's initial preferred leader, before the leaderships are
+// balanced. Normally it keeps the old preferred leader. In two cases it picks the first replica
+// that may lead instead:
 //   - The old preferred leader no longer has a replica.
-//   - Its retention settings are worse than the current leader's. The controller would eventually
-//     elect it.
+//   - The old preferred leader has worse retention settings than the current leader. If it stayed
+//     preferred, the controller would eventually elect it.
 func (m *model) chooseFirstLeader(p int32) {
 	replicas := m.replicasOf(p)[:m.partitions[p].factor]
 	if len(replicas) == 0 || m.partitions[p].frozen {
@@ -144,8 +145,8 @@ func (m *model) givenOn(p int32, d *disk) (Replica, bool) {
 	return given[i], true
 }
 
-// isNewToPlan reports whether disk d has no replica of p in the input cluster. By contrast,
-// needsCopy compares with the start of the current search round.
+// isNewToPlan reports whether disk d had no replica of partition p before any move was planned.
+// Unlike needsCopy, it does not treat the moves from the planner's earlier passes as done.
 func (m *model) isNewToPlan(p int32, d *disk) bool {
 	_, wasThere := m.givenOn(p, d)
 	return !wasThere

@@ -7,8 +7,8 @@ import "math"
 const triesPerPartition = 400
 
 // maxTries returns the limit on the random variations that refine tries. The limit is lower in a
-// large cluster. Each try takes longer there. It also gains less, because the planned moves were
-// already chosen from many candidates.
+// large cluster, where each try takes longer. A try also gains less there, because the planned
+// moves were already chosen from many candidates.
 func (m *model) maxTries() int { return 150 * m.sampleSize() * m.sampleSize() }
 
 // refine improves the replica moves that the current search round has planned, without adding any.
@@ -76,8 +76,8 @@ func (m *model) hasChanged(p int32) bool {
 	return false
 }
 
-// vacantHome returns a random disk that held partition p at the start of this search round, but no
-// longer does. It returns nil if there is none.
+// vacantHome returns a random one of the disks that partition p leaves through the moves that are
+// now being planned. It returns nil if there is none.
 func (m *model) vacantHome(p int32) *disk {
 	replicas := m.replicasOf(p)
 	var vacant *disk
@@ -123,9 +123,9 @@ func (m *model) drawReplica(p int32) int32 {
 	return drawn
 }
 
-// drawStep returns a random change to the planned moves of partition p that copies no additional
-// replica. It either returns a replica to a disk that the partition has left, or gives a planned
-// move another destination.
+// drawStep returns a random change to the planned moves of partition p. The change either puts a
+// replica back on a disk that the partition was to leave, or gives a planned move another
+// destination. It never increases the number of replicas to copy.
 func (m *model) drawStep(p int32) step {
 	r := m.drawReplica(p)
 	home := m.vacantHome(p)
@@ -139,9 +139,9 @@ func (m *model) drawStep(p int32) step {
 	return step{r, disks[m.draw(len(disks))]}
 }
 
-// takeShortcut tries to replace two copies, from disk A to B and from B to C, with one copy from A
-// to C. first is the step that undoes the copy from A to B. takeShortcut returns the replica that
-// is copied instead, or none.
+// takeShortcut tries to replace two planned replica moves, from disk A to B and from B to C, with
+// one move from A to C. The step named first undoes the move from A to B. The result is the replica
+// that now moves from A to C, or none.
 func (m *model) takeShortcut(first step, changed []int32) int32 {
 	between := m.diskOf(first.replica)
 	if !m.isCopy(first.replica) || m.needsCopy(m.replicas[first.replica].partition, first.to) {
@@ -183,8 +183,8 @@ func (m *model) drawSecondStep(first step, changed []int32) step {
 	case 3:
 		return m.stepPreferringHome(m.drawMovable(first.to), m.drawOpenDisk(left))
 	}
-	// Sample the changed partitions directly, because a random replica of the disk would rarely
-	// belong to one.
+	// Look for a replica on the disk first.to whose partition already has a planned move. Few of
+	// the disk's replicas qualify, so sample the partitions with planned moves, and not the disk.
 	for range m.sampleSize() {
 		p := changed[m.draw(len(changed))]
 		for i, r := range m.replicasOf(p) {
@@ -210,9 +210,9 @@ func (m *model) drawMovable(d *disk) int32 {
 	return d.movable[m.draw(len(d.movable))].replica
 }
 
-// stepPreferringHome returns a move of replica r to the given disk. If that disk's broker held the
-// partition at the start of this search round, the move goes to the broker's original disk instead.
-// No data has to be copied then.
+// stepPreferringHome returns a move of replica r to the given disk, with one exception. The disk's
+// broker may have had the partition on another disk, before the moves that are now being planned.
+// The replica then goes to that other disk, so that no data has to be copied.
 func (m *model) stepPreferringHome(r int32, to *disk) step {
 	if r == none || m.replicas[r].broker == to.broker.index {
 		return step{r, to}

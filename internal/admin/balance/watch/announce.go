@@ -137,8 +137,8 @@ func formOf(name string) form {
 	return nil
 }
 
-// Features encodes a broker's static settings and its remote store as feature names for its
-// registration.
+// Features encodes a broker's static settings and the identity of its remote store as feature
+// names. The broker lists these names in its registration, where other nodes can read them.
 func Features(file map[string]string, store *setup.Identity) []string {
 	shown := map[string]string{}
 	for name, text := range file {
@@ -227,7 +227,7 @@ func (p profile) addListeners(endpoints []metadata.Endpoint, settings map[string
 	}
 }
 
-// add adds a broker's effective value of each setting that is a key of the forms map. It looks the
+// add records in p the broker's effective values of the settings that forms lists. It looks each
 // setting up with each of the prefixes in turn, and falls back to the setting's default.
 func (p profile) add(forms map[string]form, settings map[string]string, prefixes ...string) {
 	for name, f := range forms {

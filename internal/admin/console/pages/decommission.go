@@ -98,8 +98,8 @@ func cancelDeparture(task leave.Task) func(context.Context, run.Client) error {
 	}
 }
 
-// keepNode cancels a decommission that this console is not running, because it has ended or was
-// started elsewhere.
+// keepNode cancels a node's decommission when no job for it is running in this console. Either the
+// job has ended, or the decommission was started elsewhere.
 func keepNode(ctx context.Context, r *Request) error {
 	task, err := r.leaveTask()
 	if err != nil {

@@ -45,9 +45,9 @@ func busiest[T comparable](d *drawing, items []T, n int, load func(T) float64) [
 	return only(items, func(item T) bool { return slices.Contains(ranked, item) })
 }
 
-// loadOf returns the total record rate of partitions, for ranking them. If the rate is zero, small
-// substitute values rank recently active partitions first, then unhealthy partitions, and then
-// non-empty partitions.
+// loadOf returns the total record rate of the partitions, which is used to rank them. To rank idle
+// partitions too, it returns a tiny value instead of zero. That value is highest if a partition was
+// recently active, lower if one is unhealthy, and lowest if one is merely not empty.
 func loadOf(partitions ...*cluster.Partition) float64 {
 	const active, troubled, notEmpty = 1e-2, 1e-3, 1e-4
 	var rate, least float64
@@ -65,8 +65,8 @@ func loadOf(partitions ...*cluster.Partition) float64 {
 	return max(rate, least)
 }
 
-// choose selects the busiest topics and partitions. If any partition is active, the picture
-// therefore shows an active partition.
+// choose selects the topics and partitions to draw. It takes the busiest ones, so that the picture
+// shows traffic whenever there is any.
 func (d *drawing) choose(topics []*cluster.Topic) {
 	// Favour topics that are already drawn, so that equally busy topics do not alternate.
 	const headStart = 1.5

@@ -50,13 +50,14 @@ type Context struct {
 // applies separately to the resources that it adds from the response.
 const maxBytes = 4 << 20
 
-// Record collects the resources of one request. It shares no memory with the request, which the
-// handler may modify.
+// Record collects, for the audit log, the resources that one request names, such as topics. It
+// shares no memory with the request, which the handler may modify.
 //
-// A request may name millions of resources, so resources beyond maxBytes are skipped. A client
-// cannot use that to hide a change behind made-up names: the response lists each resource again,
-// and skipped resources that were changed are then added within a second budget, without the
-// request's values. Any remaining resources are counted by result.
+// A request may name millions of resources, so those beyond maxBytes are skipped. A client could
+// try to hide a change by putting many made-up names first. To prevent that, a skipped resource is
+// still added if the response shows that it was changed, though without the values from the
+// request. These additions may take another maxBytes. All other resources are only counted, by
+// result.
 type Record struct {
 	kind    *Kind
 	context Context
@@ -65,8 +66,8 @@ type Record struct {
 	resources []audit.Resource
 	waiting   map[key][]int // indexes of the resources that have no result yet
 	room      int
-	// skipped counts the request's resources that were not kept, and that the response has not
-	// listed yet.
+	// skipped counts the resources of the request that did not fit into the Record. It goes down as
+	// the response supplies their results.
 	skipped int
 	omitted map[audit.Result]int
 	code    *int16 // the response's top-level error code, or nil
@@ -191,8 +192,9 @@ func (r *Record) report(k key, code int16, describe func(*resource)) {
 // answerRest sets the error code for all resources that get no result of their own.
 func (r *Record) answerRest(code int16) { r.code = &code }
 
-// refuseRest is like answerRest, but ignores code 0. It is for responses whose top-level success
-// does not mean that each resource succeeded.
+// refuseRest sets the error code for all resources that get no result of their own. It does nothing
+// for code 0. Use it for responses whose top-level success does not mean that each resource
+// succeeded.
 func (r *Record) refuseRest(code int16) {
 	if code != 0 {
 		r.answerRest(code)

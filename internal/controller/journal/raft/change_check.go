@@ -138,8 +138,8 @@ func (o *Options) identify(ctx context.Context, addr string) (identity, error) {
 }
 
 // isVoter reports whether the ids that a process has reported match the voter v. A zero directory
-// id matches any id. Older releases report zero from formatting their directory until their next
-// restart.
+// id matches any directory id. The reason is that an older release which has just formatted its
+// directory reports zero until its next restart.
 func (o *Options) isVoter(who identity, v journal.Voter) bool {
 	none := journal.DirectoryID{}
 	sameDirectory := who.DirectoryID == v.DirectoryID || who.DirectoryID == none || v.DirectoryID == none

@@ -15,8 +15,8 @@ func needsSync(t pb.MessageType) bool {
 	return t == pb.MsgAppResp || t == pb.MsgVoteResp || t == pb.MsgPreVoteResp
 }
 
-// send sends either the messages that must wait for the disk sync, or all the others. If the
-// promising argument is true, it sends the former: votes and acknowledgements.
+// send sends some of the messages. If the promising argument is true, it sends the votes and
+// acknowledgements, which must wait for the disk sync. If it is false, it sends all other messages.
 func (e *eventLoop) send(messages []*pb.Message, promising bool) error {
 	for _, m := range messages {
 		if needsSync(m.GetType()) != promising {
@@ -59,8 +59,8 @@ func (e *eventLoop) sendOne(m *pb.Message) error {
 		r.ToDirectory = e.shared.directoryIDs[r.To]
 		e.shared.mu.Unlock()
 	} else if v := cmp.Or(e.voters.Find(r.To), e.config.Find(r.To)); v != nil {
-		// The receiver rejects messages that lack its directory id. A new voter gets its first
-		// message before the log lists it, so its id may be known only from e.config.
+		// A message must carry the receiver's directory id, or it is rejected. A new voter gets its
+		// first message before the log lists it in e.voters, so look in e.config too.
 		r.ToDirectory = v.DirectoryID
 	}
 	e.addReturnAddress(r, e.voters)
@@ -77,9 +77,10 @@ func (e *Engine) unreachable(id int32) {
 	e.enqueue(func(loop *eventLoop) error { loop.node.ReportUnreachable(raftID(id)); return nil })
 }
 
-// fillEmpty replaces a new leader's empty entry in an append with the LeaderChange batch, so that
-// all voters store the same bytes. It returns false if the message must be dropped, because this
-// node was deposed before it could store the entry.
+// fillEmpty prepares m, an append message for a follower. The Raft library starts each term with an
+// empty entry, which the leader stores as a LeaderChange batch. fillEmpty puts that batch into the
+// entry in m, so that all voters store the same bytes. It returns false if m must be dropped,
+// because this node was deposed before it could store the batch.
 func (e *eventLoop) fillEmpty(m *pb.Message) (meant bool, err error) {
 	cloned := false
 	for i, entry := range m.GetEntries() {

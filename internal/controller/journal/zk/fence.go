@@ -24,9 +24,9 @@ type fence struct {
 	epoch        int32
 	epochVersion int32 // version of controllerEpochPath
 
-	// baselinesSince is the epoch since which all leaders have kept /gregor/baselines up to date.
-	// That tree records what the controller last wrote to each config znode. The value is read from
-	// the head znode at the election.
+	// baselinesSince is the controller epoch since which every active controller has kept
+	// /gregor/baselines up to date. The znodes below that path record what the controller last
+	// wrote to each config znode. baselinesSince is read from /gregor/head at the election.
 	baselinesSince int32
 }
 

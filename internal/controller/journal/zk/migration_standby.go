@@ -18,8 +18,8 @@ type Standby struct {
 	Incarnation metadata.UUID `json:"incarnation"`
 
 	// Released is 0 until Apache Kafka's broker has unlocked its log directories. It is then set to
-	// the zxid at which the migration fenced Apache Kafka's controller (MigrationState.Step). That
-	// zxid tells this attempt to migrate from earlier attempts.
+	// the zxid at which the migration fenced Apache Kafka's controller (MigrationState.Step).
+	// Unlike a flag, the zxid shows to which migration attempt the value belongs.
 	Released int64 `json:"released"`
 	// Clean is true if Apache Kafka's broker has flushed and closed all its logs.
 	Clean bool `json:"clean"`
@@ -59,8 +59,9 @@ func (m *Migration) Announce(ctx context.Context, b Standby) (MigrationState, er
 	return st, err
 }
 
-// Standbys returns the standbys by broker id. If two standbys have the same id, the last writer
-// wins, because the znode of a killed process stays until its session expires.
+// Standbys returns, by broker id, the gregor brokers that wait to take over from Apache Kafka. One
+// id can have two znodes, because the znode of a killed process stays until its session expires.
+// The znode that was written last wins.
 func (m *Migration) Standbys(ctx context.Context) (all map[int32]Standby, err error) {
 	err = m.c.inSession(ctx, func(s *session) error {
 		all = map[int32]Standby{}
@@ -87,8 +88,8 @@ func (m *Migration) Standbys(ctx context.Context) (all map[int32]Standby, err er
 	return all, err
 }
 
-// HasStarted reports whether the standby b has finished starting as a broker. The process counts as
-// a standby until its start has succeeded or failed.
+// HasStarted reports whether b, a gregor process that takes over from an Apache Kafka broker, has
+// finished starting as a broker. Its standby znode exists until the start has succeeded or failed.
 func (m *Migration) HasStarted(ctx context.Context, b Standby) (started bool, err error) {
 	err = m.c.inSession(ctx, func(s *session) error {
 		if stat, err := s.exists(ctx, b.path()); err != nil || stat != nil {
@@ -99,8 +100,9 @@ func (m *Migration) HasStarted(ctx context.Context, b Standby) (started bool, er
 			return err
 		}
 		broker, err := s.exists(ctx, brokerPath(b.ID))
-		// A gregor broker creates a znode for its process before it registers. So a broker
-		// registration that is older than that znode is still Apache Kafka's.
+		// The registration may still be from the Apache Kafka broker that had this id. A gregor
+		// broker first creates its process znode, and then registers. So the registration is
+		// gregor's only if it is newer than the process znode.
 		started = broker != nil && broker.Czxid > process.Czxid
 		return err
 	})

@@ -128,8 +128,9 @@ func (o *deleteOrders) bindAll(open []requestZnode) ([]deletion, error) {
 	return deletions, err
 }
 
-// bind writes binding, which identifies the topic to delete, into the znode of a deletion request,
-// unless the znode already identifies a topic. It then reads the request again.
+// bind ties a topic deletion request to one topic id, by writing the binding argument into the
+// request's znode. It then reads the znode again. It does nothing if the znode already identifies a
+// topic.
 func (o *deleteOrders) bind(d *deletion, binding string) error {
 	if isBinding(d.data) {
 		return nil

@@ -43,8 +43,10 @@ func (o *orders) watchList(p string) (<-chan gozk.Event, error) {
 	}
 }
 
-// readList reads the partitions of a reassignment or election request. n.stat is nil if there is no
-// request, or if it is dropped as untrusted. list is also nil if the data is malformed.
+// readList reads the znode p, in which a tool requests a reassignment or an election, and returns
+// the partitions listed there.
+//   - If there is no request, or the request is not trusted, both n.stat and list are nil.
+//   - If the request is malformed, only list is nil.
 func (o *orders) readList(p string) (n znode, list *orderList, err error) {
 	if slices.Contains(o.ignored, p) {
 		return znode{}, nil, nil

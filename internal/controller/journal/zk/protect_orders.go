@@ -11,9 +11,10 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// markOrdersOpen records that everybody could write below /admin. It does so by deleting and
-// re-creating the znode at protectingPath. Both steps are in one multi, so a crash cannot leave
-// that znode missing.
+// markOrdersOpen records in ZooKeeper that /admin was writable by everyone, so that the admin
+// requests there are not trusted. The mark is a newly created, empty znode at protectingPath. The
+// old znode is deleted in the same multi operation, so a crash cannot leave the path without a
+// znode.
 func (c *aclChange) markOrdersOpen(st protection) error {
 	if !st.ordersOpen {
 		return nil
@@ -42,8 +43,9 @@ func (c *aclChange) closeOrders(st protection) (err error) {
 		return err
 	}
 	left, err := c.dropOrders(suspects)
-	// If the ACL of a parent znode could not be changed, unauthorized clients may keep writing
-	// requests, so the work is not recorded as done.
+	// If the ACL of /admin or /admin/delete_topics could not be changed, unauthorized clients may
+	// still write admin requests there. So do not record that all untrusted requests have been
+	// removed.
 	if err != nil || c.isLocked(adminPath) || c.isLocked(deleteTopicsPath) {
 		return err
 	}
@@ -52,17 +54,18 @@ func (c *aclChange) closeOrders(st protection) (err error) {
 	}
 	data := strings.Join(slices.Insert(left, 0, ordersRemoved), "\n")
 	if len(data) > maxZnodeBytes {
-		// The list of untrusted requests that could not be deleted does not fit into a znode. No
-		// request below /admin is executed until that list is shorter.
+		// The data lists the untrusted admin requests that could not be deleted, and is too large
+		// for a znode. Until the list is short enough to be stored, the controller executes no
+		// request below /admin.
 		return nil
 	}
 	return c.s.multi(c.ctx, ops{c.s.set(protectingPath, []byte(data), anyVersion)})
 }
 
-// resumeClosing finishes an interrupted attempt to restrict the ACL of /admin (see closeOrders). It
-// is for brokers and tools that would not begin such an attempt themselves. If an operator has
-// relaxed the ACL after a completed attempt, it stays relaxed. The result is the state of the
-// protection before the call.
+// resumeClosing finishes restricting the ACL of /admin if an earlier call of closeOrders was
+// interrupted. It never begins that work. So if an operator has relaxed the ACL after closeOrders
+// was complete, the ACL stays relaxed. The result describes how the znodes were protected before
+// the call.
 func (c *aclChange) resumeClosing() (protection, error) {
 	st, err := c.s.readProtection(c.ctx)
 	if err != nil {
@@ -85,8 +88,8 @@ func (c *aclChange) warnOfDrops(log *slog.Logger) {
 	}
 }
 
-// closeParentsOfOrders protects the tree below /admin, and then returns the paths of all requests
-// that may exist there.
+// closeParentsOfOrders sets the new ACLs on the znodes below /admin, where tools write admin
+// requests such as topic deletions. It then returns the paths of all requests that may exist there.
 func (c *aclChange) closeParentsOfOrders() ([]string, error) {
 	if err := c.walk(adminPath); err != nil {
 		return nil, err
@@ -108,8 +111,8 @@ func (s *session) listOrders(ctx context.Context) ([]string, error) {
 	return append([]string{reassignPath, electPath}, childPaths(deleteTopicsPath, names)...), err
 }
 
-// dropOrders deletes the requests at paths, and returns the paths that it has no permission to
-// delete.
+// dropOrders deletes the znodes at the given paths, which hold admin requests such as topic
+// deletions. It returns the paths that it has no permission to delete.
 func (c *aclChange) dropOrders(paths []string) (left []string, err error) {
 	for _, p := range paths {
 		existed, err := c.s.removeTree(c.ctx, p)

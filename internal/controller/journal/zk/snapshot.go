@@ -80,9 +80,9 @@ func (e *Engine) useSnapshot(f *fence, ref *snapshotRef) error {
 	}
 	h := e.head
 	h.Snapshot = ref
-	// The log must start at a batch boundary, and leave no gap after the snapshot. So a znode with
-	// batches from both sides of the snapshot's end stays, and readers skip the batches that the
-	// snapshot covers.
+	// Find the first znode of the log that must stay. It must start at a batch boundary, and leave
+	// no gap after the snapshot. So a znode stays if the snapshot covers only some of its batches.
+	// Readers skip those batches.
 	for _, p := range e.position.begins {
 		if p.offset <= ref.LastOffset+1 && p.entry > h.First {
 			h.First = p.entry
@@ -148,9 +148,10 @@ func (f *fence) writeChunks(ctx context.Context, ref *snapshotRef, snap journal.
 func (f *fence) writeChunk(ctx context.Context, op any) error {
 	err := f.write(ctx, op)
 	if errors.Is(err, gozk.ErrNodeExists) {
-		// An earlier attempt succeeded, but its response was lost. The znode cannot have other
-		// data: the snapshot's name is random or contains the writer's epoch, and Save deletes
-		// leftovers first.
+		// An earlier attempt succeeded, but its response was lost. The existing znode must have the
+		// right data. No other node can have written it, because the snapshot's name is random or
+		// contains the writer's epoch. It is not left from a failed Save either, because Save
+		// deletes leftovers first.
 		return nil
 	}
 	return lostIfRefused(err)

@@ -66,8 +66,9 @@ type quota struct{ each, extra int }
 
 func newQuota(tasks, members int) quota { return quota{tasks / members, tasks % members} }
 
-// grants reports whether a member with this load may have another task. If so, the caller must give
-// it one.
+// grants reports whether a member that already has the given number of tasks may get one more. If
+// the result is true, the caller must assign a task to the member, because the quota counts the
+// task as assigned.
 func (q *quota) grants(load int) bool {
 	if load == q.each && q.extra > 0 {
 		q.extra--

@@ -179,8 +179,8 @@ func (w *Window) set(s *span, state int8) {
 // Changed reports whether the window has changes that Changes has not returned yet.
 func (w *Window) Changed() bool { return w.changed }
 
-// Changes returns what has changed since the last call. The caller must store it, or drop the
-// window.
+// Changes returns the record states that have changed since the last call. It returns each change
+// only once, so the caller must persist the result, or else discard the whole Window.
 func (w *Window) Changes() sharestate.State {
 	w.compact()
 	out := sharestate.State{StartOffset: w.start}

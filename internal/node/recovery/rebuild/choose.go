@@ -7,8 +7,9 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// relation is the result of comparing a copy of the metadata with Directory.Seen, the last metadata
-// batch that a directory's node is known to have applied.
+// relation is the result of checking a surviving copy of the metadata log against one log
+// directory. The directory records the last metadata batch that its node applied (Directory.Seen),
+// and the check looks for that batch in the copy.
 type relation int
 
 const (
@@ -16,8 +17,8 @@ const (
 	unknown relation = iota
 	// This copy of the metadata log contains the batch that the node applied last.
 	confirmed
-	// The batch that the node applied last is older than the end of this copy's snapshot. It cannot
-	// be compared, but nothing contradicts it.
+	// In this copy of the metadata log, a snapshot has replaced the batch that the node applied
+	// last. So the batch cannot be checked, but there is no sign that the copy has diverged.
 	presumed
 	// This copy of the metadata log ends before the batch that the node applied last.
 	behind
@@ -37,9 +38,9 @@ func (c *Copy) relationTo(d *Directory) relation {
 	case c.has(seen):
 		return confirmed
 	case image.Offset() < seen.Offset:
-		// This copy of the metadata log ends before the last batch that the directory's node
-		// applied. If the copy is merely behind, it cannot have a later epoch or timestamp than
-		// that batch.
+		// This copy of the metadata log ends before seen, the last batch that the directory's node
+		// applied. If the copy nevertheless has a later epoch or timestamp than that batch, it has
+		// diverged.
 		if image.Epoch() > seen.Epoch || c.LastData().TimestampMs > seen.TimestampMs {
 			return forked
 		}
@@ -95,15 +96,15 @@ func (c *Copy) includes(other *Copy) bool {
 
 // rank returns the non-empty copies of the metadata log, the best first.
 //
-// The highest offset does not make the best copy. A controller that was restored from a backup, or
-// formatted again, appends records of its own, and may soon be ahead of the real log. But no broker
-// acts on these records. So rank prefers a copy by these criteria, in order:
-//   - It is not a mere prefix of another copy.
-//   - Fewer brokers have seen a different history.
-//   - Fewer brokers have seen later metadata.
-//   - The log directories contain fewer topics that it does not know.
-//   - It does not look like the work of reformatted voters (see isBlankFork).
-//   - It has the higher epoch and offset, as in Raft.
+// The copy with the highest offset need not be the best. A controller that was restored from a
+// backup, or formatted again, appends records of its own, and may soon be ahead of the real log.
+// But no broker acts on these records. So rank prefers a copy by these criteria, in order:
+//   - The copy is not a mere prefix of another copy.
+//   - Fewer brokers have applied metadata that contradicts the copy.
+//   - Fewer brokers have applied metadata beyond the end of the copy.
+//   - Fewer of the topics in the log directories are missing from the copy.
+//   - The copy does not look like the work of reformatted controllers (see isBlankFork).
+//   - The copy has the higher epoch and offset, as in Raft.
 func rank(e Evidence) []*Copy {
 	type key struct{ continued, forked, behind, unknownTopics, blank int }
 	keys := map[*Copy]key{}
@@ -134,16 +135,18 @@ func rank(e Evidence) []*Copy {
 	return copies
 }
 
-// isBlankFork reports whether a copy of the metadata log looks as if reformatted voters had written
-// it. Such a copy has no trace of any topic, and differs from the log that some node has seen. If
-// no log directory has a partition, this is the only way to recognize it.
+// isBlankFork reports whether this copy of the metadata log looks as if reformatted controllers had
+// written it. The signs are that the copy has no trace of any topic, and that it contradicts the
+// metadata that some node has applied. If no log directory has a partition, there are no other
+// signs.
 func (c *Copy) isBlankFork(e Evidence) bool {
 	isBlank := c.Image.NumTopics() == 0 && len(c.Deleted) == 0 && sizeOf(c.Image.Trash()) == 0
 	return isBlank && slices.ContainsFunc(e.Directories, func(d *Directory) bool { return c.relationTo(d) == forked })
 }
 
-// brokersWith counts the brokers for which the metadata copy c has the relation r, such as behind
-// or forked, to one of their log directories. Brokers without partitions do not count.
+// brokersWith compares c, a copy of the metadata log, with what each broker has applied according
+// to its log directories. It counts the brokers for which the result is r, for example behind or
+// forked. Brokers without partitions do not count.
 func brokersWith(e Evidence, c *Copy, r relation) int {
 	nodes := map[int32]bool{}
 	for _, d := range e.Directories {

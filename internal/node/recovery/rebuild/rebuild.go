@@ -59,11 +59,11 @@ type builder struct {
 	Settings
 	Result
 	ranked []*Copy
-	// base is the metadata that the recovery starts from: the chosen surviving copy, or that of a
-	// new cluster.
+	// base is the metadata that the recovery starts from. It comes from the surviving copy of the
+	// metadata that was chosen. Without such a copy, it is the initial metadata of a new cluster.
 	base *metadata.Image
-	// lent contains the copies of the cluster metadata, other than the chosen one, from which a
-	// topic was taken.
+	// lent contains the surviving copies of the cluster metadata that have contributed a topic,
+	// although the recovery started from another copy.
 	lent   map[*Copy]bool
 	topics map[string]*topic
 	// seen contains the nodes for which the recovery was given at least one directory to read.
@@ -321,9 +321,10 @@ func (b *builder) topicRecords(t *topic, h highest) ([]metadata.Record, error) {
 	for i, p := range t.partitions {
 		if p.IsComingBack() {
 			p = withEndsLost(p)
-			// The partition was being restored from the trash. Discard the lists of its open
-			// transactions, which may be out of date. The lost part of the metadata may have given
-			// the partition a leader, which may have ended them.
+			// The partition was being restored from the trash. Discard the stored lists of its open
+			// transactions, because they may be out of date. In the part of the metadata log that
+			// is lost, the partition may have got a leader, and that leader may have ended the
+			// transactions.
 			p.Comeback.TxnLists = nil
 			p.Comeback.Unlisted = p.Replicas
 		}

@@ -211,8 +211,9 @@ func (d *Dirs) swap(current, future placed, key ident.TopicPartition, retired st
 	if err := logio.RetryBriefly(func() error { return current.l.Maintenance().MoveAway(retired) }); err != nil {
 		return nil, err
 	}
-	// The two renames are on different disks. If only the second survived a power failure, the
-	// partition would have two logs, so the first must be durable before the second begins.
+	// Make the rename of the current log durable before renaming the future log, which is on
+	// another disk. If only the future log's rename survived a power failure, the partition would
+	// have two logs.
 	if err := d.syncNamesOf(current.dir); err != nil {
 		return nil, err
 	}

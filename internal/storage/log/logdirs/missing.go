@@ -12,12 +12,14 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A log is missing if it had records and has disappeared, although this node did not remove it. A
-// missing log keeps its checkpoint entries. So every later start also knows that it is missing, and
-// the log regains its start offset if the operator puts it back.
+// A log is called missing if it had records and has disappeared, although this node did not remove
+// it. Its entries stay in the checkpoint files, for two reasons:
+//   - After a restart, the broker still knows that the log is missing.
+//   - If the operator puts the log back, the log gets its old start offset.
 
-// missingIdentity is written to .gregor_run for a log that has disappeared. For other logs, that
-// file stores a file identity, from which the next start can tell whether they were replaced.
+// missingIdentity marks a log that has disappeared, in the file .gregor_run. Normally that file
+// stores a vfs.Identity for each log, with which the broker can tell at its next start whether the
+// log was replaced.
 const missingIdentity = "missing"
 
 // Missing reports whether a partition's log had records and has disappeared, although this node did
@@ -41,8 +43,10 @@ func (d *Dirs) Missing(name ident.TopicPartition, topicID [16]byte) bool {
 //   - places: the number of logs of each partition in all directories
 func (d *Dirs) findMissing(dir *logDir, c checkpoints, here map[ident.TopicPartition]bool, places map[ident.TopicPartition]int) {
 	// The keys of listed are the logs that should exist. The value is true if the log may have had
-	// records. A power failure cannot make such a log look missing, because its directory is synced
-	// before any checkpoint shows records in it (see syncNewNames).
+	// records.
+	//
+	// If a log with records is gone, a power failure cannot be the cause: the creation of a log's
+	// directory is synced before any checkpoint shows records for the log (see syncNewNames).
 	listed := map[ident.TopicPartition]bool{}
 	for _, kind := range [...]logfile.CheckpointKind{logfile.RecoveryPointCheckpoint, logfile.HighWatermarkCheckpoint} {
 		for key, offset := range c[kind] {
@@ -195,13 +199,13 @@ func (d *Dirs) ForgetMissingDir() {
 }
 
 // findMissingDir records that a whole log directory may have been lost (see DirMayBeMissing) if:
-//
 //   - dir is new,
 //   - dir contains the marker file logfile.DirMissingFile, or
 //   - the caller knows that a directory is gone.
 //
-// It creates the marker file without a sync. That is safe for a new directory: it keeps looking new
-// until its first checkpoint, and that checkpoint syncs the directory.
+// It creates the marker file without a sync. If a power failure loses the marker of a new
+// directory, the next start creates it again. That works because a directory counts as new until
+// its first checkpoint, which also makes the marker durable.
 func (d *Dirs) findMissingDir(dir *logDir, known bool) error {
 	path := filepath.Join(dir.path, logfile.DirMissingFile)
 	if dir.isNew {

@@ -13,24 +13,26 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// Set-aside data may be the last copy of acknowledged records, so it is never removed merely for
-// lack of space. A periodic review removes it when the metadata shows that the records are no
-// longer wanted, or that other brokers have them. The trash is an exception; see trash.go.
+// Data that may be the last copy of acknowledged records is not deleted, but set aside in a
+// separate directory. A periodic cleanup pass removes it when the metadata shows that the records
+// are no longer wanted, or that other brokers have them. Lack of space is no reason to remove it,
+// unless it belongs to a deleted topic in the trash; see trash.go.
 
-// AsideRule states when the set-aside data of a partition may be removed, according to the
-// metadata. The zero value keeps everything.
+// AsideRule applies to partition data that was moved aside instead of being deleted. It states when
+// the cluster metadata allows this data to be removed. The zero value keeps everything.
 type AsideRule struct {
 	Deleted bool // the topic was deleted
 
 	Expires     bool // the topic deletes its records after RetentionMs
 	RetentionMs int64
 
-	// If the leader epoch of a stray log's last record is in [MovedFrom, MovedTo), other brokers
-	// have all of its committed records.
+	// MovedFrom and MovedTo apply to a stray log, which is left on a broker that no longer hosts
+	// the replica. If the leader epoch of the log's last record is in [MovedFrom, MovedTo), other
+	// brokers have all of the log's committed records.
 	MovedFrom, MovedTo int32
-	// Copies verifies that uploaded segments exist in the remote store. That must precede a
-	// removal, because the other brokers have no local copy of older records. It is nil without
-	// tiered storage.
+	// Copies verifies that the partition's uploaded segments exist in the remote store. Set-aside
+	// data may be removed only after this check, because the other brokers have no local copy of
+	// the older records. Copies is nil without tiered storage.
 	Copies RemoteCopies
 }
 
@@ -47,8 +49,8 @@ type asideReview struct {
 	// known caches, by path, what earlier cleanup passes have read from each set-aside directory.
 	// Only the running pass uses it.
 	known map[string]*asideRecords
-	// awaited collects the directories whose remote copies must be checked before their removal.
-	// Only the running cleanup pass uses it.
+	// awaited collects the set-aside directories that may be removed only after a check that their
+	// uploaded segments exist in the remote store. Only the running cleanup pass uses it.
 	awaited []awaitedCopies
 	// checking is true while the goroutine of checkCopies runs.
 	checking atomic.Bool
@@ -157,8 +159,9 @@ func (d *Dirs) forgetStray(key ident.TopicIDPartition, path string) {
 	}
 }
 
-// isReplaced reports whether the current replicas and the remote tier together have all committed
-// records of a set-aside directory.
+// isReplaced examines a partition directory that was moved aside instead of being deleted. It
+// reports whether each committed record in the directory also exists on the current replicas or in
+// the remote store.
 func (d *Dirs) isReplaced(path string, note logfile.AsideNote, rule AsideRule, known *asideRecords) (bool, error) {
 	awaitsCopies := note.Reason == ReasonAwaitsCopies && rule.Copies != nil
 	mayBeMoved := note.ComesBack && rule.MovedFrom < rule.MovedTo
@@ -245,9 +248,10 @@ type awaitedCopies struct {
 	known *asideRecords
 }
 
-// checkCopies verifies that the remote store has the uploaded segments of the listed directories.
-// It uses a separate goroutine, so that a hanging store delays no other removal. The next cleanup
-// pass retries failed checks.
+// checkCopies examines partition directories that wait to be removed, and verifies that their
+// uploaded segments exist in the remote store. It uses a separate goroutine, so that a hanging
+// store does not delay the removal of other directories. The next cleanup pass retries failed
+// checks.
 func (d *Dirs) checkCopies(dir *logDir, list []awaitedCopies) {
 	if len(list) == 0 || dir.aside.checking.Swap(true) {
 		return

@@ -29,9 +29,9 @@ type Trash interface {
 // SetTrash allows logs in the trash to be removed when a disk runs out of space.
 func (d *Dirs) SetTrash(t Trash) { d.notOpen.trash.Store(&t) }
 
-// MoveToTrash sets the logs of deleted topics aside as stray logs, so that the topics can be
-// restored. Restore brings these logs back even if they are empty, because an empty log is the only
-// proof that the partition has lost no records.
+// MoveToTrash keeps the logs of deleted topics on disk as stray logs, so that the topics can be
+// restored. Even an empty log is kept, and later brought back by Restore. Without it, a partition
+// that was empty could not be told from one that has lost its records.
 func (d *Dirs) MoveToTrash(names ...ident.TopicPartition) error {
 	defer d.moving.lock(names...)()
 	return d.setAside(logfile.ReasonTrash, names...)
@@ -59,8 +59,9 @@ type trashedLog struct {
 }
 
 // wantedBytes returns how much disk space should stay free. If less is free, deleted topics are
-// purged from the trash. Even if the operator configures a small reserve of free space, the result
-// is at least the default reserve, because the disk could otherwise fill up between two checks.
+// purged from the trash. The reserve argument is the minimum free space that the operator has
+// configured. If it is below the default, the default is used, because the disk could otherwise
+// fill up between two checks.
 func (dir *logDir) wantedBytes(reserve, total int64) int64 {
 	if dir.noSpace.Load() != nil {
 		// A directory that has filled up accepts records again only once 125% of the reserve is
@@ -121,8 +122,8 @@ func (d *Dirs) evictTopic(dir *logDir, t *trashedTopic, trash Trash) (doomed []s
 	return doomed
 }
 
-// trashIn returns the trash of a directory, the oldest deletion first. It leaves out logs that
-// never had records.
+// trashIn returns the deleted topics that still have logs in dir, sorted by the time of their
+// deletion. It leaves out logs that never had records.
 func (d *Dirs) trashIn(dir *logDir, trash Trash) (topics []*trashedTopic) {
 	byID := map[[16]byte][]trashedLog{}
 	d.mu.Lock()

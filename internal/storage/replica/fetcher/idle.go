@@ -9,21 +9,20 @@ import (
 	"gregor/internal/base/tagged"
 )
 
-// Each pair of brokers keeps a long poll open, so the cost of empty responses grows with the square
-// of the cluster size. A follower without changes therefore grants its leader an idle wait:
-// permission to hold the poll beyond its maximum wait while nothing changes in its partitions. The
-// permission is a tagged field, which Apache Kafka and older versions of gregor ignore. The idle
-// wait delays nothing:
-//
-//   - The leader responds at the first change, even if only a high watermark or a log start has
-//     moved.
+// Each pair of brokers keeps a Fetch request open as a long poll, so the cost of empty responses
+// grows with the square of the cluster size. An idle follower therefore allows its leader to hold
+// the Fetch beyond MaxWaitMillis, as long as nothing changes in its partitions. This longer limit
+// is called the idle wait. It is sent in a tagged field, which Apache Kafka and older versions of
+// gregor ignore. The idle wait delays nothing:
+//   - The leader responds at the first change, even if only a high watermark or a log start offset
+//     has advanced.
 //   - When a partition is added or removed, or the broker epoch changes, the follower sends a
-//     second fetch, which ends the poll.
-//   - Offset lookups would wait behind the poll. But only responses cause them, and no response is
-//     outstanding when the poll is sent.
-//   - A connection that must soon reauthenticate withdraws the permission.
+//     second Fetch, which makes the leader answer the first.
+//   - No offset lookup queues behind the held Fetch. The follower looks up offsets only in reaction
+//     to a response, and it asks for an idle wait only if no response is outstanding.
+//   - The follower asks for no idle wait on a connection that must soon reauthenticate.
 //   - The follower stays in the ISR, because the leader measures its lag from the next append, and
-//     not from its last fetch.
+//     not from its last Fetch.
 //   - TCP keepalive detects a lost machine, and the socket timeout detects a leader that hangs.
 
 // idleWaitTag is the tagged field of a Fetch request with the idle wait: a uint16 of milliseconds.

@@ -78,11 +78,12 @@ func (m *Machine) fetched(s *sentRequest, r *kmsg.FetchResponse, now time.Time) 
 	return nil
 }
 
-// each calls the do function for every partition in the response r, except where r is outdated.
+// each calls the do function for the partitions in r, which is the response to the Fetch request s.
+// It skips a partition whose fetch offset has changed since s was sent.
 //
-// Two fetches can be in flight with the same fetch offset. Once the first response has changed the
-// log, applying the second would append records twice, or truncate wrongly. So a partition is
-// skipped if its new fetch offset still waits to be sent, or was sent after the request s.
+// The reason is that two fetches can be in flight with the same fetch offset. Once the first
+// response has changed the log, applying the second would append records twice, or truncate
+// wrongly.
 func (m *Machine) each(s *sentRequest, r *kmsg.FetchResponse, do func(*followedPartition, *kmsg.FetchResponseTopicPartition)) {
 	for i := range r.Topics {
 		t := &r.Topics[i]

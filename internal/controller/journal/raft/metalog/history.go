@@ -16,20 +16,21 @@ import (
 // rebuilt log. A node sets its own log aside before it installs such a snapshot.
 const RecoveryEpochGap = 1000
 
-// BatchID identifies a batch precisely enough to detect that two nodes have different histories.
+// BatchID identifies a batch precisely enough to detect that the metadata logs of two nodes have
+// diverged.
 //
-// In Raft, an offset and an epoch identify a batch, and every leader has all committed batches.
-// Both hold only if no node forgets. Controllers that were reformatted or restored from a backup
-// can elect a leader that lacks committed batches, and that writes different batches at the same
-// offsets and epochs. The checks for this case rest on three facts about a single history:
+// In Raft, an offset and an epoch are enough to identify a batch, as long as no node loses data.
+// But controllers that were reformatted or restored from a backup can elect a leader that lacks
+// committed batches. That leader then writes different batches with the same offsets and epochs.
 //
+// Logs count as diverged only if one of these rules is broken, so a correct leader is never
+// rejected:
 //   - A leader writes each offset of its epoch once, and all nodes store the same bytes, even for
 //     control batches.
 //   - A committed batch is in the log of every later leader.
 //   - Epochs never decrease along a log.
 //
-// The checks report only a violation of these facts, so they never reject a correct leader. They
-// can miss another history if only offsets and epochs are available for comparison.
+// A divergence can go unnoticed if only offsets and epochs are available for comparison.
 type BatchID struct {
 	// Start is the offset of the batch's first record, or End-1 if that offset is unknown. End is
 	// the offset after its last record.
@@ -93,7 +94,7 @@ func (l *Log) IDAt(end int64) BatchID {
 }
 
 // Contradicts reports whether b, a batch of another node, conflicts with this log in a way that is
-// impossible under Raft. All records of this log below the committed offset must be known to be
+// impossible under Raft. The last argument is the offset below which this log is known to be
 // committed.
 func (l *Log) Contradicts(b BatchID, committed int64) bool {
 	// An epoch has one leader, which writes each offset once. So Raft rules out a conflict within
@@ -138,8 +139,8 @@ func (l *Log) ProvenEnd(seen journal.Mark) int64 {
 			epoch, firstEnd = at.Epoch, at.End()
 		case !at.control:
 			// In both gregor and Apache Kafka, a leader writes metadata records only after the
-			// first batch of its epoch is committed. This batch has metadata records, so the log is
-			// committed at least up to firstEnd.
+			// first batch of its epoch is committed. The current batch has metadata records. So the
+			// epoch's first batch, which ends at firstEnd, is committed.
 			end = max(end, firstEnd)
 		}
 	}
@@ -163,8 +164,8 @@ func (l *Log) HasRecords(from, to int64) bool {
 // HasMetadata reports whether the log has metadata records, or a snapshot beyond offset 0.
 func (l *Log) HasMetadata() bool { return l.snapshot.End > 0 || l.HasRecords(0, l.EndOffset()) }
 
-// IsRecovered reports whether a leader's snapshot stems from a run of gregor recover, and so does
-// not continue this log.
+// IsRecovered reports whether the command "gregor recover" has rebuilt the metadata in c, the
+// leader's snapshot. If so, the snapshot does not continue this node's log.
 func (l *Log) IsRecovered(c Checkpoint) bool {
 	return int64(c.Epoch)-int64(l.LastEpoch()) >= RecoveryEpochGap
 }

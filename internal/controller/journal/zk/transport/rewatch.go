@@ -9,10 +9,11 @@ import (
 	"sync/atomic"
 )
 
-// After a reconnect the library sets its watches again, and sends the last zxid that it has seen,
-// so that the server fires the watches that missed a later change. But the library keeps reading
-// responses while it prepares that request, without a lock. If a response raises the zxid first,
-// the missed changes are never reported.
+// This file works around a race in the ZooKeeper client library. After a reconnect, the library
+// registers its watches again, and sends the last zxid that it has seen. The server then fires the
+// watches of all znodes that changed after that zxid. But the library already reads responses from
+// the new connection while it prepares this request. If one of them raises the zxid first, changes
+// made during the disconnection are never reported.
 //
 // The workaround is to hide all zxids from the library, so that it always sends 0. Every watch on
 // an existing znode then fires after a reconnect, and the watcher reads the znode again. Only the
@@ -44,8 +45,8 @@ type zxidHider struct {
 }
 
 // Write sends p, which must be one whole request. The first request on a connection is the
-// handshake. Write fills in the newest zxid of the session there, because the client library never
-// sees the real zxids.
+// handshake, which must contain the newest zxid that the session has seen. Write fills in that
+// zxid, because h hides the real zxids from the client library.
 func (h *zxidHider) Write(p []byte) (int, error) {
 	if !h.handshakeWritten {
 		h.handshakeWritten = true
