@@ -19,14 +19,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Produce: versions 3-13 (KIP-98 batches, KIP-110 zstd from 7, KIP-467 record errors from 8,
-// KIP-951 leaders from 10, KIP-516 topic ids from 13). KIP-890: the first batch of a transaction in
-// a partition waits until the coordinator confirms that the partition is in the transaction, or,
-// from version 12, adds it.
+// Produce: versions 3-13, with the record batches of KIP-98. Later versions add:
+//   - 7: zstd (KIP-110)
+//   - 8: errors for single records (KIP-467)
+//   - 10: the current leader in error responses (KIP-951)
+//   - 13: topic ids (KIP-516)
 //
-// Deviations: the error of an invalid batch always has a message that names the broken rule; Kafka
-// has one for some rules only. Offsets of records that do not count from 0 are corrected. If a
-// request names a partition twice, both batches are written.
+// A transaction's first batch in a partition waits until the coordinator confirms that the
+// partition belongs to the transaction. From version 12, the coordinator adds the partition instead
+// (KIP-890).
+//
+// Deviations:
+//   - The error for an invalid batch always names the broken rule. Kafka names only some rules.
+//   - If the record offsets within a batch do not count up from 0, they are corrected.
+//   - If a request names a partition twice, both batches are written.
 func (b *Broker) produce(_ context.Context, r *server.Request) {
 	p := r.Body.(*produceState)
 	p.resp.ThrottleMillis = p.countProduced()
@@ -67,11 +73,12 @@ func (b *Broker) produce(_ context.Context, r *server.Request) {
 	p.partitionWritten()
 }
 
-// partitionWritten counts down the appends that the request still has to make. It is called after
-// each postponed or transactional append, and once at the end of the handler.
+// partitionWritten decrements the count of the request's outstanding appends. It is called once at
+// the end of the handler, and once after each append that was deferred: queued for writing, or
+// waiting for the transaction coordinator.
 //
-// After the last append, the request may still have to wait for commits. In that case
-// partitionWritten releases the request's memory and starts its timeout.
+// After the last append, the request may still have to wait for replication or a flush. In that
+// case partitionWritten releases the request's memory and starts its timeout.
 func (p *produceState) partitionWritten() {
 	if p.unwritten.Add(-1) > 0 {
 		return
@@ -100,10 +107,10 @@ type commitWait struct {
 func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceRequestTopicPartition, out *kmsg.ProduceResponseTopicPartition) {
 	*out = failedPartition(in.Partition, 0)
 	part, batch, err := p.check(t, in)
-	// Authorize again, now that the topic's name is known. The first check lets a topic id pass if
-	// the broker's metadata does not have it. But a new topic's replica exists slightly before that
-	// metadata shows the topic. Without this second check, any client could write to the topic in
-	// that interval.
+	// Check the ACLs again, now that the topic's name is known. A request may name the topic by id,
+	// and the earlier ACL check skips ids that are not in the broker's metadata. But the replica of
+	// a new topic is created just before the topic appears in the metadata. In that moment any
+	// client could write to it.
 	if err == nil && !p.mayWriteNamed(part.Topic()) {
 		out.ErrorCode = kerr.TopicAuthorizationFailed.Code
 		return
@@ -117,8 +124,9 @@ func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReque
 	w := producedBatch{p, part, batch, t, in, out, refusal}
 	switch {
 	case err != nil:
-		// Write the queued batches of earlier requests before recording this failure. The tracking
-		// of gaps in a producer's sequence numbers needs the results in request order.
+		// The broker remembers refused batches, to prevent gaps in a producer's sequence numbers.
+		// That works only if results are recorded in request order. So first write the batches that
+		// earlier requests have queued.
 		p.request.Conn.RunPostponed()
 		p.fail(t, in, out, err)
 	case batch.IsTransactional() && batch.HasProducerID():
@@ -186,9 +194,9 @@ func (p *produceState) awaitPartition(
 	out *kmsg.ProduceResponseTopicPartition, traffic *replica.Traffic,
 ) {
 	p.shared = true
-	// Count the partition before registering the callback, which may run at once. The response is
-	// sent only when the count reaches zero, so the producer never sees a success before its
-	// records are as durable as acks demands.
+	// The response is sent when p.uncommitted drops to zero. Increment it before registering the
+	// callback, which decrements it and may run at once. Otherwise the producer could see a success
+	// before its records are as durable as acks demands.
 	p.uncommitted.Add(1)
 	cancel := await(info.LastOffset, info.LeaderEpoch, func(err error) {
 		if err != nil {
@@ -229,8 +237,10 @@ func (p *produceState) check(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReques
 }
 
 // notVerified returns the error for a producer if the coordinator does not confirm that the
-// partition is in the transaction. It translates the errors that a producer does not expect in a
-// Produce response: coordinator errors, and before version 11 TRANSACTION_ABORTABLE (KIP-1050).
+// partition is in the transaction. It replaces the error codes that a producer does not expect in a
+// Produce response:
+//   - coordinator errors, such as NOT_COORDINATOR
+//   - TRANSACTION_ABORTABLE, if the request is older than version 11 (KIP-1050)
 func notVerified(err error, version int16) error {
 	if !errors.Is(err, replica.ErrNotVerified) {
 		return err

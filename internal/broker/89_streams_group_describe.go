@@ -13,8 +13,8 @@ import (
 	"gregor/internal/network/server"
 )
 
-// StreamsGroupDescribe: versions 0-1 (KIP-1071; KIP-1331 topology descriptions and KIP-1357 the
-// assignor in 1).
+// StreamsGroupDescribe: versions 0-1 (KIP-1071). Version 1 adds topology descriptions (KIP-1331)
+// and the assignor (KIP-1357).
 func (b *Broker) streamsGroupDescribe(_ context.Context, r *server.Request) {
 	req, c := r.Body.(*kmsg.StreamsGroupDescribeRequest), b.caller(r)
 	describe := func(id *string) kmsg.StreamsGroupDescribeResponseGroup {

@@ -84,14 +84,15 @@ func mergeAlterResults[R alterResult | kmsg.IncrementalAlterConfigsResponseResou
 	})
 }
 
-// replyToAlter sends the response to a configuration change. It does not block. If a group's
-// configuration has changed, the response is delayed until the other brokers have applied the
-// change. The client may start its consumers next, and a partition leader with the old
-// share.auto.offset.reset would skip records permanently.
+// replyToAlter sends the response to a configuration change. It does not block.
 //
-// The partition leader cannot do the waiting instead, because a failover would lose the start
-// offset that it has not stored yet. Nor can the controller, because its later responses to this
-// broker would be delayed too.
+// If a group's configuration has changed, the response is delayed until the other brokers have
+// applied the change. The client may start its share consumers next. A partition leader that still
+// had the old share.auto.offset.reset would skip records permanently.
+//
+// This is the only safe place to wait. If the partition leader waited before it stored the group's
+// start offset, a failover could lose that offset. If the controller delayed its response, all its
+// later responses to this broker would be held up.
 func (n *node) replyToAlter(r *server.Request, resp kmsg.Response, answers []alterAnswer, validateOnly bool) {
 	changesGroup := !validateOnly && slices.ContainsFunc(answers, func(a alterAnswer) bool {
 		return a.kind == kmsg.ConfigResourceTypeGroupConfig && a.code == 0

@@ -6,14 +6,14 @@ import (
 	"gregor/internal/network/server"
 )
 
-// controlPlane answers requests of brokers to the active controller. In a cluster with a quorum of
-// controllers, [ControllerListener] serves them. If the metadata is in ZooKeeper, a Broker does:
-// see [ControlPlane].
+// controlPlane handles the requests that brokers send to the active controller. With KRaft, it is
+// part of a [ControllerListener]. With ZooKeeper, it is part of a Broker; see [ControlPlane].
 type controlPlane struct {
 	node  // node.controller is the local controller, not a forwarder
 	watch *brokerWatch
-	// local is this node's controller. It replies as soon as a change is committed, which suffices
-	// for an Envelope: the forwarding broker itself waits until it has applied the change.
+	// local is this node's controller. It replies as soon as a change is committed, without waiting
+	// until the change is applied. That is enough for a forwarded request, because the forwarding
+	// broker waits for the change before it answers its client.
 	local Controller
 	// enveloped is the table of APIs whose requests may come in an Envelope.
 	enveloped *server.Table

@@ -51,8 +51,9 @@ func run(ctx context.Context, c tool.Command, args []string, io tool.IO) int {
 	return tool.Interrupted
 }
 
-// warnOfUncleanEnd warns that a blocked tool was abandoned. It waits only briefly for its write,
-// because standard error may be the pipe that blocks the tool.
+// warnOfUncleanEnd warns that the process exits although an interrupted tool is still blocked. It
+// gives up on printing after a moment, because standard error may be the very pipe on which the
+// tool is blocked.
 func warnOfUncleanEnd(io tool.IO, limit time.Duration) {
 	written := make(chan struct{})
 	go func() {

@@ -71,12 +71,12 @@ func (l *Live) Update(defaults, own map[string]string) error {
 		l.current.Store(next)
 		return nil
 	}
-	// A dynamic security setting may contain a ${...} that cannot be resolved. Subscribers then
-	// fall back to the static value, which may admit more clients. So the affected listener must
-	// refuse connections for as long as any subscriber uses that fallback.
+	// If a dynamic security setting contains a ${...} that cannot be resolved, its value from the
+	// properties file applies instead. That value may admit more clients, so the listener must
+	// refuse all connections.
 	//
-	// Subscribers are updated one by one. Until all are done, block every listener that is affected
-	// in either the old or the new configuration.
+	// The loop below updates the subscribers one by one, so for a moment both configurations are in
+	// use. During that time, block every listener that either configuration blocks.
 	blocked := next.blockedListeners()
 	l.blocked.Store(new(append(old.blockedListeners(), blocked...)))
 	l.current.Store(next)

@@ -20,8 +20,8 @@ func ReadProperties(path string) (map[string]string, error) {
 }
 
 // ReadServerProperties is like [ReadProperties], but also applies the key=value pairs from the
-// command line. It accepts a path with unescaped backslashes, such as C:\kafka, if the server
-// already has data. In that case it returns a warning.
+// command line. A value with unescaped backslashes, such as C:\kafka, is normally an error. If the
+// server already has data, it only causes a warning.
 func ReadServerProperties(path string, pairs []string) (map[string]string, []Warning, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {

@@ -35,8 +35,8 @@ func (k *Key) IsBuiltIn(text string) bool {
 	return slices.ContainsFunc(builtIn[k.Name], func(own string) bool { return strings.EqualFold(own, trim(text)) })
 }
 
-// CheckImplementation refuses a setting of a broker or a client that asks for another
-// implementation of TLS.
+// CheckImplementation returns an error if an ssl.* setting selects a custom Java implementation of
+// TLS, which gregor cannot load. It applies to both brokers and clients.
 func CheckImplementation(name, text string) error {
 	k := keyOf(name)
 	if k == nil || k.Status != Used || !strings.HasPrefix(k.Name, "ssl.") ||
@@ -78,8 +78,9 @@ func (v *Values) overlooked(name string) (meant string) {
 	if _, set := v.Text(meant); set || !k.isOfListeners() || k.Status != Used || !v.uses(meant) {
 		return ""
 	}
-	// The listener falls back to the unprefixed setting, so nothing is lost if that has the same
-	// value. The exception is ssl.client.auth, which SASL listeners do not inherit.
+	// A setting with a wrong listener prefix is ignored, and the unprefixed setting applies
+	// instead. That is harmless if both have the same value. The exception is ssl.client.auth,
+	// because SASL listeners ignore its unprefixed form.
 	general, _ := v.Text(k.Name)
 	if trim(general) == trim(text) && (k.Name != "ssl.client.auth" || !v.usesSASL() || strings.EqualFold(trim(text), "none")) {
 		return ""

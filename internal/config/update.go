@@ -34,12 +34,13 @@ func listenerOverride(name string) *Key {
 // clusterLevelListenerKeys can be set per listener for the whole cluster.
 var clusterLevelListenerKeys = map[string]bool{"max.connections": true, "max.connection.creation.rate": true, "num.network.threads": true}
 
-// ValidateBrokerUpdate validates dynamic broker settings before they are stored. props is the
-// complete set for one broker (if perBroker is set) or for the cluster, and static is the
-// configuration that it overrides.
+// ValidateBrokerUpdate validates dynamic broker settings before they are stored. props contains all
+// dynamic settings of one broker if perBroker is set, and otherwise all cluster-wide ones. The
+// static argument is the configuration that they override.
 //
-// It does not resolve references, so a ${...} passes only in settings that accept any text. The
-// controller relies on this when it reads numbers and booleans directly from the metadata.
+// References to config providers, ${...}, are not resolved, so they are valid only in settings that
+// accept any text. The controller can therefore parse numbers and booleans straight from the
+// metadata.
 func ValidateBrokerUpdate(static *Values, props map[string]string, perBroker bool) error {
 	if err := checkJavaUpdate(props); err != nil {
 		return err

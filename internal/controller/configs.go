@@ -72,8 +72,9 @@ func (m *machine) incrementalAlterConfigs(e env, req *kmsg.IncrementalAlterConfi
 	return m.configsAltered(e, req, resp, req.ValidateOnly, records)
 }
 
-// configsAltered completes the decision for a configuration change, including its effects on
-// unclean elections and on the ELR.
+// configsAltered returns the records and the reply for a configuration change. It handles two side
+// effects: the change may allow unclean elections, and may require clearing the eligible leader
+// replicas (ELR).
 func (m *machine) configsAltered(e env, req kmsg.Request, resp kmsg.Response, validateOnly bool, records []metadata.Record) decision {
 	if validateOnly {
 		records = nil

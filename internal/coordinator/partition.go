@@ -2,8 +2,9 @@ package coordinator
 
 import "gregor/internal/base/javahash"
 
-// PartitionOf returns which of n partitions stores a group or a transactional id. It works like
-// Kafka's Utils.abs, which maps the smallest integer to 0.
+// PartitionOf returns which of n partitions stores a group or a transactional id. As in Kafka, that
+// is the absolute value of the key's Java hash code, modulo n. Like Kafka's Utils.abs, it treats
+// the hash code math.MinInt32 as 0.
 func PartitionOf(key string, n int32) int32 {
 	h := javahash.Code(key)
 	switch {

@@ -60,9 +60,9 @@ func (s *Shard[E, R]) noteFailure(w shardOp, err error) {
 	s.problems.ofMachine.Store(nil)
 }
 
-// noteSuccess clears the shard's failure if w is the operation that failed. In particular a
-// successful load does not clear a failed append, because the shard reloads after every failed
-// append.
+// noteSuccess clears the shard's health problem, but only if the kind of operation that failed has
+// now succeeded. For example, a shard reloads its partition after every failed append, and a
+// successful reload does not show that appends work again.
 func (s *Shard[E, R]) noteSuccess(w shardOp) {
 	if s.problems.failed == w {
 		s.problems.failed = noOp

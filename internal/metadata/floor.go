@@ -2,9 +2,9 @@ package metadata
 
 const (
 	floorsBeginMs = 1_767_225_600_000 // 2026-01-01
-	// maxFloorMs caps the time since floorsBeginMs from which [Floor] derives the starting value of
-	// a counter. The cap is 34 years, so that a clock that is far ahead uses up at most half of all
-	// epochs.
+	// maxFloorMs caps the time since floorsBeginMs, from which [Floor] computes its result, at 34
+	// years. Even if the clock is far ahead, an epoch that starts at that result has half of its
+	// range left.
 	maxFloorMs = 1000 << 30
 )
 
@@ -12,15 +12,17 @@ const (
 // [Floor] to get an id above all ids that may be in use.
 const ProducerIDsPerSecond = 100_000
 
-// ProducerIDMargin is the number of producer ids that a cluster skips after it has lost metadata.
-// It covers the blocks of ids that were allocated in the lost records, whether for producers or as
-// barriers (writes with which a broker finds the end of the metadata log).
+// ProducerIDMargin is the number of producer ids that a cluster skips after it has lost metadata,
+// because the lost records may have allocated blocks of ids. Not only producers use up blocks: a
+// broker also allocates one when it needs a write to find the end of the metadata log.
 const ProducerIDMargin = 1_000_000_000
 
 // Floor returns a safe starting value for a counter that must never repeat, such as an epoch, when
-// its highest value may have been lost. The result grows with the wall clock by perSecond, which
-// must be faster than the counter grows. Controllers and gregor recover both use Floor, so each
-// starts above the values that the other has issued.
+// its highest value may have been lost.
+//
+// The value is derived from the wall clock, and rises by perSecond every second. The counter must
+// rise more slowly than that. A later result is then above all values issued so far, whether a
+// controller or `gregor recover` made the earlier call.
 func Floor(perSecond, nowMs int64) int64 {
 	return min(nowMs-floorsBeginMs, maxFloorMs) * perSecond / 1000
 }

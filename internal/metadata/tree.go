@@ -2,8 +2,8 @@ package metadata
 
 import "iter"
 
-// tree is a map that is sorted by key and copied on write. The zero value is empty. The code of its
-// nodes is not generic, because each package that uses an Image would compile every instance again.
+// tree is a sorted, copy-on-write map. The zero value is empty. The node type is not generic, to
+// save build time: generic code would be compiled again in every package that uses an Image.
 type tree[T any] struct {
 	root *node
 	size int

@@ -76,9 +76,9 @@ func (s *diskSearch) report(search func() []setAside, report health.Report) {
 	}
 }
 
-// total returns the number and the size of the set-aside directories that the last scan found. It
-// does not scan, because a metrics scrape has just triggered a scan by collecting the node's
-// problems.
+// total returns the number and size of the directories that are kept but not served, such as stray
+// logs. It reuses the last scan of the disks. That scan is fresh, because a metrics scrape first
+// collects the node's health problems, which starts a scan.
 func (s *diskSearch) total() (directories int, bytes int64) {
 	for _, a := range s.last() {
 		directories += a.directories

@@ -18,8 +18,8 @@ type secureConn struct {
 	net.Conn // the underlying TCP connection
 	port     *port
 	secured  *tls.Conn // nil: without TLS
-	// stream carries the ZooKeeper protocol. It is the TLS connection, or else the TCP connection
-	// with the byte put back that was read to detect TLS.
+	// stream carries the ZooKeeper protocol. With TLS it is the TLS connection. Without TLS it
+	// wraps the TCP connection, and replays the first byte, which was consumed to detect TLS.
 	stream net.Conn
 }
 

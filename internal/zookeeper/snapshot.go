@@ -33,10 +33,10 @@ func (l *loop) startSnapshot() {
 		l.s.log.Warn("skipping a snapshot because the previous one is still being written")
 		return
 	}
-	// The tree keeps changing while the snapshot is written, so the file may contain effects of
-	// transactions after snap.Zxid. That is safe because a start replays the log from snap.Zxid on,
-	// and SnapshotWriter.Finish publishes the file only when the log contains all of these
-	// transactions.
+	// The tree keeps changing while the snapshot is written, so the file may contain some effects
+	// of transactions after snap.Zxid. That is safe, because a restart replays all those
+	// transactions from the log. SnapshotWriter.Finish publishes the file only once they are in the
+	// log.
 	snap := l.tree.Snapshot()
 	w, err := l.store.BeginSnapshot(snap.Zxid)
 	if err != nil {

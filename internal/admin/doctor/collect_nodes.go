@@ -25,9 +25,9 @@ func askNodes(ctx context.Context, conn *connection) ([]health.Node, error) {
 	return answer.Nodes, nil
 }
 
-// askAddresses requests the problems from addresses that did not respond as brokers. Such an
-// address may belong to a controller, or to a broker that is still starting. The first node in each
-// result is the node at that address.
+// askAddresses requests health reports from the addresses at which no broker has answered. A
+// controller, or a broker that is still starting, may listen there. A report can describe several
+// nodes; the first is the node at the address.
 func (c *collector) askAddresses(ctx context.Context, addresses []string) map[string][]health.Node {
 	var mu sync.Mutex
 	answers := map[string][]health.Node{}

@@ -11,9 +11,12 @@ import (
 	"strings"
 )
 
-// keytabPath returns the keyTab option of the login module. Without that option, it returns the
-// first existing file in default_keytab_name or, if that is not set, of /etc/krb5.keytab and
-// ~/krb5.keytab.
+// keytabPath returns the path of the keytab, from the first of these sources that is set:
+//   - the keyTab option of the login module
+//   - default_keytab_name in krb5.conf
+//   - the defaults /etc/krb5.keytab and ~/krb5.keytab
+//
+// If the source names several files, the first one that exists is used.
 func (id identity) keytabPath() string {
 	if name := id.options["keyTab"]; name != "" {
 		return filePath(name)

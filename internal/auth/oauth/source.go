@@ -137,8 +137,8 @@ func (s *Source) Token(ctx context.Context) (string, error) {
 	if isValid && now.Before(s.renew) && !s.inFile {
 		return s.token, nil
 	}
-	// While the cached token is valid, spend only half of the time on the refresh, so that time
-	// remains to log in with the cached token.
+	// If the cached token is still valid, give the refresh only half of the time until ctx expires.
+	// If the refresh hangs, there is still time to log in with the cached token.
 	if deadline, ok := ctx.Deadline(); ok && isValid {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, deadline.Sub(now)/2)

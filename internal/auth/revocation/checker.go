@@ -155,7 +155,8 @@ func (c *Checker) CheckOffline(chains [][]*x509.Certificate) error {
 }
 
 // checkPeer returns the first chain in which all certificates are good. If there is none, it
-// prefers a RevokedError to an UnknownError, because soft failure must not excuse a revocation.
+// prefers a RevokedError to an UnknownError. In soft-fail mode an UnknownError admits the peer,
+// which must not happen if a certificate is known to be revoked.
 func (c *Checker) checkPeer(ctx context.Context, peer Peer, maxAge time.Duration) ([]*x509.Certificate, error) {
 	var worst error
 	for _, chain := range peer.Chains {
@@ -163,8 +164,9 @@ func (c *Checker) checkPeer(ctx context.Context, peer Peer, maxAge time.Duration
 		if err == nil {
 			return chain, nil
 		}
-		// If ctx has ended, some sources were not asked. Do not return an UnknownError, or a
-		// revoked client could get in under soft failure by stalling its handshake.
+		// If ctx has ended, some OCSP or CRL servers were not asked. Do not return an UnknownError,
+		// which admits the peer in soft-fail mode. A revoked client could otherwise get in by
+		// stalling its handshake until ctx ends.
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("the check for revocation was not finished: %w (%v)", ctx.Err(), err)
 		}
@@ -218,9 +220,9 @@ func (q *question) cacheKey(address string) string {
 	return string(issuer[:]) + address + " "
 }
 
-// find determines the status of one certificate. A revocation in a local CRL file or a stapled OCSP
-// response always counts. Next it asks OCSP responders and then distribution points, in Java's
-// order.
+// find determines whether one certificate is revoked. It first looks for a revocation in the local
+// CRL files and in the stapled OCSP response. Then, like Java, it asks the OCSP responders, and
+// finally the CRL distribution points.
 func (c *Checker) find(ctx context.Context, q *question) finding {
 	var local finding
 	if c.files != nil {
@@ -241,8 +243,8 @@ func (c *Checker) find(ctx context.Context, q *question) finding {
 		c.askPoints(ctx, q, &f)
 	}
 	// A CRL file, a stapled OCSP response or a cached response may say that the certificate is
-	// good. Count that only if the servers were asked first. They may know of a later revocation,
-	// and the peer can staple an old response on purpose.
+	// good. Do not rely on that if ctx has cut short the requests to the OCSP and CRL servers. The
+	// servers may know of a later revocation, and the peer can staple an old response on purpose.
 	if ctx.Err() == nil {
 		f.covered |= f.coveredBefore | local.covered
 	}

@@ -18,9 +18,10 @@ const (
 	expiryWarning = 30 * 24 * time.Hour
 	expiryError   = 7 * 24 * time.Hour
 
-	// maxChosenAuthorities is the largest trust store in which all CAs are monitored for expiry. A
-	// larger store is presumably a public bundle, which always contains some expired CAs, so only
-	// its CAs that are seen in use are monitored.
+	// maxChosenAuthorities is the number of CAs in a trust store up to which all of them are
+	// monitored for expiry. A larger store is presumably a public bundle, which always contains
+	// some expired CAs. There, a CA is monitored only once a peer has presented a certificate from
+	// it.
 	maxChosenAuthorities = 20
 )
 

@@ -15,8 +15,8 @@ import (
 	"gregor/internal/base/health"
 )
 
-// checkEvery is the minimum interval at which new connections make a server check its settings and
-// stores for changes.
+// checkEvery is the minimum time between two checks for changed TLS settings and store files. The
+// checks are triggered by new connections.
 const checkEvery = time.Second
 
 // retryEvery is how often a reload is retried if it failed because of a certificate's validity
@@ -56,8 +56,8 @@ type serverConfig struct {
 	client              *clientConfig // nil unless the server comes from NewNodeServer
 }
 
-// NewServer reads the settings of a listener, and the stores that they name. It calls s again from
-// time to time, on any goroutine.
+// NewServer reads a listener's TLS settings, key store and trust store. The Server calls s again
+// from time to time, on any goroutine, to detect changed settings.
 func NewServer(s Settings, log *slog.Logger) (*Server, error) { return newServer(s, log, false) }
 
 func newServer(s Settings, log *slog.Logger, betweenNodes bool) (*Server, error) {
@@ -203,10 +203,10 @@ func (s *Server) Reload() {
 	}
 	old := s.current.Swap(read)
 	read.warnings.log(s.log, old.warnings)
-	// The key store or trust store files have changed on disk. This node may now be unable to
-	// connect to nodes that still have the old files. Only warn about that: there is no request to
-	// refuse, and a restart would load the new files anyway. A change of the settings needs no
-	// warning, because Check has already validated it.
+	// If the key store or trust store files were replaced, this node may be unable to connect to
+	// nodes that still have the old files. Warn, but use the new files, since a restart would load
+	// them anyway. A change of the settings needs no warning, because it was validated when it was
+	// requested.
 	if onlyFiles := read.values == old.values; onlyFiles && s.betweenNodes {
 		if err := checkWithOld(old, read); err != nil {
 			s.log.Warn("the changed TLS stores are in force, but new connections between nodes fail until all nodes have them",

@@ -6,9 +6,9 @@ import (
 	"net"
 )
 
-// Port is a reserved TCP port. Nothing listens on it, so connections are refused and a server can
-// bind it. But an established connection still uses the port, so the system does not hand it to a
-// program that asks for any free port.
+// Port is a reserved TCP port. An open connection occupies it, so the system does not hand it to a
+// program that asks for any free port. But nothing listens on it: new connections are refused, and
+// a server can bind it by number.
 type Port struct {
 	Addr             string
 	dialed, accepted net.Conn

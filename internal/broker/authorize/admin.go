@@ -22,9 +22,8 @@ func OnNewTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response))
 		})
 	}
 	var deniedRestores []kmsg.CreateTopicsRequestTopic
-	// A restore makes the records of an old topic readable under a name that the client chooses. If
-	// Create were enough, a client could restore another user's topic under a name that it may
-	// read.
+	// Restoring a deleted topic requires Alter on the cluster. The client chooses the new name. If
+	// Create were enough, it could restore another user's topic under a name for which it has Read.
 	req.Topics, deniedRestores = response.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool {
 		return !IsRestore(t) || c.MayCluster(toAlter)
 	})

@@ -86,8 +86,9 @@ func (s *Service) Serve(c *Call, r Request, body *kmsg.FetchRequest) {
 		return
 	}
 	found := c.readFirst(body)
-	// Answer at once if the request creates a follower's session. The follower's later requests
-	// wait within that session, where a new leader or new records end the long poll.
+	// If a follower's request creates a fetch session, answer at once instead of starting a long
+	// poll. The follower's next request can then wait as part of the session, which wakes it for
+	// new records or a leader change.
 	firstOfFollower := c.createsSession && c.follower != nil
 	switch {
 	case found.ready || firstOfFollower:

@@ -18,10 +18,12 @@ import "time"
 // defaultRemoteWait is the default of remote.fetch.max.wait.ms.
 const defaultRemoteWait = 500 * time.Millisecond
 
-// maxWaitingPerConnection is how many requests of a connection may wait for the remote tier. It
-// bounds memory: each waiting request gets at least one batch in memory, even if the client reads
-// no responses. Further requests are answered without waiting. That does not make the client spin,
-// because their responses queue behind the waiting requests.
+// maxWaitingPerConnection is how many Fetch requests of a connection may wait for the remote store.
+// The limit bounds memory, because each of them loads at least one batch, even if the client reads
+// no responses.
+//
+// Further requests do not wait for the store. The client still cannot retry in a busy loop:
+// responses are sent in order, so they are held up by the waiting requests.
 const maxWaitingPerConnection = 8
 
 // waitForTier starts a long poll for a request whose remote reads are pending or have failed, or

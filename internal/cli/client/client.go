@@ -133,8 +133,8 @@ const (
 const setupTimeoutKey = "socket.connection.setup.timeout.ms"
 
 // defaultUnreachable is how long a tool tries to reach any broker before it gives up, unless
-// default.api.timeout.ms is set. Kafka's tools try for 60 s; a broker that has just been started
-// answers within this time.
+// default.api.timeout.ms is set. It is shorter than the 60 s of Kafka's tools, but long enough for
+// a broker that has just been started.
 const defaultUnreachable = 10 * time.Second
 
 func apiTimeout(props map[string]string) (time.Duration, error) {

@@ -14,11 +14,11 @@ import (
 )
 
 // FollowsComment is a comment that gregor writes into a node's properties file. It tells the user
-// that the data paths are corrected if the directory is copied.
+// that the data paths are corrected if the cluster directory is copied.
 //
-// A file without it comes from an earlier release, which made no such correction. A node that was
-// started from a copied directory kept using the original's data. So the data in that copied
-// directory may be years out of date.
+// A file without the comment comes from an earlier release, which did not correct the paths. If
+// that file is in a copied directory, its node has kept using the data in the original directory.
+// The data in the copy may then be years out of date.
 const FollowsComment = "If this folder is copied or renamed, gregor corrects the paths in this file."
 
 func (n *Node) isOfEarlierRelease() bool {
@@ -26,9 +26,10 @@ func (n *Node) isOfEarlierRelease() bool {
 }
 
 // RelocateUnasked corrects the data paths of a starting node whose cluster directory was copied or
-// renamed. The user has not asked for this, so it is more careful than Relocate. It returns an
-// error and leaves n unchanged if the node would switch to data that may be stale, or would share
-// data with the original cluster.
+// renamed. It runs automatically, so it is more careful than Relocate. It returns an error, and
+// leaves n unchanged, in two cases:
+//   - The node would switch to data that may be stale.
+//   - The node would share data with the original cluster.
 func (c *Cluster) RelocateUnasked(n *Node) (former string, err error) {
 	next := *n
 	former = c.Relocate(&next)

@@ -15,8 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// errNotSkipped marks a failure that the record did not cause, such as an unreachable registry. The
-// consumer must not skip the record, or it would commit or reject all records without printing any.
+// errNotSkipped marks a formatting failure that is not the record's fault, such as an unreachable
+// schema registry. The consumer must not skip the record. All following records would fail in the
+// same way, and be consumed without being printed.
 var errNotSkipped = errors.New("the record stays unread")
 
 // newRegistryFormatter is like newFormatter, but also supports Confluent's formatters and

@@ -59,10 +59,12 @@ func (s *Settings) deriveListeners() {
 	}
 }
 
-// requireCertificates applies a listener's ssl.client.auth=required even if the environment
-// variable misspells the listener name, with _ instead of __ or ___. Other misspelled variables
-// only cause a warning. Kafka's container images ignore them, and applying them could override a
-// stricter setting.
+// requireCertificates tolerates a misspelled environment variable that sets a listener's
+// ssl.client.auth to "required". In a variable, a _ in the listener's name must be written as __,
+// and a - as ___. Here a single _ is accepted.
+//
+// For other settings this mistake only causes a warning. Kafka's container images ignore such
+// variables, and applying them could override a stricter setting.
 func (s *Settings) requireCertificates() {
 	const key = "ssl.client.auth"
 	for _, l := range s.listeners() {

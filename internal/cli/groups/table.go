@@ -8,8 +8,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// column is a column of a table. Kafka widens some columns to their longest cell, and lets long
-// cells run over in others.
+// column is a column of a table. If grows is set, the column widens to fit its longest cell.
+// Otherwise long cells overflow it. Kafka's tools use both kinds.
 type column struct {
 	name          string
 	width         int

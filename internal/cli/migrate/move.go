@@ -97,13 +97,13 @@ func (g goal) hasMovesToTurnBack(c *cluster) bool {
 	return slices.ContainsFunc(c.partitions, func(p partition) bool { return slices.ContainsFunc(p.adding, g.leaves) })
 }
 
-// stuckMoves returns the reassignments that cannot complete, because they add a replica to a
-// leaving broker that is down. It omits a reassignment if cancelling it would drop a new in-sync
-// replica while an old replica is out of sync.
+// stuckMoves returns the reassignments to cancel because they cannot complete: they add a replica
+// to a broker that is being replaced and is down. It omits a reassignment that has a new replica in
+// sync and an old replica out of sync, because cancelling would drop the better replica.
 //
-// run.Cancel alone is not enough, because it cancels only the reassignments that gregor has
-// recorded as its own. An earlier release records none, and neither does a user who lacks the
-// permission.
+// run.Cancel may miss these reassignments, because it cancels only those that are recorded in the
+// cluster as gregor's. There is no such record if they were started by an earlier release, or by a
+// user without permission to write the record.
 func (g goal) stuckMoves(c *cluster) (stuck []ident.TopicPartition) {
 	isLost := func(id int32) bool { return g.leaves(id) && !c.node(id).serves }
 	for _, p := range c.partitions {
@@ -117,8 +117,9 @@ func (g goal) stuckMoves(c *cluster) (stuck []ident.TopicPartition) {
 	return stuck
 }
 
-// cancelMoves cancels the reassignments of partitions. It ignores per-partition errors: the
-// reassignment may already have completed, and otherwise the following run.Execute reports it.
+// cancelMoves cancels the reassignments of partitions. It ignores per-partition errors, because a
+// reassignment may just have completed. If one is still running, the caller's next run.Execute
+// reports that.
 func cancelMoves(ctx context.Context, broker kmsg.Requestor, partitions []ident.TopicPartition) error {
 	if len(partitions) == 0 {
 		return nil

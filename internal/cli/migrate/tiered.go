@@ -104,9 +104,9 @@ func tieringForApache(c *cluster, node resource) []finding {
 	if node.value(listenerKey) == "" && !node.sets(node.managerPrefix()+"remote.log.metadata.common.client.bootstrap.servers") {
 		lacks("Apache Kafka needs %s, to reach %s", listenerKey, ident.RemoteLogTopic)
 	}
-	// gregor uses the actual partition count of the metadata topic, but Apache Kafka requires this
-	// setting to match it. With a custom prefix the broker hides the value, so it cannot be
-	// checked.
+	// Apache Kafka requires this setting to equal the partition count of __remote_log_metadata,
+	// while gregor just uses the actual count. If the setting's name has a custom prefix, the
+	// broker does not reveal its value, and the check is skipped.
 	key := node.managerPrefix() + "remote.log.metadata.topic.num.partitions"
 	have := c.partitionsOf(ident.RemoteLogTopic)
 	isHidden := node.value(key) == "" && node.sets(key)

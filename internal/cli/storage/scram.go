@@ -14,9 +14,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// scramUsers parses the values of --add-scram into the cluster's initial users. A password without
-// an iteration count gets the highest count among the users of its mechanism. SCRAM reveals a
-// user's count before the login, so equal counts disclose the least about which users exist.
+// scramUsers parses the values of --add-scram into the cluster's initial users. If a value has no
+// iteration count, it gets the highest count among the users of the same mechanism. SCRAM tells any
+// client a user's count before the login, so an unusual count would reveal that the user exists.
 func scramUsers(arguments []string) (users []*metadata.UserScramCredentialRecord, err error) {
 	highest := map[int8]int32{} // by mechanism
 	for _, text := range arguments {

@@ -33,8 +33,8 @@ func KafkaMessage(err error, message *string) string {
 		return *message
 	}
 	if ke, ok := errors.AsType[*kerr.Error](err); ok {
-		// The client library words refusals as "Not authorized to access topics: [Topic
-		// authorization failed.]".
+		// franz-go describes authorization errors as in "Not authorized to access topics: [Topic
+		// authorization failed.]". Kafka's tools print only the part in brackets.
 		if _, inner, ok := strings.Cut(ke.Description, ": ["); ok {
 			return strings.TrimSuffix(inner, "]")
 		}

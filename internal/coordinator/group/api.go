@@ -53,9 +53,9 @@ func (s *Service) JoinGroup(c Caller, req *kmsg.JoinGroupRequest, done func(*kms
 	ask(s, req.Group, e, done, refuse)
 }
 
-// memberIDFits reports whether the id of a new member would fit into a string of the protocol. The
-// record of a group stores its length as int16, so a longer id would make the record unreadable,
-// also for Apache Kafka.
+// memberIDFits reports whether the id that a new member would get is short enough. The group's
+// record in __consumer_offsets stores the id's length as an int16. A longer id would make the
+// record unreadable for both gregor and Apache Kafka.
 func memberIDFits(c Caller, req *kmsg.JoinGroupRequest) bool {
 	const uuid, limit = 36, 1<<15 - 1
 	prefix := c.ClientID
@@ -74,8 +74,8 @@ func randomUUID() string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", u[0:4], u[4:6], u[6:8], u[8:10], u[10:])
 }
 
-// SyncGroup handles a SyncGroup request. The member receives its assignment once the group leader
-// has sent it and its record is committed.
+// SyncGroup handles a SyncGroup request. The response waits until the group leader has sent the
+// assignment, and the assignment is committed to __consumer_offsets.
 func (s *Service) SyncGroup(c Caller, req *kmsg.SyncGroupRequest, done func(*kmsg.SyncGroupResponse)) {
 	refuse := func(err *kerr.Error) *kmsg.SyncGroupResponse {
 		r := kmsg.NewPtrSyncGroupResponse()

@@ -95,8 +95,8 @@ func (s *Service) Ask(c Caller, kind Kind, group string, req kmsg.Request, done 
 	})
 }
 
-// Finished reports the result of a [Work] to its group. w must list only the parts that have
-// succeeded.
+// Finished tells a group that the broker has sent the requests in a [Work] to other nodes on its
+// behalf. w must list only the requests that have succeeded.
 func (s *Service) Finished(w Work, done func(*kerr.Error)) {
 	s.runtime.Submit(s.PartitionFor(w.Group), Event{Finished: &w}, func(_ kmsg.Response, err error) {
 		if err != nil {

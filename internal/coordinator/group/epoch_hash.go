@@ -8,15 +8,20 @@ import (
 	"gregor/internal/metadata"
 )
 
-// The record of a group epoch contains a hash of all inputs of the assignor: the ids and partition
-// counts of the topics, each member's subscription, and the topics of regular expressions. The
-// epoch must be raised whenever the hash of the current state differs from the stored hash. Unlike
-// a dirty flag, this comparison cannot be forgotten by one event or cleared by another. It also
-// works if a failover kept a member's record, but lost the epoch record that followed.
+// A group needs a new epoch whenever an input of the assignor changes. The inputs are:
+//   - the ids and partition counts of the topics
+//   - each member's subscription
+//   - the topics that match the subscribed regular expressions
 //
-// The hash is the sum of the hashes of its parts, so the order does not matter, and a part can be
-// subtracted again. It is the same in every process. Apache Kafka uses a different hash, so a group
-// gets a new epoch when its coordinator moves between Kafka and gregor.
+// The record of a group epoch stores a hash of these inputs. The coordinator raises the epoch when
+// the current hash differs. This is more robust than a dirty flag, which every event handler would
+// have to maintain. It even works if a failover has kept a member's record, but lost the epoch
+// record that followed.
+//
+// Each input is hashed separately, and the results are added. So their order does not matter, and
+// one input can be subtracted again. All gregor processes compute the same hash. Apache Kafka
+// computes a different one, so a group gets a new epoch when its coordinator moves between Kafka
+// and gregor.
 
 // hasher computes FNV-1a over a sequence of strings.
 type hasher uint64
@@ -55,8 +60,9 @@ func (h hasher) sum() uint64 {
 	return uint64(h ^ h>>31)
 }
 
-// hash returns a hash of the fields that differsForAssignor compares. It omits the member id, so
-// that replacing a static member needs no new epoch.
+// hash returns a hash of the member's fields that affect the assignment; differsForAssignor
+// compares the same fields. It omits the member id, so that replacing a static member needs no new
+// group epoch.
 func (p *profile) hash() uint64 {
 	h := fnvOffset.add("member", p.regex, orEmpty(p.assignor), p.process)
 	h = h.addNumber(len(p.topics)).add(p.topics...)
@@ -160,9 +166,9 @@ func (m *Machine) existingTopics(g *epochGroup) iter.Seq[*metadata.Topic] {
 	}
 }
 
-// assignablePartitions returns a function that computes the n for which partitions 0 to n-1 of a
-// topic can be assigned. A share group can assign only partitions whose state is initialized. Other
-// groups can assign all partitions.
+// assignablePartitions returns a function that tells how many partitions of a topic the group can
+// assign, counting from partition 0. A share group stops at the first partition whose share state
+// is not initialized. Other groups can assign all partitions.
 func assignablePartitions(kind Kind, initialized []records.NamedPartitions) func(*metadata.Topic) int32 {
 	if kind != Share {
 		return func(t *metadata.Topic) int32 { return int32(len(t.Partitions)) }

@@ -107,10 +107,10 @@ func (g *epochGroup) identify(id string, instance *string) (*epochMember, *failu
 
 // checkEpoch fences a heartbeat whose epoch is not the member's current epoch.
 //
-// The response that announced the current epoch may have been lost, so the previous epoch is
-// accepted too, provided that all tasks that the member reports are still assigned to it. Any other
-// task may already have a new owner. Share groups need no such condition, because their partitions
-// have no exclusive owner.
+// The member may have missed the response with its current epoch. So its previous epoch is
+// accepted, if all partitions or tasks that it claims to own are still assigned to it. Otherwise
+// one of them could have two owners. Share groups skip this condition, because their members share
+// partitions anyway.
 func (mb *epochMember) checkEpoch(b *memberHeartbeat) *failure {
 	const format = "The %s group member has a %s member epoch (%d) than the one known by the group coordinator (%d)%s. The member must abandon all its partitions and rejoin."
 	_, foreign := b.owned.Split(func(t assign.Task) bool {
@@ -214,9 +214,9 @@ func (m *Machine) handOver(g *epochGroup, old *epochMember, id string, profile r
 	m.write(g.currentRecord(id, c))
 }
 
-// advance updates the group epoch, the target assignment and the member's own assignment, as far as
-// is possible now, and renews the member's session. It reports whether the member's tasks have
-// changed.
+// advance moves a rebalance forward at a member's heartbeat. It updates the group epoch, the target
+// assignment and the member's own assignment, and renews the member's session. It reports whether
+// the member's assignment has changed.
 func (m *Machine) advance(g *epochGroup, mb *epochMember, b *memberHeartbeat, changed bool) bool {
 	m.updateEpoch(g, changed)
 	m.updateTarget(g, mb)
@@ -229,9 +229,9 @@ func (m *Machine) advance(g *epochGroup, mb *epochMember, b *memberHeartbeat, ch
 // nextHeartbeat returns the interval until a member's next heartbeat. The interval is short during
 // a rebalance, because moving a partition to another member takes up to three heartbeats.
 //
-// After the rebalance, each member returns to the normal interval at a different time, which
-// staggers their heartbeats. So whenever a partition loses its owner, some member is about to send
-// a heartbeat.
+// After the rebalance, each member returns to the normal interval at a different time. That spreads
+// the group's heartbeats over the interval. When a partition later loses its owner, the coordinator
+// therefore soon hears from a member that can take it over.
 func (m *Machine) nextHeartbeat(g *epochGroup, mb *epochMember) int32 {
 	interval := m.limits(g).HeartbeatIntervalMs
 	if short := m.cluster.RebalanceHeartbeatMs; short > 0 && short < interval {

@@ -8,10 +8,10 @@ import (
 
 // outcome is the result of a computation that startJob has run outside the event loop.
 type outcome interface {
-	// apply runs in the event loop as a separate decision, so it may write records and start jobs.
-	// It is only called on the machine that started the job. Other events may have happened since
-	// then, so apply must check that its group is still the same object, and that the result is
-	// still valid.
+	// apply uses the result of a background job. It runs in the event loop of the Machine that
+	// started the job, and may write records and start jobs. Other events may have been handled
+	// while the job ran. So apply must check that its group has not been replaced, and that the
+	// result is still valid.
 	apply(*Machine)
 }
 

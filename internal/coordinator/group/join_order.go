@@ -1,7 +1,7 @@
 package group
 
 // joinOrder is a doubly linked list of the members of a classic group, in the order of joining.
-// Removal must take constant time, because thousands of members may leave in one decision.
+// Removal must take constant time, because a single event may remove thousands of members.
 type joinOrder struct {
 	oldest *member
 	newest *member

@@ -13,9 +13,11 @@ import (
 // ErrShortRecord is returned for a record that is truncated or contains an invalid length.
 var ErrShortRecord = errors.New("lengths do not fit")
 
-// RecordJSON renders body, whose schema is s, as Kafka's JSON converters do: without spaces, with
-// tagged fields only if they differ from their default, with bytes in base64, and with UUIDs as 22
-// characters. If inside is not nil, it may supply the JSON of a bytes field.
+// RecordJSON renders body, whose schema is s, as Kafka's JSON converters do:
+//   - There are no spaces.
+//   - Tagged fields appear only if they differ from their default.
+//   - UUIDs are 22 characters long.
+//   - Bytes fields are in base64, unless the optional callback supplies their JSON.
 func RecordJSON(s *Schema, body []byte, inside func(field string, value []byte) (string, bool)) (string, error) {
 	d := recordDecoder{p: body, decodeBytes: inside}
 	json := d.value(s, "")

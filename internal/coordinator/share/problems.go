@@ -7,9 +7,9 @@ import (
 	"gregor/internal/base/health"
 )
 
-// lossReportDuration is how long lost dead letters are reported as a health problem, unless a later
-// letter is written successfully. The time is long because dead records may be rare, and nothing
-// else shows whether the queue works again.
+// lossReportDuration is how long a health problem is shown after a record could not be written to a
+// share group's dead-letter queue. A successful write clears the problem earlier. The time is long
+// because writes to the queue may be rare, and nothing else shows whether it works again.
 const lossReportDuration = time.Hour
 
 // ReportProblems reports the share groups that are blocked by their dead-letter queue or by the

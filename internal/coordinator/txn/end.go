@@ -43,8 +43,8 @@ func (m *Machine) endTxn(to coordinator.Token, e *endTxn) {
 	}
 }
 
-// verdict is the result of checking an EndTxn: an error, a repeated request, or, if both fields are
-// unset, a transaction to end.
+// verdict is the result of checking an EndTxn request. The request is either refused (err), or
+// recognized as a retry (repeated). The zero value means that the transaction is to be ended.
 type verdict struct {
 	err      *kerr.Error
 	repeated bool
@@ -168,10 +168,11 @@ func (m *Machine) fence(t *transaction) {
 	if version >= epochBump {
 		s.version, t.lastEpoch = version, t.epoch
 	}
-	// Raise the epoch in the same record as the abort. From now on the coordinator refuses the old
-	// producer, and each partition does so once it has the marker, which carries the new epoch.
-	// Otherwise the producer could go on writing, and commit only the second half of its
-	// transaction. Clients never get the highest epoch, so there is room for this step.
+	// Raise the producer epoch in the same record as the abort. Otherwise the producer could go on
+	// writing, and commit only the second half of its transaction. The coordinator refuses the old
+	// epoch from now on. Each partition refuses it once the abort marker arrives.
+	//
+	// Clients are never given the epoch math.MaxInt16, so a client's epoch can always be raised.
 	if s.epoch < math.MaxInt16 {
 		s.epoch++
 	}

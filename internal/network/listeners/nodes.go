@@ -9,10 +9,10 @@ import (
 	"gregor/internal/config"
 )
 
-// Nodes connect to each other on the inter-broker listener and on the controller listener. For
-// these two listeners, one tls.Server holds the settings of both incoming and outgoing connections,
-// even on a broker that only dials the controller listener. So a key store or trust store that is
-// rejected for one direction is never used for the other direction.
+// Nodes connect to each other on the inter-broker listener and on the controller listener. Each of
+// these listeners has one tls.Server, which supplies the TLS settings for both incoming and
+// outgoing connections. That is so even where a broker only makes outgoing connections. As a
+// result, a new key store or trust store is used in both directions or in neither.
 
 // watchEvery is how often the key stores and trust stores of the listeners between nodes are
 // checked for changes.
@@ -46,12 +46,12 @@ func (s *Security) nodeServer(l config.Listener) *tls.Server {
 	return s.servers[l.Name]
 }
 
-// watch starts the certificate monitor, and polls the key stores and trust stores of the listeners
-// between nodes until stopWatching is called.
+// watch starts the certificate monitor. It also polls the key stores and trust stores of the
+// inter-broker and controller listeners, until stopWatching is called.
 //
-// Other listeners check their files only when a client connects. That is not enough here:
-// connections between nodes are long-lived, and each version of a store is validated against the
-// previous version, so no step of a certificate rotation may be missed.
+// Other listeners check their files only when a client connects. Nodes rarely reconnect, so they
+// could miss a step of a certificate rotation. That matters because each new version of a store is
+// validated against the previous version.
 func (s *Security) watch() {
 	s.Certificates.Start()
 	s.mu.Lock()

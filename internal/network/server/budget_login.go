@@ -11,12 +11,12 @@ import (
 // queued.max.request.bytes of authenticated clients.
 const (
 	loginBudgetBytes = 16 << 20
-	// freeLoginBytes is what each connection may use outside the budget. A usual handshake and
-	// login need less, so any number of clients can reconnect at once. max.connections limits this
-	// memory.
+	// freeLoginBytes is how many bytes a connection may send before its login counts against
+	// loginBudgetBytes. A usual handshake and login need less, so any number of clients can
+	// reconnect at once. Only max.connections limits the total of these uncounted bytes.
 	freeLoginBytes = 16 << 10
-	// minLoginCharge is the minimum charge for a request, because its answer needs memory until the
-	// client reads it.
+	// minLoginCharge is the least number of bytes that a request counts for in the login budget.
+	// Even a tiny request needs memory for its response, until the client reads it.
 	minLoginCharge = 1 << 10
 )
 
@@ -50,8 +50,8 @@ func (b *loginBudget) hold(c *Conn, n int) (excess []*Conn) {
 	for b.used > loginBudgetBytes {
 		largest, most := c, b.holders[c]
 		for other, held := range b.holders {
-			// If another connection holds as many bytes as c, close that one, because c has just
-			// received data and so is making progress.
+			// In a tie, spare c and close the other connection. c has just received data, so its
+			// login is making progress.
 			if held > most || held == most && largest == c {
 				largest, most = other, held
 			}

@@ -59,9 +59,11 @@ type loginState struct {
 	expires time.Time   // when the session expires; zero means never
 }
 
-// admit returns an error if the state of the login does not allow a request with this API key.
-// Before the first login only ApiVersions and SaslHandshake are allowed, during a login only
-// SaslAuthenticate, and after the session has expired only SaslHandshake (KIP-43, KIP-368).
+// admit returns an error if the client may not send this request at this stage of its SASL login
+// (KIP-43, KIP-368). The allowed requests are:
+//   - before the first login: ApiVersions and SaslHandshake
+//   - during a login: SaslAuthenticate
+//   - after the session has expired: SaslHandshake
 func (l *loginState) admit(key int16) error {
 	switch {
 	case l.exchange != nil:
@@ -126,8 +128,9 @@ func (c *Conn) ContinueLogin(message []byte) (answer []byte, session time.Durati
 	if err != nil && problem == nil {
 		problem = err
 	}
-	// Report each failed login once. A mechanism that sets Terms.Problem sends an error challenge
-	// first, and returns the error only for the client's next message.
+	// Some SASL mechanisms fail in two steps. They first set Terms.Problem and send an error
+	// challenge, and then return an error for the client's next message. Report the failed login
+	// only at the first step.
 	if problem != nil && (err == nil || l.exchange.Terms().Problem == nil) {
 		c.loginFailed(LoginResult{Mechanism: l.mechanism, Claimed: l.exchange.Claimed(), Again: l.done, Err: problem})
 	}
@@ -159,8 +162,8 @@ func (c *Conn) ContinueLogin(message []byte) (answer []byte, session time.Durati
 	return answer, session, nil
 }
 
-// MayGetTokens reports whether the client may ask for delegation tokens: it must be authenticated,
-// and not with a token.
+// MayGetTokens reports whether the client may ask for delegation tokens. Anonymous clients may not,
+// and neither may clients that have logged in with a delegation token.
 func (c *Conn) MayGetTokens() bool {
 	if c.login != nil {
 		return !c.login.token

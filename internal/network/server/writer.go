@@ -75,8 +75,8 @@ type progressConn struct {
 	vectors net.Buffers
 	rawWriter
 
-	// attempt wraps the function in the field current, and renews the deadline if the write has to
-	// wait for the socket. The closure is created once, to avoid an allocation per write.
+	// attempt calls w.current, and renews the deadline if the write has to wait for the socket. The
+	// closure is created once per connection, to avoid an allocation per write.
 	attempt func(fd uintptr) bool
 	current func(fd uintptr) bool // the argument of the running progressRaw.Write
 }

@@ -205,8 +205,8 @@ func (q *quorum) BrokerReady(context.Context) {
 	q.o.Listeners.ServeBroker(q.broker, q.o.Member.LeaveBrokerListeners())
 }
 
-// BrokerStopping has nothing to do: the controller has listeners of its own, and the broker may
-// need it until it has stopped.
+// BrokerStopping has nothing to do. The controller has its own listeners and keeps running, because
+// the broker may need the controller during its shutdown.
 func (q *quorum) BrokerStopping(context.Context) {}
 
 func (q *quorum) StopServing(ctx context.Context) error {
@@ -223,8 +223,8 @@ func (q *quorum) StopServing(ctx context.Context) error {
 // Leave has nothing to do: the other nodes have seen the connections end.
 func (q *quorum) Leave() {}
 
-// Disconnected returns false. In a quorum, metadata comes from the active controller, so a broker
-// cannot lose its source of metadata and still reach that controller.
+// Disconnected returns false. Only with ZooKeeper can a broker be cut off from the metadata while
+// it still reaches the active controller. With KRaft, the metadata comes from that controller.
 func (q *quorum) Disconnected() bool { return false }
 
 func (q *quorum) Probes() (p Probes) {

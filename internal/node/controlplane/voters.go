@@ -23,9 +23,8 @@ type voterState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 
 // silentVoter returns an error if some controller may be unable to vote. It checks two things:
 //   - If this node is a controller, it must be a voter.
-//   - The active controller must see each voter caught up at some time after this call began.
-//
-// Earlier observations prove nothing, because a voter can stop and lose its disk within a second.
+//   - DescribeQuorum must show that each voter was caught up at some time during this call. An
+//     older time is not enough, because the voter may have stopped and lost its disk since.
 func (q *quorum) silentVoter() error {
 	if q.o.Live.Load().Roles().Controller && !q.journal.Status().Votes {
 		return errors.New(
@@ -37,8 +36,8 @@ func (q *quorum) silentVoter() error {
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return errors.New("this node may not ask for the state of the controllers; give its principal Describe on the cluster")
 	}
-	// calledMs is the time of this call by the clock of the active controller. That controller is
-	// always caught up, so its timestamp is the latest.
+	// calledMs is the current time on the active controller's clock. The active controller reports
+	// itself as caught up right now, so this is the highest timestamp in the response.
 	calledMs := int64(0)
 	for _, v := range state.CurrentVoters {
 		calledMs = max(calledMs, v.LastCaughtUpTimestamp)

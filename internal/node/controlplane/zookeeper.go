@@ -100,9 +100,10 @@ func (z *zooKeeper) Open(ctx context.Context) error {
 	z.watchStall(z.Stall)
 	store := zk.ConfigStore{Write: z.controller.Write, AwaitBroker: z.controller.AwaitPublishedWithin, CheckBroker: CheckBrokerConfig}
 	z.mirror = zk.NewMirror(engine, store)
-	// The forwarder sends requests to the active controller, and gets its address from the
-	// ZooKeeper metadata log (engine). That log has no connections to other brokers. So the
-	// forwarder in turn tells it when the controller's process has ended.
+	// The forwarder sends requests to the active controller, whose address it gets from engine, the
+	// metadata log in ZooKeeper. The forwarder tells engine if it finds that the controller's
+	// process has ended. This node can then take over without waiting for the controller's
+	// ZooKeeper session to expire.
 	z.openForwarder(forward.Options{Endpoint: engine.Endpoint, ProcessEnded: engine.PeerEnded, Local: z.zkController()})
 	if err := z.addPublishers(ctx, z.o.Publishers()...); err != nil {
 		return err
@@ -122,9 +123,9 @@ func (z *zooKeeper) LogsOpened(ctx context.Context, dirs *logdirs.Dirs) error {
 	return z.controller.AddControllerPublisher(ctx, z.o.Member.KeepMetadataCopy())
 }
 
-// BootstrapOnZooKeeper returns the first records of an empty metadata log in ZooKeeper: the usual
-// ones without eligible leader replicas, which Apache Kafka has only with a quorum of controllers
-// (KIP-966).
+// BootstrapOnZooKeeper returns the first records of an empty metadata log in ZooKeeper. They are
+// the same as with KRaft, except that eligible leader replicas (KIP-966) stay off. Apache Kafka
+// does not have that feature with ZooKeeper.
 func BootstrapOnZooKeeper() (records []metadata.Versioned) {
 	for _, r := range controller.BootstrapRecords() {
 		if f, ok := r.Record.(*metadata.FeatureLevelRecord); ok && f.Name == metadata.ELRVersionFeature {
@@ -170,9 +171,11 @@ func (z *zooKeeper) AdmitBroker(ctx context.Context) error {
 	return z.o.Member.RegisterInZooKeeper(ctx, z.client, z.directory)
 }
 
-// BrokerReady allocates a block of producer ids, so that producers can still start while ZooKeeper
-// is unreachable. It also sets the ACLs of the znodes, and waits until users that were written to
-// ZooKeeper before the start can log in.
+// BrokerReady finishes the start of a broker:
+//   - It allocates a block of producer ids in advance, so that producers can start during a later
+//     ZooKeeper outage.
+//   - It sets the ACLs of the znodes.
+//   - It waits until the users that a tool created in ZooKeeper before this start can log in.
 func (z *zooKeeper) BrokerReady(ctx context.Context) {
 	z.broker.PrepareProducerIDs(context.WithoutCancel(ctx))
 	z.mirror.ProtectZnodes(ctx)

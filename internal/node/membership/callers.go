@@ -11,11 +11,12 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// recordCaller records what a client of the startup server has claimed about itself. Such a claim
-// can make the start wait or fail, so it counts only if the principal may act as a node.
+// recordCaller records what another node says about itself when it connects while this node is
+// starting. That information can delay or fail the start, so it is accepted only from a trusted
+// principal.
 //
-// The node has no ACLs yet, so it authorizes as a new cluster without ACLs would: it trusts super
-// users, and everybody if there is no authorizer or allow.everyone.if.no.acl.found is set.
+// The ACLs are not loaded yet, so only super users are trusted. If there is no authorizer, or
+// allow.everyone.if.no.acl.found is set, everybody is trusted.
 func (m *Member) recordCaller(principal string, c Caller) {
 	if m.mayKnowProblems(principal) || m.o.Live.Load().Bool("allow.everyone.if.no.acl.found") {
 		m.peers.called(c)
@@ -57,8 +58,8 @@ func (w *witnesses) forgetSilent() {
 	maps.DeleteFunc(w.byNode, func(_ int32, t witness) bool { return time.Since(t.at) > callerTTL })
 }
 
-// Witnesses returns the nodes of this cluster that have exchanged a Hello with this node in the
-// last seconds, sorted by id.
+// Witnesses returns the nodes of this cluster that have been in contact with this node in the last
+// few seconds, sorted by id. Each entry includes the newest metadata batch that the node has seen.
 func (m *Member) Witnesses() (list []raft.Witness) {
 	w := &m.witnesses
 	w.mu.Lock()

@@ -23,8 +23,8 @@ type Plan struct {
 	// OldVoters are the previous static voters if controller.quorum.voters has changed, and nil
 	// otherwise.
 	OldVoters []int32
-	// Newcomers are voters that were just added to controller.quorum.voters, and without which no
-	// leader can be elected. They may vote although their logs are empty.
+	// Newcomers are voters that were just added to controller.quorum.voters. They may vote although
+	// their logs are empty. The field is set only if no leader can be elected without them.
 	Newcomers []int32
 
 	// DirectoryIDs maps the path of each directory that has lost its meta.properties to its

@@ -58,13 +58,14 @@ func (s *situation) votersChanged() bool {
 	return s.isStaticVoter() && old != nil && !slices.Equal(old, s.configuredVoters())
 }
 
-// needsConfirmation reports whether the old and the new list of voters could each elect a leader at
-// the same time.
+// needsConfirmation reports whether a change of controller.quorum.voters could produce two leaders:
+// one elected with the old list, and one with the new list.
 //
-// Two leaders are impossible if every majority of the old list overlaps every majority of the new
-// list, as when one voter is added or removed. The majorities must overlap if their sizes add up to
-// more than the number of distinct voters. A list with only this node is never safe: in a quorum of
-// two, the other voter may also have been configured as the only voter.
+// That is impossible if the two majorities always have a voter in common, as when one voter is
+// added or removed. They do if their sizes add up to more than the number of distinct voters.
+//
+// A new list with only this node always counts as unsafe. In a quorum of two, each node might have
+// been configured as the only voter.
 func (s *situation) needsConfirmation() bool {
 	if s.Joined != "" || !s.votersChanged() {
 		return false
@@ -145,10 +146,12 @@ func votersNotConfirmed(s *situation) *Finding {
 		advise("restart them with the same controller.quorum.voters, or set %s again", s.oldVotersSetting())
 }
 
-// newcomers returns the voters that a change of controller.quorum.voters has added, if the old
-// voters are too few to elect a leader without them. A newcomer may vote with an empty log, because
-// it has never voted, and so has forgotten nothing. It learns of its status from the Hello
-// responses of the other voters, and repeats the list in its own responses.
+// newcomers returns the voters that were just added to controller.quorum.voters. It returns nil if
+// the old voters can elect a leader without them.
+//
+// These voters may vote although their logs are empty, because they have no earlier vote that they
+// could have forgotten. A new voter cannot tell that from its empty disk. So the voters send each
+// other this list in their Hello responses.
 func (s *situation) newcomers() []int32 {
 	now := s.configuredVoters()
 	if s.votersChanged() {
@@ -194,10 +197,12 @@ func (s *situation) mustJoin() bool {
 }
 
 // quorumIsNew reports whether all other voters have responded, and no known node has seen any
-// metadata. In that case nothing was committed that this voter could have forgotten.
+// metadata. A voter with an empty log may then vote at once, because it cannot have lost a
+// committed record.
 //
-// This matters after a power failure during the first election, which can leave one voter with only
-// an epoch on disk. If the other voters then waited to catch up, no leader could ever be elected.
+// This matters after a power failure during the first election. One voter may have saved an epoch,
+// and so appear to have a log. If the others refused to vote until they had caught up, no leader
+// could ever be elected.
 func (s *situation) quorumIsNew() bool {
 	return len(s.matchingControllers()) == len(s.controllers()) && !s.anybodyHasPast()
 }
@@ -211,9 +216,12 @@ func (s *situation) anybodyHasPast() bool {
 		slices.ContainsFunc(s.Callers, func(c Caller) bool { return c.HasPast })
 }
 
-// firstElectionIsOpen returns a Finding if this voter has an empty log, and cannot tell whether the
-// cluster's first election has produced a leader. The voter must wait. If it chose to catch up
-// before voting, it could not go back, and the election may still need its vote.
+// firstElectionIsOpen makes a voter with an empty log delay its start, by returning a Finding,
+// while the result of the cluster's first election is unknown.
+//
+// The alternative is to start, and not vote until a leader has brought the log up to date. That
+// choice cannot be undone. If the election still needed this node's vote, there would never be a
+// leader.
 func firstElectionIsOpen(s *situation) *Finding {
 	if s.Joined != "" || !s.emptyVoter() || !s.isStaticVoter() || !s.mustJoin() || s.anybodyHasPast() {
 		return nil
@@ -260,10 +268,11 @@ func noVoterHasTheLog(s *situation) *Finding {
 			recoverCommand).orBeginAnew(s)
 }
 
-// votersNotAgreed returns a Finding until the voters, whose logs are empty, agree to create a
-// cluster. All voters must respond, because an unreachable voter may have a log. A majority is
-// enough if the operator has formatted the directory, which declares that the quorum is new. Only
-// the voter with the lowest id generates the cluster id.
+// votersNotAgreed delays the creation of a new cluster, by returning a Finding, until the voters
+// agree on it. Normally all voters must respond, because an unreachable voter may have the log of
+// an existing cluster. If the operator has formatted this node's directory, the cluster is known to
+// be new, and a majority is enough. Only the voter with the lowest node id generates the cluster
+// id.
 func votersNotAgreed(s *situation) *Finding {
 	if !s.wouldFoundTogether() {
 		return nil
@@ -273,8 +282,8 @@ func votersNotAgreed(s *situation) *Finding {
 	inOtherCluster := func(who peer.Identity) bool { return who.ClusterID != "" && who.ClusterID != id }
 	running := 1 + len(matching)
 	for _, p := range others {
-		// A controller of Apache Kafka reports no identity until there is a leader, which may need
-		// this node's vote.
+		// An Apache Kafka controller cannot report its identity until a leader is elected. Count it
+		// as running anyway, because the election may need this node's vote.
 		if errors.Is(s.Answers[p.Addr].Err, errApacheWithoutMetadata) {
 			running++
 		}

@@ -8,13 +8,13 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// The only voter of a quorum cannot tell a lost disk from a first start. Before it creates a new
-// cluster, it waits briefly for requests from nodes of an old cluster. These nodes may connect
-// later, because they have not noticed the loss yet, or are waiting for a connection to time out.
-// So the voter keeps watching for them.
+// If the only voter of a quorum starts with an empty disk, it cannot tell a first start from a lost
+// disk. So it waits briefly for nodes of an existing cluster to connect, and only then creates a
+// new cluster. Those nodes may be slow to reconnect, so the voter keeps watching for them
+// afterwards.
 //
-// When such a node connects, the voter stops, so that clients do not write to both clusters. But it
-// does so only under two conditions, and otherwise just reports a problem:
+// If a node of the old cluster does connect, the voter reports a health problem, or shuts down so
+// that clients do not write to two clusters. It shuts down only if both conditions hold:
 //   - The other node is running and has lost its leader. A node that is still starting is refused
 //     anyway, and may just be misconfigured.
 //   - The new cluster was created very recently, or has no topics. One wrong node must not stop a
@@ -49,11 +49,13 @@ func (f *founding) note(c lateCaller) {
 	}
 }
 
-// noteLateCaller is called when another node connects and sends its identity. If this process has
-// created a new cluster, and the sender belongs to a previous one, it notifies watchFounding.
+// noteLateCaller detects that this process has created a new cluster although an older cluster
+// exists. It is called when another node connects and sends its identity. If the sender belongs to
+// an older cluster, it notifies watchFounding.
 //
-// Both clusters may have the same cluster id. The sender then belongs to the previous cluster if it
-// has seen more of the metadata log than this node, the only voter, has written.
+// The two clusters may have the same cluster id. In that case the metadata log tells them apart: no
+// node of the new cluster can have seen more of the log than this node, the only voter, has
+// written.
 func (m *Member) noteLateCaller(from peer.Identity) {
 	f, j := m.founding.Load(), m.journal.Load()
 	if f == nil || j == nil || !from.HasPast || from.ClusterID == "" || from.Process == m.who.Load().Process {
@@ -69,11 +71,12 @@ func (m *Member) noteLateCaller(from peer.Identity) {
 	}
 }
 
-// CalledByVoter is called when Raft messages arrive. If this process has created a new cluster, and
-// the sender belongs to a previous one, it notifies watchFounding.
+// CalledByVoter detects that this process has created a new cluster although an older cluster
+// exists. It is called when Raft messages arrive. If the sender belongs to an older cluster, it
+// notifies watchFounding.
 //
-// Both clusters may have the same cluster id. The sender then belongs to the previous cluster if it
-// knows this node under another directory id, because the new cluster knows only the current id.
+// The two clusters may have the same cluster id. In that case the directory id tells them apart:
+// only a voter of the older cluster can address this node by the id of a former disk.
 func (m *Member) CalledByVoter(r *raft.MessageRequest) {
 	f, self := m.founding.Load(), m.who.Load()
 	if f == nil || r.To != self.NodeID {

@@ -19,8 +19,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// After an unclean election, the new leader compares its log with the remote store, and continues
-// after the remote records if they are newer. This file only predicts and reports the result.
+// After an unclean election of a tiered partition, the remote store may have newer records than the
+// new leader. The leader then continues its log after the remote records. The code in this file
+// only predicts that result, and reports it to the operator.
 
 // storeState is what the brokers know of a partition's remote segments.
 type storeState int
@@ -102,9 +103,10 @@ func describeContinuation(plan *Plan, p *leaderless, w *replica, instead string)
 	return true
 }
 
-// warnOfCutTransactions warns that the election may lose the end of any transaction that is still
-// open at the end of the last remote segment. It cannot list these transactions, because only the
-// elected broker reads that segment.
+// warnOfCutTransactions warns that an unclean election may leave transactions incomplete. If the
+// new leader continues after the last remote segment, a transaction that is open at that point
+// loses its remaining records. The warning cannot name the transactions, because only the elected
+// broker reads the segment.
 func warnOfCutTransactions(plan *Plan, elected []*leaderless) {
 	if slices.ContainsFunc(elected, func(p *leaderless) bool { return p.store().state == storeUnknown || p.winner().isBehindStore() }) {
 		add(&plan.Losses,

@@ -100,8 +100,9 @@ func (r *recovery) prepare(ctx context.Context) (err error) {
 	if err := r.setDefaults(); err != nil {
 		return err
 	}
-	// Take the fingerprint of the directories before reading them, so that the later comparison in
-	// r.locked also detects a node that ran during the read.
+	// Before the recovery writes anything, it uses this fingerprint to check that the directories
+	// are unchanged. Take it before reading them, so that the check detects a node that runs during
+	// the read.
 	r.unchanged = r.fingerprint()
 	if r.sources, err = readOwn(r.FS, r.Config); err != nil {
 		return err
@@ -152,9 +153,11 @@ var errNoSource = errors.New(
 
 const exportAdvice = "On another machine, `gregor recover --config FILE --export OUT` writes a file for --from"
 
-// notNeeded returns the error for a recovery that has found nothing beyond the existing metadata.
-// Going ahead would be harmful. A recovery raises the offsets of the metadata log, so stale
-// metadata would look new, and brokers that rightly refuse it now would accept it.
+// notNeeded returns the error that refuses a recovery whose sources add nothing to the existing
+// metadata.
+//
+// Such a recovery could do harm. If the existing metadata is stale, brokers refuse it because they
+// have seen higher offsets. A recovery raises the offsets, so they would accept the stale metadata.
 func notNeeded(where string, result *rebuild.Result) error {
 	unseen := ""
 	if len(result.Unseen) > 0 {
@@ -211,9 +214,9 @@ func (r *recovery) locked(create string, change func() error) error {
 		}
 		locks = append(locks, lock)
 	}
-	// Check that the directories have not changed since the plan was made, when they were not
-	// locked. A node may have run in between, and committed metadata that the plan would overwrite.
-	// From here on, the locks keep any node from starting.
+	// The directories were not locked while the recovery was planned. A node may have run since,
+	// and committed metadata that the recovery would overwrite. So check that they are unchanged,
+	// now that the locks keep any node from starting.
 	if r.fingerprint() != r.unchanged {
 		return fmt.Errorf("%w: this node's directories have changed since they were read; stop it, and run the command again", ErrRunning)
 	}

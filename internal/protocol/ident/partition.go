@@ -54,8 +54,9 @@ func SortedPartitions[V any](m map[TopicPartition]V) []TopicPartition {
 	return keys
 }
 
-// ByTopic calls each once for every topic, with the numbers of its partitions. Topics and numbers
-// keep the order in which they first appear. The list need not be sorted.
+// ByTopic groups partitions by topic, and calls the callback once per topic with the partition
+// numbers. Topics and numbers keep the order in which they first appear. The list need not be
+// sorted.
 func ByTopic(partitions []TopicPartition, each func(topic string, numbers []int32)) {
 	var topics []string
 	numbers := map[string][]int32{}

@@ -30,8 +30,8 @@ const (
 type Log struct {
 	TopicID   [16]byte
 	Partition int32
-	// LeaderEpoch is the partition's leader epoch in the broker's metadata. The report stays valid
-	// for this whole epoch, because the log does not change during it.
+	// LeaderEpoch is the partition's leader epoch in the broker's metadata. A reported log does not
+	// change before the next leader epoch, so the report is valid until then.
 	LeaderEpoch int32
 	State       State
 	// LastEpoch is the leader epoch of the last record; -1 if there is none, or it is unknown.
@@ -222,6 +222,7 @@ func (r *Response) ReadFrom(b []byte) error {
 	return nil
 }
 
-// NeedsOffer marks the request for package peer, which then sends it only to nodes that advertise
-// it. Apache Kafka and older releases of gregor would close the connection.
+// NeedsOffer is a marker method. It tells package peer to send this request only to nodes that list
+// it in ApiVersions. Apache Kafka and older releases of gregor do not know the request, and would
+// close the connection.
 func (*Request) NeedsOffer() {}

@@ -109,8 +109,9 @@ func (s *Scanner) Header(pos, limit int64) (b Batch, sizeBytes int64, err error)
 	return Batch(head), size, nil
 }
 
-// oldMessage distinguishes a message of an old format (ErrOldMagic) from a torn write (ErrCorrupt),
-// which often has zeros instead of the magic.
+// oldMessage returns the error for bytes whose magic suggests an old message format. If their
+// checksum is valid, the error is ErrOldMagic. Otherwise it is ErrCorrupt: a torn write often
+// leaves zeros, which look like magic 0.
 func (s *Scanner) oldMessage(pos, size, limit int64) error {
 	if size <= limit-pos {
 		head := Message(s.head[:copy(s.head[:], s.buf[pos-s.at:])])

@@ -40,8 +40,10 @@ type attempt struct {
 }
 
 // logIn authenticates a request, and sets the principal of c. Wrong credentials are refused even if
-// anonymous requests are allowed. Credentials are ignored only if no listener can verify them, so
-// that an application can keep its settings when it uses a broker without users.
+// anonymous requests are allowed.
+//
+// If no listener can verify the credentials, they are ignored. An application that is configured
+// with a password thus also works with a broker that has no users.
 func (c *caller) logIn(p *policy, r *http.Request) error {
 	a := attempt{caller: c, policy: p, request: r}
 	found, err := a.prove()

@@ -10,9 +10,9 @@ import (
 
 type parsed struct {
 	root *node
-	// imported contains the top-level type of each import. The printed text refers to these types
-	// by name. For a type that is nested in an import, it repeats the definition, as Confluent's
-	// registry does.
+	// imported contains the top-level type of each imported schema. When this schema is printed,
+	// these types appear only by name. Types that are nested inside an import are printed in full,
+	// as in Confluent's registry.
 	imported []*node
 	text     string
 }

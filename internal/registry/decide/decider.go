@@ -8,8 +8,8 @@ import (
 	"gregor/internal/registry/subjects"
 )
 
-// Decider evaluates one request against one state. Its methods expect subjects in canonical form,
-// with aliases already resolved.
+// Decider evaluates one schema registry request against the registry's current state. Its methods
+// expect subjects in canonical form, with aliases already resolved.
 type Decider struct {
 	State  *subjects.State
 	Caller registry.Caller
@@ -17,8 +17,8 @@ type Decider struct {
 	// the same job. Requests that parse no schema do not call it.
 	Job          func() *parsing.Job
 	DefaultLevel subjects.Level
-	// HasACLs is true if the broker has an authorizer, so that contexts may belong to users who do
-	// not trust each other.
+	// HasACLs is true if the broker has an authorizer. The registry's contexts (namespaces of
+	// subjects) may then belong to users who do not trust each other.
 	HasACLs bool
 }
 

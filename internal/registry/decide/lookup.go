@@ -39,9 +39,9 @@ func (d Decider) Lookup(subject string, s subjects.Schema, normalize bool, f sub
 		Errorf(SchemaNotFound, "Schema not found in subject '%s'.", subject))
 }
 
-// checkFlaws parses s strictly, and returns the error. Searches parse leniently, so this lets a
-// failed search report an invalid schema. As in Confluent's registry, it ignores invalid Avro and
-// references to deleted versions, which are reported as not found.
+// checkFlaws returns an error if s fails strict parsing. A search that finds nothing uses it to
+// answer "invalid schema" instead of "not found". As in Confluent's registry, the answer stays "not
+// found" for invalid Avro, and for references to deleted versions.
 func (d Decider) checkFlaws(subject string, s subjects.Schema) error {
 	if s.Type == schema.Avro || isBlank(s.Text) {
 		return nil
@@ -54,8 +54,8 @@ func (d Decider) checkFlaws(subject string, s subjects.Schema) error {
 	return schemaError(err)
 }
 
-// findInherited is like find, but also tries s with the metadata and rules that it would inherit in
-// a registration.
+// findInherited searches the subject for the schema s. A registration adds inherited metadata and
+// rules to a schema. So if s is not found as it is, findInherited adds them and searches again.
 func (d Decider) findInherited(subject string, s subjects.Schema, normalize bool, f subjects.Filter) (Match, error) {
 	m, err := d.find(subject, s, normalize, f)
 	latest := d.State.Highest(subject, subjects.Live)
@@ -103,9 +103,10 @@ func (d Decider) findOpened(subject string, o opened, f subjects.Filter) (Match,
 	return d.equivalent(o, d.State.NewestFirst(subject, f))
 }
 
-// openForSearch is like canonical, but falls back to lenient parsing, because a search must also
-// find stored schemas that are not strictly valid. It tries strict parsing first, because a
-// registration that follows can reuse that result.
+// openForSearch parses the schema that a client searches for, and converts its text to the form
+// that the registry would store. It tries strict parsing first, because a registration that follows
+// can reuse the result. It falls back to lenient parsing, because some stored schemas are not
+// strictly valid, and must still be found.
 func (d Decider) openForSearch(subject string, s subjects.Schema, normalize bool) (opened, error) {
 	o, err := d.canonical(subject, s, asNew, normalize)
 	if CodeOf(err) == InvalidSchema {
@@ -181,17 +182,17 @@ func (d Decider) storedForm(v *subjects.Version) (form string, err error) {
 	return form, err
 }
 
-// form returns a text that is equal for equivalent schemas. For Avro it ignores the order of
-// properties, and whether a type is inline or referenced, because generated classes inline all
-// their types.
+// form returns a normalized text, which is the same for equivalent schemas. For Avro it sorts the
+// properties, and inlines the referenced types. Clients that use generated Avro classes send their
+// schemas with all types inlined.
 func (d Decider) form(o opened) (string, error) {
 	if o.Type != schema.Avro {
 		return o.Text, nil
 	}
 	text, err := o.parsed.Formatted("comparable")
 	if err != nil && !isInterruption(err) {
-		// With its referenced types inlined, the schema exceeds the limits. No client can send that
-		// form either, so comparing the plain text is enough.
+		// With its referenced types inlined, the schema exceeds the registry's limits. So no client
+		// can have sent an inlined version of it, and comparing the original text is enough.
 		return o.Text, nil
 	}
 	return text, err

@@ -2,9 +2,9 @@ package jsonschema
 
 import "gregor/internal/registry/jsontree"
 
-// kind is the type of check that a node performs. Do not reorder the constants: the paths that
-// identify tagged fields in the REST API number the subschemas of an allOf, anyOf or oneOf in this
-// order.
+// kind is the type of check that a node performs. Do not reorder the constants. The subschemas of
+// an allOf, anyOf or oneOf are numbered in this order, and the REST API uses these numbers in the
+// paths of tagged fields.
 type kind uint8
 
 const (
@@ -67,8 +67,9 @@ type node struct {
 	array   *arrayRules
 	object  *objectRules
 
-	// These keywords are set only on the top node of a schema object, not on its implicit parts,
-	// because they depend on the results of all parts.
+	// A schema object with several kinds of keywords is compiled to a parent node with one child
+	// per kind. These two keywords are set only on the parent, because they depend on the results
+	// of all children.
 	unevaluatedItems, unevaluatedProperties *node
 }
 

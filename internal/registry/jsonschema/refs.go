@@ -159,8 +159,9 @@ func (c *compiler) target(ref reference) *node {
 	}
 	in := cmp.Or(c.around[ref.address], main)
 	if address != "" {
-		// Also try the main schema's base URI, because all imports are indexed relative to it, even
-		// imports that only another import uses.
+		// Resolve the address against the enclosing schema's base URI, and then against the main
+		// schema's. The second lookup finds imports, because even indirect imports are indexed
+		// relative to the main schema.
 		in = cmp.Or(c.resources[c.absolute(in.address, address)], c.resources[c.absolute(main.address, address)])
 	}
 	if in == nil {
@@ -175,9 +176,9 @@ func (c *compiler) target(ref reference) *node {
 	if v == nil {
 		return nil
 	}
-	// The target of a dynamic reference depends on the schemas that validation has passed through.
-	// Only the outermost of them, the main schema, is known at compile time, so only its anchor can
-	// override the target.
+	// In JSON Schema, any enclosing schema can redirect a dynamic reference by defining the same
+	// anchor. Which schemas enclose the reference is known only during validation, except for the
+	// main schema. So only the main schema can redirect it here.
 	if outer := main.find(fragment); ref.isDynamicAt(v, fragment) && ref.isDynamicAt(outer, fragment) {
 		return c.node(outer, main.draft)
 	}
@@ -201,8 +202,9 @@ func (r *resource) find(fragment string) *jsontree.Value {
 	return v
 }
 
-// metaschema returns a stand-in for a draft's metaschema, which accepts any object or boolean. It
-// returns nil if address is not the URI of a metaschema.
+// metaschema resolves a reference to the metaschema of a JSON Schema draft. Instead of the real
+// metaschema, it returns a schema that accepts any object or boolean. It returns nil if address is
+// not the URI of a metaschema.
 func (c *compiler) metaschema(address string) *node {
 	if _, ok := draftAt(address); !ok {
 		return nil

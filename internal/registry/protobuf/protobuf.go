@@ -123,8 +123,8 @@ func (p *parsed) edited(edit func(*file) error) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// Verify that the text can be parsed again, because the caller may store it. Merging options
-	// may have made it exceed the depth limit.
+	// The caller may store the text, so verify that it can be parsed again. Merging Protobuf
+	// options may have nested them more deeply than the parser allows.
 	_, err = parseText(text, new(schema.Meter))
 	return text, err
 }

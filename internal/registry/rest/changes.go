@@ -36,8 +36,8 @@ func register(c *call) (any, error) {
 }
 
 // registered returns the existing version if the schema is already registered. It returns a zero
-// Match if the request would write a record or fail. It does not log a denied permission, because
-// the caller then tries the write, which logs it.
+// Match if the registration would write a record or fail. The caller then attempts the real
+// registration. A denied permission is not logged here, so that it is not logged twice.
 func registered(d decide.Decider, r decide.Registration) decide.Match {
 	if !d.State.Has(r.Subject, subjects.Live) {
 		return decide.Match{}

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// ownBytes is how much of its body, and of its response, each request may hold in memory
-	// without using the shared budgets.
+	// ownBytes is the memory that every request gets for its body, and again for its response.
+	// Anything more counts against sharedBytes.
 	ownBytes = 32 << 10
 	// sharedBytes is the size of the two shared budgets for data beyond ownBytes: one for all
 	// request bodies, and one for all responses.

@@ -23,8 +23,8 @@ const (
 
 const tenant = "default"
 
-// entry is the decoded meaning of a record key. Registries encode the same entry as different
-// bytes, which compaction treats as different keys.
+// entry is a decoded record key of the schemas topic. Different registry implementations may encode
+// the same entry with different bytes. Compaction treats those encodings as different keys.
 type entry struct {
 	kind    string
 	scope   string

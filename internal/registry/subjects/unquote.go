@@ -33,8 +33,8 @@ func (d *schemaDecoder) cutText(b []byte) bool {
 		return false
 	}
 	after, ok := d.unquote(quoted)
-	// Only this exact suffix proves that the "schema" field belongs to the outermost object, and is
-	// not overridden by a duplicate.
+	// The search above could have matched a "schema" field of a nested object, or one that a later
+	// duplicate overrides. Both are ruled out if only the "deleted" field follows.
 	if !ok || string(after) != `,"deleted":false}` && string(after) != `,"deleted":true}` {
 		return false
 	}

@@ -36,9 +36,9 @@ type lastWritten struct {
 // last batch.
 func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error {
 	fits := last.epoch < 0 || l.epochs.forOffset(last.offset) == last.epoch
-	// If the last batch's leader epoch is unknown, rebuilding the lost epochs can be postponed.
-	// That does not apply with tiered storage, because remote segments are validated against the
-	// log's epochs.
+	// If leader-epoch-checkpoint is lost, and Open has not read the last batch's epoch, the file
+	// can be rebuilt later. A log with tiered storage cannot wait, because it needs the epochs to
+	// validate remote segments.
 	mayWait := last.epoch < 0 && list[len(list)-1].size.Load() > 0 && !l.remote.possible.Load()
 	if fits && (!lost || l.next == list[0].base || mayWait) {
 		return nil
@@ -73,15 +73,16 @@ func (l *Log) epochsOf(list []*segment, end int64) (found []logfile.EpochStart, 
 	return epochsFrom(found, l.start.Load()), nil
 }
 
-// startAfter returns the log start offset, given its checkpointed value and the base offset of the
-// first segment.
+// startAfter returns the log start offset, given the value in log-start-offset-checkpoint and the
+// base offset of the first segment.
 //
-// The checkpoint has no checksum, and a value that is too high would delete records. So the value
-// is compared with leader-epoch-checkpoint, which is updated first when the start offset rises. A
-// value above the start of the first epoch is not trusted.
+// That file has no checksum, and a value that is too high would delete records. So the value is
+// checked against leader-epoch-checkpoint. When the start offset rises, the first epoch is trimmed
+// to it before the offset is checkpointed. A value above the start of the first epoch is therefore
+// rejected.
 //
-// A follower updates leader-epoch-checkpoint with a delay, so a valid value may be rejected there.
-// That is harmless, because the leader sends the start offset again.
+// A follower saves its trimmed epochs with a delay, so it may reject a valid value. That is
+// harmless, because the leader sends the start offset again.
 func (l *Log) startAfter(checkpointed, base int64) int64 {
 	if known := l.epochs.entries(); len(known) > 0 && checkpointed > known[0].Start && checkpointed > base {
 		start := max(known[0].Start, base)
@@ -118,8 +119,8 @@ func (l *Log) compareEpochs() error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	// If the log was truncated or repaired meanwhile, the result is stale. The next call compares
-	// the epochs again.
+	// The comparison above ran without the lock. If the log has been truncated or repaired since,
+	// ignore the mismatch. The next call compares the epochs again.
 	if err := l.usable(); err != nil || l.revision() != seen {
 		return err
 	}

@@ -155,9 +155,9 @@ func (c *epochs) assign(epoch int32, start int64) {
 
 // found records the leader epoch of a batch that log recovery has read.
 //
-// If leader-epoch-checkpoint lists a newer epoch for that offset, the batch wins. This happens if
-// the newer epoch never got any records, and the replica then fetched batches of an older epoch.
-// That drops the newer epoch from memory, but not from the file.
+// If leader-epoch-checkpoint lists a newer epoch for that offset, the batch wins. The file can be
+// stale in this way if the newer epoch never got any records, and the replica then fetched batches
+// of an older epoch. Such a fetch corrects the epochs only in memory.
 func (c *epochs) found(epoch int32, offset int64) {
 	if epoch < 0 {
 		return
@@ -215,10 +215,11 @@ func epochAt(list []logfile.EpochStart, offset int64) int32 {
 	return list[i-1].Epoch
 }
 
-// endOffset answers OffsetForLeaderEpoch. It returns the largest known epoch that is at most epoch,
-// and the offset at which that epoch ends, which is logEnd for the latest epoch. If epoch precedes
-// all known epochs, it returns epoch and the start of the first known epoch. If epoch is newer than
-// all of them, it returns -1, -1.
+// endOffset answers OffsetForLeaderEpoch. The result depends on the requested epoch:
+//   - Newer than all known epochs: -1 and -1.
+//   - The latest known epoch: that epoch and logEnd.
+//   - Older than all known epochs: the requested epoch, and the start of the first known epoch.
+//   - Otherwise: the highest known epoch that is not above it, and the offset where that one ends.
 func (c *epochs) endOffset(epoch int32, logEnd int64) (int32, int64) {
 	list := c.entries()
 	n := len(list)

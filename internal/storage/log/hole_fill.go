@@ -37,9 +37,10 @@ type refill struct {
 	retryAt  time.Time
 }
 
-// patchRetryDelay is the longest wait before missing segments are fetched again, after an attempt
-// has filled the disk. Waiting only for more free bytes would not do: the operator may instead
-// raise a disk quota, or lower the reserved space.
+// patchRetryDelay applies when a follower has filled its disk while refetching missing segments.
+// The follower tries again once there is more free space, but at the latest after this delay. The
+// delay is needed because some remedies do not show as free space: a higher disk quota, or less
+// reserved space.
 const patchRetryDelay = 5 * time.Minute
 
 // patchSyncBytes is the number of bytes between two flushes while missing segments are fetched. It
@@ -61,12 +62,12 @@ func (l *Log) NextMissing() (offset int64, lastEpoch int32, found bool) {
 	return h.From, l.EpochForOffset(h.From - 1), found
 }
 
-// FillHole stores batches that a follower has fetched to replace removed segments. The batches must
-// be complete, and come from a fetch at the offset that NextMissing returned. The leaderEpoch
-// argument is the epoch of the leader that sent them. Batches after the missing range are ignored.
+// FillHole refills a gap in a follower's log, where an operator has removed segment files. The
+// records must be whole batches, fetched from the offset that NextMissing returned. The leaderEpoch
+// argument is the epoch of the leader that sent them. Batches after the gap are ignored.
 //
-// It returns ErrNoFit if the leader's records differ from those that this log had. Other errors are
-// as for AppendFetched.
+// FillHole returns ErrNoFit if the leader's records differ from the removed records. Other errors
+// are as for AppendFetched.
 func (l *Log) FillHole(records []byte, leaderEpoch int32) error {
 	l.structure.Lock()
 	defer l.structure.Unlock()
@@ -100,11 +101,12 @@ func (l *Log) FillHole(records []byte, leaderEpoch int32) error {
 	return err
 }
 
-// postponePatch handles a disk that has filled up while missing segments were fetched from the
-// leader. It discards the fetched records, and delays the next attempt.
+// postponePatch is called if the disk fills up while a follower refetches a gap in its log. It
+// discards the records fetched so far, and delays the next attempt.
 //
-// It does not make room by deleting the old segments that these records would replace. Those may be
-// the last copy, because a restart discards the fetched records too.
+// The fetched records may be meant to replace some local segments next to the gap. Deleting those
+// segments early would make room, but is unsafe: a restart discards the fetched records, so the log
+// would have neither.
 func (l *Log) postponePatch() {
 	patch := l.refill.patch
 	if patch == nil || patch.Size() == 0 {
@@ -130,12 +132,12 @@ func (l *Log) checkRoomForPatch() error {
 	return fmt.Errorf("%w: the removed segments of %s do not fit on its disk; free some space, or move the replica", ErrNoSpace, l.dir)
 }
 
-// rangeToFetch returns the offsets to fetch from the leader next: the first gap in the log, plus
-// the compacted segments that follow it.
+// rangeToFetch returns the offsets that a follower must refetch next: the first gap in its log,
+// plus the compacted segments that follow the gap.
 //
-// These segments must be replaced too. Compaction may have removed tombstones and transaction
-// markers from them, while the leader still has the affected records in the gap. Fetching only the
-// gap would then bring back deleted keys and aborted records.
+// The compacted segments may have lost tombstones and transaction markers. The leader may not have
+// compacted that far, and may send the records that these deleted or aborted. Fetching only the gap
+// would then bring back deleted keys and aborted records.
 func (l *Log) rangeToFetch() (Hole, error) {
 	missing := l.refill.ranges[0]
 	list := *l.segments.Load()
@@ -150,12 +152,13 @@ func (l *Log) rangeToFetch() (Hole, error) {
 	return missing, nil
 }
 
-// batchesFor checks the batches that the leader has sent to fill a gap in the log. It returns how
-// many leading bytes belong in the gap, and whether they fill it completely.
+// batchesFor checks the batches that the leader has sent to fill a gap in this follower's log. It
+// returns how many bytes at the start of records belong in the gap, and whether they fill it
+// completely.
 //
-// An offset and a leader epoch identify a batch. So a fetched batch equals the removed one if this
-// log has recorded the same epoch for its offset. Before the first segment, no epochs are recorded,
-// so a batch's epoch only must not exceed the oldest known epoch.
+// Each batch must have the leader epoch that this log has recorded for its offset. That proves that
+// it is the batch that the log had before. For a gap at the start of the log, no epochs may be
+// recorded. There, any epoch up to the oldest known one is accepted.
 //
 // If the records after the gap diverge from the leader's, the next regular fetch detects that.
 func (l *Log) batchesFor(missing Hole, records []byte, leaderEpoch int32) (bytes int, complete bool, err error) {
@@ -290,10 +293,10 @@ func (l *Log) SkipMissing(leaderStart int64) error {
 	return l.missNothingBelow(leaderStart)
 }
 
-// LeaveMissingToTier stops trying to fetch the missing records below offset, because the remote
-// tier has all records below it. It also deletes the local segments before the missing range, so
-// that the local part stays contiguous. done is false if the log has no hole below offset, or
-// cannot rely on tiered storage.
+// LeaveMissingToTier is for a follower whose log has a gap. The caller has learned that the remote
+// store has all records below offset, so the follower stops refetching them. The local segments
+// before the gap are deleted, so that the local log is contiguous. The result is false if there is
+// no gap below offset, or if the log cannot rely on tiered storage.
 func (l *Log) LeaveMissingToTier(offset int64) (done bool, err error) {
 	l.structure.Lock()
 	defer l.structure.Unlock()
@@ -301,8 +304,8 @@ func (l *Log) LeaveMissingToTier(offset int64) (done bool, err error) {
 	if err := l.checkUsable(); err != nil || !found || offset <= h.From || !l.remote.confirmed.Load() {
 		return false, err
 	}
-	// The log may have several gaps. Handle only the first, because the leader has checked only the
-	// records before that gap for divergence.
+	// The log may have several gaps. Handle only the first. This follower has fetched at the start
+	// of that gap, so only the records before it are known to match the leader's.
 	next := l.refill.ranges[0].To
 	if _, err := l.readSnapshot(next); err != nil || l.StartOffset() > h.From {
 		// The log lacks the producer state or the leader epochs of the records that would be left

@@ -9,9 +9,9 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Maintenance is the view of a log for package logdirs, which owns the log. Its methods checkpoint,
-// compact, scrub, move and abandon the log. They take the log's locks themselves, and never hand
-// out a lock or a segment. A replica needs none of them.
+// Maintenance contains the methods of a Log that only its owner, package logdirs, needs: to
+// checkpoint, compact, scrub, move and abandon the log. The methods do their own locking, and never
+// expose a lock or a segment.
 type Maintenance struct{ *Log }
 
 // Maintenance returns the methods for the owner of the log.
@@ -71,8 +71,8 @@ func (l Maintenance) CheckpointOffset(kind logfile.CheckpointKind) int64 {
 // SaveEpochs brings leader-epoch-checkpoint up to date.
 func (l Maintenance) SaveEpochs() error { return l.epochs.save() }
 
-// AwaitTruncation waits for a running truncation, which may still be setting records aside. It
-// reports whether the log is usable.
+// AwaitTruncation waits for a running truncation, which may still be saving a copy of the records
+// that it removes. It reports whether the log is usable.
 func (l Maintenance) AwaitTruncation() bool { return l.checkUsable() == nil }
 
 // CheckCopy is for a move between log directories. It returns ErrUnexpectedOffset unless the log in
@@ -81,8 +81,9 @@ func (l Maintenance) CheckCopy(future *Log) error {
 	if have, want := future.EndOffset(), l.EndOffset(); have != want {
 		return fmt.Errorf("%w: the copy %s ends at %d and its log at %d, so the log stays", ErrUnexpectedOffset, future.Dir(), have, want)
 	}
-	// With tiered storage, a higher log start offset would make the leader delete remote records,
-	// and a higher local start offset could drop records that were never uploaded.
+	// With tiered storage, the future log must not start later than the current log. A higher log
+	// start offset would make the leader delete remote records. A higher local start offset could
+	// drop records that were never uploaded.
 	if l.remote.possible.Load() && (future.StartOffset() > l.StartOffset() || future.LocalStartOffset() > l.LocalStartOffset()) {
 		return fmt.Errorf("%w: the copy %s starts at %d, locally at %d, and its log at %d and %d, so the log stays", ErrUnexpectedOffset,
 			future.Dir(), future.StartOffset(), future.LocalStartOffset(), l.StartOffset(), l.LocalStartOffset())
@@ -91,11 +92,11 @@ func (l Maintenance) CheckCopy(future *Log) error {
 }
 
 // TakeOver completes a move between log directories. It copies the in-memory state of the old,
-// closed log to l, which has the same records. It must be called before anybody else uses l.
+// closed log to l, the new log. It must be called before anybody else uses l.
 //
-// The compaction progress is deliberately not copied. During the move, a compaction may have
-// removed values from the old log that l still has. If their tombstones counted as compacted in l,
-// they would expire without removing these values.
+// The compaction progress is not copied, so the new log is compacted from its start. It may still
+// contain a value that a tombstone has removed from the old log during the move. If that tombstone
+// counted as already processed, it would expire, and the value would stay forever.
 func (l Maintenance) TakeOver(closed *Log) {
 	l.unconfirmed.Store(closed.unconfirmed.Load())
 	// No other goroutine can reach l yet, so holding the locks of two logs cannot deadlock.

@@ -11,8 +11,9 @@ import (
 // errBadIndex means that an index entry does not match the batch that it points to.
 var errBadIndex = fmt.Errorf("%w: an index entry does not fit the segment", ErrCorrupt)
 
-// readCheck verifies the batches of one read that have not been verified before. It advances in
-// steps, just ahead of the search for the bytes to return, so that the file is read sequentially.
+// readCheck verifies the batches that one read of a segment passes over, unless they were verified
+// before. The read scans the file to find the bytes to return. readCheck stays just ahead of that
+// scan, so that the file is read sequentially.
 type readCheck struct {
 	l *Log
 	s *segment
@@ -71,8 +72,8 @@ func (c *readCheck) begin(trustedTo int64) error {
 	return nil
 }
 
-// finish verifies the remaining batches before the position to, and marks the whole range as
-// trusted.
+// finish verifies the remaining batches up to the given file position. It then marks the range as
+// verified, so that later reads skip the check.
 func (c *readCheck) finish(to int64) error {
 	err := c.upTo(to)
 	if err == nil && c.inspection != nil {

@@ -76,10 +76,10 @@ func (l *Log) load() error {
 	return l.recover(list, lost || l.remote.epochsIncomplete)
 }
 
-// takeNote removes logfile.SetAsideFile, the note that describes a log moved to a -stray directory.
-// The note is present if the log has been restored from there, or if a crash interrupted the move.
-// In the second case the checkpoints may already have dropped the log, so the log start offset is
-// taken from the note.
+// takeNote removes logfile.SetAsideFile from a log that is being opened. That file is written when
+// a log is renamed to a -stray directory. It is still there if the log was brought back, or if a
+// crash prevented the rename. After such a crash the checkpoint files may no longer list the log,
+// so takeNote reads the log start offset from the file first.
 func (l *Log) takeNote(names []fs.DirEntry) error {
 	if !hasFile(names, logfile.SetAsideFile) {
 		return nil
@@ -163,9 +163,12 @@ func isUnfinished(e fs.DirEntry) bool {
 	return false
 }
 
-// finishSwap finishes a deletion of files, or a replacement of segments by the cleaner, that a
-// crash interrupted. It removes files that the cleaner was still writing (.cleaned), and replaces
-// segments with finished ones (.swap). cleanSwap describes the possible states.
+// finishSwap cleans up after a crash during a segment deletion or a compaction:
+//   - It removes the files that were about to be deleted.
+//   - It removes the compacted segments that were still being written (.cleaned).
+//   - It installs the finished compacted segments (.swap) in place of the old segments.
+//
+// cleanSwap describes the states that a crash can leave.
 func (l *Log) finishSwap(names []fs.DirEntry) error {
 	minCleaned := int64(-1)
 	var leftovers, cleaned, swaps, undone []string
@@ -193,12 +196,12 @@ func (l *Log) finishSwap(names []fs.DirEntry) error {
 	if err := l.removeLeftovers(leftovers); err != nil {
 		return err
 	}
-	// Compaction commits its new segments by renaming them from .cleaned to .swap. If a .cleaned
-	// file remains, the commit was interrupted, so discard the .swap files at or above its offset.
-	// There can be several, because Apache Kafka may split a segment.
+	// Compaction commits its new segments by renaming them from .cleaned to .swap. One commit can
+	// rename several segments, because Apache Kafka may split a segment. If a .cleaned file
+	// remains, the commit was interrupted, so discard the .swap files at or above its offset.
 	//
 	// The .swap files must be durably removed before the .cleaned files. Otherwise a crash in
-	// between would make the swap look committed.
+	// between would make the commit look complete.
 	kept := swaps[:0]
 	for _, name := range swaps {
 		if base, _, ok := logfile.ParseSegmentName(name); ok && minCleaned >= 0 && base >= minCleaned {

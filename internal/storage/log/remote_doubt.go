@@ -6,32 +6,34 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// With tiered storage, the local files of a log do not always determine its start offset. The log
-// then reports that, and the caller decides from the catalog of remote segments; see SettleStart.
-// The log keeps its start offset in a small file, the remote note (logfile.RemoteNote).
+// With tiered storage, the local segments do not show where a log starts. So the log keeps its
+// start offset in a small file (logfile.RemoteNote). When the offset may be wrong, the log's user
+// must check it against the list of remote segments, and call SettleStart.
 //
-// The start offset may be too high, which is called "in doubt". There are two causes:
-//   - A release without tiered storage has created the replica. Such a release begins at the
-//     leader's first local record, and writes no note.
+// The start offset may be too high (StartInDoubt) in two cases:
+//   - A release without tiered storage created the replica. It began at the leader's first local
+//     record, and wrote no RemoteNote.
 //   - The log replaces a log that was lost.
 //
-// The note then marks the offset as unconfirmed, so that the doubt survives a restart. Raising the
-// start offset deliberately ends the doubt.
+// The RemoteNote then marks the offset as unconfirmed, so that this is still known after a restart.
+// The mark is cleared when the start offset is raised on purpose.
 //
-// The start offset may also be too low. That can happen if it was taken from the note although
-// Kafka's checkpoint files had a higher one (see remote_rollback.go). The note then preserves the
-// higher value too, because this process overwrites those files.
+// The start offset may be too low (OverruledStart) if it was taken from the RemoteNote, although
+// Kafka's checkpoint files had a higher one; see remote_rollback.go. The higher offset is then
+// saved in the RemoteNote, because the checkpoint files will be overwritten.
 
-// StartInDoubt reports whether the log start offset may be too high, so that the remote tier may
-// have live records below it. While that is so, the caller must not delete remote segments because
-// of the start offset, nor pass it to other replicas.
+// StartInDoubt reports whether the log start offset may be too high, which means that records below
+// it in the remote store may still be needed. While it returns true, the caller must not delete
+// remote segments for being below the start offset, and must not send that offset to other
+// replicas.
 func (l *Log) StartInDoubt() bool {
 	return l.remote.doubted.Load() && (l.StartOffset() > 0 || l.EndOffset() == 0)
 }
 
-// OverruledStart returns a higher log start offset that may be the correct one, or 0. That offset
-// was in Kafka's checkpoint files, but the log was opened with the lower offset from its
-// logfile.RemoteNote. The result is 0 once SettleStart has decided between the two.
+// OverruledStart is for a log whose files disagreed about the log start offset when it was opened.
+// The log uses the lower offset, from its logfile.RemoteNote. OverruledStart returns the higher
+// offset, from Kafka's checkpoint files. It returns 0 if the files agreed, or once SettleStart has
+// decided between them.
 func (l *Log) OverruledStart() int64 {
 	start := min(l.remote.overruled.Load(), l.LocalStartOffset())
 	if start <= l.StartOffset() {
@@ -40,10 +42,9 @@ func (l *Log) OverruledStart() int64 {
 	return start
 }
 
-// doubtLoadedStart flags the start offset of a newly opened log as possibly too high, which keeps
-// the remote segments below it from being deleted. The flag is not set if the log's file of tiered
-// storage state (logfile.RemoteNote) confirms the offset. SetConfig clears the flag if the topic
-// has no tiered storage.
+// doubtLoadedStart flags the start offset of a newly opened log as possibly too high, unless the
+// log's logfile.RemoteNote file confirms the offset. While the flag is set, remote segments below
+// the start offset are not deleted. SetConfig clears the flag if the topic has no tiered storage.
 func (l *Log) doubtLoadedStart() {
 	hasNote := l.remote.noted != nil
 	l.remote.doubted.Store(l.o.Tiered && !l.remote.confirmed.Load() && (hasNote || l.StartOffset() > 0))
@@ -103,9 +104,10 @@ func (l *Log) SettleStart(examined, start int64, earlier []logfile.EpochStart) e
 	return l.confirmStart()
 }
 
-// lowerStart lowers the log start offset. It first stores the leader epochs of the offsets that the
-// log gains. The caller saves the new start offset afterwards. After a crash in between, the start
-// offset is still unconfirmed, and is checked against the remote tier again. mu is held.
+// lowerStart lowers the log start offset in memory, so that the log includes earlier records from
+// the remote store. It first writes the leader epochs of those records to disk. The caller holds
+// mu, and must save the new start offset afterwards. A crash in between is harmless, because the
+// next start checks the offset against the remote store again.
 func (l *Log) lowerStart(start int64, earlier []logfile.EpochStart) error {
 	var epochs []logfile.EpochStart
 	for _, e := range earlier {

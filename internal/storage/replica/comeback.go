@@ -13,9 +13,9 @@ func (m *Manager) comebackOf(p *Partition) *metadata.Comeback {
 	return nil
 }
 
-// namesFor returns the log names that must be locked while the metadata change s is applied. If a
-// topic is restored from the trash under a new name, its former name is included, so that the
-// change waits until the log has been moved away from that name.
+// namesFor returns the partition names to lock while the metadata change s is applied. If s
+// restores a deleted topic under a new name, the result includes the former name. The restore then
+// waits until the deletion has finished moving the log to the trash.
 func (m *Manager) namesFor(s *step) []ident.TopicPartition {
 	names := []ident.TopicPartition{s.p.name()}
 	if s.to.Comeback == nil || s.p.log.Load() != nil {

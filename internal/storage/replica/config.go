@@ -22,9 +22,9 @@ func (m *Manager) configure(jobs *round, delta *metadata.Delta, image *metadata.
 	}
 }
 
-// Reconfigure updates the configuration of every topic after the broker's own defaults have
-// changed. The caller first publishes the image that has changed them. Otherwise a topic would get
-// the new defaults without the overrides of that image.
+// Reconfigure updates the configuration of every topic after the broker's defaults have changed.
+// The caller must first publish the metadata image that contains the change. Otherwise a topic
+// would combine the new defaults with its outdated overrides.
 func (m *Manager) Reconfigure() {
 	m.publishing.Lock()
 	defer m.publishing.Unlock()
@@ -36,9 +36,9 @@ func (m *Manager) Reconfigure() {
 	m.workers.run(jobs, m.o.DiskTimeout)
 }
 
-// readConfig computes a topic's configuration from the broker's defaults and the topic's overrides.
-// It must not be queued behind disk I/O. The defaults always come from the newest metadata, so a
-// delayed call would combine them with outdated overrides.
+// readConfig computes a topic's configuration from the broker's current defaults and the topic's
+// overrides in image. The caller must not delay the call, for example behind disk I/O. The image
+// could be outdated by then, and its overrides would be combined with newer defaults.
 func (m *Manager) readConfig(t *topic, image *metadata.Image) {
 	overrides := image.Config(metadata.TopicConfig, t.name)
 	c, err := m.o.TopicConfig(t.name, overrides)
@@ -59,8 +59,9 @@ func (m *Manager) readConfig(t *topic, image *metadata.Image) {
 	t.config = &c
 }
 
-// setConfig applies a topic's configuration to its replicas. It normally does so at once, even on a
-// hung disk, so that retention does not resume with the old settings when the disk recovers.
+// setConfig applies a topic's configuration to its replicas. Most changes take effect at once,
+// without waiting for the disk. If they had to wait for a hung disk, retention could run with the
+// old settings when the disk recovers.
 //
 // Turning tiered storage on or off needs disk I/O, so such a change is queued. Later changes queue
 // behind it.
@@ -100,8 +101,8 @@ func (p *Partition) pauseRetention() {
 func (m *Manager) configChanged(p *Partition) {
 	p.noteTiered()
 	m.watchAgain(p) // a lower min.insync.replicas may commit records
-	// Wake the waiting fetches, because their result may have changed. Disabling tiered storage
-	// moves the log start offset, and reads fail while a topic is being restored.
+	// Wake the waiting fetches, because the new settings may change their result. For example,
+	// disabling tiered storage moves the log start offset.
 	p.wakeAll()
 }
 

@@ -21,8 +21,8 @@ var errLogLostInSwitch = errors.New("the old log is closed, and its copy is not 
 // copied.
 var errMoveEnded = errors.New("the move has ended")
 
-// finishMove replaces the log with the future log, if that is complete. done says that the move has
-// ended, with or without success.
+// finishMove replaces the log with the future log, if the future log has caught up. It returns true
+// if the move between log directories has ended, with or without success.
 func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	moved, err := m.switchLogs(p, l)
 	if p.placedEarly.Swap(false) && moved == nil && !errors.Is(err, errLogLostInSwitch) {
@@ -39,9 +39,9 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	case moved == nil:
 		return false, err
 	}
-	// Tell the controller the replica's new directory. The exception is a replica that lost its log
-	// and is fetching it again: the metadata must keep showing the loss until a leader has answered
-	// a fetch. noteAnswer reports the directory then.
+	// Tell the controller the replica's new directory. But if the replica has lost its log, the
+	// metadata must keep showing it as lost until a leader has answered one of its fetches. In that
+	// case noteAnswer reports the directory later.
 	if m.o.AssignDirs != nil && p.refill.Load() != refillUnanswered {
 		m.placements.report(p.key(), m.o.Dirs.DirOf(moved))
 	}
@@ -49,10 +49,12 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	return true, nil
 }
 
-// reportStuckSwitch handles a disk that hangs in the last step of a move between log directories,
-// while the future log on that disk replaces the old log. It tells the controller that the replica
-// is already in the hung directory, so that the controller elects another leader. If the broker
-// then crashes, it still restarts with the old log, unless that was already renamed for deletion.
+// reportStuckSwitch handles a move between log directories whose target disk hangs while the future
+// log is replacing the old log. It tells the controller that the replica is already on the hung
+// disk, so that the controller elects another leader.
+//
+// The early report is safe in a crash. The broker restarts with the old log, unless the move had
+// already renamed the old log for deletion.
 func (m *Manager) reportStuckSwitch(p *Partition) {
 	target, mp := p.switchingTo.Load(), m.metadataOf(p)
 	if target == nil || !target.watchdog.Hung() || mp == nil || m.o.AssignDirs == nil {
@@ -66,8 +68,8 @@ func (m *Manager) reportStuckSwitch(p *Partition) {
 
 // loseLog takes a replica offline, unless it has been removed or has got another log meanwhile.
 func (m *Manager) loseLog(p *Partition, l *log.Log, why error) {
-	// A role change reads the replica's log several times, so the log must not be taken away during
-	// one.
+	// Lock out changes between leader and follower. They load p.log several times, so the log must
+	// not disappear halfway through.
 	defer m.lockReplica(p)()
 	if p.log.Load() == l && !p.role.Load().gone {
 		p.noteOffline(why)
@@ -79,8 +81,8 @@ func (m *Manager) loseLog(p *Partition, l *log.Log, why error) {
 // is not possible yet.
 func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	if !p.futureMu.TryLock() {
-		// Another goroutine is changing the move. Try again later instead of waiting, because that
-		// goroutine may be stuck on a disk that this switch does not need.
+		// Another goroutine is working on the future log. Try again later instead of waiting,
+		// because that goroutine may be stuck on an unrelated disk.
 		return nil, nil
 	}
 	defer p.futureMu.Unlock()
@@ -97,10 +99,10 @@ func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	}
 	p.switchingTo.Store(m.diskWith(m.o.Dirs.DirOf(f)))
 	defer p.switchingTo.Store(nil)
-	// Compare the old log and the future log again, now that appends, truncations and DeleteRecords
-	// are blocked. The caller compared them without a lock, and a record that was acknowledged
-	// since then would be lost with the old log. If the future log is behind, give up for now. The
-	// rest is then copied without the lock, so that clients never wait for copying.
+	// Check again that the future log has caught up, now that appends, truncations and
+	// DeleteRecords are blocked. The caller checked without a lock, and the switch would lose any
+	// record appended since. If the future log is behind, return and let it catch up without the
+	// lock, so that clients never wait for copying.
 	if err := alignFuture(l, f); err != nil || f.EndOffset() != l.EndOffset() {
 		return nil, err
 	}
@@ -121,9 +123,10 @@ func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	return moved, nil
 }
 
-// restartFollower restarts fetching on the fetcher of the replica's current disk, so that the
-// leader receives a fresh position. It installs a new follower value, so that the old fetcher
-// cannot append a late response. roleMu is held for writing.
+// restartFollower restarts a follower's fetching, for example after its log has moved to another
+// directory. The fetcher for the replica's current disk takes over, and sends the leader a fresh
+// fetch position. The follower object is replaced, so that a late response to an earlier fetch is
+// not appended. roleMu is held for writing.
 func (m *Manager) restartFollower(p *Partition, old *role) {
 	next := *old
 	next.follower = &follower{
@@ -138,10 +141,10 @@ func (m *Manager) restartFollower(p *Partition, old *role) {
 	m.startFetching(next.follower)
 }
 
-// switchTo makes the leader use the log that was moved to another directory. Followers kept
-// fetching meanwhile, so the old log's high watermark may have advanced. The new log takes over
-// that value, because the high watermark must never go back. Holding ld.mu keeps it from advancing
-// again.
+// switchTo makes the leader use the log that was moved to another directory. Follower fetches may
+// have advanced the old log's high watermark during the switch. The new log takes over that value,
+// so that the high watermark never goes back. Holding ld.mu blocks further advances until the new
+// log is in place.
 func (ld *leader) switchTo(moved *log.Log) {
 	ld.mu.Lock()
 	defer ld.mu.Unlock()
@@ -149,9 +152,10 @@ func (ld *leader) switchTo(moved *log.Log) {
 	ld.log.Store(moved)
 }
 
-// awaitSwitch reports whether a request that failed with err should be repeated once, because the
-// log was closed. If a move between directories has closed it, awaitSwitch waits until the replica
-// has its new log. Otherwise the repeated request fails again.
+// awaitSwitch reports whether err says that the log is closed, in which case the caller should
+// retry its request once. A move between log directories closes the log briefly, so awaitSwitch
+// first waits until the new log is in place. If the log was closed for another reason, the retry
+// just fails again.
 func (p *Partition) awaitSwitch(err error) (repeat bool) {
 	if !errors.Is(err, log.ErrClosed) {
 		return false

@@ -59,9 +59,9 @@ func (w *Writer) listGenerations(ctx context.Context) (map[int32]series, error) 
 	return all[cluster], err
 }
 
-// resume loads the latest backup file that this broker wrote before its restart. The next backup
-// overwrites that file. So resume also stores it as a numbered version if no such version exists,
-// as after an upgrade.
+// resume loads the latest backup file that this broker wrote before its restart. Normally the store
+// has a numbered copy of that file, as part of the backup history. If the copy is missing, as after
+// an upgrade, resume writes it before the next backup overwrites the file.
 func (w *Writer) resume(ctx context.Context, key string) error {
 	if w.key == key {
 		return nil
@@ -92,9 +92,9 @@ func (w *Writer) resume(ctx context.Context, key string) error {
 	return err
 }
 
-// recordLoss checks whether the partitions that this broker has begun to lead lack data that the
-// backup knows of. If so, it records the loss in the remote store, so that the backup from before
-// the loss is kept.
+// recordLoss detects that the cluster has lost data. When this broker begins to lead a partition,
+// recordLoss compares the partition with the backup. If data is missing, it records the loss in the
+// remote store, so that the last backup before the loss is kept.
 func (w *Writer) recordLoss(ctx context.Context, observed *Observation) error {
 	led := observed.leaderships()
 	// The first call always compares the broker's state with the backup, because even a broker that
@@ -142,9 +142,9 @@ func (w *Writer) readOthers(ctx context.Context) ([]*File, error) {
 }
 
 func (w *Writer) putLoss(ctx context.Context, loss *Loss, others []*File) error {
-	// The backup files of the other brokers still contain the state from before the data loss. A
-	// broker of an older release (Generation is 0) will overwrite its file without keeping a
-	// version. So store a version on its behalf.
+	// The backup files of the other brokers still show the state before the data loss, and must be
+	// preserved. Brokers normally keep numbered copies of their files, but those of older releases
+	// (Generation is 0) do not. Store the copy for them.
 	for _, f := range others {
 		if f.Generation != 0 {
 			continue
@@ -217,8 +217,9 @@ func (w *Writer) thin(ctx context.Context) error {
 	}
 	own := all[w.o.Broker]
 	// Delete nothing unless the store's listing ends with the backup that this broker wrote last.
-	// Backups refer to separate objects that contain the registry's schemas. If the listing lacked
-	// the newest backup, its schema object could look unused and be deleted.
+	// The registry's schemas are stored in separate objects, which are deleted once no listed
+	// backup refers to them. With a stale listing, the schemas of the newest backup could be
+	// deleted.
 	if own.lastNumber() != w.number {
 		w.number = max(w.number, own.lastNumber())
 		w.fingerprint = ""

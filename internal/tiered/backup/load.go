@@ -19,8 +19,8 @@ import (
 const (
 	namePrefix = "broker-"
 	nameSuffix = ".json.gz"
-	// readTries is how often an object is read before it counts as damaged: the store may have
-	// returned wrong bytes.
+	// readTries is how many times an object is read before it counts as damaged. A single read may
+	// return wrong bytes for an intact object.
 	readTries = 3
 )
 
@@ -69,9 +69,9 @@ func Load(ctx context.Context, store objstore.Store, prefix string) ([]*Cluster,
 			return nil, err
 		}
 	}
-	// Only now list the older backup files and the Loss objects, each of which records a data loss.
-	// A broker stores a Loss before the first backup file that lacks the lost data. So this order
-	// finds every Loss that affects the files read above.
+	// List the older backup files and the records of data losses only after reading the latest
+	// backups. A broker records a loss before it writes a backup that lacks the lost data. So this
+	// listing includes every loss that affects the backups read above.
 	listed, err := listGenerations(ctx, store, prefix, "")
 	if err != nil {
 		return nil, err
@@ -92,9 +92,9 @@ func Load(ctx context.Context, store objstore.Store, prefix string) ([]*Cluster,
 	return clusters, nil
 }
 
-// addSeries reads into c the data losses that a broker has recorded in the remote store. If the
-// broker's latest backup file is damaged or missing, it also reads the newest readable older
-// version of that file.
+// addSeries adds to c what one broker has saved in the remote store besides its latest backup file:
+//   - its records of incidents in which the cluster lost data
+//   - if the latest backup file is damaged or missing, the newest readable older version
 func (c *Cluster) addSeries(ctx context.Context, store objstore.Store, prefix string, broker int32) error {
 	for _, g := range c.series[broker].losses {
 		loss, err := readChecked(ctx, store, prefix, g, decodeLoss)

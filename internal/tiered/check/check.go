@@ -280,9 +280,9 @@ func (c *Check) examine(ctx context.Context, s tiered.Segment) (f finding, err e
 	return f, nil
 }
 
-// missingKeys reads one byte of each object, and returns the missing keys. It is used where the
-// listing is not enough: for archived objects, and for keys that custom metadata places outside the
-// prefix.
+// missingKeys returns the keys that have no object in the store, by trying to read one byte of
+// each. It is for objects that a listing of the prefix cannot vouch for: archived objects, and
+// objects that are stored outside the prefix.
 func (c *Check) missingKeys(ctx context.Context, keys []string) (missing []string, err error) {
 	for _, key := range keys {
 		err := inventory.Retry(ctx, func() error {

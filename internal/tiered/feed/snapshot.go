@@ -47,9 +47,9 @@ const (
 	saveAfterRecords = 1000
 )
 
-// worthSaving reports whether a snapshot is due. A snapshot lists every remote segment, so it waits
-// until there is at least one new record per ten segments. This keeps the cost per record constant,
-// and still bounds the replay after a crash. The caller holds mu.
+// worthSaving reports whether a snapshot is due. The cost of a snapshot grows with the number of
+// remote segments. So at least one new record per ten segments is required, which keeps the cost
+// per record constant. The caller holds mu.
 func (f *Feed) worthSaving() bool {
 	return f.unsaved >= saveAfterRecords && f.unsaved >= f.segments()/10 && !f.catchingUp()
 }
@@ -76,8 +76,8 @@ func (f *Feed) saveWhenDue() {
 	}
 }
 
-// saveAtClose writes a final snapshot, unless the snapshot is large and would save the next start
-// only a few records.
+// saveAtClose writes a final snapshot at shutdown. It skips the write if there are few new records
+// relative to the snapshot's size, because the next start can replay those cheaply.
 func (f *Feed) saveAtClose() {
 	f.mu.Lock()
 	due := f.unsaved > f.segments()/100

@@ -27,11 +27,11 @@ func copiesOf(view catalog.View, lineage catalog.Lineage, from, end int64) iter.
 	}
 }
 
-// useAnyCopy passes a remote segment to the use callback. It starts with the finished argument, a
-// segment that is recorded as fully uploaded. If that segment is missing or damaged at offset, it
-// tries the other uploads of the same records.
+// useAnyCopy reads records that may have been uploaded to the remote store more than once. It first
+// passes the segment that is recorded as fully uploaded to the callback. If that segment is missing
+// or damaged at offset, it tries the other uploads.
 //
-// If one of those has already failed and is waiting for a retry, it is skipped. Otherwise, if all
+// It does not wait for the retry of a download that has already shown a segment to be lost. If all
 // uploads were lost, the read would wait for each in turn and never fail.
 func (r *Reader) useAnyCopy(finished tiered.Segment, offset int64, others iter.Seq[tiered.Segment],
 	use func(tiered.Segment) (log.Pending, error)) (log.Pending, error) {
@@ -50,11 +50,11 @@ func (r *Reader) useAnyCopy(finished tiered.Segment, offset int64, others iter.S
 	return pending, err
 }
 
-// seemsLost reports whether a read shows that a segment is missing from the remote store, or is
-// damaged there. The pending and err arguments are the results of that read.
+// seemsLost reports whether a segment appears to be missing or damaged in the remote store. The
+// pending and err arguments are the results of an attempt to read it.
 //
-// If the read is still waiting, seemsLost checks the earlier failures to read the segment. It
-// ignores damage in parts that this read does not need.
+// If that read is still pending, seemsLost judges by the errors of earlier reads of the segment. It
+// ignores damage outside the bytes that the pending read needs.
 func (r *Reader) seemsLost(described tiered.Segment, offset int64, pending log.Pending, err error) bool {
 	if pending == nil {
 		return layout.IsLost(err)

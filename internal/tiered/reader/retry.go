@@ -17,9 +17,9 @@ const (
 	// attemptPause is the pause before the second attempt. It doubles for the third.
 	attemptPause = 50 * time.Millisecond
 
-	// The first attempt times out if it makes no progress for stallTime per request, plus the
-	// transfer time at slowestBytesPerSecond. The timeout doubles for the next attempts, so that a
-	// very slow store can still be read.
+	// These give the timeout of the first attempt at a remote read: stallTime for each request,
+	// plus the time to transfer the bytes at slowestBytesPerSecond. Progress restarts the timeout.
+	// It doubles for the next attempts, so that a very slow store can still be read.
 	stallTime             = 15 * time.Second
 	slowestBytesPerSecond = 128 << 10
 
@@ -99,9 +99,9 @@ func (f failure) again(err error, now time.Time) failure {
 	return failure{err: err, count: f.count + 1, until: now.Add(backoff.Doubled(minBackoff, maxBackoff, f.count))}
 }
 
-// badRead counts the downloads in which the batch at one offset was damaged. The read is retried
-// until the count reaches the attempts constant, and then fails. Reads of other offsets are
-// unaffected, because their batches may be intact.
+// badRead counts how many times the batch at one offset was downloaded and found damaged. After a
+// few downloads, reads of that offset fail. Reads of other offsets in the segment go on, because
+// their batches may be intact.
 type badRead struct {
 	times int
 	failure

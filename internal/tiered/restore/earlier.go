@@ -54,11 +54,12 @@ func (r *restorer) isLater(saved *backup.SavedSchemas) bool {
 	return !r.At.IsZero() && saved.Copy != nil && saved.Copy.At.UnixMilli() > r.At.UnixMilli()
 }
 
-// withoutLaterTopics removes the topics that were created after Options.At, the time to restore.
+// withoutLaterTopics removes the topics that were created after Options.At, the point in time that
+// is being restored.
 //
-// A topic may have existed then and still be missing from the backup of that time, because older
-// releases and Apache Kafka keep no history of backups. So such a topic is kept if it has a remote
-// segment from before that time.
+// A topic counts as old enough if it is in the backup of that time, or if it has a remote segment
+// from before that time. The backup alone may miss topics, because older releases and Apache Kafka
+// keep no history of backups.
 func (r *restorer) withoutLaterTopics(ctx context.Context, plan *Plan, all []*candidate) ([]*candidate, error) {
 	unsaved := slices.DeleteFunc(slices.Clone(all), func(c *candidate) bool { return c.saved != nil })
 	err := r.readManifests(ctx, unsaved)
@@ -96,9 +97,10 @@ func (r *restorer) hasEarlierSegment(c *candidate) bool {
 	return false
 }
 
-// keepingAll returns the description of a topic for a restore to the given time, when only a later
-// backup has the topic. It makes retention unlimited, and ignores a deletion of the topic after
-// that time. Either may be the mistake that the restore is meant to undo.
+// keepingAll adapts a topic's description from a later backup for a restore to the given time. It
+// is used if the backup of that time lacks the topic. The user may be undoing a deletion or too
+// short a retention. So keepingAll ignores a later deletion of the topic, and makes retention
+// unlimited.
 func keepingAll(later *backup.Saved, at time.Time) *backup.Saved {
 	saved := &backup.Saved{Topic: later.Topic, Defaults: later.Defaults, GroupSettings: later.GroupSettings}
 	saved.Settings = map[string]string{}
@@ -114,9 +116,10 @@ func keepingAll(later *backup.Saved, at time.Time) *backup.Saved {
 // segmentsAt selects the remote segments for restoring a partition to the given time. The saved
 // argument is the backup of the log at that time, or nil. The results are:
 //   - earlier: the segments that had been uploaded by then.
-//   - continuing: later segments that follow them without a gap or a truncation. Without these, a
-//     healthy partition would lose records just because another partition must be restored to an
-//     earlier time.
+//   - continuing: later segments that follow them without a gap or a truncation.
+//
+// The later segments are included because one time applies to all partitions. A healthy partition
+// should not lose records just because another partition needs an earlier time.
 func segmentsAt(all []tiered.Segment, at time.Time, saved *backup.Log) (earlier, continuing []tiered.Segment) {
 	var later []tiered.Segment
 	for _, s := range slices.SortedStableFunc(slices.Values(all), resume.CompareNewest) {
@@ -178,8 +181,8 @@ func continues(s tiered.Segment, last *tiered.Segment, saved *backup.Log) bool {
 		return false
 	}
 	if last == nil {
-		// There is no previous segment. Retention may have deleted all that existed at the time to
-		// restore.
+		// s is the first segment, and may start at any offset. Retention may have deleted all
+		// segments that existed at the time being restored.
 		return true
 	}
 	// Segments of different brokers may overlap, because replicas roll at different offsets. The
@@ -189,8 +192,9 @@ func continues(s tiered.Segment, last *tiered.Segment, saved *backup.Log) bool {
 		!replaces(s, last.Last+1, resume.LastEpoch(*last))
 }
 
-// replaces reports whether segment s shows that a later leader has overwritten records below the
-// given end offset. That is so if a leader epoch newer than the given one starts below that offset.
+// replaces reports whether segment s has a leader epoch that is newer than the given epoch, and
+// that starts below the given end offset. If so, a later leader has overwritten some of the records
+// below that offset.
 func replaces(s tiered.Segment, end int64, epoch int32) bool {
 	return slices.ContainsFunc(s.Epochs, func(e logfile.EpochStart) bool { return e.Epoch > epoch && e.Start < end })
 }
@@ -198,9 +202,10 @@ func replaces(s tiered.Segment, end int64, epoch int32) bool {
 // segmentsOfTime returns the remote segments from which a partition is restored as it was at
 // Options.At.
 //
-// A restored log takes its start offset from the leader epochs stored with its last segment. If
-// that segment was uploaded after a mistaken DeleteRecords, it would hide the deleted records
-// again, even if their objects were recovered. So the result ends before the first such segment.
+// The user may be undoing a mistaken DeleteRecords. Segments that were uploaded after that request
+// carry the raised log start offset in their leader epochs. A restored log takes its start offset
+// from its last segment, so such a segment would hide the records again. These segments are left
+// out.
 func (r *restorer) segmentsOfTime(ctx context.Context, source partitionSource) (segments []tiered.Segment, err error) {
 	earlier, continuing := segmentsAt(source.segments, r.At, source.saved)
 	hidesEarlier := func(last tiered.Segment) bool {

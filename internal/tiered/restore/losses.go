@@ -53,8 +53,9 @@ func (d *damage) String() string {
 	return strings.Join(parts, " and ")
 }
 
-// checkLosses requires the user to choose a time if the store contains the states both before and
-// after a data loss of the old cluster. Only the user knows which state the applications need.
+// checkLosses handles the restore of a cluster that once lost data and then kept running. The
+// remote store then has two states, from before and from after the loss. checkLosses makes the user
+// choose, because only the user knows which state the applications need.
 func (r *restorer) checkLosses(plan *Plan, due []*candidate) {
 	all := damages{}
 	for i, c := range due {

@@ -26,9 +26,9 @@ func (h *history) state() *subjects.State {
 // usedIDs returns, for each registry context, the highest schema id that the given clusters may
 // have assigned.
 //
-// A cluster may have assigned up to schemaIDMargin ids that no backup shows. That margin is added
-// once per cluster, because each cluster may have been restored from the same backup, and have
-// written no schemas to the store since.
+// A cluster may have assigned up to schemaIDMargin ids that no backup shows. The margin is added
+// once per cluster. The clusters may have been restored from the same backup one after another,
+// each skipping the margins of its predecessors, without ever backing up a schema.
 func usedIDs(sources []schemasSource, clusters []*backup.Cluster) map[string]int32 {
 	if len(sources) == 0 && len(clusters) > 0 && !slices.ContainsFunc(clusters, mayHaveGivenIDs) {
 		return nil

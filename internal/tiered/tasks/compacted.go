@@ -40,9 +40,11 @@ func (t *Tasks) closeGap(ctx context.Context, p *partition, l *log.Log, f facts,
 		copied, f.lineage.EpochAt(copied))
 }
 
-// adoptEpochs repairs an apparent gap between remote segments, at offsets whose records compaction
-// has removed. Replicas may assign different leader epochs to such offsets. A segment that another
-// replica uploaded then does not seem to cover them.
+// adoptEpochs closes an apparent gap between the remote segments of a compacted topic.
+//
+// A replica uses a remote segment only where the segment's leader epochs match its own. But where
+// compaction has removed all records, two replicas may assign different epochs to the same offsets.
+// If the other replica uploaded the segment, this replica sees a gap there.
 //
 // adoptEpochs makes the local log use the epochs of the remote segment that holds the next record.
 // The gap cannot just be ignored, because this replica must serve reads of these offsets when it

@@ -33,8 +33,8 @@ func copyIsDue(f facts, next log.SealedSegment, newerBytes int64) bool {
 	lagMs := orLocalRetention(settings.CopyLagMs, settings.LocalRetentionMs)
 	lagBytes := orLocalRetention(settings.CopyLagBytes, settings.LocalRetentionBytes)
 	ageMs := f.nowMs - next.MaxTimestamp
-	// A timestamp in the future says nothing about the age, and must not hold up the segments after
-	// it.
+	// A segment with a timestamp in the future counts as old enough. Segments are uploaded in
+	// order, so it would otherwise hold up all later segments.
 	oldEnough := lagMs >= 0 && (ageMs >= lagMs || ageMs < 0)
 	return oldEnough || lagBytes >= 0 && newerBytes >= lagBytes
 }

@@ -17,12 +17,12 @@ import (
 //  2. It uploads the records of each bad segment again.
 //  3. It deletes the bad segment, which readers would otherwise still select.
 //
-// To a broker that is configured with the wrong store, all segments look missing. The check that
-// the cluster owns the bucket prefix keeps such a broker from replacing them.
+// To a broker that is configured with the wrong store, all segments look missing. That broker
+// replaces nothing, because a broker first checks that its cluster owns the bucket prefix.
 //
-// A segment may look bad although it is intact. So it is deleted only if its replacements were
-// finished later than it was. Two brokers that both believe they are the leader therefore cannot
-// delete each other's uploads.
+// An intact segment can look bad by mistake, and two brokers can both believe that they lead. They
+// must not delete each other's uploads. So a segment is deleted only in favor of uploads that
+// finished after it.
 
 // renewal is the state of one repair pass over a partition's remote segments. The pass checks each
 // remote segment whose records are still on the local disk, and uploads it again if it is missing
@@ -38,8 +38,9 @@ func (t *Tasks) noteLost(p *partition, l *log.Log, f facts, s tiered.Segment, ca
 	if !f.role.Leads {
 		return cause
 	}
-	// Schedule a check of all remote segments. If s cannot be uploaded again, every retry ends up
-	// here, so do that only the first time.
+	// Schedule a pass that checks all remote segments and uploads the lost ones again. If s cannot
+	// be repaired, it will be reported again and again, so schedule the pass only for the first
+	// report.
 	if canRenew(l, f, s) || p.lastLost != s.ID {
 		p.renewalDue.Store(true)
 		t.copies.add(p.id)
@@ -55,9 +56,10 @@ func (t *Tasks) noteLost(p *partition, l *log.Log, f facts, s tiered.Segment, ca
 // still needs must be in sealed local segments.
 func canRenew(l *log.Log, f facts, s tiered.Segment) bool {
 	last, _ := l.FirstSealedSegments(f.lineage.ValidEnd(s)-1, 1)
-	// Do not replace s if the remote segments have a gap. Replacing s records its deletion, and a
-	// gap before a deleted segment can look intentional. startAfterDeletions could then raise the
-	// log start offset past the gap.
+	// Do not replace s if some offsets are missing between the remote segments. Replacing s records
+	// it as deleted. A gap that is followed by a deleted segment looks as if the start of the log
+	// was deleted on purpose. startAfterDeletions could then raise the log start offset past the
+	// gap.
 	hasGap := !firstGap(f, f.lineage.Start).isEmpty()
 	return !hasGap && hasRecordsOfLog(f, s) && max(s.First, f.lineage.Start) >= f.localStart && len(last) > 0 && last[0].End <= f.stable
 }
@@ -87,9 +89,9 @@ func (t *Tasks) renewNext(ctx context.Context, p *partition, l *log.Log, f facts
 	return true, err
 }
 
-// renew performs one step in replacing a missing or damaged remote segment. It uploads the next
-// local segment that contains some of its records. Once all its records are uploaded again, it
-// deletes the old remote segment.
+// renew performs one step in replacing a remote segment that is missing or damaged. Each call
+// uploads one local segment that overlaps the lost segment. Once the uploads cover all lost
+// records, renew deletes the lost segment.
 func (t *Tasks) renew(ctx context.Context, p *partition, l *log.Log, f facts, lost tiered.Segment, cause error) error {
 	end, err := t.renewedEnd(ctx, p.copier.renewal, f, lost)
 	if err != nil {
@@ -103,8 +105,8 @@ func (t *Tasks) renew(ctx context.Context, p *partition, l *log.Log, f facts, lo
 		return t.tryCopy(ctx, p, l, f, next[0])
 	}
 	// Make sure that this broker still leads before it deletes the old remote segment. A new leader
-	// may have seen the replacement as an unfinished upload, and be about to delete it. Then both
-	// would be gone. See withoutRenewals.
+	// may mistake the replacement segment for an unfinished upload, and delete it. The store would
+	// then have neither segment. See withoutRenewals.
 	if err := t.awaitMetadata(ctx); err != nil || p.currentReplica().Role() != f.role {
 		return err
 	}

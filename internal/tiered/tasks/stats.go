@@ -36,8 +36,8 @@ type PartitionStats struct {
 	// even if their upload is not due yet. They are zero if uploads are disabled.
 	CopyLagSegments int
 	CopyLagBytes    int64
-	// CopyDueSince is the time since which there has always been a segment waiting for upload. It
-	// is zero if none is waiting.
+	// CopyDueSince is when the current backlog of uploads began. It is zero if no segment is
+	// waiting for upload.
 	CopyDueSince time.Time
 
 	DeleteLagSegments int
@@ -47,8 +47,9 @@ type PartitionStats struct {
 	RemoteBytes    int64         // size of the remote segments, without unfinished uploads
 	PlanTime       time.Duration // duration of the last computation of sizes and deletions
 
-	// The size of the whole log and of its local part, in percent of their limits; 0 without a
-	// limit.
+	// RetentionPercent is the size of the whole log as a percentage of retention.bytes.
+	// LocalRetentionPercent is the local size as a percentage of local.retention.bytes. Each is 0
+	// if there is no limit.
 	RetentionPercent, LocalRetentionPercent int64
 }
 

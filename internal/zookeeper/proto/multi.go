@@ -42,8 +42,9 @@ func (d *Decoder) multi(op Op) *MultiRequest {
 	return m
 }
 
-// normalizeType sets the type of a create inside a multi as ZooKeeper's Op.Create does. The mode
-// determines the operation, regardless of the header. Unknown flags make the whole multi malformed.
+// normalizeType sets r.Type for a create operation inside a multi request. As in ZooKeeper's
+// Op.Create, the create mode in r.Flags takes precedence over the type in the operation's header.
+// An unknown mode makes the whole request malformed.
 func (r *CreateRequest) normalizeType(d *Decoder) {
 	switch r.Flags {
 	case ModePersistent, ModeEphemeral, ModePersistentSequential, ModeEphemeralSequential:

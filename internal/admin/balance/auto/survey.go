@@ -45,12 +45,12 @@ func (w *worker) takeSurvey(image *metadata.Image) {
 	w.surveyed = time.Now()
 }
 
-// leftovers detects state that balancing runs have left behind in the cluster-wide broker config.
-// It returns the names of these settings, followed by the ids of the running brokers. It returns
-// nil if there are no such settings.
+// leftovers returns the names of the cluster-wide broker settings in which balancing runs have left
+// their bookkeeping, or nil if there are none.
 //
-// The ids are included because some state cannot be removed while a broker is down. When the broker
-// returns, the result changes, which triggers another cleanup.
+// The caller attempts a cleanup whenever the result changes. A cleanup may be incomplete while a
+// broker is down. So the ids of the running brokers are appended to the names, and a returning
+// broker triggers another attempt.
 func leftovers(image *metadata.Image) (found []string) {
 	for name := range image.Config(metadata.BrokerConfig, "") {
 		if run.IsMark(name) {
@@ -143,8 +143,8 @@ func (w *worker) checkResponsible(id int32) {
 	if err == nil && !enabled {
 		err = errTurnedOffThere
 	}
-	// Report no problem if the broker does not respond. Either it is about to be fenced, or it
-	// reports the connection problem itself when it next inspects the cluster.
+	// Report no problem if the broker that is responsible for balancing does not respond. If it is
+	// dead, it will soon be fenced. If it is alive, it will report the connection problem itself.
 	if !errors.Is(err, errTurnedOffThere) && !errors.Is(err, errOtherProgram) {
 		w.setBlocked(nil)
 		return

@@ -98,8 +98,9 @@ func (m *members) readQuorum(ctx context.Context, to kmsg.Requestor) error {
 		n.lastFetchMs = max(n.lastFetchMs, o.LastFetchTimestamp)
 		m.nodes[o.ReplicaID] = n
 	}
-	// A voter that restarted with a new directory id is also listed as an observer. That process
-	// cannot vote, so the voter's fetch time overrides the observer's.
+	// A voter that restarted with a new directory id is listed twice: as a voter with the old
+	// directory id, and as an observer with the new one. The new process cannot vote, so use the
+	// fetch time of the voter entry.
 	for _, v := range quorum.CurrentVoters {
 		n := m.nodes[v.ReplicaID]
 		n.votes = true

@@ -3,8 +3,8 @@ package plan
 const (
 	// maxRounds limits the rounds of a search. Nearly every search ends after one or two.
 	maxRounds = 8
-	// maxRepairs limits the number of times that one round of the search adds moves for balancing
-	// rules that are still violated, and then optimizes the plan again.
+	// maxRepairs limits the repairs in one iteration of the search. A repair adds moves to satisfy
+	// the balancing rules that are still violated, and then optimizes the plan again.
 	maxRepairs = 4
 	// maxWork limits the steps that a search considers, and so its time, to a few seconds.
 	maxWork = 10_000_000
@@ -41,12 +41,12 @@ func (m *model) solve() (*Plan, error) {
 	return m.plan(), nil
 }
 
-// search improves the placement of replicas in repeated rounds. It stops when a round gains too
-// little to justify the data that it would copy.
+// search improves the placement of replicas in a loop. It stops at the first iteration that gains
+// too little to justify the data that it would copy, and undoes that iteration.
 //
-// Planning again after the moves must yield an empty plan. So each round starts from the state that
-// a new call of Make would see after the moves so far. The first round of the next plan then
-// repeats the last round of this one, and is discarded too.
+// After a plan has been executed, planning again must yield no moves. So each iteration starts from
+// the state that Make would see if the moves so far had been executed. A new search then begins
+// with exactly the iteration that this search has rejected, and rejects it again.
 func (m *model) search() {
 	firstBands := m.byteBands()
 	for round := range maxRounds {
@@ -60,10 +60,10 @@ func (m *model) search() {
 			return
 		}
 		if round > 0 {
-			// Each round of this loop builds on the moves of the earlier rounds, so together they
-			// may copy more data than necessary. Look for a placement that is cheaper to reach from
-			// the original cluster. First restore each broker's original range of acceptable sizes,
-			// because the later rounds have narrowed it.
+			// Each iteration builds on the moves of the earlier ones, so together they may copy
+			// more data than necessary. Look for a placement that is cheaper to reach from the
+			// original cluster. For that search, restore the original bounds on each broker's
+			// bytes, which the iterations have narrowed.
 			m.setByteBands(firstBands)
 			m.searchExactly(m.isNewToPlan)
 		}
@@ -109,9 +109,9 @@ func (m *model) improve() {
 	m.searchExactly(m.needsCopy)
 }
 
-// wasWorthwhile reports whether the current search round has improved the balance enough to keep
-// its moves. Partition sizes change all the time, so a small gain in bytes is not enough: otherwise
-// a cluster whose bytes cannot be evened out would get a new plan every minute.
+// wasWorthwhile reports whether the current iteration of the search has improved the balance enough
+// to keep its moves. A slightly better spread of bytes does not count. Partition sizes change all
+// the time, so a cluster that cannot be fully balanced would get a new plan every minute.
 func (m *model) wasWorthwhile(before score) bool {
 	if m.hasDemandedMoves {
 		return true

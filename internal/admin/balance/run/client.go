@@ -16,9 +16,9 @@ import (
 // a request when its context ends. A Client and its requestors must be safe for concurrent use.
 type Client func(broker int32) kmsg.Requestor
 
-// AnyBroker asks a Client for any responsive broker, which forwards controller requests. The Client
-// should keep using the same broker as long as it responds, because brokers apply metadata at
-// different times.
+// AnyBroker is passed to a Client instead of a broker id if any responsive broker will do. That
+// includes requests for the controller, which every broker forwards. The Client should keep using
+// one broker for as long as it responds, because another broker may have older metadata.
 const AnyBroker int32 = -1
 
 const (
@@ -42,8 +42,8 @@ func (c Client) to(broker int32) kmsg.Requestor {
 	return request.WithTimeout(c(broker), oneBrokerTimeout)
 }
 
-// needing returns an ErrorFunc that reports an authorization failure as the lack of the given
-// cluster permission.
+// needing returns the ErrorFunc for a request that needs the given permission on the cluster. If
+// the request is denied, the error names that permission.
 func needing(operation string) request.ErrorFunc {
 	return func(code int16, message *string) error { return answer(code, message, Denied{Operation: operation}) }
 }
@@ -56,8 +56,8 @@ func answer(code int16, message *string, needs Denied) error {
 	return request.Answer(code, message)
 }
 
-// askEach calls ask concurrently for the brokers, and passes each result to the callback use. Calls
-// of use never overlap.
+// askEach calls ask() concurrently for the brokers, and passes each result to use(), one result at
+// a time.
 func askEach[T any](brokers []int32, ask func(broker int32) (T, error), use func(broker int32, result T, err error)) {
 	var (
 		asking sync.WaitGroup

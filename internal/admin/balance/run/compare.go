@@ -59,8 +59,10 @@ func (c Client) compareBrokers(ctx context.Context, topics map[string]differ.Top
 	return result
 }
 
-// describeBroker reads a broker's retention settings. It tries gregor's tagged field first, then
-// the broker's configuration, and finally the topic defaults if the user lacks permission.
+// describeBroker reads a broker's retention settings from the first source that works:
+//   - a tagged field of DescribeLogDirs, which only gregor answers
+//   - the broker's configuration
+//   - if the user may not read that, the defaults that the broker shows in topic configurations
 func (c Client) describeBroker(ctx context.Context, broker int32, topics map[string]differ.Topic) (differ.Broker, error) {
 	resp, err := differ.Ask().RequestWith(ctx, c.to(broker))
 	if err != nil {
@@ -135,8 +137,9 @@ func (c *comparison) objection(topic string, from int32, targets ...int32) strin
 	return c.harm(topic, from, targets...)
 }
 
-// source returns the broker whose retention settings a move must preserve. That is the leader, or a
-// running old replica if a new replica has already become leader.
+// source returns the broker whose retention settings a replica move must preserve. Normally that is
+// the partition's leader. If the leader is a replica that the move has added, it is the first
+// original replica whose broker is running.
 func (m *move) source(f *facts) int32 {
 	leader := f.partitions[m.TopicPartition].leader
 	i := slices.IndexFunc(m.from, func(id int32) bool { return f.up[id] })
@@ -186,8 +189,10 @@ func (r *runner) takeBackHarmful(ctx context.Context, f *facts) error {
 	return r.takeBack(ctx, harmful)
 }
 
-// mayElect reports whether it is safe to elect the preferred leader of a completed move. It adds a
-// warning to the result if a harmful setting was detected too late to cancel the move.
+// mayElect reports whether the preferred leader may be elected after a replica move has completed.
+// It may not if that broker's settings could change how the topic's records are retained. If a new
+// replica's broker has such settings, it is too late to cancel the move, so mayElect warns the
+// user.
 func (r *runner) mayElect(m *move, f *facts) bool {
 	if f.settings == nil {
 		return false // the run is ending

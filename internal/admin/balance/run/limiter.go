@@ -10,11 +10,14 @@ import (
 	"gregor/internal/protocol/request"
 )
 
-// limiter sets and removes the throttle of a run. The edits are computed in throttle.go.
+// limiter throttles replication during a rebalancing run, and removes the throttle afterwards. The
+// config changes are computed in throttle.go.
 //
-// The limiter sets the rates cluster-wide, so that no rate is left behind on a broker that dies. It
-// sets a per-broker rate only if the broker has a higher dynamic rate, has a lower rate in its
-// properties file, or is too old to apply the cluster-wide rate.
+// It normally sets the rates as cluster-wide defaults, so that no rate is left behind on a broker
+// that dies. A broker gets its own rate only in these cases:
+//   - It already has a higher dynamic rate.
+//   - It has a lower rate in its properties file.
+//   - It is too old to apply a cluster-wide rate.
 type limiter struct {
 	client   Client
 	marker   *marker
@@ -65,9 +68,10 @@ func (l *limiter) lowest() int64 {
 	return lowest
 }
 
-// maintain reapplies the throttle to the running moves. Adopted moves may have had a different
-// rate, and kafka-reassign-partitions overwrites or deletes whole throttled-replicas lists,
-// including our entries.
+// maintain applies the throttle to the running replica moves again. There are two reasons:
+//   - A move that was taken over from an earlier run may have a different rate.
+//   - kafka-reassign-partitions overwrites or deletes whole throttled-replicas lists, including the
+//     entries of this run.
 func (l *limiter) maintain(ctx context.Context, running []*move, up map[int32]bool) error {
 	running = slices.DeleteFunc(slices.Clone(running), func(m *move) bool { return !m.confirmed || !m.unclearSince.IsZero() })
 	err := l.limitRates(ctx, running, up)
@@ -152,10 +156,10 @@ func (l *limiter) setRates(ctx context.Context, broker int32, throttle int64) er
 	if broker == allBrokers {
 		return l.marker.write(ctx, edits...)
 	}
-	// For each rate that the run sets, it stores a mark: a cluster-wide setting that identifies the
-	// rate as the run's, and remembers the operator's original rate. A mark and a per-broker rate
-	// cannot be changed atomically. So write the new marks first and delete the old ones last.
-	// After a crash at any point, the current rate has its mark.
+	// Each throttle rate that a run sets has a mark: a cluster-wide setting that says that the rate
+	// is the run's, and stores the operator's original rate. One request cannot change a mark and a
+	// per-broker rate atomically. So write the new marks, then change the rates, and then delete
+	// the old marks. After a crash at any point, the current rate still has its mark.
 	err = l.client.editBroker(ctx, allBrokers, all.newMarks)
 	if err != nil {
 		return err
@@ -225,13 +229,13 @@ func (l *limiter) removeEntries(ctx context.Context, ended, running []*move, rea
 	})
 }
 
-// editLists reads the throttled-replicas lists of the moves' topics, and applies the edits that
-// decide returns.
+// editLists reads the throttled-replicas lists of the moves' topics, passes them to the callback,
+// and applies the edits that it returns.
 //
-// decide must see the run's own last edit. Otherwise it could leave an entry behind, or delete a
-// list that has just gained an entry. So editLists waits until the broker shows the edit. If the
-// edit does not appear, because the request failed or another tool also changed the list, the next
-// call first forces the broker to catch up.
+// The next call must not read stale lists, or it could leave an entry behind, or delete a list that
+// has just gained an entry. So editLists waits until the broker shows the edits. They may never
+// appear, if the request failed or another tool changed the same list. In that case the next call
+// first makes the broker catch up with the metadata.
 func (l *limiter) editLists(ctx context.Context, moves []*move, decide func(map[string]settings) request.ConfigEdits) error {
 	if len(moves) == 0 {
 		return nil

@@ -13,9 +13,9 @@ func IsUnfinished(ctx context.Context, client Client) bool {
 	return err == nil && !parseMarks(found.shared).isEmpty()
 }
 
-// Running returns the moves in progress, sorted by topic and partition. It omits moves within
-// brokers that do not respond. If the user may not read the cluster-wide settings, Move.Ours is
-// always false.
+// Running returns the replica moves in progress, sorted by topic and partition. If a broker does
+// not respond, the moves between its log directories are omitted. If the user may not read the
+// cluster-wide settings, Move.Ours is always false.
 func Running(ctx context.Context, client Client) ([]Move, error) {
 	reassignments, err := client.reassignments(ctx)
 	if err != nil {

@@ -41,9 +41,10 @@ func (r *runner) flagStuckMoves(now time.Time) {
 	}
 }
 
-// postponeAlike reorders queue so that moves resembling the stuck moves come last. Otherwise a
-// thousand moves that depend on the same unreachable remote store would each have to get stuck
-// before an unaffected move could start.
+// postponeAlike sorts the queued replica moves that are likely to get stuck to the end of the
+// queue. These are the moves that share a topic, a broker or the use of tiered storage with the
+// stuck moves. Otherwise, with an unreachable remote store, a thousand tiered moves might have to
+// get stuck before an unaffected move could start.
 func postponeAlike(queue, stuck []*move) {
 	topics := map[string]bool{}
 	senders := map[int32]bool{}
@@ -69,10 +70,10 @@ func postponeAlike(queue, stuck []*move) {
 }
 
 // giveUpStalled cancels replica moves that make no progress, so that the rest of the plan can
-// proceed. The run still fails at its end, with the error in the cause argument.
+// proceed. It saves the given error, with which the rebalancing run will fail at its end.
 //
-// If going on is pointless, giveUpStalled returns that error at once. That is the case if no moves
-// are queued, or if none has completed since the previous stall.
+// If going on is pointless, giveUpStalled returns the error at once. That is the case if no moves
+// are queued, or if no move has completed since the previous stall.
 func (r *runner) giveUpStalled(ctx context.Context, hopeless []*move, cause error) error {
 	if len(r.queue) == 0 || r.result.Moves == r.movesAtStall {
 		return cause

@@ -15,15 +15,16 @@ import (
 const cancelAction = "cancel-run"
 
 // showRun adds the status of the console's background rebalancing, and all running reassignments,
-// to a page. It reports whether the page should also show a plan; computing one is too expensive
-// for a live update. The command argument names the equivalent command-line tool.
+// to a page. It reports whether the caller should add a new rebalancing plan. That is too expensive
+// for an automatic refresh of the page. The command argument names the equivalent command-line
+// tool.
 func showRun(ctx context.Context, r *Request, page *view.Page, command string) (plans bool, err error) {
 	err = r.mayPlan(command) // Listing the running moves also reads all log sizes.
 	if err != nil {
 		return false, err
 	}
-	// This call also authorizes the user: it needs Describe on the cluster, so other users never
-	// see the run's status.
+	// This call fails unless the user has Describe on the cluster. It thereby serves as the
+	// permission check for the rebalancing status below.
 	moves, err := run.Running(ctx, r.Kafka.ForMoves())
 	if err != nil {
 		return false, err
@@ -102,9 +103,9 @@ func runningRow(m run.Move) view.Row {
 	}
 }
 
-// startRun runs a job in the background as the requesting user. It checks permissions before it
-// starts the job. That way a denial is audited as part of this request, and the status of the
-// previous run is preserved.
+// startRun runs a job in the background as the requesting user. It checks the user's permissions
+// first, instead of letting the job fail. A denial is thus audited as part of this HTTP request,
+// and does not overwrite the status of the previous job.
 func startRun(ctx context.Context, r *Request, job background.Job, p *plan.Plan, options run.Options,
 	execute func(context.Context, run.Client, run.Options) ([]string, error),
 ) error {
@@ -148,8 +149,8 @@ func cancelAs(ctx context.Context, client run.Client, runs *background.Runner) e
 	if !status.Running {
 		return cancelMoves(ctx, client)
 	}
-	// Stopping the run sends no request that a broker could deny. So check first that this user may
-	// alter the cluster.
+	// runs.Stop acts within this process, so no broker checks the user's ACLs for it. Check first
+	// that the user may alter the cluster.
 	err := run.Check(ctx, client, &plan.Plan{}, run.Defaults())
 	if err != nil {
 		return err

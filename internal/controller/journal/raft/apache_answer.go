@@ -37,8 +37,8 @@ func (e *eventLoop) answerApache(req kmsg.Request, reply func(kmsg.Response)) er
 	}
 	if _, vote := req.(*kmsg.VoteRequest); refused == nil && vote && e.voters.Find(e.o.NodeID) == nil &&
 		!e.removalPending() && q.toDirectory == (journal.DirectoryID{}) {
-		// The candidate addresses an earlier voter with this node id, whose disk is gone; see
-		// checkRequest.
+		// This node is not a voter, and the request names it only by node id. So the candidate
+		// means a former voter with the same node id, whose disk is gone.
 		refused = kerr.InconsistentVoterSet
 	}
 	if refused != nil {
@@ -74,9 +74,10 @@ func (e *eventLoop) answerApache(req kmsg.Request, reply func(kmsg.Response)) er
 	return err
 }
 
-// answerIn returns the basic response to a request of the given epoch. The response never names
-// another node as the leader, because that node may have restarted and no longer lead. An Apache
-// Kafka voter halts if a response wrongly names it as the leader.
+// answerIn returns the common fields of a response to an Apache Kafka voter, whose request has the
+// given epoch. The response names a leader only if this node leads. What this node knows about
+// another leader may be stale, and an Apache Kafka voter halts if it is wrongly told that it is the
+// leader.
 func (e *eventLoop) answerIn(epoch int32) apacheResponse {
 	a := apacheResponse{
 		epoch:  max(e.quorum.LeaderEpoch, e.log.LastEpoch()),
@@ -192,9 +193,9 @@ func (e *eventLoop) serveFetch(q apacheRequest, req *kmsg.FetchRequest, reply fu
 	e.shared.directoryIDs[p.id] = q.fromDirectory
 	e.shared.mu.Unlock()
 	m := e.message(pb.MsgHeartbeatResp, p.id, q.epoch)
-	// The fetch offset acknowledges the records below it only if the voter's log matches this one.
-	// So this log must have a batch that ends at that offset, with the voter's last epoch. Counting
-	// a diverged voter would commit batches that no majority has.
+	// A voter's fetch offset acknowledges all records below it, but only if the voter's log matches
+	// the leader's. The logs match if this leader has a batch that ends at the fetch offset and has
+	// the voter's last epoch. Counting a diverged voter would commit batches that no majority has.
 	if index, ok := e.matching(from.FetchOffset, from.LastFetchedEpoch); ok {
 		m.Type, m.Index = new(pb.MsgAppResp), &index
 	}

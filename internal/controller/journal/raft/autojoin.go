@@ -116,9 +116,9 @@ func (e *Observer) askToJoin(ctx context.Context) error {
 	return nil
 }
 
-// checkVoterIsGone returns an error if the voter that this node would replace is still running.
-// That voter has the same node id, but another directory id. If it runs, this process was started
-// with a copy of its configuration, and must not replace it.
+// checkVoterIsGone returns an error if the voter that this node would replace is still running. The
+// old voter has the same node id, but another directory id. If both are running, the operator has
+// given two nodes the same node.id, and the old voter must stay.
 func (e *Observer) checkVoterIsGone(ctx context.Context, leader *peer.Conn, old journal.Voter) error {
 	addr := old.Addr(e.o.Listener)
 	runs := fmt.Errorf(
@@ -132,8 +132,8 @@ func (e *Observer) checkVoterIsGone(ctx context.Context, leader *peer.Conn, old 
 	case e.o.isVoter(who, old):
 		return runs
 	}
-	// The voter may be unreachable only from this node, so ask the leader when it last heard from
-	// the voter.
+	// The old voter may be running even though this node cannot reach it. Ask the leader when it
+	// last heard from that voter.
 	asked := kmsg.DescribeQuorumRequestTopic{Topic: ident.MetadataTopic, Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}
 	resp, err := leader.Do(ctx, &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{asked}})
 	if err != nil {

@@ -19,13 +19,13 @@ import (
 // committed log; see metalog.BatchID.
 //
 // On each new connection, the observer fetches the last batch that it knows to be committed, and
-// compares it with its local batch. Until a leader has passed this check, the observer stores
-// nothing and reports no leader. If a leader fails, the observer keeps trying all controllers,
-// because a correct leader may return.
+// compares it with its own copy. Until a leader has passed this check, the observer stores nothing
+// and reports no leader. After a mismatch it keeps trying all controllers, because a correct leader
+// may return.
 //
-// The local log is itself suspect if it lacks a batch that this node once saw committed
-// (Options.Seen). Its records are then not applied until a leader has shown that it has that batch.
-// If that leader's log differs from the local log, the local log is moved to a backup directory.
+// The observer's own log is suspect if it lacks a batch that this node once saw committed
+// (Options.Seen). The observer then applies no records until it finds a leader with the missing
+// batch. If the two logs differ, it moves its own log to a backup directory.
 type leaderCheck struct {
 	// seen is the newest batch of metadata records that is known to be committed.
 	seen journal.Mark
@@ -92,11 +92,11 @@ func (e *Observer) lowestEpoch() int32 {
 func (e *Observer) beginCheck() {
 	c, end := &e.check, e.ownCommitted()
 	c.probes, c.hasSeen, c.shared = nil, false, false
-	// It normally suffices to ask the leader for the last committed batch of the local log, because
-	// a leader that has it also has all earlier batches. In two cases, also ask for the newest
-	// batch that this node has seen committed:
-	//   - The local log lacks that batch.
-	//   - The local log's last committed batch is in a snapshot, so its content cannot be compared.
+	// Choose the batches to compare with the leader's log. The last committed batch of the local
+	// log is normally enough, because a leader that has it has all earlier batches. Add c.seen, the
+	// newest batch that this node has ever seen committed, in two cases:
+	//   - The local log lacks c.seen.
+	//   - The last committed local batch is in a snapshot, so its content cannot be compared.
 	if !c.seen.IsZero() && (c.withheld || c.seen.Offset >= end || end <= e.log.Snapshot().End) {
 		c.probes = append(c.probes, metalog.IDOfMark(c.seen))
 	}
@@ -130,9 +130,10 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 		return e.handleOtherHistory(to, lacksMark(journal.Mark{Offset: probe.End - 1, Epoch: probe.Epoch}))
 	case p.SnapshotID.EndOffset >= 0:
 		got = metalog.IDOfEnd(p.SnapshotID.EndOffset, p.SnapshotID.Epoch)
-		// The leader has only a snapshot for this offset, so the batch contents cannot be compared.
-		// If this node has already rejected a leader of the same epoch, reject this one too. It may
-		// have the same diverged log, with the differing batches deleted since.
+		// This observer wants to compare a local batch with the leader's, but the leader has
+		// replaced that batch by a snapshot. Reject the leader if its epoch is one in which this
+		// observer has already met a diverged log. The snapshot may have been made from that
+		// diverged log.
 		if c.differs != "" && !c.hasSeen && got.End > probe.End && (e.epoch == c.differsIn || got.Epoch == c.differsIn) {
 			e.warnOfSnapshot()
 			e.rejectLeader(to)
@@ -164,9 +165,10 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 	c.probes = c.probes[1:]
 	if c.withheld && !c.hasSeen {
 		c.hasSeen = true
-		// This node once saw a batch committed that is now missing from its local log, and the
-		// leader has that batch. The local log may merely be short. But if it has other records at
-		// that offset, or a later epoch before it, it has diverged and must be replaced.
+		// The leader has a batch that this node once saw committed, but that is missing from the
+		// local log. If the local log is merely too short, fetching will fix that. But it has
+		// diverged, and must be replaced, if it already reaches the batch's offset, or has a later
+		// epoch than the batch.
 		if e.log.EndOffset() > c.seen.Offset || e.log.IDAt(probe.End).Excludes(probe) {
 			return e.startOver(to, differsAt(probe))
 		}
@@ -182,14 +184,15 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 	return nil
 }
 
-// acceptLeader is called when the leader's log has been found to match the local log. It records
-// the leader's high watermark, which may be -1. On the first call for a connection, it also tells
-// the node who leads, and lets it apply the local log.
+// acceptLeader is called when this observer has found that the leader's log matches its own. It
+// records the leader's high watermark, which may be -1. The first call on a connection announces
+// the leader to the rest of this node, and allows the records of the local log to be applied.
 func (e *Observer) acceptLeader(highWatermark int64) error {
 	c := &e.check
-	// A new leader's high watermark may be stale until it has committed a batch of its own epoch.
-	// Leaders send -1 in that phase, but early gregor releases sent the stale value. So use the
-	// value only if it is ahead of the local log, or if the log has reached the leader's epoch.
+	// A new leader's high watermark may be stale until the leader has committed a batch of its own
+	// epoch. Leaders send -1 during that time, but early gregor releases send the stale value. So
+	// trust the value only if it is beyond the end of the local log, or if the local log has a
+	// batch of the leader's epoch.
 	if highWatermark > e.log.EndOffset() || e.log.LastEpoch() == e.epoch {
 		c.leaderCommitted = max(c.leaderCommitted, highWatermark)
 	}
@@ -225,8 +228,9 @@ func (e *Observer) endCheck() {
 	}
 }
 
-// handleOtherHistory handles a leader whose log contradicts the local log. It rejects the leader,
-// unless the probes have shown that the local log is wrong.
+// handleOtherHistory handles a leader whose metadata log contradicts this observer's log. Normally
+// it rejects the leader. But if only the leader has a batch that this node once saw committed, the
+// local log is the wrong one, and is replaced.
 func (e *Observer) handleOtherHistory(to target, how string) error {
 	if e.check.withheld && e.check.hasSeen {
 		return e.startOver(to, how)
@@ -246,13 +250,12 @@ func (e *Observer) warnOfOtherLog(how string) {
 		"directory", e.dir, "cause", "the leader's log is older or different: "+how, "action", e.waitAction())
 }
 
-// warnOfSnapshot warns once that this node cannot tell whether the leader has the right metadata
-// log. The leader has only a snapshot of the batches to compare, and has the same epoch as a leader
-// that this node has rejected.
+// warnOfSnapshot warns once that this observer has rejected a leader on suspicion alone. The two
+// logs cannot be compared, because the leader has replaced the batches by a snapshot. But an
+// earlier leader with the same epoch had a diverged log.
 //
-// It may still be a correct leader: two sets of controllers that continued from the same backup
-// often reach the same epoch. Only the operator can decide. Restarting this node clears the
-// rejection.
+// The suspicion may be wrong: two sets of controllers that continued from the same backup often
+// reach the same epoch. The operator can clear the rejection by restarting this node.
 func (e *Observer) warnOfSnapshot() {
 	if e.check.warnedOfSnapshot {
 		return
@@ -280,9 +283,9 @@ func (e *Observer) rejectLeader(to target) {
 	e.reconnect(to)
 }
 
-// retryInOlderEpoch handles a controller that leads an older epoch than this node requested. If the
-// local log is consistent with that epoch, the observer adopts the epoch and verifies the leader's
-// log again, and the result is true.
+// retryInOlderEpoch is called if the leader that answers a fetch has a lower epoch than this
+// observer. If the local log does not rule out the lower epoch, the observer goes back to it,
+// starts to check the leader's log again, and returns true.
 func (e *Observer) retryInOlderEpoch(to target, leader, epoch int32) bool {
 	if leader < 0 || to.id >= 0 && leader != to.id || epoch >= e.epoch {
 		return false
@@ -379,11 +382,11 @@ func (e *Observer) remind(round, times int) {
 }
 
 // lacksRemoval reports whether this node has been told that it was removed from the voters, but has
-// not fetched that change yet.
+// not fetched the record of that removal yet.
 //
-// Until then its log still lists it as a voter, but it must not become one. A recovery can remove
-// several voters, whose old logs all list each other. Their messages would otherwise turn each
-// other back into voters.
+// During that time the node must stay an observer, although its own log lists it as a voter.
+// Otherwise, when `gregor recover` removes several voters, they could make each other voters again
+// on the basis of their outdated logs.
 func (e *Observer) lacksRemoval() bool { return e.Status().EndOffset < e.o.removalEnd }
 
 // returnToVoters turns a controller from an observer into a voter once it has caught up and is in
@@ -401,8 +404,9 @@ func (e *Observer) returnToVoters(highWatermark int64) error {
 		return nil
 	}
 	if set.Version > 0 && !e.lacksSeenRecords.Load() {
-		// The node was added to the voters, but the leader's messages have not reached it, perhaps
-		// because its address has changed.
+		// The fetched log shows that this node is now a voter. Normally a Raft message from the
+		// leader tells it first, but none has arrived, perhaps because this node's address has
+		// changed.
 		e.o.added()
 		return nil
 	}
@@ -410,9 +414,9 @@ func (e *Observer) returnToVoters(highWatermark int64) error {
 	if err != nil {
 		return err
 	}
-	// A node that has lost records may also have forgotten whom it voted for, and catching up does
-	// not restore that. So mark it as joining in quorum-state before it becomes a voter. This keeps
-	// it from voting twice in one epoch.
+	// This node had lost records, so it may have lost its last vote as well, which fetching does
+	// not bring back. Set the Joining flag in the quorum-state file before the node becomes a
+	// voter. The flag keeps it from voting twice in one epoch.
 	state.Joining = new(int32)
 	if err := state.Write(e.o.FS, e.dir); err != nil {
 		return err

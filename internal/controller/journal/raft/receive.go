@@ -32,8 +32,8 @@ func (e *Engine) Receive(r *MessageRequest) error {
 			return fmt.Errorf("%w: message %d of node %d: %w", kerr.InvalidRequest, i, r.From, err)
 		}
 		if otherDisk && etcd.IsResponseMsg(m.GetType()) {
-			// A vote or acknowledgement counts only if it comes from the disk that the voter set
-			// names. A replacement disk knows nothing of that voter's earlier votes.
+			// The sender has a voter's node id but another directory id, so its disk was replaced.
+			// Ignore its votes and acknowledgements, because it has forgotten how it voted before.
 			continue
 		}
 		messages = append(messages, m)
@@ -211,8 +211,8 @@ func checkEntries(m *pb.Message) error {
 	return nil
 }
 
-// checkBatch validates a leader's batch before it is stored. The batch must have the epoch term,
-// and must start at offset unless offset is negative.
+// checkBatch validates a batch from the leader before it is stored. Its leader epoch must equal the
+// given Raft term. It must start at the given offset, unless that is negative.
 func checkBatch(b record.Batch, term uint64, offset int64) error {
 	first, rest, err := record.Next(b)
 	switch {
@@ -239,9 +239,9 @@ func (e *eventLoop) handle(m *pb.Message) error {
 	switch m.GetType() {
 	case pb.MsgHeartbeat:
 		if m.GetTerm() >= now.GetTerm() && m.GetCommit() > e.log.LastIndex() {
-			// The leader's heartbeat commits entries that this node does not have. A heartbeat
-			// commits only what its receiver has acknowledged, so this node must have lost them.
-			// The Raft library would panic on this message.
+			// The heartbeat's commit index is beyond the end of this node's log. A leader sends a
+			// commit index only up to what the receiver has acknowledged, so this node must have
+			// lost entries. The Raft library would panic on this message.
 			return e.joinAgain(m)
 		}
 	case pb.MsgAppResp:

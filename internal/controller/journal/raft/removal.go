@@ -37,9 +37,10 @@ func opensAsVoter(o *Options, l *metalog.Log) bool {
 		return false
 	}
 	state, _, err := metalog.ReadQuorumState(o.FS, o.logDir())
-	// The log contains this node's removal from the quorum, but the node may still vote until that
-	// removal is committed. An observer stores only committed batches. So if the node last ran as
-	// an observer, the removal is committed. A read error is left for OpenObserver to report.
+	// The log contains this node's removal from the quorum. The node must open as a voter unless
+	// that removal is known to be committed. That is known if the node last ran as an observer,
+	// because observers store only committed batches. After a read error, return false, so that
+	// OpenObserver reports the error.
 	return err == nil && !state.Observer
 }
 
@@ -49,9 +50,9 @@ func opensAsVoter(o *Options, l *metalog.Log) bool {
 func (e *eventLoop) isRemovedAt(offset int64) bool {
 	switch {
 	case e.removalPending(), e.voters.Find(e.o.NodeID) != nil && !e.voters.Has(e.o.NodeID, e.o.DirectoryID):
-		// The local voter set already excludes this node: it removes the node, or lists it with the
-		// directory id of a former disk. So no newer set is needed as proof. It is enough that the
-		// local set is committed.
+		// The newest voter set in the local log already omits this node, or lists it with the
+		// directory id of a former disk. So the node is removed as soon as that set, or any later
+		// one, is committed.
 		return offset >= e.voters.Offset
 	case e.voters.Find(e.o.NodeID) == nil, e.voters.Version == 0:
 		return true
@@ -80,8 +81,8 @@ func (e *eventLoop) askWhetherLeftOut() {
 	}
 	for _, v := range e.voters.Voters {
 		conn := e.links.conn(v.ID)
-		// Apache Kafka need not be asked, because the high watermark in its Fetch responses shows
-		// the commit.
+		// Skip voters that run Apache Kafka. The high watermark in their Fetch responses already
+		// tells this node whether its removal is committed.
 		if conn == nil || conn.IsApacheController() {
 			continue
 		}

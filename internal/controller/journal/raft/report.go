@@ -185,11 +185,12 @@ func (e *eventLoop) describeBatch(r *Report, index uint64, end int64) {
 	}
 }
 
-// missingMark checks whether this leader's log contains the batch that a voter has reported as
-// committed. It returns that batch if it is missing, and the zero Mark otherwise.
+// missingMark runs on the leader. It looks in the leader's log for the batch that a voter has
+// reported as committed. It returns that batch if it is missing, and the zero Mark otherwise.
 //
-// The leader must do this check, because the voter cannot see a batch that the leader has replaced
-// by a snapshot. The check may read a file, so it is skipped for voters that already replicate.
+// The voter cannot check this by fetching the batch, because the leader may have replaced it by a
+// snapshot. The check may read a file, so it is skipped for voters that already replicate from this
+// leader.
 func (e *eventLoop) missingMark(id int32, term uint64) journal.Mark {
 	r := e.guard.reports[id]
 	if r.checkedIn != term && !r.committed.IsZero() && !e.replicatesTo(id) {

@@ -8,10 +8,10 @@ import (
 	"gregor/internal/controller/journal/raft/metalog"
 )
 
-// gregor recover rebuilds the metadata log of one node. At startup, that node asks the other former
-// voters whether one of them was recovered too. If the network is partitioned at that time, two
-// recovered nodes can both become leaders. Each keeps trying to reach the former voters in order to
-// add them back, and so discovers the other leader when the network heals.
+// An operator may run `gregor recover` on two voters of the same quorum, which would split the
+// cluster. So a recovered node asks the other former voters at startup whether they were recovered.
+// During a network partition it gets no answer, and both nodes become leaders. They discover each
+// other when the network heals, because each keeps trying to add the former voters back.
 
 var (
 	errTwoLeaders = errors.New("the cluster has two leaders")
@@ -27,18 +27,17 @@ func TwoLeadersAdvice(logDir string) string {
 			"and run gregor recover --config FILE on the one that you keep, with --from for the other", logDir)
 }
 
-// checkRival detects that the cluster has split in two after gregor recover. It returns an error if
-// the given former voter leads a quorum that does not include this node.
+// checkRival detects that the cluster has split in two after `gregor recover`. It returns an error
+// if the given former voter leads a quorum that does not include this node.
 //
-// The error is errRivalWins, which stops this node, if all of the following hold. Otherwise it is
-// errTwoLeaders.
+// Normally the error is errTwoLeaders. It is errRivalWins if all of the following hold:
 //   - This node is the only voter of its quorum.
 //   - The other quorum has several voters, or its only voter has a lower id than this node.
-//   - The other quorum was recovered too. If it was not, its voters may have been reformatted and
+//   - The other quorum comes from a recovery. Otherwise its voters may have been reformatted, and
 //     have no metadata.
 //
-// The other quorum then continues, and this node is refused at its next start. Neither log is
-// changed.
+// On errRivalWins this node stops, and its next start is refused. The other quorum keeps running.
+// Neither log is changed.
 func (e *Engine) checkRival(who identity) error {
 	if !who.Leads || slices.Contains(who.Quorum, e.o.NodeID) {
 		return nil

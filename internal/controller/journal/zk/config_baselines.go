@@ -92,8 +92,8 @@ type baseline struct {
 	// another znode, at baselinePath(path).
 	path   string
 	prints fingerprints
-	// zxid identifies the last write to the znode that stores these hashes. It is 0 if that znode
-	// does not exist.
+	// zxid identifies the last write to the znode at baselinePath(path). It is 0 if that znode does
+	// not exist.
 	zxid    int64
 	version int32
 }
@@ -156,16 +156,17 @@ func (b baseline) rewrite(s *session, next fingerprints) mirrorOp {
 	return o
 }
 
-// baselineUpdate contains the ZooKeeper writes for accepting a tool's change to a config znode.
-// They update the stored hashes of the values that the controller knows. The steps are:
+// baselineUpdate contains the ZooKeeper writes with which the controller accepts a tool's change to
+// a config znode. To detect changes, the controller keeps a hash of each known value in another
+// znode. It updates these hashes in steps:
 //
-//  1. beforeLog marks the changed keys as unknown.
+//  1. beforeLog replaces the hashes of the changed settings with "unknown".
 //  2. The controller appends the change to the metadata log.
 //  3. afterLog stores the hashes of the new values.
 //
-// After a crash between steps 1 and 3, the log may or may not contain the change. The keys are
-// still marked as unknown, so the next controller applies whatever the znode has for them. That
-// works even if a tool has meanwhile restored the old values.
+// After a crash between steps 1 and 3, the log may or may not contain the change. But "unknown"
+// matches no value, so the next controller applies these settings from the config znode again, even
+// if a tool has put the old values back.
 type baselineUpdate struct{ beforeLog, afterLog ops }
 
 // unknownPrint replaces the hash of a setting whose value is uncertain. It equals no real hash, so
@@ -184,8 +185,8 @@ func (b baseline) updateWith(s *session, change configChange, next fingerprints)
 	return baselineUpdate{beforeLog: before, afterLog: between.update(s, next).ops}
 }
 
-// writeBaseline sends the operations in step to ZooKeeper. They update the baseline of the config
-// znode p, which records the values in p that the controller already knows.
+// writeBaseline executes the given operations, which update the baseline of the config znode p. A
+// baseline is a separate znode that records which values in p the controller already knows.
 func (f *fence) writeBaseline(ctx context.Context, p string, step ops) error {
 	if step == nil {
 		return nil
@@ -241,20 +242,20 @@ func (w *mirrorWrite) createBaselines(image *metadata.Image, since string) error
 	return w.flush()
 }
 
-// startEmptyBaselines handles a metadata log that is rebuilt in an empty ZooKeeper. It records that
-// no controller has written any config znodes of users or brokers yet.
+// startEmptyBaselines is called when the metadata log is rebuilt in an empty ZooKeeper. It records
+// that the settings of users and brokers have not been copied to their config znodes yet.
 //
-// Without that record, the controller would assume that those znodes contain all settings. If
-// Apache Kafka's kafka-configs then wrote a znode with one setting, it would seem to have deleted
-// all other settings of that user or broker.
+// Suppose that Apache Kafka's kafka-configs then creates a user's znode with one setting. Without
+// the record, the controller would believe that the znode had contained all of the user's settings,
+// and that the tool had deleted the others.
 func (f *fence) startEmptyBaselines(ctx context.Context, h *head, knowsCluster bool) error {
 	if h.BaselinesSince != 0 {
 		return nil
 	}
 	signsOfCopy := []string{topicConfigsPath}
-	// Config znodes of users and brokers show that a controller has been here only if ZooKeeper
-	// also has the cluster id. Without that id, a tool has written them in preparation for the
-	// first start.
+	// The loop below checks whether a controller has ever written config znodes to this ZooKeeper.
+	// If ZooKeeper has no cluster id yet, the znodes of users and brokers do not count: a tool has
+	// written them before the first start.
 	if knowsCluster {
 		signsOfCopy = append(signsOfCopy, usersPath, brokerConfigsPath, changesPath)
 	}

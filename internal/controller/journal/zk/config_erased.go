@@ -27,16 +27,16 @@ func (e erasedCredentials) note(p string, before, after fingerprints, now time.T
 	}
 }
 
-// expire forgets the SCRAM credentials that were removed from their znodes long ago. By now, a
-// kafka-configs run that read one before its removal has ended, and cannot write it back.
+// expire forgets the SCRAM credentials that were deleted long ago. They were remembered in case a
+// concurrent kafka-configs wrote them back by accident, and any such command has ended by now.
 func (e erasedCredentials) expire(appliedUntil time.Time) {
 	maps.DeleteFunc(e, func(_ erasedCredential, at time.Time) bool { return appliedUntil.Sub(at) > lateAnnouncementWait })
 }
 
-// removeFrom filters a config change that a tool has written to ZooKeeper. It drops the SCRAM
-// credentials that the controller had just removed, and that the tool has written back by accident.
-// If the change contains nothing else, it is kept: it must be deliberate, as in the restore of a
-// backup.
+// removeFrom drops recently deleted SCRAM credentials from a change that kafka-configs has written
+// to ZooKeeper. The tool rewrites the whole znode, so it can bring such credentials back by
+// accident. A change that consists only of deleted credentials is left as it is. It must be
+// deliberate, such as the restore of a backup.
 func (e erasedCredentials) removeFrom(change configChange) configChange {
 	fresh := maps.Clone(change.Set)
 	maps.DeleteFunc(fresh, func(_, value string) bool {

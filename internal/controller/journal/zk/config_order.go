@@ -11,15 +11,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The settings of a user or a broker can be changed by a client's request, or by kafka-configs
-// --zookeeper. In Apache Kafka both write the same znode, so the later change wins. To get the same
-// result, a request first waits briefly until the tool's pending changes to the same user or broker
-// are applied. If they are still pending, the request goes ahead, and records in ZooKeeper that it
-// is newer (see overtaking).
+// The settings of a user or a broker can be changed in two ways: by a client's request, or by
+// kafka-configs --zookeeper. In Apache Kafka both write the same znode, so the later change wins.
 //
-// The wait must be short, for two reasons. The controller answers each broker in order, so
-// heartbeats would queue behind the request. And an unreadable znode must never keep an operator
-// from deleting a credential.
+// gregor's controller applies the tool's changes with a delay. To keep the order, it holds a
+// request back until the tool's earlier changes to the same user or broker are applied. If that
+// takes too long, it handles the request anyway, and records in ZooKeeper that the request is the
+// newer change (see the type overtaking).
+//
+// The wait must be short, for two reasons:
+//   - The controller answers each broker in order, so heartbeats queue behind the request.
+//   - An unreadable znode must never keep an operator from deleting a credential.
 
 // ClientRequest is a request on its way to the controller. None of its functions may block.
 type ClientRequest struct {
@@ -89,9 +91,11 @@ func (l *requestQueue) takeAll() []ClientRequest {
 	return requests
 }
 
-// serveQueue handles queued requests until none is left. No request may stay queued for long: after
-// its client has given up, it could undo a later change by a tool. So each iteration takes all
-// queued requests, and limits the time for reading znodes.
+// serveQueue handles the queued client requests that change users or brokers, until none is left.
+//
+// No request may stay queued for long. Its client could time out, and the operator could then
+// change the same setting with kafka-configs --zookeeper. The old request would undo that change.
+// So each iteration takes all queued requests, and limits the time for reading znodes.
 func (m *Mirror) serveQueue() {
 	for requests := m.queue.takeAll(); len(requests) > 0; requests = m.queue.takeAll() {
 		err := m.serveRequests(requests)
@@ -181,10 +185,10 @@ func (m *Mirror) findAnnounced(f *fence, entities subtrees) (announced subtrees,
 	return announced, true
 }
 
-// overtake passes client requests to the controller, although kafka-configs --zookeeper may have
-// pending changes for the same users or brokers. It records in ZooKeeper that the requests are
-// newer, so that the pending changes will not undo them. It responds only after that write, so an
-// acknowledged change is safe even if this node fails.
+// overtake passes client requests to the controller without waiting for earlier changes that
+// kafka-configs --zookeeper has made to the same users or brokers. It records in ZooKeeper that the
+// requests are newer, so that the tool's changes will not undo them. The clients are answered only
+// after that write, so the order survives a controller failover.
 func (m *Mirror) overtake(f *fence, requests []ClientRequest, announced subtrees) error {
 	m.ordering.Lock()
 	defer m.ordering.Unlock()

@@ -62,9 +62,10 @@ func (e *Engine) pollHead(ctx context.Context, s *session, missed chan struct{})
 	for clock.Sleep(ctx, retryAfter) {
 		n, err := s.get(ctx, headPath)
 		if e.leading() != nil {
-			// The leader only records whether ZooKeeper lets it read. A wrong ACL can lock all
-			// brokers out, so that they seem dead. Once the ACL is repaired, the controller must
-			// not fence them for that period.
+			// The active controller writes the log itself, so it cannot miss a change. It only
+			// records whether ZooKeeper denies it access. A wrong ACL can lock out all brokers and
+			// make them seem dead. The controller must not fence them for that once the ACL is
+			// repaired.
 			e.c.noteAccess(err)
 			continue
 		}
@@ -192,9 +193,10 @@ func (e *Engine) begins(entry int64, data []byte) {
 	}
 }
 
-// hasMoved finds out why a znode of the metadata log is missing. The argument named first is the
-// znode at which the caller expected the log to start. If the log now starts later, it was trimmed
-// after a snapshot, and hasMoved returns true. Otherwise it reports a corrupt log.
+// hasMoved is called when a znode of the metadata log is missing. It reports whether the start of
+// the log has advanced, because old znodes were deleted after a snapshot. If the start has not
+// advanced, it returns an error that says that the log is corrupt. The int64 argument is the number
+// of the znode at which the log used to start.
 func (e *Engine) hasMoved(s *session, first int64, gone error) (missed bool, err error) {
 	now, _, err := e.readHead(s)
 	if err != nil {
@@ -220,8 +222,8 @@ func (e *Engine) readEntries(s *session, first, last int64) ([][]byte, error) {
 	return data, err
 }
 
-// decode decodes the whole batches at the start of data. The data ends at the end of a znode. It
-// returns the remaining bytes.
+// decode decodes the complete batches at the start of data, and appends them to batches. The last
+// batch may continue in the next znode. Its bytes are then returned as rest.
 func (e *Engine) decode(data []byte, entry int64, batches []journal.Batch) (rest []byte, _ []journal.Batch, err error) {
 	first := true
 	for len(data) > 0 {

@@ -10,9 +10,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// This file copies the settings of users and brokers from the metadata to their znodes, which it
-// calls entities. kafka-configs --zookeeper writes these znodes too, so the controller reads each
-// of them before overwriting it.
+// This file copies the settings of users and brokers from the metadata to their config znodes.
+// "Entity" in this file means one of these znodes. kafka-configs --zookeeper writes to the same
+// znodes, so the controller reads each one before overwriting it.
 
 // entityParents are the parents of the znodes that kafka-configs --zookeeper changes.
 var entityParents = []string{usersPath, brokerConfigsPath}
@@ -50,13 +50,13 @@ type copiedEntities struct {
 	usersCreated int64 // the zxid of the creation of usersPath
 
 	stuck map[requestZnode]bool // the change notifications that could not be applied
-	// newAndUnreadable contains the znodes that the controller may not read, of users and brokers
-	// that have no settings in the metadata yet. Their change notifications stay pending until the
-	// znodes become readable.
+	// newAndUnreadable contains the config znodes that the controller may not read, if their user
+	// or broker has no settings in the metadata yet. The change notifications for these znodes stay
+	// pending until the znodes become readable.
 	newAndUnreadable subtrees
-	// corrected contains znodes whose ACL once locked the brokers out, and whose data has since
-	// been rewritten from the metadata. Values in them are still not accepted, until trustAgain
-	// lifts that restriction.
+	// corrected contains the config znodes that the controller has rewritten from the metadata,
+	// after an ACL had denied it access for a while. Changes by tools to these znodes are still
+	// ignored for some time; see trustAgain.
 	corrected map[string]correction
 }
 
@@ -70,12 +70,11 @@ func newCopiedEntities() copiedEntities {
 	}
 }
 
-// rereadEntities reads the znodes of users and brokers again before an incremental update, because
-// tools may have changed them.
-//
-// The map old has the data that the znodes are believed to contain, and is corrected from
-// ZooKeeper. The map want has the data to write. Other users and brokers that are due to be
-// compared with the metadata are added to both maps.
+// rereadEntities reads the config znodes of users and brokers that an incremental update is about
+// to write, because tools may have changed them. It includes any other config znodes that are due
+// for a comparison with the metadata. It updates both maps:
+//   - old gets the data that the znodes contain now.
+//   - want gets the data that they should contain according to the metadata.
 func (w *mirrorWrite) rereadEntities(image *metadata.Image, old, want map[string][]byte) (entities subtrees, err error) {
 	e := &w.m.entities
 	entities = entitiesAmong(old, want)
@@ -96,12 +95,12 @@ func (w *mirrorWrite) rereadEntities(image *metadata.Image, old, want map[string
 	return entities, err
 }
 
-// leaveOutNewAndUnreadable keeps this update from writing the znodes of new users and brokers that
-// the controller may not read.
+// leaveOutNewAndUnreadable makes this update skip the config znodes that a tool has created for new
+// users or brokers, but that the controller may not read.
 //
-// The change notification for such a znode stays pending, so its values can still be accepted
-// later. But if the metadata now has settings for the same user or broker, the znode is marked as
-// distrusted, which means that no values are accepted from it.
+// The controller normally applies the values of such a znode once it becomes readable. But if the
+// user or broker has received settings in the metadata by now, the znode is marked so that its
+// values are not applied.
 func (w *mirrorWrite) leaveOutNewAndUnreadable(want map[string][]byte) error {
 	for p := range w.m.entities.newAndUnreadable {
 		w.leftOut[p] = true
@@ -115,9 +114,9 @@ func (w *mirrorWrite) leaveOutNewAndUnreadable(want map[string][]byte) error {
 	return nil
 }
 
-// compareAllEntities decides for all users and brokers whether their znodes may be overwritten with
-// the values from the metadata. It covers those that have a znode, settings in the metadata, or a
-// record of known values below baselinesPath.
+// compareAllEntities decides which config znodes of users and brokers may be overwritten with the
+// values from the metadata. It examines every user and broker that appears in the metadata, below
+// /config, or below baselinesPath.
 func (w *mirrorWrite) compareAllEntities(distrusted subtrees, found, want map[string][]byte) error {
 	e := &w.m.entities
 	usersCreated, err := w.s.createdZxid(w.ctx, usersPath)
@@ -143,15 +142,17 @@ func (w *mirrorWrite) compareAllEntities(distrusted subtrees, found, want map[st
 	return nil
 }
 
-// compareEntities decides which znodes of users and brokers may be overwritten with the values from
-// the metadata. The map found has their actual data, and the map want has the desired data.
+// compareEntities decides which config znodes of users and brokers may be overwritten with the
+// values from the metadata. It must be called before mirrorWrite.follow. The arguments include:
+//   - found: the current data of the znodes
+//   - want: the data according to the metadata
+//   - distrusted: the znodes in which changes by tools are ignored
 //
-// A znode is left alone if a tool has changed it and the tool's change notification may still
-// arrive. Such a znode is removed from both maps. This does not apply to the znodes in distrusted,
-// whose values would not be accepted anyway.
+// A tool first writes a znode, and then creates a change notification. If a trusted znode has
+// changed and its notification may still arrive, the znode is removed from both maps, so that it is
+// not overwritten.
 //
-// For all other znodes, compareEntities also prepares to update the baseline, which is the
-// controller's record of the znode's values. It must be called before mirrorWrite.follow.
+// For all other znodes, compareEntities prepares to update the controller's record of their values.
 func (w *mirrorWrite) compareEntities(entities, distrusted subtrees, found, want map[string][]byte) error {
 	if w.m.store.Write == nil {
 		return nil
@@ -189,20 +190,20 @@ func (w *mirrorWrite) compareEntities(entities, distrusted subtrees, found, want
 	return nil
 }
 
-// baselineOp returns the ZooKeeper operations that store the wanted values in b. A baseline records
-// which values in the znode of a user or broker the controller already knows.
+// baselineOp returns the ZooKeeper operations that update b to the wanted values. b is the
+// controller's record of the values that it knows in the config znode of a user or broker.
 //
-// The operations must tolerate a concurrent write to b. While it handles a client request,
-// overtaking.record may add values that a tool has written to the znode.
+// The operations must tolerate a concurrent write to that record. The goroutine that handles client
+// requests may add a tool's values to it; see overtaking.record.
 func (w *mirrorWrite) baselineOp(b baseline, actual, wanted fingerprints) mirrorOp {
-	// The znode is about to be overwritten. Always rewrite b too, the controller's record of the
-	// znode's values, so that it keeps none of the old values.
+	// The config znode is about to be overwritten. b is the controller's record of that znode's
+	// values. Rewrite b even if it seems up to date, so that no old value stays in it.
 	if !actual.equal(wanted) {
 		return b.rewrite(w.s, wanted)
 	}
-	// The znode needs no change, but b, the controller's record of the znode's values, may differ.
-	// The znode was read first. If a tool has written it since, b may be the newer of the two. So
-	// update b only on the condition that the znode is unchanged.
+	// The config znode needs no change, but b, the controller's record of its values, may need one.
+	// Make that update conditional on the config znode being unchanged. The znode was read before
+	// b, so b may already describe a newer write by a tool.
 	o := b.update(w.s, wanted)
 	switch {
 	case len(o.ops) == 0:

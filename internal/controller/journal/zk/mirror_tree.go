@@ -13,8 +13,8 @@ type copiedTree struct {
 	// written is the image that the tree reflects, or nil if the znodes must be read and compared.
 	written *metadata.Image
 
-	// leftOut contains the znodes whose ACLs exclude the brokers. The mirror cannot write them, so
-	// their data may be stale.
+	// leftOut contains the znodes that the controller cannot update from the metadata, because
+	// their ACLs deny the brokers access. Their data may be stale.
 	leftOut subtrees
 	// completing schedules the next attempt to write the znodes in leftOut.
 	completing mirrorTask
@@ -28,8 +28,8 @@ func newCopiedTree(name string) copiedTree {
 // that the znodes matched before, or nil if that is unknown.
 func (m *Mirror) copyTree(t *copiedTree, root ownedRoot, image *metadata.Image, write func(w *mirrorWrite, old *metadata.Image) error) {
 	w := m.newWrite(m.under, root)
-	// Share the set, so that the unwritable znodes found in this attempt are remembered even if the
-	// attempt fails.
+	// w adds the znodes that it may not write to this set. Share the set instead of copying it, so
+	// that t keeps the additions even if the update fails.
 	w.leftOut = t.leftOut
 	old := t.written
 	t.written = nil

@@ -35,8 +35,9 @@ func (s *session) getW(ctx context.Context, p string) (znode, error) {
 	})
 }
 
-// ask calls f until ZooKeeper answers, and returns the result. Each attempt has its own variable,
-// because f may still be running after the session or ctx has ended.
+// ask calls f until ZooKeeper answers, and returns the result. An abandoned call of f may keep
+// running after the session or ctx has ended. To avoid a data race, each call writes its result to
+// a separate variable.
 func ask[T any](ctx context.Context, s *session, f func() (T, error)) (result T, err error) {
 	err = s.retry(ctx, func() error {
 		var got T

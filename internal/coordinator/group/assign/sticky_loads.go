@@ -8,13 +8,14 @@ import (
 
 const noThread = -1
 
-// loadTree counts the tasks of each thread, and finds the best thread for another task without
-// visiting all threads.
+// loadTree counts the tasks of each Kafka Streams thread, and finds the best thread for another
+// task without visiting all threads.
 //
-// Below the root, the tree has one level for each tag, then a level of processes, then a level of
-// threads. Each node keeps its children in a heap, ordered by the least loaded thread below each
-// child. Tags with few values are nearest to the root. Many processes share each value of such a
-// tag, so a search can rule out all of them in one step.
+// The tree has one level for each rack tag, then a level of processes, then a level of threads. An
+// example path is region, zone, process, thread. The tags with the fewest values are at the top, so
+// that a search can rule out many processes in one step.
+//
+// Each node keeps its children in a heap, ordered by the least loaded thread below each child.
 type loadTree struct {
 	root      *loadNode
 	leaves    []*loadNode // indexed by thread
@@ -132,9 +133,9 @@ func (t *loadTree) compare(a, b int) int {
 	return cmp.Or(cmp.Compare(int64(x.parent.tasks)*int64(y.parent.threads), int64(y.parent.tasks)*int64(x.parent.threads)), a-b)
 }
 
-// add changes the number of tasks of a thread. That also changes how the other threads of its
-// process compare with other processes, but not with each other. So only the heaps on the way to
-// the root need repair.
+// add changes the number of tasks of a thread, and repairs the heaps on the path from the thread to
+// the root. No other heap is affected. The load of the thread's process changes, but that does not
+// reorder the other threads within the process.
 func (t *loadTree) add(thread, tasks int) {
 	leaf := t.leaves[thread]
 	leaf.tasks += tasks
@@ -145,8 +146,9 @@ func (t *loadTree) add(thread, tasks int) {
 	}
 }
 
-// sharedTags counts the tags for which a thread has the same value as any holder of a task. allowed
-// is false if the thread's process already holds the task.
+// sharedTags compares a Kafka Streams thread with the holders, the threads that already have a
+// task. It counts the rack tags in which the thread matches at least one holder. allowed is false
+// if a holder runs in the same process.
 func (t *loadTree) sharedTags(thread int, holders []holder) (shared int, allowed bool) {
 	process := t.leaves[thread].parent
 	if t.isHeld(process, 0, holders) {
@@ -162,9 +164,10 @@ func (t *loadTree) sharedTags(thread int, holders []holder) (shared int, allowed
 	return shared, true
 }
 
-// isHeld reports whether a task is already present at tree node n. holders are the threads that
-// have the task. If n is a process, one of them must run in it. If n is a tag value, one of them
-// must have that value. height is the distance from n down to the level of the processes.
+// isHeld reports whether tree node n matches one of the holders, the threads that already have a
+// task. A node for a process matches if a holder runs in that process. A node for a rack tag value
+// matches if a holder has that value. The height argument is the number of levels from n down to
+// the processes.
 func (t *loadTree) isHeld(n *loadNode, height int, holders []holder) bool {
 	for _, h := range holders {
 		other := t.leaves[h.thread].parent
@@ -204,13 +207,12 @@ type loadSearch struct {
 	visits  int // the cost of the search, for tests
 }
 
-// visit searches part of parent's heap for a better thread: the entry at position, and all entries
-// below it. shared counts the tags on the path to parent that match a thread which already has the
-// task.
+// visit searches one subtree of parent's heap for a better thread for the task. The root of that
+// subtree is parent.children[position]. The shared argument counts the rack tags that all threads
+// below parent have in common with the threads that already have the task.
 //
-// Every thread in this part shares at least that many tags. None has a lower load than the least
-// loaded thread of the entry at position. visit returns early if even these best values cannot beat
-// the best candidate so far.
+// At best, a thread in the subtree shares no further tag, and has the subtree's lowest load. If
+// even such a thread would not beat the best candidate so far, visit skips the subtree.
 func (s *loadSearch) visit(parent *loadNode, position, height, shared int) {
 	if position >= len(parent.children) {
 		return

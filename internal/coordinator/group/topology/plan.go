@@ -150,8 +150,8 @@ func (p *planner) sizeTasks() error {
 		p.Tasks[s.ID] = widest
 		p.TaskCount += widest
 		for _, t := range s.Changelogs {
-			// If subtopologies share a changelog, Kafka uses the count of the last subtopology.
-			// Earlier releases used the largest count.
+			// Several subtopologies may share a changelog topic. Apache Kafka takes its partition
+			// count from the last of them. Earlier gregor releases took the largest count.
 			if p.rules == kafkaRules || widest > p.Partitions[t.Name] {
 				p.Partitions[t.Name] = widest
 			}

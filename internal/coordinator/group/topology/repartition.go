@@ -7,12 +7,12 @@ import (
 )
 
 // sizeRepartitions computes the partition count of each repartition topic that has no fixed count.
-// The topic gets the count of the largest input of the subtopology that writes it.
+// The topic gets as many partitions as the largest input topic of the subtopology that writes it.
 //
-// Kafka makes repeated passes over the subtopologies. As soon as one input of a subtopology has a
-// known count, Kafka fixes the counts of its sinks, even if another input later turns out to be
-// larger. So the order of the visits affects the result. sizeRepartitions keeps Kafka's order, but
-// skips the visits that have no effect. Visit number v is the visit of subtopology v%n in pass v/n.
+// Kafka visits the subtopologies in repeated passes. It sizes a subtopology's output topics as soon
+// as one input has a known count, even if another input later turns out to be larger. So the order
+// of the visits affects the result. sizeRepartitions keeps Kafka's order, but skips the visits that
+// have no effect.
 func (p *planner) sizeRepartitions() error {
 	p.isRepartition = map[string]bool{}
 	p.isFixed = map[string]bool{}
@@ -28,8 +28,8 @@ func (p *planner) sizeRepartitions() error {
 		}
 	}
 	n := len(p.subs)
-	// visits lists the pending steps in ascending order. Step v examines subtopology v%n in pass
-	// v/n.
+	// visits lists the pending visits to subtopologies, in ascending order. Each is encoded as
+	// pass*n + the index of the subtopology.
 	var visits []int
 	hasVisit := make([]bool, n)
 	for i := range p.subs {

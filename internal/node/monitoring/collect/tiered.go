@@ -16,8 +16,8 @@ type TieredStats struct {
 	Tasks  tasks.Stats
 	Reader reader.Stats
 	Feed   feed.Stats
-	// ExpiredFetches counts the Fetch requests, and ExpiredSearches the partitions of ListOffsets
-	// requests, that timed out waiting for the remote store.
+	// These count the timeouts while waiting for the remote store. ExpiredFetches counts Fetch
+	// requests. ExpiredSearches counts partitions of ListOffsets requests.
 	ExpiredFetches, ExpiredSearches int64
 }
 

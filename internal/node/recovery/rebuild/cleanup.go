@@ -11,10 +11,12 @@ import (
 	"gregor/internal/metadata"
 )
 
-// The recovered metadata may have outdated topic settings, which brokers apply as soon as they
-// start. So a recovery can turn off retention and compaction until the operator has checked the
-// settings. With --stop-retention and --stop-compaction it does so for all user topics. Otherwise
-// it does so only where a topic with deletion protection inherits a value from the brokers.
+// Recovered metadata may have outdated topic settings, under which the brokers would delete records
+// as soon as they start. So a recovery can turn off retention and compaction until the operator has
+// checked the settings.
+//
+// The options --stop-retention and --stop-compaction turn them off for all user topics. By default
+// they are turned off only for topics that have deletion protection and rely on a broker default.
 
 const (
 	policyKey  = "cleanup.policy"
@@ -64,9 +66,9 @@ func (b *builder) stopCleanups() {
 // values may be outdated. It reports whether it changed a setting.
 func (b *builder) stopRetention(t *topic) bool {
 	_, hasPolicy := t.config[policyKey]
-	// The topic may have used the brokers' default cleanup.policy, and that value may be unknown
-	// now. If it was "compact", the topic's retention settings never deleted anything, and they
-	// must not start to now.
+	// If the topic inherited cleanup.policy from the brokers, its former policy may be unknown now.
+	// It may have been "compact", under which retention.ms and retention.bytes have no effect. They
+	// must not suddenly delete records after the recovery.
 	isPolicyInDoubt := t.inherits(policyKey) && !hasPolicy
 	var keys []string
 	for _, key := range []string{"retention.ms", "retention.bytes"} {
@@ -77,8 +79,8 @@ func (b *builder) stopRetention(t *topic) bool {
 	if !b.override(t, keys, "-1") {
 		return false
 	}
-	// With remote.log.copy.disable, the local retention must equal the total retention. The value
-	// -2 means exactly that.
+	// With remote.log.copy.disable, the local retention must equal the total retention. Set it to
+	// -2, which means "the same as the total retention".
 	if isTrue(t.config[copyDisabledKey]) {
 		b.override(t, []string{"local.retention.ms", "local.retention.bytes"}, "-2")
 	}

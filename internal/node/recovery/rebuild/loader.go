@@ -52,9 +52,8 @@ func (l *Loader) Load(s journal.Snapshot) error {
 	return nil
 }
 
-// Commit applies the next batch of the metadata log. A batch that the snapshot already covers is
-// not applied again. Commit then only notes that the log contains it (in Copy.Marks), and which
-// topics it deletes.
+// Commit applies the next batch of the metadata log, unless the snapshot already covers it. In both
+// cases it records the batch in Copy.Marks, and the topics that the batch deletes in Copy.Deleted.
 func (l *Loader) Commit(b journal.Batch) {
 	if l.stopped || l.Err != nil {
 		return

@@ -9,9 +9,9 @@ import (
 // Producer is a producer that may still write. Its last batch is kept.
 type Producer struct {
 	Epoch int16
-	// LastOffset is the last offset of the producer's last data batch, which compaction must keep.
-	// It is -1 if there is no such batch. Compaction then keeps the transaction markers of the
-	// producer's current epoch.
+	// LastOffset is the last offset of the producer's last data batch. Compaction must keep that
+	// batch. If there is none, LastOffset is -1, and compaction instead keeps the transaction
+	// markers of the producer's current epoch.
 	LastOffset int64
 }
 

@@ -5,9 +5,9 @@ import (
 	"math/bits"
 )
 
-// OffsetMap stores the last offset of each key in a part of the log, in memory of a fixed size. For
-// each key it stores a 128-bit hash. The hashes depend on two random seeds, so nobody can choose
-// keys that collide. The probability that two of a billion keys collide is 10^-21.
+// OffsetMap stores the last offset of each key in a part of the log, using a fixed amount of
+// memory. It stores a 128-bit hash instead of the key. The hash is randomly seeded, so nobody can
+// choose keys that collide. Among a billion keys, the probability of any collision is 10^-21.
 type OffsetMap struct {
 	seeds [2]maphash.Seed
 	slots []slot

@@ -31,9 +31,10 @@ func (dir *logDir) readBoot(owner vfs.Owner, now string) {
 	dir.noBoot = owner.BootID == ""
 }
 
-// adoptNewDir records the current boot id in a directory that no broker has used. Any logs in it
-// were copied there, and have no recovery points. Recovering them as after a power failure would
-// delete everything after the first damaged batch.
+// adoptNewDir records the machine's current boot id in a log directory that no broker has used, so
+// that log recovery does not assume a power failure. Any logs in the directory were copied there,
+// and have no recovery points. After an assumed power failure, they would be truncated at the first
+// damaged batch.
 func (d *Dirs) adoptNewDir(dir *logDir) error {
 	if !dir.isNew || !dir.noBoot {
 		return nil
@@ -46,9 +47,9 @@ func (d *Dirs) adoptNewDir(dir *logDir) error {
 	return nil
 }
 
-// notePagesLost marks the lock file, so that the next start rewrites all records above the recovery
-// points. The mark needs no sync, because it concerns the page cache, which a reboot empties
-// anyway.
+// notePagesLost records in the lock file that the disk has failed, so that data in the page cache
+// may never reach it. The next start then rewrites all records above the recovery points. The lock
+// file needs no sync: only a reboot can lose the write, and a reboot empties the page cache.
 func (d *Dirs) notePagesLost(dir *logDir) {
 	boot := bootSyncFailed
 	if dir.bootRecorded.Load() {
@@ -63,9 +64,9 @@ func (d *Dirs) notePagesLost(dir *logDir) {
 func (d *Dirs) syncRecoveredLogs(dir *logDir) error {
 	list := slices.DeleteFunc(d.list(dir), func(p placed) bool { return !p.l.Maintenance().Status().NeedsSync })
 	if len(list) >= manyLogs && dir.sameBoot && !dir.pagesLost {
-		// Only the process has died, and the page cache is intact. SyncRecovered then syncs files
-		// without writing to them, so the order does not matter. One sync of the whole disk can
-		// replace all these syncs.
+		// Replace the fsyncs of the single logs by one sync of the whole disk. That is safe here
+		// because only the process died, and the page cache is intact. SyncRecovered then writes
+		// nothing, so the order of the syncs does not matter.
 		dir.late.Begin()
 	}
 	threads := syncThreads
@@ -85,8 +86,8 @@ func (d *Dirs) syncRecoveredLogs(dir *logDir) error {
 	return dir.offline()
 }
 
-// syncThreads is how many logs are synced at the same time. They wait for the disk, which handles
-// many syncs at once.
+// syncThreads is how many logs are synced concurrently. A sync mostly waits for the disk, and a
+// disk can handle many at once.
 const syncThreads = 16
 
 // writeBoot stores the current boot id after the recovery of a directory, unless a log could not be
@@ -118,10 +119,12 @@ func (d *Dirs) writeBoot(dir *logDir) error {
 	return nil
 }
 
-// noteRecovered records that the log at path has been opened and synced, or has been removed. After
-// the directory's last log, it writes the machine's boot id to the lock file. Without that id, a
-// later kill of the process would look like a power failure. Recovery would then truncate a log at
-// its first damaged batch, even if intact records follow.
+// noteRecovered records that the log at path has been opened and synced, or has been removed. Once
+// all logs of the directory are done, it writes the machine's boot id to the directory's lock file.
+//
+// The next start uses the boot id to tell a killed process from a power failure. Without the id it
+// must assume a power failure, and truncates each log at its first damaged batch, even if intact
+// records follow.
 func (d *Dirs) noteRecovered(dir *logDir, path string) {
 	d.mu.Lock()
 	isLast := dir.unrecovered[path] && len(dir.unrecovered) == 1

@@ -68,10 +68,12 @@ func (c *Checked) Add(o Checked) {
 	c.Bytes += o.Bytes
 }
 
-// Check verifies every file of a log directory that is not in use, and changes nothing. It checks
-// the checksums, sizes and offsets of batches, but not the records inside them. It reads up to
-// workers partitions concurrently, and calls found for each problem, one call at a time. It returns
-// a *vfs.LockedError if a process uses the directory.
+// Check verifies every file of a log directory, and changes nothing. It returns a *vfs.LockedError
+// if a process is using the directory. It checks the checksums, sizes and offsets of batches, but
+// not the records inside them.
+//
+// The workers argument limits how many partitions are read concurrently. Each problem is passed to
+// the callback, one at a time.
 func Check(ctx context.Context, fsys vfs.FS, dir string, workers int, found func(Finding)) (Checked, error) {
 	names, err := fsys.ReadDir(dir)
 	if err != nil {
@@ -269,8 +271,8 @@ func (p *partitionCheck) segment(ctx context.Context, i int, base int64, files m
 	return p.indexes(base, pos, ends, files)
 }
 
-// walk verifies and counts the batches of a file, and stops at the first invalid batch. do can
-// reject a batch by returning ErrCorrupt.
+// walk verifies and counts the batches of a file, and stops at the first invalid batch. It passes
+// each valid batch to the callback, which can reject it by returning ErrCorrupt.
 func (p *partitionCheck) walk(
 	ctx context.Context, f vfs.File, size int64, do func(b record.Batch, pos int64) error,
 ) (pos int64, bad, err error) {

@@ -103,9 +103,10 @@ func (d *Dirs) brokenOffsets(dir *logDir, kind logfile.CheckpointKind) logfile.O
 	return c
 }
 
-// syncNewNames syncs the log directory before the high watermark checkpoint first shows that a new
-// log has records. Otherwise a power failure could keep the checkpoint and lose the log's
-// directory, which would look as if an operator had removed it. dir.checkpoints is held.
+// syncNewNames makes the directories of new partitions durable, by syncing their parent. It does so
+// before the high watermark checkpoint first shows that such a partition has records. Otherwise a
+// power failure could keep the checkpoint but lose the partition's directory, as if an operator had
+// removed it. The caller holds dir.checkpoints.
 func (d *Dirs) syncNewNames(dir *logDir, list []placed, offsets []int64) error {
 	for i, p := range list {
 		if offsets[i] > 0 && p.checkpointed[logfile.HighWatermarkCheckpoint] <= 0 && p.l.Maintenance().Status().NeverFlushed {

@@ -77,9 +77,9 @@ func (d *Dirs) choose(id [16]byte) (*logDir, error) {
 	return best, nil
 }
 
-// isBetter reports whether a is a better directory for a new log than b. A cordoned directory is
-// the last resort, for the case that the controller does not yet know that all directories are
-// cordoned. mu is held.
+// isBetter reports whether a is a better directory for a new log than b. Cordoned directories rank
+// last, but are not excluded: the controller may assign a replica before it learns that all of this
+// broker's directories are cordoned. mu is held.
 func (d *Dirs) isBetter(a, b *logDir) bool {
 	return cmp.Or(
 		compareBool(d.isCordoned(a), d.isCordoned(b)),

@@ -58,8 +58,9 @@ func (d *Dirs) restoreLostID(b brokenLog) error {
 		return err
 	}
 	if s, err := logfile.Summarize(d.fs, b.path); err != nil || s.End <= s.Start {
-		// A log's topic id need not reach .gregor_new_ids until its first append. This log is
-		// empty, so the entry there may still belong to an earlier log of the same name.
+		// The log is empty, so do not trust its entry in .gregor_new_ids, the backup of new logs'
+		// topic ids. An entry is only sure to be written by the first append. The existing entry
+		// may belong to an earlier log of the same name.
 		return err
 	}
 	file := filepath.Join(b.path, logfile.PartitionMetadataFile)
@@ -74,9 +75,9 @@ func (d *Dirs) restoreLostID(b brokenLog) error {
 	return vfs.ReplaceFile(d.fs, file, logfile.EncodePartitionMetadata(noted.id), vfs.Synced)
 }
 
-// timeOfIDFile returns the modification time of a partition.metadata. If the file is missing, it
-// returns the creation time of the directory, which was created just before the file. On a system
-// without creation times, the result matches no recorded time.
+// timeOfIDFile returns when a partition.metadata file was written. If the file is missing, it
+// returns the creation time of its directory, which is nearly the same. On a system without
+// creation times, it returns the Unix epoch instead.
 func timeOfIDFile(fsys vfs.FS, file string) (time.Time, error) {
 	info, err := fsys.Stat(file)
 	if logio.IsNotExist(err) {
@@ -89,10 +90,10 @@ func timeOfIDFile(fsys vfs.FS, file string) (time.Time, error) {
 	return info.ModTime(), nil
 }
 
-// noteLostID tries to restore the lost topic id of a log that is being moved out of service. If the
-// id is uncertain, it adds the likely id and instructions for the operator to the note that is
-// stored with the log. The note is needed because .gregor_new_ids, the backup of the id, will soon
-// drop this log.
+// noteLostID is called when a log is taken out of service but kept on disk. If a power failure has
+// lost the log's topic id, noteLostID tries to restore it from the backup in .gregor_new_ids. This
+// is the last chance, because the log's entry there will soon be dropped. If the entry may be
+// wrong, its id is only added to l.note, with instructions for the operator.
 func (d *Dirs) noteLostID(l *removedLog) error {
 	err := d.restoreLostID(brokenLog{path: l.path, dir: l.dir, offsets: l.offsets})
 	if !errors.Is(err, errIDInDoubt) {
@@ -122,8 +123,8 @@ func (d *Dirs) pruneNewIDs(dir *logDir) {
 // records.
 func (d *Dirs) forgetNewIDs(dir *logDir) {
 	if !dir.notSynced.Load() && !d.hasBroken(dir) {
-		// A failed removal is harmless. If a log's name is reused, its new topic id is appended to
-		// the file and overrides the old entry.
+		// It is harmless if the file stays. If a new log later has the same name as an old entry,
+		// its topic id is appended to the file, and the last entry wins.
 		_ = logio.RemoveFile(d.fs, filepath.Join(dir.path, logfile.NewIDsFile))
 	}
 }

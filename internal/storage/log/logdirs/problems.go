@@ -87,9 +87,9 @@ func (d *Dirs) noteFailure(dirPath string, err error) {
 	}
 }
 
-// needsWarning records the error of background work, if any, and reports whether the caller should
-// log it. It returns false for a full or offline disk, which is logged once for the disk instead of
-// for each log.
+// needsWarning records the error of a partition's background work, and reports whether the caller
+// should warn about it. It returns false for a full or offline disk, which gets one warning instead
+// of one per partition.
 func (d *Dirs) needsWarning(dir *logDir, err error) bool {
 	switch {
 	case err == nil, errors.Is(err, log.ErrClosed), errors.Is(err, log.ErrDirOffline):
@@ -140,8 +140,8 @@ func (d *Dirs) Damaged() (list []*log.Log) {
 	return list
 }
 
-// forgetDamaged removes a log without damage from the list. If new damage is found at the same
-// time, the log is added again.
+// forgetDamaged removes a log that is intact again from d.damaged. It checks the log once more
+// afterwards, because another goroutine may just have found new damage.
 func (d *Dirs) forgetDamaged(l *log.Log) {
 	l.Maintenance().RememberDamage()
 	d.mu.Lock()

@@ -118,8 +118,8 @@ func (d *Dirs) retire(dir *logDir, list []removedLog) error {
 		}
 		moved = append(moved, l)
 	}
-	// Sync the renames, so that a power failure does not bring a deleted log back. After a
-	// retriable error, the next sync of the directory covers them.
+	// Sync the renames, so that a power failure does not bring a deleted log back. A retriable
+	// error is ignored, because the next sync of the directory makes the renames durable.
 	if err := d.fs.SyncDir(dir.path); err != nil && !logio.Retriable(err) {
 		if logio.IsDiskFailure(err) {
 			d.fail(dir, err)
@@ -133,9 +133,9 @@ func (d *Dirs) retire(dir *logDir, list []removedLog) error {
 	return errors.Join(errs...)
 }
 
-// retired finishes the removal of a log whose directory has been renamed, and logs a message. For a
-// deleted log, it schedules the deletion of the files. For a log that is kept and may be needed
-// again, it remembers the new location.
+// retired is called after a partition's directory has been renamed to take it out of service, and
+// tells the operator. If the partition was deleted, it schedules the deletion of the files. If the
+// partition may be restored later, it remembers the new path.
 func (d *Dirs) retired(l removedLog) {
 	switch {
 	case l.note == nil:
@@ -239,8 +239,8 @@ func removeLargeSegments(fsys vfs.FS, dir string) {
 	if !slices.ContainsFunc(names, isLargeSegment) {
 		return
 	}
-	// If dir is a symbolic link, its target must stay untouched, as with RemoveAll. Remove deletes
-	// a link, and fails with "not empty" only for a real directory.
+	// If dir is a symbolic link, the files in its target must not be deleted. Remove tells the
+	// cases apart: it just deletes a link, but fails with "not empty" for a real directory.
 	if err := fsys.Remove(dir); !errors.Is(err, fs.ErrExist) {
 		return
 	}

@@ -7,10 +7,10 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// Follower is a local replica during one leader epoch of another broker. A fetcher decides what to
-// ask the leader, and the Follower applies the answers to its log. Once the replica has another
-// role, the methods must change nothing, and must fail with an error of the class [RoleEnded].
-// Followers are compared with ==.
+// Follower is a local replica that follows one leader, for one leader epoch. A fetcher sends the
+// requests to the leader, and the Follower applies the responses to its log. Once the replica's
+// role has changed, the methods must change nothing, and must fail with an error of the class
+// [RoleEnded]. Followers are compared with ==.
 type Follower interface {
 	// Assignment returns which partition is followed, and from which leader. The result never
 	// changes.
@@ -40,12 +40,13 @@ type Follower interface {
 	// RestartAtLeaderStart empties the log and restarts it at leaderStart, if the log ends below
 	// that offset.
 	RestartAtLeaderStart(leaderStart int64) error
-	// SkipsCopiedRecords reports whether the follower should start fetching after the records in
-	// the remote store, even if the leader still has them on disk (KIP-1023). Only an empty log
-	// does so.
+	// SkipsCopiedRecords reports whether the follower should skip the records that are in the
+	// remote store, even if the leader still has them on disk (KIP-1023). It can be true only if
+	// the follower's log is empty.
 	SkipsCopiedRecords(at Position) bool
-	// StartAfterTier makes the log continue after a remote segment. It works in the background, and
-	// calls done.
+	// StartAfterTier makes the follower skip records that are in the remote store: its local log
+	// continues at the end of the given remote segment. It works in the background, and then calls
+	// done.
 	StartAfterTier(at TierStart, done func(error))
 }
 

@@ -133,7 +133,8 @@ func (l *Log) openSegments(bases []int64, logger *slog.Logger) error {
 //
 // If the previous process was killed between a write and its sync, the last batches are only in the
 // page cache. They pass every check, so this voter would acknowledge them, and could then lose them
-// in a power failure. In older segments at most the file size is unsynced.
+// in a power failure. The older segments are synced only for their file sizes; their batches are
+// already durable.
 func (l *Log) syncLastWrite() error {
 	last := l.active()
 	for _, s := range l.segments {
@@ -144,8 +145,8 @@ func (l *Log) syncLastWrite() error {
 			return err
 		}
 	}
-	// Write the bytes of the last write again. After a failed sync the kernel may have marked their
-	// pages clean, and another sync alone would skip them.
+	// Rewrite the last batches instead of just syncing them. If a sync failed in the previous
+	// process, the kernel may have marked their pages clean, and another sync would skip them.
 	return vfs.Rewrite(last.log, l.lastWrite(), last.size)
 }
 
@@ -166,10 +167,10 @@ func (l *Log) resetToSnapshot() error {
 		l.old = append(l.old, s.base)
 	}
 	slices.Sort(l.old)
-	// Delete from the last segment to the first, and sync each deletion. A crash then leaves a
-	// prefix of the old log, which the next Open discards too. In the opposite order it could leave
-	// a gap, or obsolete batches without the earlier batch that shows their conflict with the
-	// snapshot.
+	// Delete from the last segment to the first, and sync each deletion. A crash then leaves the
+	// beginning of the old log, which the next Open recognizes as obsolete. If a crash left the end
+	// of the log instead, Open could find a gap, or miss that the remaining batches conflict with
+	// the snapshot.
 	for _, base := range slices.Backward(l.old) {
 		if err := removeSegment(l.fs, l.dir, base); err != nil {
 			return err

@@ -19,8 +19,9 @@ type sharedRead struct {
 	batches []byte
 }
 
-// span is the cache key for a range of batches. In Raft, the last offset and its epoch determine
-// all earlier records, so a truncation need not invalidate the cache.
+// span is the cache key for a range of batches. It includes the epoch of the last batch, so a
+// truncation need not invalidate the cache: in Raft, batches that replace truncated ones have a
+// different epoch, and therefore a different key.
 type span struct {
 	from, to  int64
 	lastEpoch int32
