@@ -10,9 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// InitProducerId: versions 0-5 (KIP-98, KIP-360 from 3, KIP-588 PRODUCER_FENCED from 4). Without a
-// transactional id every request gets a new producer id with epoch 0. Version 6 (KIP-939) is not
-// stable in Apache Kafka 4.4 either.
+// InitProducerId: versions 0-5 (KIP-98). Version 3 adds epoch bumps (KIP-360), and version 4 adds
+// the error PRODUCER_FENCED (KIP-588). Version 6 (KIP-939) is not supported; Apache Kafka 4.4 still
+// marks it as unstable.
+//
+// A request without a transactional id always gets a new producer id with epoch 0.
 func (b *Broker) initProducerID(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.InitProducerIDRequest)
 	reply := func(p txn.Producer, err *kerr.Error) {

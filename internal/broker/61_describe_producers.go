@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeProducers: version 0 (KIP-664). It lists the producers whose state a partition stores. If
-// a partition is named twice, the response contains it once, because it may be large. Kafka answers
-// twice.
+// DescribeProducers: version 0 (KIP-664). It lists the producers whose state a partition stores.
+// The list may be large, so a partition that the request names twice appears only once in the
+// response. In Kafka it appears twice.
 func (b *Broker) describeProducers(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeProducersRequest)
 	resp := req.ResponseKind().(*kmsg.DescribeProducersResponse)

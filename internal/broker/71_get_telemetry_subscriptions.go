@@ -34,13 +34,14 @@ func (b *Broker) offeredKeys(software, clientID string) []kmsg.ApiVersionsRespon
 }
 
 // offersTelemetry reports whether ApiVersions lists the telemetry APIs for a client. Kafka lists
-// them only if a plugin receives the metrics, and librdkafka logs a line at startup if they are
-// listed. gregor has no plugins, so it lists them if a subscription exists.
+// them only if a plugin receives the metrics. gregor has no plugins, so it lists them if a metrics
+// subscription exists. Always listing them would make librdkafka log a line at startup.
 //
-// Java clients are always offered the APIs. They log nothing, and would otherwise disable telemetry
-// until they restart, and miss a later subscription. The admin clients of Kafka's tools are
-// excluded: they push no metrics, and Apache's kafka-broker-api-versions must print the same list
-// as gregor's.
+// Java clients are offered the APIs even without a subscription. Otherwise they would disable
+// telemetry until they restart, and miss a later subscription.
+//
+// The admin clients of Kafka's tools do not count as Java clients here. They push no metrics, and
+// Apache's kafka-broker-api-versions must print the same list as gregor's version of the tool.
 func (b *Broker) offersTelemetry(software, clientID string) bool {
 	isTool := strings.HasPrefix(clientID, "adminclient-") || clientID == "admin-1"
 	return software == "apache-kafka-java" && !isTool || b.telemetry.HasSubscriptions()

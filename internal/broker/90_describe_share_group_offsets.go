@@ -65,9 +65,9 @@ func (b *Broker) shareOffsets(c caller, asked kmsg.DescribeShareGroupOffsetsRequ
 	return g
 }
 
-// readShareOffset fills in p with the start offset from the share coordinator, and with the lag,
-// for which it asks the partition's leader for the end offset. If the leader does not answer, the
-// lag is -1.
+// readShareOffset fills in the start offset and the lag of p. The start offset comes from the share
+// coordinator. The lag also needs the end offset from the partition's leader, and is -1 if the
+// leader does not answer.
 func (b *Broker) readShareOffset(ctx context.Context, key sharestate.Key, topic string, p *shareOffsetsPartition) {
 	p.StartOffset, p.Lag = -1, -1
 	s := b.shares.State(ctx, sharestate.Event{Op: sharestate.Summarize, Key: key})

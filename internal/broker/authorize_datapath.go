@@ -36,14 +36,14 @@ func (p *produceState) mayUseTransaction() *kerr.Error {
 type permission struct {
 	acls      *acl.Index
 	principal string
-	// topic is the topic's name. The id would be an unsafe key, because a restored topic may keep
-	// its id under a name with other ACLs.
+	// topic is the topic's name. Caching by topic id would be unsafe: a topic can be restored from
+	// the trash with the same id but a new name, to which other ACLs apply.
 	topic []byte
 }
 
 // mayWrite reports whether the client may write to a topic. It returns true for an unknown topic
-// id, so that the client gets UNKNOWN_TOPIC_ID. If a replica is found for that id after all, append
-// checks again.
+// id, so that the client gets UNKNOWN_TOPIC_ID instead of an authorization error. If the id turns
+// out to have a replica on this broker, the permission is checked before the append.
 func (p *produceState) mayWrite(t *kmsg.ProduceRequestTopic) bool {
 	if p.b.authorizer == nil {
 		return true

@@ -15,14 +15,14 @@ import (
 // is true if all of these hold:
 //   - res does nothing but delete cordoned.log.dirs.
 //   - The broker is fenced or unregistered.
-//   - The operator has set no part of the value.
+//   - All directories in the setting were cordoned by the command, and none by the operator.
 //
-// The returned resource then also deletes the command's bookkeeping settings, because a client
-// cannot list them once the broker is down.
+// The command keeps its own notes in further settings of the broker. The returned resource deletes
+// these too, because a client cannot list them once the broker is down.
 //
-// Kafka's brokers refuse every change for another broker. This exception lets the command clean up
-// without access to a controller listener. Do not extend it: a fenced broker may still be alive and
-// need its other settings, such as key stores.
+// As in Kafka, a broker normally refuses to change another broker's settings. The cleanup request
+// is exempt, so that the command needs no access to a controller listener. Do not exempt other
+// changes: a fenced broker may still be alive, and need settings such as its key stores.
 func asCordonRemoval(
 	image *metadata.Image, res kmsg.IncrementalAlterConfigsRequestResource,
 ) (kmsg.IncrementalAlterConfigsRequestResource, bool) {

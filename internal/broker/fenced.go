@@ -44,12 +44,12 @@ func (f *fencing) image() *metadata.Image {
 	return last.after
 }
 
-// afterFencing predicts the image after the controller has fenced broker id: each partition that it
-// led is now led by the first other in-sync replica.
+// afterFencing predicts what the metadata looks like once the controller has fenced the given
+// broker. Each partition that the broker led goes to the first other in-sync replica.
 //
-// A wrong prediction is harmless. Only clients see it, and a client that reaches the wrong broker
-// is refused and refreshes its metadata. The real fencing has raised each of these leader epochs by
-// at least one, as the prediction does, so no client discards the real metadata as stale.
+// A wrong prediction is harmless, because only clients see it. A client that reaches the wrong
+// broker is refused, and refreshes its metadata. The client will not discard the real metadata as
+// stale: the prediction raises each leader epoch by one, and the real fencing by at least one.
 func afterFencing(image *metadata.Image, id int32) *metadata.Image {
 	self := image.Broker(id)
 	if self == nil || self.Fenced {

@@ -7,15 +7,15 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// Before a leader commits records without a replica, it asks the controller, which marks the
-// replica as behind (metadata.Departure). Controllers of Apache Kafka and of older releases do not
-// do that. To them the request looks like an unchanged ISR, so they accept it and write nothing. If
-// the previous controller may have been of that kind, the new controller therefore marks such
-// replicas before it decides anything else.
+// Before a partition leader commits records that a replica outside the ISR lacks, it asks the
+// controller to mark that replica as behind (metadata.Departure). A controller of Apache Kafka or
+// of an older release sees only an unchanged ISR in the request. It accepts the request, and marks
+// nothing. If the previous controller may have run such software, a new controller begins by
+// marking every replica that may have missed commits.
 //
-// The features in the nodes' registrations show whether it may have been. Only an active controller
-// can replace a registration. So the previous controller's old registration is still there, even if
-// its node has been upgraded since.
+// The features in a node's registration show which software the node ran. An upgrade of the
+// previous controller's node cannot have hidden this evidence yet, because only an active
+// controller can replace a registration.
 
 // markMissedDepartures returns the records that set Departure.Behind on replicas outside the ISR
 // that may have missed commits. A previous controller that ran Apache Kafka or an older release did
@@ -42,9 +42,9 @@ func (m *machine) markMissedDepartures(e env) (records []metadata.Record) {
 	return records
 }
 
-// allKeepDepartures reports whether the previous controller is certain to have tracked which
-// replicas outside the ISR have missed commits (metadata.Departure). That is so if every node
-// supports the tracking. Brokers count too, because with ZooKeeper any broker can be the
+// allKeepDepartures reports whether every node that could have been the previous controller
+// supports metadata.Departure. That entry tracks whether a replica outside the ISR has missed
+// commits. Brokers are checked as well as controllers, because with ZooKeeper any broker can be the
 // controller.
 func allKeepDepartures(image *metadata.Image) bool {
 	for c := range image.Controllers() {

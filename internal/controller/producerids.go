@@ -4,15 +4,15 @@ import "gregor/internal/metadata"
 
 // firstProducerID returns the start of the next block of producer ids.
 //
-// A new controller may not know all blocks that have been allocated. This happens if the voter with
-// the newest metadata is down, and a voter restored from a backup helps to elect a lagging one. If
-// a block were allocated twice, the records of a new producer would be acknowledged, but dropped as
-// duplicates.
+// A new controller may not know all blocks that have been allocated. For example, the voter with
+// the newest metadata is down, and a lagging voter wins with the vote of a node that was restored
+// from a backup. If a block were allocated twice, the records of a new producer would be
+// acknowledged, but dropped as duplicates.
 //
-// So until all voters have become followers of this controller, blocks start at or above a minimum
-// that grows with the wall clock (metadata.Floor). The unknown blocks lie below it, because they
-// were counted up from 0 or from an earlier minimum. A wrong clock removes this protection, but
-// does no other harm.
+// So until all voters follow this controller, blocks start at or above a minimum that grows with
+// the wall clock (metadata.Floor). Earlier controllers counted up from 0 or from a lower minimum,
+// so their blocks lie below the current minimum. A wrong clock removes this protection, but does no
+// other harm.
 func (m *machine) firstProducerID(e env) int64 {
 	next := m.hard.image.NextProducerID()
 	if !e.mayLackRecords {

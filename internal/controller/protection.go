@@ -13,10 +13,12 @@ import (
 )
 
 // No request may remove records from a topic with deletion.protection=true, or shorten its
-// retention. Each replica inherits the settings that the topic does not override from its own
-// broker, whose properties file the controller cannot read. So brokers include their retention
-// defaults in their registration, and the controller checks a change for each broker that has a
-// replica.
+// retention.
+//
+// If a topic does not set its own retention, each replica uses its broker's default. The controller
+// cannot read the brokers' properties files, so brokers send their retention defaults when they
+// register. The controller then checks a config change once for each broker that has a replica of
+// the topic.
 
 // refuseProtected returns the error for a request that deletion.protection forbids. reason is a
 // clause such as "so it cannot be deleted".
@@ -45,10 +47,11 @@ func (m *machine) checkProtectionIsHonoured() *apiError {
 	return nil
 }
 
-// pendingSettings overlays the image with the changes that have been accepted so far in one
-// request. Each further resource is checked against this combined view. Otherwise one request could
-// remove a topic's override that equals the default, and also lower that default, although each
-// change is harmless alone.
+// pendingSettings overlays the image with the config changes that have been accepted so far in one
+// request. The request's next resource is checked against this combined view.
+//
+// Two changes can be harmless alone, and shorten a retention together. For example, one removes a
+// topic's retention.ms that equals the broker default, and the other lowers that default.
 type pendingSettings struct {
 	image    *metadata.Image
 	accepted map[metadata.ConfigResource]map[string]string
@@ -129,9 +132,9 @@ func (m *machine) checkProtectedOverrides(s pendingSettings, topic string, next 
 	for _, broker := range brokers {
 		defaults = append(defaults, s.inherited(broker))
 	}
-	// The brokers' default retention is unknown, so also check the change against the shortest
-	// possible default. If the topic relied on a longer default, that value has already been copied
-	// into its own settings.
+	// If the default retention of the topic's brokers is unknown, assume the worst: check the
+	// change against the shortest possible default. A topic that relied on a longer default already
+	// has that value in its own settings.
 	if s.lacksAllDefaultsOf(brokers) {
 		defaults = append(defaults, config.ShortestCleanup())
 	}

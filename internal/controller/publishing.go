@@ -12,10 +12,10 @@ import (
 	"gregor/internal/metadata"
 )
 
-// publishing passes committed images to the broker of this node, in a goroutine of its own. The
-// broker's publishers use its disks, so each may block for ever. Neither the loader nor the event
-// loop waits for them. Changes that arrive meanwhile are combined into one delta, so they take no
-// more memory than an image does.
+// publishing passes committed images to the components of this node's broker (the publishers). A
+// publisher may block forever on a hung disk. So the publishers run on a separate goroutine, for
+// which the controller never waits. Changes that arrive while they are busy are merged into one
+// delta, so the backlog takes no more memory than an image.
 type publishing struct {
 	now func() time.Time
 	// stepped makes enqueue call the publishers directly, without a goroutine.
@@ -171,13 +171,13 @@ func publishTo(list []metadata.Publisher, delta *metadata.Delta, image *metadata
 // publisher is blocked.
 func (c *Controller) Image() *metadata.Image { return c.publishing.image.Load() }
 
-// AddPublisher subscribes a part of the broker to the metadata. Before AddPublisher returns, p gets
-// one delta from the empty image to the newest one; after that, every change. A publisher that
-// blocks holds up the other such publishers, but not the controller.
+// AddPublisher subscribes p, a component of the broker, to the metadata. Before AddPublisher
+// returns, p gets one delta from the empty image to the newest one. Afterwards p gets every change.
+// If p blocks, it delays the broker's other publishers, but not the controller.
 func (c *Controller) AddPublisher(ctx context.Context, p metadata.Publisher) error {
 	added := make(chan error, 1)
-	// Go through the loader's queue, so that the first image includes all batches that the journal
-	// has delivered.
+	// Add the publisher through the queue in which committed metadata batches wait to be applied.
+	// The publisher's first image then includes all batches that are already in the queue.
 	err := c.loader.do(ctx, func() error {
 		c.publishing.enqueue(publication{publisher: p, added: added})
 		return nil

@@ -75,8 +75,9 @@ func (m *machine) reassign(
 	}
 	c := m.changeOf(e, at)
 	c.election = electOnline
-	// Compute the replicas from before the first unfinished reassignment, so that a cancellation
-	// can restore them. (Apache Kafka forgets replicas that a second reassignment does not name.)
+	// This reassignment may replace an unfinished one. Compute the replicas that the partition had
+	// before either began, so that a cancellation can restore them. (Apache Kafka forgets the
+	// original replicas that the second reassignment does not name.)
 	before := difference(at.p.Replicas, at.p.Adding)
 	c.removing = sorted(difference(at.p.Replicas, want.Replicas))
 	c.replicas = slices.Concat(want.Replicas, c.removing)

@@ -55,10 +55,12 @@ func (m *machine) brokerWithoutTrash() *metadata.Broker {
 	return nil
 }
 
-// fencedBrokerWithoutTrash returns a fenced broker that does not support the trash, and could
-// destroy the last copy of the topic's records, or nil. The broker may only be cut off, and would
-// act on the deletion when it returns. It does not block the deletion of other topics, because a
-// dead broker may stay registered forever.
+// fencedBrokerWithoutTrash returns a fenced broker that makes it unsafe to move the topic to the
+// trash, or nil. A broker that does not support the trash would really delete the topic's records
+// when it returns.
+//
+// The broker counts only if it could destroy the last copy of the records. A dead broker may stay
+// registered forever, and must not block the deletion of every topic.
 func (m *machine) fencedBrokerWithoutTrash(topic *metadata.Topic) *metadata.Broker {
 	isTiered := config.IsTiered(m.hard.image.Config(metadata.TopicConfig, topic.Name))
 	for b := range m.hard.image.Brokers() {
@@ -78,8 +80,9 @@ func expiryOf(deletedMs, retentionMs int64) int64 {
 // registrations and settings of all nodes.
 type trashRules struct {
 	retentionMs int64
-	// absentMs is the longest retention that an unregistered node may have configured. The
-	// retention of a topic that is already in the trash is never shortened below it.
+	// absentMs is the longest trash retention that could be configured on a node that is not
+	// registered. When the retention is lowered, topics that are already in the trash keep theirs
+	// up to absentMs.
 	absentMs int64
 }
 
@@ -95,9 +98,12 @@ func (m *machine) trashRules(e env) trashRules {
 	return r
 }
 
-// retentionOfAbsentNodes returns the longest trash retention that a currently unregistered node may
-// have, as after a recovery of the metadata. The properties file of such a node is unknown, so the
-// result is unlimited unless a dynamic default overrides all files.
+// retentionOfAbsentNodes returns the longest trash retention that could be configured on a node
+// that is not registered. Nodes are unregistered after a recovery of the metadata, for example.
+//
+// The controller does not know what their properties files say, so the result is normally
+// unlimited. But a cluster-wide dynamic setting overrides those files. If there is one, the result
+// is the largest dynamic value.
 func (m *machine) retentionOfAbsentNodes() (longestMs int64) {
 	if m.hard.image.Config(metadata.BrokerConfig, "")[metadata.TrashRetentionKey] == "" {
 		return math.MaxInt64

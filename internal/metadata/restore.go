@@ -16,8 +16,8 @@ import (
 // topic is created, and removed when the restore ends.
 const RestoreKey = "remote.log.restore"
 
-// The values to which a restore sets RestoreKey when it has ended. The controller then removes the
-// setting.
+// To end a restore, gregor tiered restore sets the topic setting RestoreKey to one of these values.
+// The controller then removes the setting.
 const (
 	RestoreFinished = "finished-by-gregor-tiered-restore"
 	RestoreDone     = "done" // Release 0.3.0 understands only this value.

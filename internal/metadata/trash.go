@@ -21,9 +21,9 @@ type TrashedTopic struct {
 	PauseLeftMs int64
 	// EarlierNames lists the names that the topic had at earlier deletions.
 	EarlierNames []string
-	// Held is set if metadata records were lost, and these may have included a restore of the
-	// topic. Only the operator can purge such a topic; it is not purged on expiry or when a disk is
-	// full.
+	// Held is set after a loss of metadata records, because the lost records may have restored the
+	// topic from the trash. Only the operator can purge a held topic. It is not purged on expiry or
+	// when a disk is full.
 	Held bool
 	// Partitions holds each partition as it will be when the topic is restored. It has no leader,
 	// the next leader epoch, and an entry for each replica that says whether the replica may lack
@@ -95,16 +95,16 @@ func (d *Delta) putInTrash(topic *Topic, r *RemoveTopicRecord) {
 	d.storeTrashed(t)
 }
 
-// trashedPartition returns the state that p has while its topic is in the trash. Nothing maintains
-// the ISR and the ELR of a deleted topic. So they are replaced by one [Departure] entry per
-// replica, which says whether the replica may lack committed records.
+// trashedPartition returns the state that p has while its topic is in the trash. The ISR and the
+// ELR of a deleted topic are not kept up to date. So they are replaced by one [Departure] entry per
+// replica:
+//   - Members of the ISR and the ELR are recorded as having all committed records.
+//   - The other replicas are recorded as possibly lacking some.
+//   - If no replica is known to have all committed records, the existing entries are kept.
 //
-// The members of the ISR and the ELR are recorded as having all committed records. That stays true
-// even if the leader has not yet seen the deletion. To commit records without a member, it would
-// have to shrink the ISR, which it can no longer do.
-//
-// All other replicas are marked as behind. If no replica is known to have all committed records,
-// the existing entries are kept instead.
+// A leader that has not yet seen the deletion cannot make the entries wrong. To commit records
+// without a member of the ISR, it would have to shrink the ISR, which is impossible for a deleted
+// topic.
 func (d *Delta) trashedPartition(topic string, p *Partition) *Partition {
 	next := &Partition{
 		Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing, Dirs: p.Dirs, ISR: []int32{},
@@ -144,9 +144,10 @@ func (p *Partition) nextComeback(topic string, departures []Departure) *Partitio
 	}
 	c := &PartitionComeback{Pending: true, WrittenAs: topic, DoubtedEpoch: p.doubtedEpoch()}
 	if old := p.Comeback; old != nil && p.RecoveryState == LeaderRecovering {
-		// The topic is being deleted a second time, while its leader is still recovering from the
-		// first restore. Transactions may have ended while the topic was in the trash, and the
-		// leader may not have written their markers yet. Note that these outcomes are now lost.
+		// The topic was restored from the trash, and is being deleted again before the leader has
+		// finished recovering. old.TxnEnds has the outcomes of transactions that ended during the
+		// first stay in the trash. The leader may not have written their markers yet. The new state
+		// drops these outcomes, so record that they are lost.
 		c.EndsLost = old.EndsLost || len(old.TxnEnds) > 0
 	}
 	for _, d := range departures {

@@ -162,8 +162,9 @@ func (n *Node) standBy(ctx context.Context, o standby.Options) (*standby.Standby
 // to continue (see [membership.Decide]). Either may wait, or refuse the start. Before Join, the
 // node writes nothing but the audit log.
 func (n *Node) start(ctx context.Context) error {
-	// Open the audit log before any listener accepts a login. If ZooKeeper has yet to generate the
-	// node id, no listener serves until then, and the second call below opens the log.
+	// Open the audit log before any listener accepts a login. This needs the node id. If ZooKeeper
+	// has yet to generate the id, the audit log is opened further below. No listener serves before
+	// the id is known.
 	if n.NodeID() >= 0 {
 		if err := n.audit.Open(n.NodeID()); err != nil {
 			return err
@@ -173,9 +174,10 @@ func (n *Node) start(ctx context.Context) error {
 	// it. Nodes that start together wait for each other's responses in Join, and would otherwise
 	// deadlock.
 	n.member.OpenStartupServer()
-	// Join comes before the directories are locked or formatted. An unmounted disk looks like an
-	// empty directory. If the node formatted it and were then refused, the next start would take
-	// the new meta.properties as proof that the operator wants a new cluster.
+	// Join checks whether this node may start, and must run before the directories are locked or
+	// formatted. An unmounted disk looks like an empty directory. Suppose the node formatted it,
+	// and Join then refused the start. The next start would take the new meta.properties as proof
+	// that the operator wants a new cluster.
 	if err := n.plane.Join(ctx); err != nil {
 		return err
 	}
@@ -194,9 +196,9 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.plane.Open(ctx); err != nil {
 		return err
 	}
-	// No partition has been touched so far. If the controllers were restored from a backup, their
-	// metadata lacks the newer topics and settings, and a broker that applied it would set logs
-	// aside or delete records. AwaitMetadata does not let the broker continue with such metadata.
+	// Before any partition is touched, AwaitMetadata makes sure that the cluster's metadata is not
+	// outdated. Controllers that were restored from a backup lack the newer topics and settings.
+	// With their metadata, the broker would treat logs as strays or delete records.
 	if err := n.member.AwaitMetadata(ctx, n.plane.Controller().Committed); err != nil {
 		return err
 	}
@@ -254,10 +256,12 @@ func (n *Node) startBroker(ctx context.Context) error {
 	if err := n.plane.AdmitBroker(ctx); err != nil {
 		return err
 	}
-	// Register, and wait until the metadata contains the registration, before the replicas see any
-	// metadata. Kafka does the same. After a kill, older metadata may still name this broker as
-	// leader, so it would begin to lead only to step down at once. Older metadata may also lack a
-	// change that has extended a retention.
+	// As in Kafka, the replicas get no metadata until it contains this broker's new registration.
+	// Older metadata could do harm in two ways:
+	//   - After a kill it may still name this broker as a leader. The broker would begin to lead,
+	//     only to step down at once.
+	//   - It may have a shorter retention than a topic has now, so records would be deleted too
+	//     early.
 	if err := n.broker.registration.Register(ctx); err != nil {
 		return err
 	}
@@ -270,21 +274,23 @@ func (n *Node) startBroker(ctx context.Context) error {
 		return err
 	}
 	n.log.Debug("opened the replicas")
-	// The broker reports its logs before it asks to be unfenced. An unfenced broker can be elected,
-	// so the controller must already know which of its replicas have lost records.
+	// Tell the controller the state of this broker's logs before asking to be unfenced. An unfenced
+	// broker can be elected leader, so the controller must already know which of the broker's
+	// replicas have lost records.
 	report := func(ctx context.Context) error {
 		return n.broker.replicas.AwaitKnown(ctx, n.member.SeenNextProducerID())
 	}
 	if err := n.broker.registration.Start(ctx, report); err != nil {
 		return err
 	}
-	// Wait until the parts have applied the unfencing, so that the first client of a single node
-	// does not find the broker fenced.
+	// Wait until all components of this node have seen the metadata that unfences the broker.
+	// Otherwise the first client of a single-node cluster could find the broker still fenced.
 	if err := n.plane.Controller().AwaitPublished(ctx); err != nil {
 		return err
 	}
-	// The audit topic, tiered storage and the registry are clients of the brokers. They start last,
-	// and the start does not wait for their topics, which may need brokers that are still down.
+	// The audit log, tiered storage and the schema registry keep their data in topics, so they
+	// start last. Startup does not wait for these topics, which may need brokers that are still
+	// down.
 	n.openAuditTopic()
 	if err := n.startTiering(); err != nil {
 		return err

@@ -58,8 +58,8 @@ func (n *Node) close(ctx context.Context) error {
 	// The log directories close after all their writers, because closing them writes the markers of
 	// a clean shutdown. The next start trusts these markers, and skips the recovery.
 	errs = append(errs, n.storage.keepMetadataLocked(journalClosed), n.storage.close())
-	// On ZooKeeper the end of the session lets another process register with this broker's id, so
-	// the logs must be closed by now.
+	// In ZooKeeper mode, Leave ends the ZooKeeper session. Another process can then register with
+	// this broker's id, so the logs must be closed first.
 	n.plane.Leave()
 	return errors.Join(errs...)
 }
@@ -97,9 +97,10 @@ func (n *Node) closeBroker(s *stopper) error {
 	}
 	s.do(b.balancer.Close)
 	s.do(n.tiering.stopWriting)
-	// In a cluster, the controlled shutdown comes first, so that other brokers take over while this
-	// broker still serves clients. A single node has no successor, and its controlled shutdown
-	// would only fail the pending requests. So it answers them first.
+	// In a cluster, do the controlled shutdown before closing the server, so that other brokers
+	// take over while this broker still serves clients. A single node has no successor, and a
+	// controlled shutdown would only fail its pending requests. So a single node answers those
+	// requests first.
 	alone := n.member.Alone()
 	if !alone && b.registration.Close(s.ctx) {
 		s.within(b.replicas.AwaitLastReports)

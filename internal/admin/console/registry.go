@@ -19,8 +19,8 @@ const schemaCacheBytes = 64 << 20
 // broker's settings, never from a browser.
 type Registry struct {
 	client.Options
-	// Own is set if the registry runs in this broker. Users' names and passwords are sent only to
-	// such a registry.
+	// Own is set if the schema registry runs in this broker. Only then does the console pass a
+	// user's name and password on to the registry.
 	Own bool
 }
 

@@ -43,8 +43,8 @@ type broker struct {
 	Fenced      bool      `json:"fenced"`
 	Unreachable string    `json:"unreachable,omitempty"` // Unreachable is the reason, if any.
 	Samples     [2]sample `json:"samples"`
-	// Transactions lists the unfinished transactions that the broker coordinated between the two
-	// samples. It is nil if unknown.
+	// Transactions lists the unfinished transactions that the broker coordinates, or is nil if they
+	// are unknown. The doctor reads them between taking Samples[0] and Samples[1].
 	Transactions []transaction  `json:"transactions"`
 	Problems     []health.Tally `json:"problems,omitempty"`
 	// Tiered describes the tiered partitions that the broker leads.
@@ -53,8 +53,8 @@ type broker struct {
 	reportedProblems bool
 	foreign          bool // foreign is set if the address leads to another cluster's broker.
 	settings         settings
-	// ends holds the last stable offsets of the partitions that the broker leads. The doctor
-	// samples the broker's state twice, and reads these offsets before the first sample.
+	// ends holds the last stable offsets of the partitions that the broker leads. The doctor reads
+	// them before it samples the consumer groups, and uses them to find groups that are stuck.
 	ends     map[ident.TopicPartition]int64
 	refusals map[string]string // refusals holds the 503 responses of /health and /ready.
 	clock    *clockOffset      // The offset of the broker's clock, or nil if unknown.

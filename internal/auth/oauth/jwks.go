@@ -43,9 +43,13 @@ func (k key) fits(header map[string]any) bool {
 	return slices.Contains(k.algorithms, algorithm)
 }
 
-// parseKeySet parses a JWKS. Unusable keys are skipped, each with a reason in skipped. Symmetric
-// keys are accepted only if private is set, because anyone who can read such a key can sign tokens.
-// Errors do not quote text that is not a JWKS, because it could be the content of any file.
+// parseKeySet parses a JWKS. It skips unusable keys, and returns the reasons as its second result.
+//
+// Anyone who can read a symmetric key can sign tokens. So symmetric keys are accepted only if the
+// private argument says that the JWKS is not public.
+//
+// If the text is not a JWKS, the error does not quote it. It could be the content of an unrelated,
+// secret file.
 func parseKeySet(text string, private bool) (usable []key, skipped []error, err error) {
 	var set map[string]any
 	if json.Unmarshal([]byte(text), &set) != nil {

@@ -54,8 +54,8 @@ func (s *Server) Accept(conn net.Conn) *Conn {
 	return &Conn{Conn: tls.Server(out, s.outer), out: out, server: s, accepted: s.current.Load()}
 }
 
-// IsOutdated reports whether other settings or stores have come into force since the connection was
-// accepted.
+// IsOutdated reports whether the listener's TLS settings, key store or trust store have been
+// replaced since the connection was accepted.
 func (c *Conn) IsOutdated() bool { return c.accepted != c.server.current.Load() }
 
 // HandshakeContext does the handshake. Its error has the methods Explanation and Subject, for the

@@ -23,8 +23,9 @@ const (
 type Description struct {
 	Kind     Kind
 	Severity Severity
-	// GracePeriod is how long the state may last in a healthy cluster, for example during a restart
-	// or an election. The metric and gregor doctor show only problems that are at least this old.
+	// GracePeriod is how long this kind of problem may last in a healthy cluster, for example
+	// during a restart or an election. Metrics and gregor doctor show only problems that are at
+	// least this old.
 	GracePeriod time.Duration
 	// AlertAfter is how long the metric must show the problem before the alert fires. It is set for
 	// problems that are not urgent.

@@ -17,8 +17,8 @@ const (
 	Controller = "controller"
 )
 
-// Node contains the problems of one node. Other nodes relay it, because gregor doctor may not be
-// able to reach every node.
+// Node contains the health problems of one node. Nodes pass on each other's problems, because
+// gregor doctor may not be able to reach every node.
 type Node struct {
 	ID       int32   `json:"id"` // ID is -1 if the node has no id yet.
 	Role     string  `json:"role"`

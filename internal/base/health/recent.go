@@ -17,10 +17,12 @@ const (
 	maxRecent = 1000
 )
 
-// Recent tracks recurring failures for a component that does not always learn when they end: a
-// client may give up, or the work may no longer be needed. A failure becomes a problem once its
-// first and its latest occurrence are a grace period apart, so a single failure during an election
-// never does. The problem ends with Clear, or when the failure stops recurring.
+// Recent tracks recurring failures. It is for components that do not always learn when a failure
+// has ended, for example because the client has given up.
+//
+// A failure is reported as a health problem only after it has kept recurring for a grace period. So
+// a single failure during an election is never reported. The problem ends when Clear is called, or
+// when the failure stops recurring.
 //
 // The zero value is ready for use. A Recent takes no other lock while it holds its own.
 type Recent struct {

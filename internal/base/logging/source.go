@@ -6,8 +6,9 @@ import (
 )
 
 // Source identifies the client that triggers a log line: a user, a user at one address, or the
-// address of a client that has not logged in. The zero Source stands for the node itself, and for
-// all sources that do not fit into the tables of a [Limiter].
+// address of a client that has not logged in. The zero Source stands for the node itself. A
+// [Limiter] tracks only a limited number of clients, and counts all further clients under the zero
+// Source.
 type Source struct {
 	Principal string
 	Address   string

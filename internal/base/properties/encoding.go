@@ -41,9 +41,11 @@ func DecodeLatin1[T string | []byte](text T) string {
 	return string(runes)
 }
 
-// utf16Order returns the byte order of a UTF-16 file and its text without the byte-order mark, or
-// nil. Without a mark, every second byte of the first characters must be zero: keys, separators and
-// comment signs are ASCII.
+// utf16Order returns the byte order of a UTF-16 file, and its text without the byte-order mark. It
+// returns nil if the file is not UTF-16.
+//
+// A file without a mark is recognized by a zero byte in its first character. This works because a
+// properties file begins with an ASCII character.
 func utf16Order(data []byte) (binary.ByteOrder, []byte) {
 	switch {
 	case len(data) < 2:

@@ -1,9 +1,9 @@
 package vfs
 
-// A disk serves its requests roughly in order. Syncing a whole segment queues hundreds of
-// megabytes, and so does removing a segment if the file system discards freed blocks. A small sync
-// that a client waits for, such as a sync of the metadata log, then takes half a second. So
-// background work on large files goes to the disk one piece at a time.
+// Background work on large files goes to the disk one piece at a time, because a disk serves its
+// requests roughly in order. Syncing a whole segment would queue hundreds of megabytes. Removing a
+// segment has the same effect if the file system discards freed blocks. A small sync that a client
+// waits for, such as that of the metadata log, would spend half a second in this queue.
 
 const (
 	// PieceBytes is the amount that one SyncPiece writes. It occupies a disk for a few
@@ -16,10 +16,12 @@ const (
 
 // Piecewise is a file system that can work on a large file in pieces.
 type Piecewise interface {
-	// SyncPiece writes PieceBytes of a file to the disk, starting at position, which must be a
-	// multiple of PieceBytes. It guarantees no durability, and only reduces the work of a later
-	// File.Sync. An error is as serious as an error of File.Sync, and descriptors that were already
-	// open report it too.
+	// SyncPiece writes one piece of a file to the disk. The piece is PieceBytes long and starts at
+	// position, which must be a multiple of PieceBytes. The call guarantees no durability, and only
+	// reduces the work of a later File.Sync.
+	//
+	// An error is as serious as an error of File.Sync. If the file was already open elsewhere, a
+	// Sync through that handle reports the same failure.
 	SyncPiece(name string, position int64) error
 
 	// RemoveInPieces is like Remove, but frees the space of a large file gradually.

@@ -176,8 +176,8 @@ func Probe(fsys FS, path string) {
 		err = Rewrite(f, 0, 1)
 	}
 	if err != nil {
-		// Fall back to removing a file that does not exist. A frozen file system blocks this call
-		// before it looks up the name.
+		// The write failed, so test the disk in another way: remove a file that does not exist.
+		// That changes nothing, but a frozen file system still blocks the call.
 		_ = fsys.Remove(path + ".absent")
 	}
 }

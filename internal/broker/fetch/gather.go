@@ -77,8 +77,8 @@ func (p *part) refuse(why error) {
 // denied reports whether the client may not read the partition.
 func (p *part) denied() bool { return p.err == error(kerr.TopicAuthorizationFailed) }
 
-// unknown reports whether the partition does not exist for this client. A long poll does not wait
-// for it, but may wait for the others.
+// unknown reports whether the partition does not exist, or the client may not read it. A long poll
+// ignores an unknown partition, and may still wait for the request's other partitions.
 func (p *part) unknown() bool {
 	if p.err == nil {
 		return false
@@ -147,8 +147,8 @@ func (c *Call) add(key ident.PartitionKey, at position, inSession *sessionPartit
 	if p.replica != nil {
 		p.role = roleOf(p.replica)
 	}
-	// Replace a topic name that points into the request's buffer, which is released before a long
-	// poll.
+	// The topic name may point into the request's buffer, which is released before a long poll.
+	// Replace the name with a string that stays valid.
 	switch {
 	case p.replica != nil && !c.byID():
 		p.key.Topic = p.replica.Topic()
@@ -181,8 +181,9 @@ func (c *Call) mayRead(p, previous *part) bool {
 	case previous != nil && previous.key.SameTopic(&p.key) && (previous.err == nil || previous.denied()):
 		return !previous.denied()
 	case p.replica != nil:
-		// Authorize by the name of the replica that will be read. MayRead lets an unknown topic id
-		// pass, and a new replica may exist before the broker's image contains its id.
+		// Authorize by the replica's topic name, even if the request names the topic by id. A new
+		// replica may exist before the broker's metadata has its topic id. MayRead allows every
+		// unknown id, so a check by id would let anybody read that replica.
 		return c.request.MayRead(false, p.replica.Topic(), p.key.TopicID)
 	}
 	return c.request.MayRead(c.byID(), p.key.Topic, p.key.TopicID)

@@ -83,9 +83,10 @@ func newSession(byID bool, followerID int32) *session {
 	return &session{byID: byID, followerID: followerID, epoch: 1, partitions: make(map[ident.PartitionKey]*sessionPartition)}
 }
 
-// joinSession looks up the request's session, and applies the request's changes to it. A full
-// request instead closes the session that it names. If it asks for a new session, joinSession sets
-// c.createsSession, and the session is created with the response.
+// joinSession handles the fetch session that a request names:
+//   - An incremental request applies its changes to the session.
+//   - A full request closes the session. If the request asks for a new session, joinSession only
+//     sets c.createsSession. The new session is created when the response is built.
 func (c *Call) joinSession(body *kmsg.FetchRequest) *kerr.Error {
 	if body.Version < versionSessions {
 		return nil
@@ -121,10 +122,10 @@ func (s *session) accept(c *Call, body *kmsg.FetchRequest) (previous *poll, err 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	// A session id is not a credential. If a consumer could join a follower's session, it could
-	// store positions that the follower's next request reports to the leader, and so move the high
-	// watermark past unreplicated records. Serve has checked the permission of every request with a
-	// follower id.
+	// Knowing a session id must not let a consumer use a follower's session. The consumer could
+	// store false fetch offsets there. The follower's next incremental fetch would confirm them,
+	// and move the high watermark past unreplicated records. Comparing the follower ids is enough,
+	// because Serve has authorized every request that claims to come from a follower.
 	case s.closed || s.followerID != c.followerID():
 		return nil, kerr.FetchSessionIDNotFound
 	case s.epoch != body.SessionEpoch:
@@ -219,8 +220,8 @@ func (s *session) remove(key ident.PartitionKey) {
 	p.watchReplica(nil)
 }
 
-// close unregisters the session from its partitions. It also ends a waiting long poll, which no
-// partition would wake any more.
+// close makes the session stop watching its partitions. New records can then no longer wake a fetch
+// that is waiting in the session, so close ends that wait.
 func (s *session) close() {
 	s.mu.Lock()
 	s.closed = true
@@ -253,9 +254,9 @@ func (p *sessionPartition) hasChanges(answer *wire.FetchPartition) bool {
 // noteAnswer records an answer as sent, and reports whether it differs from the previous answer.
 func (p *sessionPartition) noteAnswer(answer *wire.FetchPartition) (isNews bool) {
 	isNews = p.hasChanges(answer)
-	// The receiver ignores the offsets that accompany an error or a diverging epoch, even if they
-	// are real, as with OFFSET_MOVED_TO_TIERED_STORAGE. So the next answer must be sent even if its
-	// offsets are the same.
+	// If a response has an error or a diverging epoch, the client ignores its high watermark and
+	// log start offset. It does so even if they are valid, as with OFFSET_MOVED_TO_TIERED_STORAGE.
+	// So count them as not sent, which makes the next response include the partition.
 	p.offsetsSent = answer.ErrorCode == 0 && answer.Diverging == nil
 	p.highWatermark = answer.HighWatermark
 	p.logStartOffset = answer.LogStartOffset

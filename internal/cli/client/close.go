@@ -39,9 +39,9 @@ func abort(cl *kgo.Client) {
 	}
 }
 
-// WithGrace returns a context for a tool's final requests. It outlives ctx by CloseTimeout. When it
-// ends, all calls of the client fail, whatever their context. Calling stop detaches the client from
-// ctx.
+// WithGrace returns a context for a tool's final requests. The new context ends CloseTimeout after
+// ctx does. At that point the client is aborted: all its calls fail, even those made with another
+// context. Calling stop prevents the abort.
 func WithGrace(ctx context.Context, cl *kgo.Client) (_ context.Context, stop func()) {
 	return abortAfter(ctx, cl, CloseTimeout)
 }
@@ -90,10 +90,10 @@ func Close(cl *kgo.Client) {
 	cl.CloseAllowingRebalance()
 }
 
-// leaveDuringRebalance sends LeaveGroup for a member of a classic group that is closing. The client
-// library leaves only after the rebalance, which may wait minutes for another member. If the tool
-// exited without leaving, the group would still assign partitions to it. Static members must not
-// leave.
+// leaveDuringRebalance sends LeaveGroup for a client that is closing while its classic group
+// rebalances. The client library would leave only after the rebalance, which can take minutes. If
+// the tool exited without leaving, the group would still assign partitions to the dead member.
+// Nothing is sent for a static member, which must stay in the group.
 func leaveDuringRebalance(ctx context.Context, cl *kgo.Client) {
 	member, _ := cl.GroupMetadata()
 	instance, _ := cl.OptValue(kgo.InstanceID).(string)

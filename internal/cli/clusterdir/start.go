@@ -39,8 +39,9 @@ func Follow(file string, overrides []string, say io.Writer) error {
 	case err == nil:
 		fmt.Fprintln(say, n.RelocationText(former))
 	case before.isOfEarlierRelease() && (exists(former) || slices.ContainsFunc(before.Dirs(), exists)):
-		// Only warn. An earlier release wrote the file, and the old paths still exist, so the node
-		// may have been using them ever since the directory was copied.
+		// The cluster's directory was copied here, but the node's properties file still names the
+		// old paths. Only warn: the file is from an earlier release and the old paths still exist,
+		// so the node may have been using them ever since the copy.
 		fmt.Fprintln(say, "Warning: the node keeps using the data that its file names.", err)
 	default:
 		return err

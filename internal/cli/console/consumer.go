@@ -127,8 +127,8 @@ func (c *consoleConsumer) consume(ctx context.Context, out *bufio.Writer) error 
 	}
 }
 
-// waitUntil runs a blocking client call, with the idle argument as its deadline. It aborts the
-// client if the call ignores that deadline.
+// waitUntil runs a blocking call of the Kafka client with a deadline. The deadline is the time at
+// which the consumer counts as idle. If the call ignores the deadline, waitUntil aborts the client.
 func (c *consoleConsumer) waitUntil(ctx context.Context, idle time.Time, call func(context.Context)) {
 	ctx, cancel := context.WithDeadline(ctx, idle)
 	defer cancel()

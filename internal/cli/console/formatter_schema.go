@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// schemaFormatter prints records of an internal topic as JSON objects, in Kafka's format. It lists
-// the record types to print, by their names in package recordjson without the suffix Key or Value.
-// Other records are skipped.
+// schemaFormatter prints records of an internal topic as JSON objects, in Kafka's format. The slice
+// names the record types to print, and other records are skipped. A name X stands for the schemas
+// XKey and XValue in package recordjson.
 type schemaFormatter []string
 
 func (f schemaFormatter) Write(w io.Writer, r *kgo.Record) error {

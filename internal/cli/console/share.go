@@ -91,8 +91,9 @@ func (s *shareConsumer) warnOfRefusals(_ *kgo.Client, results kgo.ShareAckResult
 	}
 }
 
-// whyNotAcknowledged explains a failed acknowledgement. franz-go itself generates
-// INVALID_SHARE_SESSION_EPOCH for the records of a share session that it has abandoned.
+// whyNotAcknowledged explains a failed acknowledgement to the user. INVALID_SHARE_SESSION_EPOCH
+// gets a special text, because it need not come from the broker. franz-go generates that error when
+// it has abandoned a share session.
 func whyNotAcknowledged(err error) string {
 	if errors.Is(err, kerr.InvalidShareSessionEpoch) {
 		return "the session with their broker has ended, for example because the broker did not answer in time."

@@ -12,10 +12,10 @@ import (
 const registryKey = "schema.registry.listener"
 
 // onlyOpensHTTP reports whether the properties do nothing but enable the schema registry or the
-// console. Such a container still gets the single-node defaults.
+// console. In that case the container still gets the single-node defaults.
 //
 // The result is false if only web.listener is set. Existing containers with just that setting run
-// without the defaults, which would change their data directory.
+// without the defaults. Applying the defaults to them would change their data directory.
 func (s *Settings) onlyOpensHTTP() bool {
 	for key := range s.Properties {
 		if !strings.HasPrefix(key, "schema.registry.") && !strings.HasPrefix(key, "web.") {

@@ -53,9 +53,9 @@ func (c *groupsClient) describeGroups(ctx context.Context, names []string) ([]gr
 	return groups, nil
 }
 
-// describeConsumerGroups describes the KIP-848 groups among names. missing holds the broker's error
-// message for each other name, which distinguishes a group of another type from a nonexistent
-// group.
+// describeConsumerGroups describes those of the named groups that are KIP-848 consumer groups. The
+// second result maps the remaining names to the broker's error message. The message shows whether a
+// group has another type or does not exist.
 func (c *groupsClient) describeConsumerGroups(
 	ctx context.Context, names []string,
 ) (found map[string]groupDescription, missing map[string]string, err error) {

@@ -5,8 +5,8 @@ const logFileEnv = "GREGOR_DAEMON_FILE"
 
 // LogName names the log of a server in the background.
 type LogName struct {
-	// Program is the name of Kafka's output file without the extension ".out". In gregor, that file
-	// is a link to the log of the most recently started server.
+	// Program is the base name of the file to which Kafka's scripts send a server's output,
+	// PROGRAM.out. In gregor, that file is a link to the log of the most recently started server.
 	Program string
 	// Node distinguishes servers that have the same Program.
 	Node string

@@ -122,9 +122,11 @@ func (t *tutorial) withoutBroker(ctx context.Context, id int, signal os.Signal) 
 	return t.draw(ctx, "")
 }
 
-// showController prints the znode /controller once it names a new controller. gone is the id of the
-// previous controller. Each attempt queries the brokers again, because a broker reports itself as
-// controller until it learns the election's result, and another election may follow.
+// showController prints the znode /controller once it names the same new controller as the brokers
+// do. The gone argument is the id of the previous controller.
+//
+// Each attempt asks the brokers again, because their answer can change. A broker names itself until
+// it learns the election's result, and another election may follow.
 func (t *tutorial) showController(ctx context.Context, gone int32) error {
 	return t.showZnode(ctx, "get", "/controller", func(ctx context.Context) (string, error) {
 		f, err := askFacts(ctx, t.client, topicName, "")

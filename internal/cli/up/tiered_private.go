@@ -8,14 +8,17 @@ import (
 )
 
 // createPrivateStore creates the directory of the remote store if necessary, and writes a marker
-// file into it. Normally brokers refuse a store if their log directories are copies, and the marker
-// turns that check off. That is safe here, because each copy of the data has its own store. The
-// marker is rewritten at every start, so it needs no sync.
+// file into it. The file is rewritten at every start, so it needs no sync.
+//
+// Brokers that run on copied log directories normally refuse the store, because the original
+// cluster may still use it. The marker turns that check off. This is safe here, because the store
+// is copied together with the cluster's other data.
 func createPrivateStore(dir string) error {
 	mark := filepath.Join(dir, filepath.FromSlash(owner.AnyDirectoriesName))
 	if _, err := os.Readlink(dir); err == nil {
-		// The marker file lets a copy of the cluster's data take over the store. That is unsafe if
-		// the store is a symbolic link, because a copied link still points to the original's store.
+		// The marker file lets brokers use the store even if their log directories are copies.
+		// Remove it if the store is a symbolic link. A copied link still points to the same store,
+		// so a copied cluster would take over the original's store.
 		return os.RemoveAll(mark)
 	}
 	if err := os.MkdirAll(filepath.Dir(mark), 0o755); err != nil {

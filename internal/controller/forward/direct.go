@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Direct passes requests to the controller of this node, for clients that connect to it without a
-// broker, as with --bootstrap-controller. Like a Forwarder, it answers once the change is in effect
-// on this node.
+// Direct passes requests to this node's controller. It serves clients that bypass the brokers, as
+// with --bootstrap-controller. Like a Forwarder, it responds only when this node has applied the
+// change that the request made.
 type Direct struct {
 	Local Controller
 	// AfterPublished delays a response until this node has applied the committed metadata; see
@@ -20,9 +20,10 @@ type Direct struct {
 	AfterPublished func(limit time.Duration, then func())
 }
 
-// directTimeout caps the timeout of a request that a client sends directly to a controller. At most
-// half of that time is spent waiting for the local broker to apply the change. The timeout is
-// short, because operators use such requests when a broker's disk hangs.
+// directTimeout caps the timeout of a request that a client sends directly to a controller. Up to
+// half of the time is spent waiting for the broker on the same node to apply the change. If that
+// broker's disk hangs, every request waits that long. Operators turn to the controller in just that
+// situation, so the timeout is short.
 const directTimeout = 8 * time.Second
 
 // Do implements Controller.
@@ -32,9 +33,12 @@ func (d Direct) Do(ctx context.Context, from controller.Caller, req kmsg.Request
 
 func (d Direct) doUntil(ctx context.Context, deadline time.Time, from controller.Caller, req kmsg.Request, done func(kmsg.Response)) {
 	d.Local.Do(ctx, from, req, func(resp kmsg.Response) {
-		// Requests from other nodes, and requests that look for the active controller, must not
-		// wait for the disks of this broker. ListPartitionReassignments does wait, because tools
-		// conclude from its response that a reassignment is in effect.
+		// A response normally waits until this node has applied the committed metadata, which a
+		// slow disk can delay. Skip the wait for requests from other nodes, and for requests that
+		// look for the active controller.
+		//
+		// ListPartitionReassignments waits although it changes nothing, because tools conclude from
+		// its response that a reassignment is in effect.
 		if d.AfterPublished == nil || isNodeRequest(req) || req.Key() == kmsg.DescribeQuorum.Int16() || controller.IsNotController(resp) {
 			done(resp)
 			return

@@ -54,10 +54,11 @@ type Options struct {
 	// AfterPublished, if not nil, delays a response of this node's own controller until the node
 	// has applied the change. See [controller.Controller.AfterPublished].
 	AfterPublished func(limit time.Duration, then func())
-	// ProcessEnded, if not nil, is called when the address of the active controller refuses
-	// connections, which means that its process is not running. This speeds up a failover with
-	// ZooKeeper, where the members of the metadata log do not talk to each other. The address is
-	// probed as soon as a connection to the controller breaks, even if no request is pending.
+	// ProcessEnded, if not nil, is called when the active controller's address refuses connections,
+	// which means that its process has ended. The Forwarder tests the address as soon as its
+	// connection breaks, even if no request is pending. This speeds up a failover in ZooKeeper
+	// mode, where there are no Raft connections that would reveal the failure.
+	//
 	// ProcessEnded must not block, and may be called repeatedly for the same node.
 	ProcessEnded func(id int32)
 	Dial         peer.Dialer

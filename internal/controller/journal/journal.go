@@ -78,10 +78,12 @@ type Handler interface {
 	// Lead notifies the handler that this node may append in the given epoch, starting at
 	// nextOffset. All earlier batches are committed and were passed to Commit.
 	Lead(epoch int32, nextOffset int64)
-	// Follow notifies the handler that this node may not append. leader is -1 if no leader is
-	// known. Batches that were appended but not passed to Commit may still be committed, or may be
-	// lost. Follow waits for a running call of Append, so the journal must not call it while
-	// holding a lock that Append needs.
+	// Follow notifies the handler that this node may not append. The leader argument is -1 if no
+	// leader is known. Batches that were appended but not passed to Commit may still be committed,
+	// or may be lost.
+	//
+	// If the handler is inside a call of Append, Follow waits for that call to return. So the
+	// journal must not hold a lock that Append needs when it calls Follow.
 	Follow(epoch int32, leader int32)
 	// Fail notifies the handler that an error, such as a disk failure, has stopped the journal. No
 	// further calls follow.
@@ -100,8 +102,8 @@ type Journal interface {
 	// Campaign asks to become the leader now. The result is a call of Lead or Follow.
 	Campaign()
 	// Save stores a snapshot of the committed state up to s.LastOffset, and then deletes older
-	// parts of the log, as the retention settings allow. If all nodes share one snapshot, only the
-	// leader can store it; others get ErrNotLeader.
+	// parts of the log, as the retention settings allow. In ZooKeeper mode all nodes share one
+	// snapshot. Only the leader can store it, and other nodes get ErrNotLeader.
 	Save(ctx context.Context, s Snapshot) error
 	// Status returns the current leader, epoch and offsets of the log.
 	Status() Status

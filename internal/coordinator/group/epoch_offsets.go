@@ -130,8 +130,8 @@ func (m *Machine) reads(g *group) func(topic string) bool {
 }
 
 // offsetsOf returns the entry of m.groups that represents a group's offsets, or nil if the group
-// does not exist. A group in m.epochGroups gets such an entry with its first offset. Until then
-// offsetsOf returns a temporary, empty entry.
+// does not exist. Groups that do not use the classic protocol live in m.epochGroups, and are added
+// to m.groups only with their first offset. Until then offsetsOf returns a temporary, empty entry.
 func (m *Machine) offsetsOf(id string) *group {
 	if m.groups[id] == nil && m.epochGroups[id] != nil {
 		return &group{id: id, live: newLive(m.wallMs)}

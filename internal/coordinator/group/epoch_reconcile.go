@@ -57,9 +57,9 @@ func (m *Machine) reconcile(g *epochGroup, mb *epochMember, owned assign.Tasks, 
 	return moved
 }
 
-// reconcileInputs is a snapshot of a group's epoch, its target assignment epoch, and a counter that
-// rises when tasks are released. A member that waits for other members' tasks cannot make progress
-// until one of them changes.
+// reconcileInputs is a snapshot of three values: the group epoch, the epoch of the target
+// assignment, and a counter that rises when a member releases tasks. A member that waits for other
+// members' tasks cannot make progress until one of the three values changes.
 type reconcileInputs struct {
 	epoch, targetEpoch int32
 	releases           int64

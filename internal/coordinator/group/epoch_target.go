@@ -28,9 +28,9 @@ func (m *Machine) updateEpoch(g *epochGroup, changed bool) {
 	m.planOf(g) // refreshes g.soft.plan, which epochRecord reads
 	hash := m.stateHash(g)
 	configs := m.assignmentConfigs(g)
-	// It takes several records to replace a static member with its new instance. If a failover
-	// loses the last of them, the new member has no target assignment. The hash does not detect
-	// that, so compare the numbers of targets and members.
+	// Replacing a static member with its new instance takes several records. If a failover loses
+	// the last record, the new member has no target assignment. The hash of the assignor's inputs
+	// does not reveal this, so check whether there are fewer targets than members.
 	incomplete := g.targetEpoch >= g.epoch && len(g.target) < len(g.members)
 	if changed || incomplete || hash != g.topicsHash || !slices.Equal(configs, g.configs) {
 		m.write(g.epochRecord(max(g.epoch, g.targetEpoch)+1, hash, configs))
@@ -105,8 +105,8 @@ type nextTarget struct {
 	tasks   []assign.Tasks // tasks[i] is the target of members[i]
 }
 
-// tasksPerWork converts tasks to units of work. A large assignment is stored in several steps, and
-// each step is limited to stepWork units.
+// tasksPerWork is the number of assigned tasks that count as one unit of work. The event loop
+// stores a large assignment in several steps, each limited to stepWork units.
 const tasksPerWork = 4
 
 // apply stores the target assignment of each member, and finally the target epoch. A large
@@ -118,8 +118,8 @@ const tasksPerWork = 4
 // below the group epoch, and assigns again.
 func (n *nextTarget) apply(m *Machine) {
 	g := n.group
-	// Discard the result if the group was deleted or converted, or if it became empty meanwhile,
-	// which also raises the target epoch.
+	// Discard the assignment if the group was deleted, converted or emptied while the assignor ran.
+	// Emptying a group raises its target epoch, so the second condition detects that case.
 	isWanted := func() bool { return m.epochGroups[g.id] == g && g.targetEpoch < n.epoch }
 	storeMember := func(i int) (work int) {
 		if !isWanted() {
@@ -140,9 +140,9 @@ func (n *nextTarget) apply(m *Machine) {
 	})
 }
 
-// storeTargetOf stores the target assignment that was computed for mb. If mb is a static member
-// that a new instance has replaced meanwhile, the new instance gets the target, because such a
-// replacement triggers no new assignment.
+// storeTargetOf stores the target assignment that was computed for mb. A static member may have
+// been replaced by a new instance during the computation. The new instance then gets the target,
+// because replacing a static member triggers no new assignment.
 func (m *Machine) storeTargetOf(g *epochGroup, mb *epochMember, tasks assign.Tasks) {
 	for mb.successor != nil {
 		mb = mb.successor
@@ -172,8 +172,9 @@ func (m *Machine) byNextHeartbeat(g *epochGroup, asking *epochMember) []*epochMe
 	return members
 }
 
-// These are upper bounds of the bytes that tasks need in a member's record. A topic or subtopology
-// may appear twice in the record: as assigned and as revoking.
+// These constants give an upper bound for the size of an assignment in a member's record. A topic
+// or subtopology counts twice, because the record may list it under both the assigned partitions
+// and the partitions being revoked.
 const (
 	storedPartitionBytes = 8 // the partition number and its assignment epoch
 	storedSetBytes       = 16

@@ -18,9 +18,10 @@ const (
 	// request with the id that it was assigned (KIP-394). A client that gives up after the first
 	// request thus leaves no member behind.
 	memberIDRequiredFrom = 4
-	// skipAssignmentFrom is the first version in which a returning static leader is told that it is
-	// the leader but must not assign partitions (KIP-814). In older versions it is told the id of a
-	// leader that no longer exists.
+	// skipAssignmentFrom is the first version of JoinGroup that can tell the group's leader not to
+	// assign partitions (KIP-814). This is needed when the leader is a static member that has
+	// restarted. In older versions the response names an obsolete member id as the leader, so that
+	// the member acts as a follower.
 	skipAssignmentFrom = 9
 	// maxProtocols limits the protocols that a member may offer. Real clients offer only a few. The
 	// group stores the list, so a huge list would slow down every later request that searches it.
@@ -96,10 +97,12 @@ func (m *Machine) joinGroup(t coordinator.Token, c Caller, req *kmsg.JoinGroupRe
 		return
 	}
 	g, emptied := m.groups[req.Group], m.epochGroups[req.Group]
-	// A classic member may take over the id of an empty group of another type, which erases that
-	// group. Check the request first, so that a refused request erases nothing. If no group exists,
-	// a request without a protocol is refused further down, and leaves an empty group behind, as in
-	// Kafka.
+	// The group id may belong to an empty group of another type. A classic JoinGroup then replaces
+	// that group. Validate the request first, so that an invalid request does not erase the old
+	// group.
+	//
+	// If no group has this id, the protocols are checked only after the group is created. As in
+	// Kafka, a request without a protocol then leaves an empty group behind.
 	switch {
 	case req.MemberID != "" && (g == nil || emptied != nil):
 		m.refuseJoin(t, req.MemberID, kerr.UnknownMemberID)
@@ -212,8 +215,8 @@ func (m *Machine) joinAgain(g *group, j *joinAttempt) {
 	switch {
 	case l.state == PreparingRebalance:
 	case l.state == Stable && l.leader == id:
-		// A leader that joins again wants a rebalance. The reason may not be visible in its
-		// subscription, for example new partitions of a topic.
+		// When the group's leader joins again, rebalance even if its subscription is unchanged. The
+		// leader may have noticed new partitions of a topic, for example.
 	case !mb.offers(j.protocols):
 	default:
 		// No rebalance is needed: either the member has missed its JoinGroup response, or it is a

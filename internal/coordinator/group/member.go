@@ -39,9 +39,9 @@ type member struct {
 func (m *member) awaitsJoin() bool { return m.join != 0 }
 func (m *member) awaitsSync() bool { return m.sync != 0 }
 
-// needsNoHeartbeat reports whether the member need not send heartbeats because it waits for a
-// response. This does not apply to new members: otherwise nobody would notice a client that has
-// gone while its JoinGroup waits.
+// needsNoHeartbeat reports whether the member is excused from heartbeats, because it waits for a
+// JoinGroup or SyncGroup response. A new member is never excused. Otherwise the coordinator would
+// not notice if the new client disappeared during the wait.
 func (m *member) needsNoHeartbeat() bool { return !m.isNew && (m.awaitsJoin() || m.awaitsSync()) }
 
 // metadata returns the metadata that the member sent with the named protocol.

@@ -11,10 +11,15 @@ import (
 	"gregor/internal/coordinator/group/assign"
 )
 
-// A classic member of a consumer group rebalances independently of the other members. Its Heartbeat
-// returns REBALANCE_IN_PROGRESS when it can move towards its target. Its JoinGroup then reconciles
-// it, and its SyncGroup returns the new assignment. Its generation is its member epoch, and it is
-// never the leader.
+// A KIP-848 consumer group may have members that still use the classic protocol. Each of them
+// rebalances independently of the other members:
+//
+//  1. Heartbeat returns REBALANCE_IN_PROGRESS when the member can move towards its target
+//     assignment.
+//  2. JoinGroup makes that move.
+//  3. SyncGroup returns the new assignment.
+//
+// The member sees its member epoch as the generation, and is never the group's leader.
 
 // joinAsClassic handles JoinGroup in a consumer group with members.
 func (m *Machine) joinAsClassic(g *epochGroup, j *joinAttempt) {
@@ -54,14 +59,14 @@ func (m *Machine) joinAsClassic(g *epochGroup, j *joinAttempt) {
 	m.setDeadline(g, mb, "it did not ask for its assignment within its rebalance timeout")
 	r := kmsg.NewPtrJoinGroupResponse()
 	r.MemberID, r.Generation, r.ProtocolType, r.Protocol = id, mb.epoch, new(consumerProtocolType), &j.protocols[0].name
-	// If this is a static member, it may have replaced the last member that used the consumer
-	// protocol.
+	// Convert the group to a classic group if only classic members remain. A join can cause this: a
+	// static classic member may have replaced the last member that used the consumer protocol.
 	m.downgrade(g)
 	m.out.Reply(j.token, r)
 }
 
-// supports reports whether all classic members support at least one and the same of the given
-// protocols. Without a common protocol, the group could not be converted back to a classic group.
+// supports reports whether one of the given protocols is supported by every classic member. Without
+// a common protocol, the group could not be converted back to a classic group.
 func (g *epochGroup) supports(protocols []protocol) bool {
 	return slices.ContainsFunc(protocols, func(p protocol) bool { return g.classicProtocols[p.name] >= g.classicMembers })
 }

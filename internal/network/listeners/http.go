@@ -114,14 +114,15 @@ func (p *HTTPPort) Hosts(allowed []string) []string {
 		return nil
 	}
 	hosts := append(slices.Clone(allowed), p.Host)
-	// Tools connect by the advertised host names. A foreign website does not control these names,
-	// so it cannot use them for DNS rebinding.
+	// Allow the advertised host names in the Host header, because tools connect by these names. A
+	// malicious website does not control them, so it cannot use them for DNS rebinding.
 	for _, l := range slices.Concat(p.set.Configured.Advertised, p.set.Advertised()) {
 		hosts = append(hosts, l.Host)
 	}
 	return hosts
 }
 
-// Blocked reports whether a security setting of the port cannot be resolved. TLS might then admit
-// clients that it should refuse.
+// Blocked reports whether the port must refuse all clients, because the value of one of its
+// security settings cannot be resolved. Without that value, TLS might admit clients that it should
+// refuse.
 func (p *HTTPPort) Blocked() bool { return p.set.o.Live.Blocked(p.Name) }

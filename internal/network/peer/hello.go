@@ -62,8 +62,8 @@ type Identity struct {
 	// Quorum lists the voters of the quorum whose metadata log the node replicates.
 	Quorum []int32
 	Leads  bool // the node is the leader of Quorum
-	// LostLeader is set in a request to a controller if the sender has followed a leader since it
-	// started, but has no leader now.
+	// LostLeader means that the sender has lost the leader of the metadata quorum: it has followed
+	// one since it started, but knows none now. The field is set only in a request to a controller.
 	LostLeader bool
 
 	// CanTakeOver tells the active controller, in a response, that this node could succeed it. The

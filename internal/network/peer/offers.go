@@ -17,8 +17,8 @@ const offersTag = 26490
 // the peer has listed its key with Offer.
 type needsOffer interface{ NeedsOffer() }
 
-// Offer adds the keys of the private requests that this node serves to an ApiVersions response. Use
-// it for clients that identify themselves with SoftwareName.
+// Offer lists the API keys of gregor's private requests that this node serves in an ApiVersions
+// response. Call it only if the client software name in the request equals SoftwareName.
 func Offer(resp *kmsg.ApiVersionsResponse, keys ...int16) {
 	var value []byte
 	for _, key := range keys {

@@ -15,8 +15,8 @@ type Meter struct {
 	window  Window
 	maxWait time.Duration
 
-	// limits is nil if no quota is set. Each update stores a new pointer, even to the same map,
-	// which invalidates the lookups that Accounts have cached.
+	// limits is nil if no quota is set. An Account caches a client's quota until this pointer
+	// changes. So each update stores a new pointer, even if it has changed the map in place.
 	limits atomic.Pointer[Limits]
 	// limitsMu guards the map behind limits. Take no other lock while holding it.
 	limitsMu sync.RWMutex
@@ -135,9 +135,9 @@ func (m *Meter) find(l *Limits, c Client) (limit float64, shares Client, ok bool
 	return l.find(c)
 }
 
-// rateOf returns the measured rate of the clients that share one quota, and creates it if
-// necessary. The shares argument, a result of Limits.find, identifies these clients. The caller
-// holds mu.
+// rateOf returns the Rate that measures the usage of one quota, and creates it if necessary. The
+// shares argument comes from Limits.find, and identifies the clients that share the quota. The
+// caller holds mu.
 func (m *Meter) rateOf(shares Client, now time.Time) *Rate {
 	r := m.rates[shares]
 	if r == nil {

@@ -86,8 +86,9 @@ func (s *Server) awaitRoom(c *Conn, now time.Time) (refused string) {
 		s.mu.Unlock()
 		if full != "" && !logged {
 			logged = true
-			// Report the limit in two ways: s.problems detects one long wait, and s.refusals
-			// detects many short waits.
+			// A health problem is shown only if it persists. s.problems covers the case that this
+			// connection waits for a long time. s.refusals covers the case that many connections
+			// each wait briefly.
 			s.refusals.Note(health.ConnectionsLimited, "listener "+c.listener, full+" is reached")
 			s.problems.Set(health.ConnectionsLimited, "listener "+c.listener, full+" is reached")
 			defer s.problems.Clear(health.ConnectionsLimited, "listener "+c.listener)

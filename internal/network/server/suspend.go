@@ -13,12 +13,14 @@ import (
 // its socket.
 const (
 	// busyWaits is the number of times that data must arrive without a pause before a connection
-	// counts as busy. Only a busy connection keeps its goroutine between requests. Logging in and
-	// fetching metadata takes fewer round trips, so many clients can connect at once with few
-	// goroutines.
+	// counts as busy. Only a busy connection keeps its goroutine between requests.
+	//
+	// A client that only logs in and fetches metadata stays below this number. So a flood of new
+	// clients needs few goroutines.
 	busyWaits = 8
-	// pauseAfter is how long a connection must be silent to stop being busy. It is longer than a
-	// typical long poll. The reader notices such a pause after at most twice this time.
+	// pauseAfter is how long a connection must be silent before it no longer counts as busy, and
+	// gives up its goroutine. It is longer than a typical long poll. Detecting the silence can take
+	// up to twice this time.
 	pauseAfter = time.Second
 )
 

@@ -34,9 +34,10 @@ func AddScramUsers(ctx context.Context, v *config.Values, users []*metadata.User
 	return nil
 }
 
-// CheckBrokerConfig checks all dynamic settings of a broker, or the default of all brokers, after a
-// change by kafka-configs --zookeeper. The tool and the controller both call it, so the controller
-// refuses nothing that the tool has accepted.
+// CheckBrokerConfig validates the dynamic settings that result from a change by kafka-configs
+// --zookeeper. They belong to one broker if perBroker is set, and are otherwise the cluster-wide
+// defaults. The tool and the controller both call this function, so the controller refuses nothing
+// that the tool has accepted.
 func CheckBrokerConfig(values map[string]string, perBroker bool) error {
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		switch {

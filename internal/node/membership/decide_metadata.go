@@ -43,8 +43,9 @@ func (s *situation) registration() *metadata.Broker {
 // there is none, or if this process listens at that address itself.
 func (s *situation) registeredAddress() (registered Peer, ok bool) {
 	b := s.registration()
-	// A single-node cluster needs no check of the broker's address. Its previous process was also
-	// the controller, so otherProcessAtOwnAddress already detects whether that process still runs.
+	// In a single-node cluster, do not look for another process at the broker's registered address.
+	// Any earlier process of this node was also the controller, and otherProcessAtOwnAddress
+	// already detects it.
 	if b == nil || s.Settings.Alone && s.onlyVoter() {
 		return registered, false
 	}
@@ -133,8 +134,9 @@ func (disks Disks) epochOfOtherProgram() (epoch int64) {
 	return epoch
 }
 
-// onlyVoterHasOlderMetadata matches a sole voter whose metadata is stale. No other node can supply
-// newer metadata, so there is no point in waiting.
+// onlyVoterHasOlderMetadata is a startup check. It reports a problem if this node is the only
+// voter, and its metadata log is older than metadata that the node has seen before. No other node
+// can supply newer metadata, so there is no point in waiting.
 func onlyVoterHasOlderMetadata(s *situation) *Finding {
 	if s.whyOlder() == "" || !s.onlyVoter() {
 		return nil
@@ -158,8 +160,8 @@ func controllersHaveOlderMetadata(s *situation) *Finding {
 			recoverCommand).orBeginAnew(s)
 }
 
-// OlderCopies returns the log directories that were replaced by an older copy of themselves,
-// according to the current metadata.
+// OlderCopies returns the log directories that were set back to an earlier state, for example from
+// a backup. The image must be the cluster's current metadata.
 func (disks Disks) OlderCopies(nodeID int32, image *metadata.Image) (older Disks) {
 	newest, b := disks.state(), image.Broker(nodeID)
 	for _, d := range disks {
@@ -182,33 +184,32 @@ func (disks Disks) OlderCopies(nodeID int32, image *metadata.Image) (older Disks
 }
 
 // unusedSince reports whether d is provably an outdated copy of a log directory, such as a restored
-// backup. That is the case if the broker's registration r listed d's id, but d itself was not in
-// use at that time. byOtherProgram is true if Apache Kafka or an older gregor release made the
-// registration.
+// backup. The broker registration r lists d's directory id. If d was not in use when the broker
+// registered, the broker must have run on another copy.
 //
-// An outdated gregor-node.json is no proof, because those programs register without updating it.
-// Their only trace is the clean shutdown marker. They remove it when they load the logs, and write
-// it with their own epoch when they stop. A directory without the marker is treated as uncleanly
-// stopped anyway.
+// byOtherProgram is true if Apache Kafka or an older gregor release made the registration. Those
+// programs do not update gregor-node.json. The only evidence is then the clean shutdown marker,
+// which they remove at startup and write with their broker epoch when they stop. Without a marker
+// the result is false, but the directory then counts as uncleanly stopped anyway.
 func (d *Directory) unusedSince(r KnownRegistration, byOtherProgram bool) bool {
 	m := d.State
 	switch {
 	case m != nil && (m.registeredAs(r.Incarnation) || m.Registration.BrokerEpoch >= r.BrokerEpoch):
 		return false
 	case byOtherProgram && m != nil && d.CleanStopEpoch == m.Registration.BrokerEpoch && d.LockedBy == 0:
-		// The directory only looks outdated. An Apache Kafka broker has registered with it, and
-		// then stopped before it loaded the logs. Such a run leaves the old clean shutdown marker
-		// in place, and deletes the lock file.
+		// The directory looks like an old backup, but is current. An Apache Kafka broker was
+		// started on it, registered, and stopped before it loaded the logs. In that case Kafka
+		// leaves the old clean shutdown marker in place, and deletes the lock file.
 		return false
 	case d.CleanStopEpoch > 0:
 		return d.CleanStopEpoch < r.BrokerEpoch
 	case m == nil || byOtherProgram:
 		return false
 	}
-	// gregor-node.json is older than the registration r. That alone proves nothing, because the
-	// broker may have run here again and failed to write the file. But such a run would have
-	// changed the clean shutdown marker or the lock file. If both are still as gregor-node.json
-	// describes them, the directory has not been used since.
+	// The directory's gregor-node.json was written before the broker registration r. That does not
+	// prove that the directory is an old backup: the broker may have run here again, and failed to
+	// update the file. But any run changes the clean shutdown marker or the lock file. If both are
+	// still as gregor-node.json describes them, no broker has run here since the file was written.
 	return m.Stopped == d.CleanStop && m.ProcessID == d.LockedBy
 }
 

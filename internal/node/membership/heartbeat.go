@@ -27,8 +27,9 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 		ctx = short
 	}
 	began := time.Now()
-	// Count the waiting callers of AwaitCurrent before sending. A caller that arrives while the
-	// heartbeat is in flight needs a later heartbeat, because this response may predate its call.
+	// Callers of AwaitCurrent wait for the response to a heartbeat that began after their call.
+	// Count the calls before sending, so that this heartbeat's response releases only the callers
+	// that are already waiting.
 	asked := g.questions.asked.Load()
 	g.contact.beginHeartbeat()
 	resp, err := g.repeatUntilAnswered(ctx, shutdown, wantFence)
@@ -52,9 +53,11 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 }
 
 // repeatUntilAnswered sends a heartbeat, repeats it up to three times per session timeout, and
-// returns the first response. Responses arrive in the order of the requests, so a response may be
-// stuck behind a slow forwarded request such as AddRaftVoter. The repetitions keep the session
-// alive meanwhile.
+// returns the first response.
+//
+// Heartbeats share the connection to the controller with forwarded requests, and responses arrive
+// in order. So a slow request such as AddRaftVoter can hold up a heartbeat's response. The repeated
+// heartbeats keep the broker's session alive during that wait.
 func (g *Registration) repeatUntilAnswered(ctx context.Context, shutdown, wantFence bool) (*kmsg.BrokerHeartbeatResponse, error) {
 	type answer struct {
 		req  *kmsg.BrokerHeartbeatRequest
@@ -102,8 +105,8 @@ func (g *Registration) heartbeatRequest(shutdown, wantFence bool) *kmsg.BrokerHe
 		logreport.SetUnreachedLeaders(&req.UnknownTags, g.unreached())
 	}
 	if b := g.image().Broker(g.id); b != nil {
-		// Controllers before 4.3 do not know version 2. It is needed only if there are cordoned
-		// directories.
+		// Use version 2 of BrokerHeartbeat only to report cordoned directories, or to clear them.
+		// Controllers before Kafka 4.3 do not know that version.
 		if cordoned := g.cordoned(); len(cordoned) > 0 || len(b.CordonedDirs) > 0 {
 			req.SetVersion(2)
 			req.CordonedLogDirs = append([][16]byte{}, cordoned...)

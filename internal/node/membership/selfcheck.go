@@ -61,10 +61,12 @@ func (m *Member) CheckAdvertised() {
 // recheckAdvertised is the interval at which a failed advertised address is checked again.
 const recheckAdvertised = time.Minute
 
-// noteAnswer updates the health board with the result of connecting to an advertised address, and
-// reports whether there is a problem. A server that accepts the connection and then refuses this
-// node is not a problem: a client listener need not trust the node's certificate, or allow its
-// requests. Retrying would only fill the log and the audit log with denials.
+// noteAnswer takes the result of this broker's test connection to its own advertised address. It
+// sets or clears the matching health problems, and reports whether there is one.
+//
+// It is not a problem if the listener accepts the connection and then rejects the broker. A
+// listener for clients need not trust the broker's certificate, or allow its requests. Repeating
+// the test would only fill the log and the audit log with denials.
 func (m *Member) noteAnswer(l config.Listener, err error) bool {
 	var op *net.OpError
 	var revoked, unreachable error

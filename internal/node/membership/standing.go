@@ -15,11 +15,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// This file handles a broker whose metadata is stalled, for example by a full disk. A broker learns
-// from the metadata which partitions it leads. With stalled metadata its heartbeats would still
-// succeed, so the controller would give it leaderships that it never assumes. The broker therefore
-// asks to be fenced. Its metadata cannot show the fencing either, so it learns of that from
-// heartbeat responses or other brokers, and then redirects its clients.
+// This file handles a broker that can no longer apply metadata changes, for example because its
+// disk is full. Its heartbeats still succeed, so the controller would make it the leader of
+// partitions. The broker would never learn of that, and the partitions would be unavailable. So the
+// broker asks to be fenced.
+//
+// The fencing does not appear in the broker's own metadata either. The broker learns of it from
+// heartbeat responses or from other brokers, and then redirects its clients.
 
 // readableTimeout applies to a broker that cannot store new metadata because its disk is full. If
 // it is the only in-sync replica of a partition, it waits this long before it asks to be fenced.
@@ -74,8 +76,8 @@ func (g *Registration) stall() *Stall {
 	return stall
 }
 
-// reportsStall reports whether the health board already shows stalled metadata. The consequences of
-// the stall are then not reported separately.
+// reportsStall reports whether there already is a health problem which says that this broker's
+// metadata has stopped advancing. Problems that merely follow from the stall are then not reported.
 func (g *Registration) reportsStall() bool { return g.standing != nil && g.standing.Stall() != nil }
 
 // noteLag updates how long the broker's metadata has been stalled, after an accepted heartbeat.
@@ -153,8 +155,8 @@ func (g *Registration) watchFencing(ctx context.Context) {
 	}
 }
 
-// askOtherBroker asks another broker whether this broker is fenced. known is true only if the other
-// broker has newer metadata.
+// askOtherBroker asks another broker whether this broker is fenced. The answer counts only if the
+// other broker has newer metadata than this one. Otherwise the second result is false.
 func (g *Registration) askOtherBroker(ctx context.Context, turn int) (fenced, known bool) {
 	others := slices.DeleteFunc(slices.Collect(g.image().Brokers()), func(b *metadata.Broker) bool { return b.ID == g.id })
 	if len(others) == 0 {

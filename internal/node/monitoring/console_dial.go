@@ -21,9 +21,10 @@ func (h *Listener) consoleListener(v *config.Values) (config.Listener, error) {
 	if err != nil || name != "" || !isInsecure(v) {
 		return l, err
 	}
-	// Prefer the inter-broker listener. In containers, the client listener advertises published
-	// ports, at which the brokers cannot reach each other. If both listeners are PLAINTEXT, a
-	// visitor is User:ANONYMOUS on both, and gains no rights.
+	// Let the console use the inter-broker listener. In containers, the client listener advertises
+	// the host's published ports, at which the console could not reach the other brokers. Switch
+	// only if both listeners are PLAINTEXT. A console user is then User:ANONYMOUS on both, and
+	// gains no rights.
 	between, err := h.advertisedListener(h.o.Listeners.Configured.InterBroker)
 	if err == nil && l.Protocol == "PLAINTEXT" && between.Protocol == "PLAINTEXT" {
 		return between, nil

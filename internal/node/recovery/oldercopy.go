@@ -18,11 +18,11 @@ import (
 )
 
 // prepareOlderCopy handles a broker that refuses to start because its log directories were replaced
-// by an older copy, such as a backup. It plans to let the broker start anyway, and reports whether
-// it has made a plan.
+// by an older copy, such as a backup. It adds a step to the recovery plan that lets the broker
+// start anyway. It returns false if no such step applies.
 //
-// The current argument is the up-to-date metadata. It comes from ZooKeeper, or from the node's own
-// metadata log, which the broker updated before it refused to start.
+// The argument is the cluster's up-to-date metadata. It comes from ZooKeeper, or from the node's
+// own metadata log, which the broker updated before it refused to start.
 func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 	if current == nil || len(r.From) > 0 || !r.Config.Roles().Broker || !current.Covers(r.own) {
 		return false

@@ -115,9 +115,10 @@ func fetchWhenAllowed(ctx context.Context, to kmsg.Requestor, req *kmsg.FetchReq
 	}
 }
 
-// fetchError returns the error of a partition. It includes the two cases in which a leader
-// withholds records without an error code, so that a caller does not mistake them for the end of
-// the log.
+// fetchError returns the error of a partition in a Fetch response. A leader withholds records
+// without an error code if the epochs diverge, or if it names a preferred read replica. fetchError
+// returns an error in both cases, so that the caller does not think it has reached the end of the
+// log.
 func fetchError(p *kmsg.FetchResponseTopicPartition) error {
 	switch {
 	case p.ErrorCode != 0:

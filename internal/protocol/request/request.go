@@ -33,9 +33,10 @@ func (c Controller) Request(ctx context.Context, req kmsg.Request) (kmsg.Respons
 	return resp, nil
 }
 
-// Await calls start, and blocks until done is called or ctx ends. done must be called at most once.
-// It never blocks, even after Await has returned. Await does not cancel the operation that start
-// began.
+// Await turns an asynchronous operation into a blocking call. The start function begins the
+// operation, which delivers its result by calling done at most once. If ctx ends first, Await
+// returns without cancelling the operation. Calling done never blocks, even after Await has
+// returned.
 func Await[T any](ctx context.Context, start func(done func(T, error))) (none T, err error) {
 	type result struct {
 		value T

@@ -48,8 +48,8 @@ func checkSubject(subject string) error {
 }
 
 // checkTextSize refuses a schema whose text exceeds schema.MaxBytes, unless the subject already
-// contains that text. The parser's own size limit is not enough: it is disabled for stored schemas,
-// and imports and lookups are parsed as if they were stored.
+// contains that text. The parser has its own size limit, but does not apply it to requests that
+// import or look up a schema.
 func (d Decider) checkTextSize(subject string, s subjects.Schema) error {
 	if len(s.Text) <= schema.MaxBytes {
 		return nil

@@ -49,8 +49,9 @@ type answer struct {
 	level   int32 // the nesting depth in the document at which the pair was compared
 }
 
-// questionSteps is what comparing a new pair of subschemas costs from the work budget,
-// schema.MaxSteps. This limits the number of memoized results to half a million.
+// questionSteps is the number of steps that each new pair of subschemas is charged against the work
+// limit, schema.MaxSteps. The result for each pair is memoized, so the charge also caps the
+// memoized results at half a million.
 const questionSteps = 20
 
 type comparer struct {

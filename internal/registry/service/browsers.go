@@ -11,14 +11,14 @@ import (
 
 const hostsKey = "schema.registry.allowed.hosts"
 
-// browserFilter prevents web pages from reaching the registry with their visitor's network access,
-// password or certificate.
+// browserFilter stops a malicious web page from reaching the registry through a visitor's browser,
+// with the visitor's network access, password or certificate.
 //
-// A browser adds an Origin header to every request other than GET and HEAD, whatever its
-// Content-Type, so checking Origin stops all changes. The registry serves no pages, so a request
-// that seems to come from its own origin results from DNS rebinding, and is refused too. A GET
-// changes nothing, and a page can read the response only through DNS rebinding, which the check of
-// the Host header stops.
+//   - Changes are stopped by checking the Origin header, which a browser adds to every request
+//     except GET and HEAD. Even the registry's own origin is refused. The registry serves no pages,
+//     so that origin can only result from DNS rebinding.
+//   - Reads are stopped by checking the Host header. A page can see the response to a GET only
+//     through DNS rebinding, and the header then names the page's host.
 type browserFilter struct {
 	hosts   []string // the names allowed in the Host header; nil allows all
 	origins []string // hosts whose pages may send requests, such as a user interface with a proxy
@@ -42,8 +42,9 @@ func (b browserFilter) isFromOtherPage(r *http.Request) bool {
 			return strings.EqualFold(host, u.Hostname())
 		})
 	}
-	// Of the requests from other sites, allow only following a link, which reveals nothing to the
-	// linking page. A page that embeds a URL as a script would learn whether the resource exists.
+	// Allow a request from another site only if the user is following a link, which reveals nothing
+	// to the linking page. In contrast, a page that loads one of the registry's URLs as a script
+	// would learn whether the resource exists.
 	site := r.Header.Get("Sec-Fetch-Site")
 	if site != "cross-site" && site != "same-site" {
 		return false

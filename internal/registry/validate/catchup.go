@@ -11,14 +11,15 @@ import (
 const (
 	// catchUpTimeout is how long a produce request waits for the leader of the schemas topic.
 	catchUpTimeout = 5 * time.Second
-	// The pauses between catch-ups limit the load that clients with invalid ids can put on the
-	// leader of the schemas topic.
+	// An unknown schema id makes the broker catch up with the schemas topic. These pauses between
+	// two catch-ups limit the load that producers with invalid ids can put on that topic's leader.
 	pauseAfterSuccess = 10 * time.Millisecond
 	pauseAfterFailure = 100 * time.Millisecond
 )
 
-// rounds lets concurrent requests share one catch-up with the schemas topic. Each catch-up is
-// called a round. A goroutine runs only while a catch-up is needed.
+// rounds reads the schemas topic to its end on behalf of waiting requests. One such read is called
+// a round, or a catch-up, and concurrent requests share it. The reading goroutine runs only while
+// it is needed.
 type rounds struct {
 	catchUp func(context.Context) error
 	ctx     context.Context
@@ -41,12 +42,12 @@ func newRounds(catchUp func(context.Context) error) *rounds {
 	return &rounds{catchUp: catchUp, ctx: ctx, cancel: cancel}
 }
 
-// await waits until this broker has read the schemas topic to its end. A catch-up that is already
-// running does not count, because it may miss a schema that was just registered.
+// await waits until this broker has read the schemas topic to its end. It waits for a read that
+// starts after the call, because a running read may miss a schema that was just registered.
 //
-// If the last catch-up failed, await returns that error at once. Waiting would stall the records
-// for other topics on the producer's connection. The error stays current, because failed catch-ups
-// are retried until one succeeds.
+// If the last read failed, await returns its error at once. Waiting would hold up the producer's
+// records for other topics on the same connection. Failed reads are retried in the background, and
+// the first success clears the error.
 func (r *rounds) await(ctx context.Context) error {
 	next, err := r.join()
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 // one flush send their next requests at about the same time. Without a delay, the first of these
 // appends would start a flush alone, and the others would wait for a second fsync.
 //
-// So a flush that closely follows another waits until as many appends have arrived as the previous
-// flush served, but at most as long as that flush took. Neither a steady stream of appends nor a
+// Suppose that a flush has just served N appends, and took the time T. The next flush then waits
+// until N new appends have arrived, but no longer than T. Neither a steady stream of appends nor a
 // single client is delayed.
 type gathering struct {
 	arrived int // appends since the last flush began; guarded by the flusher's mu

@@ -42,8 +42,8 @@ func (l *Log) flushRound(upTo int64, closing bool) *flushRound {
 	if n < len(r.list) && !empty && !closing {
 		r.next, r.list, r.whole = r.list[n].base, r.list[:n], false
 	}
-	// Skip the segments below the recovery point, which are durable with their indexes; see
-	// sealForRoll.
+	// Skip the segments below the recovery point. Both their records and their indexes are already
+	// durable (see sealForRoll).
 	for _, s := range r.list[max(floor(r.list, l.flush.point.Load()-1), 0):] {
 		sealed := closing || s != l.active()
 		if !s.flushed {
@@ -85,12 +85,13 @@ func (r *flushRound) sync(l *Log) (saved bool, err error) {
 func (r *flushRound) publish(l *Log, saved bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	// The files were synced without holding mu. Flush again if one of these happened meanwhile:
-	//   - A truncation. The offsets below r.next may now belong to new records that were never
-	//     synced.
-	//   - A roll. The new recovery point r.next may be the base of the new segment, so recovery
-	//     would skip the previous segment. But that segment was still active, so its indexes were
-	//     not synced.
+	// The files were synced without holding mu. Flush again if one of these happened during the
+	// sync:
+	//   - The log was truncated. The offsets below r.next may now belong to new records that were
+	//     never synced.
+	//   - The active segment was rolled. This flush did not sync that segment's indexes, because it
+	//     was still active. If the recovery point moved past the segment now, recovery would not
+	//     rebuild them.
 	if r.truncations != l.truncations || r.whole && r.list[len(r.list)-1] != l.active() {
 		return errFlushAgain
 	}
@@ -143,8 +144,9 @@ func syncEach[T any](files []T, sync func(T) error) (err error) {
 	}
 	errs := make([]error, len(files))
 	logio.Parallel(len(files), backlogSyncs, func(i int) { errs[i] = sync(files[i]) })
-	// Prefer a failed fsync over a temporary error. After a temporary error the flush is retried,
-	// and the retry would seem to succeed, because the kernel reports a failed write only once.
+	// If one file had a temporary error and another a failed fsync, return the failed fsync.
+	// Returning the temporary error would cause a retry. The retry would hide the lost data,
+	// because the kernel reports a failed write only once.
 	for _, next := range errs {
 		if next != nil && (err == nil || logio.Retriable(err)) {
 			err = next

@@ -12,11 +12,12 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// A producer snapshot is written when a segment is rolled, at the base offset of the new segment.
-// It is named OFFSET.snapshot.tmp until the records below that offset are synced; the flush that
-// syncs them renames it. A start removes files that are still .tmp. So a snapshot that survives a
-// power failure proves that the log below it was on disk. Recovery uses this to distinguish gaps of
-// a compacted log from lost records, see Log.lostBefore.
+// When a segment is rolled, a producer snapshot is written at the base offset of the new segment.
+// The file is first named OFFSET.snapshot.tmp. It loses the suffix .tmp once a flush has synced the
+// records below that offset. Files that still have the suffix are removed at startup.
+//
+// So a snapshot that survives a power failure proves that the log below it was on disk. Recovery
+// uses this proof to tell the gaps of a compacted log from lost records; see Log.lostBefore.
 
 // takeSnapshot writes the producers' state at an offset, unless there is a snapshot at or after it.
 // The next flush syncs it. mu is held.
@@ -24,9 +25,10 @@ func (l *Log) takeSnapshot(offset int64) error {
 	if n := len(l.snapshots); n > 0 && l.snapshots[n-1] >= offset || offset <= l.start.Load() && n == 0 && l.producers.Len() == 0 {
 		return nil
 	}
-	// When many logs share one sync of the disk, LateSync.Begin has already made their records
-	// durable. The snapshot then needs no temporary name. If a crash tears the file, its checksum
-	// shows that.
+	// A snapshot normally has a temporary name until the records below it are synced. But when many
+	// logs share one sync of the whole disk, LateSync.Begin has already made their records durable,
+	// so the final name is safe. If a crash tears the snapshot file, its checksum reveals the
+	// damage.
 	final := logio.SyncsLater(l.fs)
 	path := logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix)
 	if !final {
@@ -106,10 +108,10 @@ func (l *Log) readSnapshot(offset int64) ([]logfile.SnapshotEntry, error) {
 	return logfile.DecodeSnapshot(path, b)
 }
 
-// mayBePlaceholder reports whether the snapshot at offset may be a placeholder, which is valid but
-// lacks open transactions. If Apache Kafka finds no snapshot after a clean stop, it writes empty
-// snapshots for the last two segments. So only the two oldest snapshots of a log can be
-// placeholders.
+// mayBePlaceholder reports whether the producer snapshot at offset may be empty although
+// transactions were open. Apache Kafka writes such placeholders for the last two segments if it
+// finds no snapshot after a clean stop. The log had no snapshots before them, so only its two
+// oldest snapshots can be placeholders.
 func (l *Log) mayBePlaceholder(offset int64) bool {
 	if !slices.Contains(l.oldestSnapshots, offset) {
 		return false
@@ -119,12 +121,13 @@ func (l *Log) mayBePlaceholder(offset int64) bool {
 }
 
 // mayHideTransactions reports whether recovery must skip the producer snapshot at offset. Apache
-// Kafka sometimes writes an empty snapshot although transactions are open. A recovery from such a
-// snapshot would omit these transactions from the indexes of aborted transactions.
+// Kafka sometimes writes an empty snapshot although transactions are open. Recovering from it would
+// leave these transactions out of the indexes of aborted transactions.
 //
-// A log without producers has empty snapshots too, and should not have to read its older segments.
-// So the result is true only if the log is known to have transactions, or has a transactional batch
-// after offset. The caller is about to read those batches anyway.
+// Skipping a snapshot means reading older segments, and a log without producers rightly has empty
+// snapshots. So an empty snapshot is skipped only if the log is known to have transactions, or has
+// a transactional batch after offset. Looking for that batch costs little, because recovery reads
+// the same segments next.
 func (l *Log) mayHideTransactions(offset int64) bool {
 	list := *l.segments.Load()
 	i := floor(list, offset)
@@ -167,8 +170,9 @@ func (l *Log) forgetSnapshots(which func(offset int64) bool) (removed []int64) {
 	return removed
 }
 
-// removeSnapshotFiles deletes snapshots under both names, .tmp first, because a flush may be about
-// to rename it.
+// removeSnapshotFiles deletes the producer snapshots at the given offsets. A concurrent flush may
+// rename OFFSET.snapshot.tmp to OFFSET.snapshot. Deleting the .tmp name first ensures that the file
+// cannot escape both deletions.
 func (l *Log) removeSnapshotFiles(offsets []int64) error {
 	for _, offset := range offsets {
 		path := logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix)

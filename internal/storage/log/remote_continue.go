@@ -91,9 +91,9 @@ func (state RemoteState) decode(dir string) ([]logfile.EpochStart, []logfile.Sna
 // replaceAll removes all segments by passing them to drop, and creates an empty segment at
 // state.End. mu is held.
 //
-// A crash at any of the following steps leaves a valid log. Its start offset is then never above
-// both the old start offset and state.Start. That matters because a leader deletes the remote
-// records below its start offset.
+// A crash at any of the following steps leaves a valid log, whose start offset is at most max(old
+// start offset, state.Start). A higher start offset would lose data, because a leader deletes the
+// remote records below it.
 //
 //  1. The recovery point becomes 0, so that a directory without segments does not count as a lost
 //     log.
@@ -147,9 +147,9 @@ func (l *Log) removeAll(drop func([]*segment) error) error {
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return err
 	}
-	// A power failure may undo any subset of the unsynced renames. Recovery detects a gap between
-	// segments, but not that the first segment is missing. So the first segment is removed only
-	// after the others are durably gone.
+	// Segments are removed by renaming their files, and a power failure may undo any of the renames
+	// that are not synced. Recovery detects a gap between segments, but cannot detect that the
+	// first segment is missing. So remove the first segment only after the others are durably gone.
 	later := slices.Clone(list[1:])
 	slices.Reverse(later)
 	for _, group := range [][]*segment{later, list[:1]} {
@@ -178,9 +178,9 @@ func (l *Log) storeRemoteState(state RemoteState, epochs []logfile.EpochStart) e
 		l.addSnapshot(state.End)
 	}
 	l.remote.overruled.Store(0)
-	// The log may be flagged as having a start offset that could be too high. Clear the flag,
-	// unless the log is merely truncated to its start offset or below. That does not show that the
-	// offset is right.
+	// l.remote.doubted means that the log start offset could be too high. The new state replaces
+	// that offset, so clear the flag. But keep the flag if the log is merely truncated to its start
+	// offset or below, because a truncation does not confirm the offset.
 	if state.End > min(state.Start, l.start.Load()) {
 		l.remote.doubted.Store(false)
 	}

@@ -75,8 +75,8 @@ func (l *Log) loadRemotePart(list []*segment, names []fs.DirEntry) error {
 // After a clean shutdown the files should agree. The lower value is used, in case one is damaged.
 //
 // After a crash, log-start-offset-checkpoint may be stale, so the start of the first leader epoch
-// is used. Epochs are trimmed only when the start offset rises, so earlier records may already be
-// deleted.
+// is used. That value is not too high, because old epochs are trimmed only when the log start
+// offset rises.
 func (l *Log) startInKafkaFiles() int64 {
 	epochs := l.epochs.entries()
 	switch {
@@ -93,8 +93,9 @@ func (l *Log) startInKafkaFiles() int64 {
 // missing. base is the base offset of the first local segment.
 func (l *Log) suspectRemotePart(base int64) {
 	start := l.startInKafkaFiles()
-	// AtStop.Bases is set only after a clean shutdown of gregor. That shutdown did not write
-	// gregor-remote-part, so no records were only in tiered storage.
+	// AtStop.Bases is set only after a clean shutdown of gregor. If any records had been only in
+	// tiered storage, gregor would have left the file gregor-remote-part. The file is missing, so
+	// all records are local.
 	if start >= base || len(l.o.AtStop.Bases) > 0 {
 		return
 	}
@@ -109,9 +110,9 @@ func (l *Log) suspectRemotePart(base int64) {
 	l.start.Store(start)
 }
 
-// trySaveSuspicion creates the file gregor-remote-part, if Open has inferred from Kafka's
-// checkpoint files that some records are only in tiered storage. This process overwrites those
-// checkpoints, so the next Open could not infer it again.
+// trySaveSuspicion creates the file gregor-remote-part, which says that some records are only in
+// tiered storage. It is needed if Open had to infer this fact from Kafka's checkpoint files. The
+// broker will overwrite those checkpoints, so the next Open would have no evidence left.
 func (l *Log) trySaveSuspicion() error {
 	if !l.lacksRemoteNote() {
 		return nil
@@ -141,16 +142,17 @@ func (l *Log) applyRemoteNote(note logfile.RemoteNote, base int64) {
 		start = min(max(start, l.o.LogStartOffset), epochs[0].Start)
 	case epochs[0].Start == base:
 		// The leader epoch history begins at the first local segment. That does not prove that the
-		// older records were deleted from tiered storage, so keep note.Start. If Apache Kafka did
-		// delete them, the leader sees that in the remote segment metadata, and raises the start
-		// offset again.
+		// older records were deleted from tiered storage, so keep the start offset from
+		// gregor-remote-part. Apache Kafka may really have deleted the records. The leader then
+		// finds the deletion in the remote segment metadata, and raises the start offset.
 	default:
 		start = max(start, min(l.o.LogStartOffset, epochs[0].Start))
 	}
 	l.start.Store(start)
 
-	// The file gregor-remote-part is updated before local segments are deleted. After a crash in
-	// between, note.Base is above the base offset of the first segment on disk.
+	// Decide whether to take the older leader epochs from the file gregor-remote-part (note). That
+	// file is updated before local segments are deleted. So after a crash between the two steps,
+	// note.Base is above the base offset of the first segment on disk.
 	covered := len(epochs) > 0 && epochs[0].Start <= start
 	if len(note.Epochs) == 0 || note.Base < base || note.Base > base && covered {
 		return
@@ -164,9 +166,9 @@ func (l *Log) applyRemoteNote(note logfile.RemoteNote, base int64) {
 	l.epochs.publish(merged)
 }
 
-// saveRemoteNote writes the log start offset and the leader epochs to the log's logfile.RemoteNote,
-// if records may be only in the remote tier. The caller holds mu or Log.structure, so that the
-// directory cannot be renamed.
+// saveRemoteNote writes the log start offset and the leader epochs to the file gregor-remote-part.
+// It does nothing if the log is known to have all its records locally. The caller holds mu or
+// Log.structure, so that the directory cannot be renamed.
 func (l *Log) saveRemoteNote() error {
 	l.remote.noting.Lock()
 	defer l.remote.noting.Unlock()
@@ -187,12 +189,13 @@ func (l *Log) trySaveRemoteNote() error {
 	return err
 }
 
-// refreshRemoteNote rewrites the file gregor-remote-part if the log's start offset, or its
-// OverruledStart, is higher than the value in the file. The file falls behind if the disk was full,
-// or if Apache Kafka has run on this directory.
+// refreshRemoteNote rewrites the file gregor-remote-part if an offset in it is too low. It checks
+// the log start offset and the result of [Log.OverruledStart]. The file can fall behind if the disk
+// was full, or if Apache Kafka has run on this directory.
 //
-// With an outdated file, the next Open would lower the start offset again. It would assume that a
-// release without tiered storage had raised the offset by mistake.
+// Without the rewrite, the next Open would go back to the file's lower start offset. Open prefers
+// the file to the checkpoints, because a release without tiered storage may have raised the
+// checkpointed offset by mistake.
 //
 // mu or Log.structure is held, or the log is being opened.
 func (l *Log) refreshRemoteNote() error {
@@ -266,8 +269,8 @@ func (l *Log) tieringChanged(switched bool) {
 		l.remote.copied.Store(-1)
 	}
 	if l.usable() == nil {
-		// The next retention check retries after a temporary error. A disk error takes the log
-		// offline.
+		// The error can be dropped. If it is temporary, the next retention check applies the
+		// settings again. If it is a disk error, writeFailed takes the log offline.
 		_ = l.writeFailed(l.followTiering(l.config.Load()))
 	}
 }
@@ -294,8 +297,9 @@ func (l *Log) confirmRemotePart() error {
 		// A new log does not need the file gregor-remote-part until its first segment has rolled.
 		return nil
 	}
-	// Open may have found the oldest segments missing, and recorded that an operator removed them.
-	// The topic has tiered storage, so they were offloaded instead. Discard that record.
+	// Open may have found the oldest segments missing, and saved a note that an operator had
+	// removed them. Now the topic is known to use tiered storage, so the segments were in fact
+	// moved to the remote store. Discard the note.
 	if h, found := l.Hole(); found && h.To <= l.LocalStartOffset() {
 		l.hole.Store(nil)
 		if err := l.removeHoleFile(); err != nil {

@@ -45,8 +45,9 @@ func decodeTxnChecksum(b [txnChecksumSize]byte) txnChecksum {
 	return txnChecksum{int64(binary.BigEndian.Uint64(b[:])), int64(binary.BigEndian.Uint64(b[8:])), binary.BigEndian.Uint32(b[16:])}
 }
 
-// loadTxnChecksums assigns the saved checksums to the segments while the log is being opened. names
-// lists the log's directory.
+// loadTxnChecksums reads the saved checksums of the transaction indexes, and assigns each to its
+// segment. It runs while the log is being opened. The names argument holds the entries of the log's
+// directory.
 func (l *Log) loadTxnChecksums(list []*segment, names []fs.DirEntry) {
 	var b []byte
 	if hasFile(names, logfile.TxnChecksumFile) {

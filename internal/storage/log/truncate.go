@@ -33,8 +33,9 @@ func (l *Log) truncateTo(offset int64, remove func(list []*segment) error) error
 		return fmt.Errorf("%w: cannot truncate %s to %d", ErrOffsetOutOfRange, l.dir, offset)
 	}
 	if offset >= l.next {
-		// If this replica led an epoch without appending, an entry remains at the log end. Remove
-		// it, because the records fetched next may belong to an older epoch.
+		// There are no records to remove. But if this replica was the leader and appended nothing,
+		// the leader epoch cache has an entry at the log end. Remove that entry, because the
+		// records fetched next may belong to an older epoch.
 		return l.writeFailed(l.epochs.truncateFromEnd(l.next))
 	}
 	return remove(*l.segments.Load())
@@ -47,12 +48,13 @@ func (l *Log) truncateAndDrop(list []*segment, offset int64) error {
 	return l.truncate(list, floor(list, offset), offset, l.dropSegments)
 }
 
-// truncateAll removes all segments, and continues at offset. mu is held.
+// truncateAll removes all segments, and restarts the log at offset. mu is held.
 //
-// If the log has records in the remote store, offset is capped at the log start offset. The empty
-// log cannot end among the remote records, because the producer state there is unknown. Nor may it
-// start among them: as the leader, it would delete the remote records below its start. The current
-// leader later tells it where to continue.
+// If the log has records in the remote store, offset is capped at the log start offset. The leader
+// later tells this replica where to continue. Restarting in the middle of the remote records would
+// be wrong for two reasons:
+//   - The producer state at that offset is unknown.
+//   - If this replica became the leader, it would delete the remote records below that offset.
 func (l *Log) truncateAll(offset int64, drop func([]*segment) error) error {
 	if l.HasRemotePart() {
 		offset = min(offset, l.start.Load())
@@ -68,9 +70,10 @@ func (l *Log) truncate(list []*segment, i int, offset int64, drop func([]*segmen
 	if err == nil {
 		end = max(end, min(offset, l.start.Load()))
 		l.noteGap(last, end)
-		// The checkpoint must be lowered before any file changes. New records will reuse the
-		// truncated offsets. Under the old recovery point, recovery would trust them without their
-		// having been synced, and would report a torn write among them as damage.
+		// Lower the checkpointed recovery point before changing any segment. New records will reuse
+		// the truncated offsets. If the old recovery point stayed, recovery after a crash would
+		// assume that these records had been synced. It would then report a torn write among them
+		// as damage.
 		err = l.lowerPoint(end)
 	}
 	if err == nil {
@@ -96,8 +99,9 @@ func (l *Log) truncationNotBegun(err error) error {
 // log, which the follower then truncates again.
 func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop func([]*segment) error) error {
 	defer l.damage.rewrites.Add(1)
-	// Lower the offsets first, so that no new read reaches the bytes that are about to change. A
-	// read in progress notices the change because the deferred call increments l.damage.rewrites.
+	// Lower the log's offsets in memory first, so that no new read reaches the bytes that are about
+	// to change. A read that is already running detects the change through the counter
+	// l.damage.rewrites, which is incremented when this function returns.
 	l.lowerEnd(end)
 	l.start.Store(min(l.start.Load(), end))
 	l.setSegments(list[:i+1])
@@ -120,8 +124,9 @@ func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop
 	if err := drop(later); err != nil {
 		return err
 	}
-	// The removals must be durable before the file is cut. Otherwise a power failure could bring
-	// back a diverged segment behind the records that are appended next.
+	// Make the removal of the later segments durable before truncating list[i]. Otherwise a power
+	// failure could bring a removed segment back, and its diverged records would follow the newly
+	// appended ones.
 	if len(later) > 0 {
 		if err := l.fs.SyncDir(l.dir); err != nil {
 			return err
@@ -144,12 +149,12 @@ func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop
 	return l.lowerRemoteNote()
 }
 
-// lowerPoint lowers the recovery point and the compaction progress to end, in memory and in the
-// checkpoints. Values that are too low are harmless, so the truncation may still fail afterwards.
-// mu is held.
+// lowerPoint prepares a truncation to the given end offset. It lowers the recovery point and the
+// compaction progress to that offset, in memory and in the checkpoints. If the truncation then
+// fails, both values are lower than necessary, which is harmless. mu is held.
 func (l *Log) lowerPoint(end int64) error {
-	// Counting the truncation keeps a running flush from raising the recovery point again, and
-	// stops a running compaction.
+	// A running flush or compaction checks this counter. When the counter has changed, the flush
+	// does not raise the recovery point, and the compaction stops.
 	l.truncations++
 	l.flush.lower(end)
 	if l.compactedTo.Load() > end {
@@ -218,9 +223,9 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 // is held.
 func (l *Log) restartAt(offset int64, drop func([]*segment) error) error {
 	list := *l.segments.Load()
-	// A power failure can undo the deletion of some segments, and those below offset are then
-	// served again. They must not have gaps between them. Only replaceAll, which is slower, deletes
-	// in an order that guarantees this.
+	// A power failure can bring some of the deleted segments back. Segments below the new start
+	// offset would then be served again, so none may be missing between them. Only replaceAll,
+	// which is slower, deletes in an order that rules out such a hole.
 	mayLeaveHole := offset > list[0].base && len(list) > 1
 	if l.remote.possible.Load() || mayLeaveHole {
 		return l.replaceAll(RemoteState{Start: offset, End: offset}, nil, nil, drop)
@@ -349,9 +354,12 @@ func (s *segment) positionNear(offset int64) int64 {
 	return s.idx.Lookup(offset - s.base)
 }
 
-// walkBatches calls do with the header of each batch that overlaps the offsets [from, end) and lies
-// below the position limit. That includes a batch that begins before from: the log start offset may
-// be inside a batch whose transaction is still open. The caller need not hold Log.mu.
+// walkBatches passes the header of each batch that overlaps the offsets [from, end) to the do
+// callback. The limit argument is the file position at which to stop. The caller need not hold
+// Log.mu.
+//
+// The first batch may begin below the range. It is included because the log start offset may be
+// inside a batch whose transaction is still open.
 func walkBatches(s *segment, limit, from, end int64, do func(b record.Batch, w *record.Scanner, pos, limit int64) error) error {
 	f, err := s.acquire()
 	if err != nil {
@@ -397,12 +405,13 @@ func (l *Log) noteGap(from, to int64) {
 	l.gap.Store(&gap{from, to})
 }
 
-// beforeGap returns offset, or the end of the last record if offset lies in the gap that a
-// truncation has left.
+// beforeGap limits an offset that is saved for the next opening of the log. Usually it returns
+// the offset unchanged.
 //
-// After a truncation inside a gap of a compacted log, the records end before the log end offset,
-// and a restart would continue at the end of the records. If the checkpointed recovery point lay
-// above that, records appended later would wrongly count as flushed.
+// The exception is a compacted log that was truncated inside a gap. Its records may end at 80, for
+// example, while the log end offset is 100. After a restart, appends would continue at 80. With a
+// recovery point of 100, the new records would wrongly count as flushed. So for an offset in the
+// gap, beforeGap returns 80.
 func (l *Log) beforeGap(offset int64) int64 {
 	if g := l.gap.Load(); g != nil && offset <= g.to {
 		return min(offset, g.from)

@@ -25,10 +25,12 @@ type Appended struct {
 	Committed bool
 }
 
-// Append appends batches as the leader, without verification of transactions: see AppendGuarded.
-// epoch is the leader epoch of the caller, or NoEpoch. With AcksAll it refuses the records when too
-// few replicas are in sync. To wait for the commit use [Partition.AwaitCommit]. The batches are
-// changed in place.
+// Append appends batches as the leader, and modifies them in place. The epoch argument is the
+// leader epoch that the caller expects, or NoEpoch. With AcksAll, Append refuses the records if too
+// few replicas are in sync.
+//
+// Append does not verify transactions; use AppendGuarded for that. It does not wait for the commit;
+// use [Partition.AwaitCommit] for that.
 func (p *Partition) Append(records []byte, acks int16, epoch int32, origin log.Origin) (Appended, error) {
 	return p.AppendGuarded(records, acks, epoch, origin, producer.Unverified)
 }
@@ -92,8 +94,8 @@ func (p *Partition) WaitCommitted(ctx context.Context, appended Appended) error 
 }
 
 // appendUnlessHung appends with acks=all, but stops waiting if the disk hangs (see OnDisk). It is
-// for callers inside the broker. A client can give up by closing its connection, but these callers
-// would stay blocked.
+// for writes that the broker makes itself. Unlike a client, which can close its connection, the
+// broker has no other way to give up.
 func (p *Partition) appendUnlessHung(epoch int32, a appendArgs) (Appended, error) {
 	return OnDisk(p, func() (Appended, error) { return p.append(AcksAll, epoch, a) })
 }
@@ -160,11 +162,14 @@ func (p *Partition) append(acks int16, epoch int32, a appendArgs) (Appended, err
 	return Appended{info, ld.epoch, ld.appended(info.LastOffset + 1)}, nil
 }
 
-// AwaitCommit calls done once, when all records up to and including lastOffset are committed, or
-// with an error when that cannot be known. epoch is the leader epoch of the append: after a change
-// of leaders, the offset may hold another record. If done was called before AwaitCommit returns,
-// cancel is nil. Otherwise cancel stops the wait, and reports whether it did so before done was
-// called.
+// AwaitCommit calls done once, when all records up to and including lastOffset are committed. If
+// their fate cannot be known, done gets an error.
+//
+// The epoch argument is the leader epoch of the append. It is checked because the same offset may
+// hold another record after a leader change.
+//
+// The returned function cancels the wait, and returns false if done was called first. The function
+// is nil if done was called before AwaitCommit returned.
 func (p *Partition) AwaitCommit(lastOffset int64, epoch int32, done func(error)) (cancel func() bool) {
 	ld, err := p.leaderIn(NoEpoch)
 	if err == nil && epoch != NoEpoch && ld.epoch != epoch {

@@ -15,25 +15,29 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Doubt is an open transaction whose marker may be missing from this log, for example after an
-// unclean election (decision 44). Until the doubt is settled, the leader refuses the producer's
-// transactional records and commit markers, which could merge the old records into the producer's
-// next transaction. Doubts are not stored, because the next leader finds the same open transaction
-// in its log.
+// Doubt is an open transaction whose commit or abort marker may be missing from this log, for
+// example after an unclean election (docs/decisions/0044).
+//
+// Without the marker, the old records would become part of the producer's next transaction. So
+// until it knows the outcome, the leader refuses the producer's transactional records and commit
+// markers.
+//
+// A Doubt exists only in memory, because the next leader finds the same open transaction in its own
+// log.
 type Doubt struct {
 	Partition *Partition
 	Producer  producer.State
 	// WrittenAs is the name under which the transaction coordinator knows the topic.
 	WrittenAs string
-	// FirstEpoch is the leader epoch of the transaction's first record, or a later epoch if the log
-	// no longer knows it.
+	// FirstEpoch is the leader epoch of the transaction's first record. If the log no longer knows
+	// that record's epoch, FirstEpoch is a later epoch.
 	FirstEpoch int32
 	// MayBeSkipped is set if the coordinator may have ended the transaction without sending a
 	// marker to this partition. Otherwise the marker can be missing only because the end of the log
 	// was lost.
 	MayBeSkipped bool
-	// FromTrash is set if the log is known to have been in the trash while the transaction was
-	// open.
+	// FromTrash is set if the topic is known to have been deleted, and later restored from the
+	// trash, while the transaction was open.
 	FromTrash bool
 
 	leader    *leader
@@ -52,17 +56,17 @@ var errInDoubt = errors.Join(ErrNotVerified, kerr.ConcurrentTransactions)
 // received its marker.
 func (d *Doubt) Settle() { d.settled.Store(true) }
 
-// AllowCommit makes the leader accept a commit marker for the producer. The producer's new records
-// are still refused. So the marker can commit only the old transaction, whose own marker may have
-// been lost.
+// AllowCommit makes the leader accept a commit marker for the open transaction that d describes,
+// whose original marker may have been lost. The leader still refuses new records from the producer,
+// so the marker cannot commit records of a later transaction.
 func (d *Doubt) AllowCommit() { d.mayCommit.Store(true) }
 
 // Age returns how long this leader has been waiting to learn the outcome of the transaction.
 func (d *Doubt) Age() time.Duration { return d.Partition.manager.now().Sub(d.raised) }
 
-// Review checks whether the transaction has received a marker meanwhile, and if so lets the
-// producer write again. It returns true if the outcome is still unknown, and this broker still
-// leads the partition. It returns false if the disk hangs.
+// Review checks whether the log now has a marker for the transaction that d describes. If so, it
+// lets the producer write again. It returns true if the transaction's outcome is still unknown and
+// this broker still leads the partition. If the disk hangs, it returns false.
 func (d *Doubt) Review() (isOpen bool) {
 	open, err := OnDisk(d.Partition, func() ([]producer.State, error) {
 		return d.leader.log.Load().OpenTransactionsBelow(d.Producer.CurrentTxnStartOffset + 1), nil
@@ -112,8 +116,9 @@ func (p *Partition) CheckMarker(m log.Marker) error {
 	return p.errorf(ErrNotEnoughReplicas)
 }
 
-// leadFor is like leaderIn, but returns errInDoubt while the producer has an open transaction that
-// may have missed its marker.
+// leadFor returns the partition's leader state for a write by the given producer, or an error if
+// this broker is not the leader. It returns errInDoubt while the producer has an open transaction
+// whose commit or abort marker may have been lost.
 func (p *Partition) leadFor(producerID int64) (*leader, error) {
 	ld, err := p.leaderIn(NoEpoch)
 	if err == nil && ld.doubtAbout(producerID) != nil {

@@ -33,8 +33,8 @@ type TopicConfig struct {
 	// the remote tier (see [log.TierWait]). A negative value means no limit.
 	TierTimeout time.Duration
 
-	// Validation is nil unless records must name a registered schema. The Manager sets it, also if
-	// other settings are invalid.
+	// Validation is nil unless the topic's records must name a registered schema. The Manager fills
+	// in this field itself, even if the topic's other settings are invalid.
 	Validation *metadata.Validation
 }
 
@@ -42,12 +42,13 @@ type TopicConfig struct {
 type Options struct {
 	NodeID int32
 	Dirs   *logdirs.Dirs
-	// TopicConfig returns a topic's configuration for its overrides. An error is logged, and
-	// nothing is deleted from the topic's logs until there is a valid configuration.
+	// TopicConfig builds a topic's complete configuration from the topic's overrides. If it returns
+	// an error, the Manager logs the error, and deletes nothing from the topic's logs until there
+	// is a valid configuration.
 	TopicConfig func(topic string, overrides map[string]string) (TopicConfig, error)
-	// SharedCleanup returns the retention and cleanup settings that a topic has on all the given
-	// brokers, in the form of topic overrides, or nil if the brokers may differ. The field may be
-	// nil.
+	// SharedCleanup returns a topic's retention and cleanup settings, provided that they are the
+	// same on all the given brokers. The result has the form of topic overrides. It is nil if the
+	// settings may differ between the brokers. The function is optional.
 	SharedCleanup func(image *metadata.Image, topic string, brokers []int32) map[string]string
 	Logger        *slog.Logger
 
@@ -58,8 +59,10 @@ type Options struct {
 
 	// OnLeader is called when this broker begins to lead a partition in an epoch, and OnResign when
 	// that epoch ends. The calls are ordered for one partition, and concurrent across partitions.
-	// They must not block. They normally happen before Publish returns. If a disk is slow they
-	// happen later, and Publish makes an additional, early call of OnResign.
+	// They must not block.
+	//
+	// They normally happen before Publish returns, but a slow disk delays them. Publish then calls
+	// OnResign without waiting for the disk, so OnResign may be called twice for one epoch.
 	OnLeader func(topic string, partition, epoch int32, p *Partition)
 	OnResign func(topic string, partition, epoch int32)
 	// SpansEpochs reports whether, for this topic, a leader simply carries on when the leader epoch
@@ -86,9 +89,10 @@ type Options struct {
 	// if all partitions are valid. Otherwise it passes one error for each partition (a kerr error
 	// or a connection error).
 	Verify func(v Verification, done func(errs []error))
-	// SettleDoubts asks the coordinators about transactions that may have missed their markers, and
-	// writes the missing markers. It must not block. Transactions that are still unresolved when it
-	// calls done are passed again later. If SettleDoubts is nil, they are never resolved.
+	// SettleDoubts is given open transactions whose commit or abort markers may have been lost. It
+	// asks their coordinators for the outcomes, writes the missing markers, and calls done. It must
+	// not block. The Manager passes unresolved transactions again in a later call. If SettleDoubts
+	// is nil, no transaction is resolved.
 	SettleDoubts func(doubts []*Doubt, done func())
 	// Verified returns transaction.partition.verification.enable. A nil function means true.
 	// Producers that use transaction version 2 are always verified.
@@ -131,9 +135,9 @@ type Manager struct {
 	o      Options
 	logger *slog.Logger
 
-	// publishing serializes Publish and Reconfigure. Only they change the fields under mu, so they
-	// may read them without mu. After the first Publish, no holder waits for a disk for longer than
-	// Options.DiskTimeout.
+	// The publishing mutex serializes Publish and Reconfigure. No other method changes the fields
+	// that mu guards, so these two may read the fields without locking mu. Except in the first
+	// Publish, they wait at most Options.DiskTimeout for a disk while they hold this mutex.
 	publishing sync.Mutex
 	workers    workers
 

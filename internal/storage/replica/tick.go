@@ -124,9 +124,9 @@ func (m *Manager) Tick() time.Duration {
 	return wait
 }
 
-// watchedLeaders is the set of leaders that Tick reviews, because they have followers outside the
-// ISR. A leader whose missing followers are all fenced is dropped from the set, until a broker
-// returns or the topic's settings change.
+// watchedLeaders holds the partitions that this broker leads and that have followers outside the
+// ISR. Tick checks whether those followers can rejoin. If they are all fenced, the partition is
+// dropped from the set, until a broker returns or the topic's settings change.
 type watchedLeaders struct {
 	mu      sync.Mutex
 	leaders map[*leader]struct{}
@@ -165,8 +165,8 @@ func (m *Manager) reviewWatched() {
 	}
 	now := m.now()
 	for _, ld := range list {
-		// Take ld out of the set before reviewing it. If it were taken out afterwards, that could
-		// undo a concurrent call of watch, which adds it.
+		// Remove ld from the set first, and add it back below if necessary. Another goroutine may
+		// add ld during the review, and a removal after the review would undo that addition.
 		m.watched.mu.Lock()
 		delete(m.watched.leaders, ld)
 		m.watched.mu.Unlock()

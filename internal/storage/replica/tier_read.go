@@ -38,8 +38,9 @@ func (p *Partition) readRemote(l *log.Log, o *ReadOptions, limit int64, res *Rea
 	return p.tierFailed(err)
 }
 
-// tierFailed wraps an error of the remote tier. The cause is kept as text only: it may wrap errors
-// of package log or of Kafka's protocol, which callers would take for facts about the partition.
+// tierFailed converts an error of the remote tier to ErrTierUnavailable, and keeps only the text of
+// the cause. The cause may contain an error of package log or a Kafka error code. If errors.Is
+// could find those, callers would wrongly apply them to the local partition.
 func (p *Partition) tierFailed(cause error) error {
 	return fmt.Errorf("%w: %s: %s", ErrTierUnavailable, p.subject(), cause.Error())
 }
@@ -99,9 +100,9 @@ func (p *Partition) searchRemote(ctx context.Context, l *log.Log, timestamp int6
 
 // searchTime returns the first record of a log whose timestamp is at least the given timestamp.
 //
-// A remote match takes precedence, but the local records are searched first. Local retention only
-// moves records from the local part to the remote part, so in this order no record can escape both
-// searches.
+// A match in the remote store takes precedence, but the local segments are searched first. In the
+// other order, a segment could be uploaded and deleted locally between the two searches, and both
+// would miss it.
 func searchTime(l *log.Log, timestamp int64, remote remoteSearch) (OffsetInfo, error) {
 	var local OffsetInfo
 	var localErr error

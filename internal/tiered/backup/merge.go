@@ -11,13 +11,13 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// rivalWindow helps to choose an entry if the backups of several brokers describe the same item,
-// such as a partition.
+// rivalWindow is used when the backups of several brokers describe the same item, such as a
+// partition. The entry with the highest epoch or offset wins, but only among the entries saved
+// within rivalWindow of the newest one.
 //
-// The timestamp alone cannot decide, because an isolated broker keeps writing stale entries with
-// new timestamps. Nor can the epoch or offset, because a cluster with rebuilt metadata may repeat
-// them. So the highest epoch or offset wins, but only among the entries saved within rivalWindow of
-// the newest one.
+// The newest entry is not always right, because an isolated broker keeps saving stale entries with
+// new timestamps. The highest epoch or offset is not always right either, because a cluster with
+// rebuilt metadata may go back to lower numbers.
 const rivalWindow = time.Hour
 
 // Backup is the merged content of the files of all brokers and clusters.
@@ -43,8 +43,8 @@ type Saved struct {
 	At     time.Time
 	Logs   map[int32]Log // keyed by partition
 	Groups []Group       // sorted by id, with only the offsets in this topic
-	// FormerLogs is set if this topic was itself restored from another cluster's backup. It is like
-	// Logs, but comes from that backup.
+	// FormerLogs is set if the backed-up cluster had itself restored this topic from an earlier
+	// cluster. It holds the Logs field from the earlier cluster's backup.
 	FormerLogs map[int32]Log
 	// Schemas is the backup of the schema registry's topic, from the same cluster as this topic. If
 	// that cluster had no schemas, it comes from the most recent earlier cluster that had some. It
@@ -149,9 +149,9 @@ func withNewestMetadata(files []*File) *File {
 	return best(files, func(f *File) (time.Time, int64) { return f.At, f.MetadataOffset })
 }
 
-// sharedSettings returns the topic defaults and the group settings, which older releases do not
-// save. If the brokers have different default retentions, it returns the longest, because any
-// broker may have been the leader.
+// sharedSettings merges the topic defaults and the group settings from the brokers' backups. It
+// skips backups from older releases, which contain neither. If the brokers have different default
+// retentions, it returns the longest, because any broker may have led a given partition.
 func sharedSettings(files []*File, current *File) (defaults map[string]string, ofGroups map[string]map[string]string) {
 	files = slices.DeleteFunc(slices.Clone(files), func(f *File) bool { return f.TopicDefaults == nil })
 	if len(files) == 0 {
@@ -208,8 +208,8 @@ func addLogs(topics map[ID]*Saved, files []*File) {
 	}
 }
 
-// bestShards returns, for each partition of __consumer_offsets, the entry saved by its most recent
-// leader.
+// bestShards chooses one backup of the groups for each partition of __consumer_offsets. If several
+// brokers have saved a partition's groups, the most recent leader's backup wins.
 func bestShards(files []*File) map[int32]Shard {
 	rivals := map[int32][]Shard{}
 	for _, f := range files {

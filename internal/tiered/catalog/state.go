@@ -15,8 +15,9 @@ import (
 // still write.
 var ErrIgnored = errors.New("record ignored")
 
-// maxDeletedEpochs limits the leader epochs for which a partition remembers deletions. The lowest
-// epochs are dropped first. That is safe, because it can only lower [View.DeletedEnd].
+// maxDeletedEpochs limits the number of leader epochs for which a partition remembers how far its
+// remote segments were deleted. The lowest epochs are forgotten first. That is safe, because it can
+// only make [View.DeletedEnd] report fewer records as deleted.
 const maxDeletedEpochs = 64
 
 // State is the result of applying a sequence of records. The zero value is empty. No method is safe
@@ -187,9 +188,10 @@ func (p *partitionState) count(e *entry, sign int) {
 	p.bytes[e.state] += int64(sign) * int64(e.size)
 }
 
-// isReplaced reports whether other uploaded segments contain all records of e. That happens if e
-// was lost in the store, and the leader has uploaded its records again. The leader then deletes e.
-// This discards no records, so it must not be taken as evidence of a higher log start.
+// isReplaced reports whether other uploaded segments contain all records of the segment e. That
+// happens if e was lost in the remote store, and the leader has uploaded the records again. The
+// leader then deletes e. Unlike other deletions, this one does not mean that the log start offset
+// has risen.
 func (p *partitionState) isReplaced(e *entry) bool {
 	var room [1]logfile.EpochStart
 	own := Lineage{Epochs: e.epochs(&room), Start: e.first, End: e.last + 1}
@@ -224,7 +226,8 @@ func (p *partitionState) noteDeletion(e *entry) {
 	p.deletedEnds = ends
 }
 
-// raised inserts next into ends, or raises the existing entry of that epoch. It may modify ends in
+// raised updates a sorted list that has one end offset per leader epoch. It inserts the given
+// entry, or keeps the higher offset if the list already has that epoch. It may modify the list in
 // place.
 func raised(ends []epochEnd, next epochEnd) []epochEnd {
 	at, found := slices.BinarySearchFunc(ends, next.epoch, func(e epochEnd, epoch int32) int { return cmp.Compare(e.epoch, epoch) })

@@ -44,12 +44,14 @@ func (r Record) TrimmedBelow() int64 {
 //   - An update of a segment is ignored if the record that added the segment was trimmed.
 //
 // The reader also learns up to which offset each log was deleted. It misses only deletions in
-// earlier leader epochs, and deleted topics without segments. At worst it therefore deletes less.
+// earlier leader epochs, and deleted topics without segments. So at worst a broker keeps data that
+// it could have deleted.
 //
-// An idle topic whose remote segments are all deleted does not block trimming, because the records
-// of its last deletions can be appended again. That is not allowed for an existing segment. A
-// repeated record that arrived after the segment's deletion would revive the segment. Also, Apache
-// Kafka chooses among overlapping segments by record order.
+// Old records about deleted segments do not block trimming, because they can be appended again; see
+// [Needs.Repeats]. Records about existing segments are never appended again, for two reasons:
+//
+//   - If the segment were deleted just before, the repeated record would revive it.
+//   - Apache Kafka chooses among overlapping segments by the order of their records.
 type Needs struct {
 	state      State
 	partitions map[tiered.Partition]*partitionNeeds
@@ -95,9 +97,9 @@ func (n *Needs) Apply(offset int64, r Record) {
 	case r.Kind == AddSegment && !existed && !isIgnored:
 		p.added[s.ID] = offset
 	case r.Kind == AddSegment && existed && before.State == tiered.DeleteStarted:
-		// This is a duplicate AddSegment for a segment that is being deleted. Readers ignore it
-		// only because they have seen the segment's earlier records. Keep those, or the duplicate
-		// would revive the segment.
+		// This is a duplicate AddSegment for a segment that is being deleted. A reader recognizes
+		// the duplicate only if it has seen the original AddSegment. So the original must not be
+		// trimmed, or the duplicate would revive the segment.
 		p.barrier = min(p.barrier, p.added[s.ID])
 	case isIgnored || r.Kind == AddSegment:
 	case r.Kind == DeletePartition && r.Deletion == DeletionFinished:
@@ -160,10 +162,10 @@ func (n *Needs) First() int64 {
 // Repeats returns the records that must be appended before __remote_log_metadata is trimmed up to
 // the given offset.
 //
-// If all remote segments of a partition are deleted, only the records about those segments show how
-// far the deletion went. To preserve that, the returned records add the last deleted segments
-// again, and delete them again. The records of one partition must be appended in one batch, so that
-// no reader sees these segments as existing.
+// A partition may have no remote segments left. Only the records about its deleted segments then
+// show up to which offset its log was deleted, and the trim would remove them. So the returned
+// records add the last deleted segments again, and delete them again. The records of one partition
+// must be appended in one batch, so that no reader sees these segments as existing.
 func (n *Needs) Repeats(below int64) map[tiered.Partition][]Record {
 	repeats := map[tiered.Partition][]Record{}
 	for id, p := range n.partitions {

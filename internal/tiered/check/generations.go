@@ -14,15 +14,16 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// KeptForGeneration is the value of Orphan.Kept for an orphan that a restore to an earlier time may
-// need.
+// KeptForGeneration is one reason (Orphan.Kept) not to delete an orphaned remote segment: a restore
+// from an earlier backup may need it.
 const KeptForGeneration = "a restore of an earlier generation of the backup may need it"
 
-// keepForGenerations protects the orphaned segments that a restore from an earlier backup may need.
-// An orphan is kept if it has all its objects, and no other segment has its records.
+// keepForGenerations protects orphaned remote segments from deletion if a restore from an earlier
+// backup may need them. An orphan is kept if it has all its objects, and no other segment has its
+// records.
 //
-// An orphan is not needed if it lies below the log start offset in every backup. The log end
-// offsets in the backups set no such limit, because a restore continues past them.
+// An orphan is not needed if it lies below the log start offset in every backup. An orphan above a
+// backup's log end offset may be needed, because a restore continues past that offset.
 func (c *Check) keepForGenerations(ctx context.Context) error {
 	var due []*Orphan
 	for i := range c.Orphans {

@@ -12,14 +12,15 @@ type Observation struct {
 	// Witness lets two brokers check that they use the same remote store: if so, they report the
 	// same value. It is set only if this broker has write access.
 	//
-	// The store's ownership object lists the broker processes that may write. Witness is the
-	// incarnation id of the first one that is running and registered. A copy of the store gives a
-	// different value, because a broker can write to the copy only after marking the other
-	// processes as stopped there.
+	// An object in the store lists the broker processes that may write there. Witness is the
+	// incarnation id of the first listed process that is running and registered.
+	//
+	// A broker that uses a copy of the store reports a different value. To get write access, it had
+	// to mark the other processes as stopped in the copy's list.
 	Witness string
 	Since   time.Time // when the cluster became the owner of its prefix in the remote store
-	// Missed is set if the broker's last check found that the remote store does not name this
-	// cluster as its owner. It is the approximate time of that check.
+	// Missed is the approximate time at which the broker last checked who owns the remote store. It
+	// is set only if the store did not name this cluster as the owner.
 	Missed time.Time
 }
 

@@ -66,18 +66,20 @@ func (r *Reader) probeAll(ctx context.Context, copies []tiered.Segment) (tiered.
 	return tiered.Segment{}, nil
 }
 
-// probe checks that the store serves a segment. It retries for longer than a read does, because one
-// failure makes the caller start over with all its segments, which might never finish on an
-// unreliable store.
+// probe checks that the remote store serves a segment. It retries for longer than a normal read
+// does. The reason is that the caller checks several segments, and starts over if one fails. On an
+// unreliable store, the caller might otherwise never finish.
 func (r *Reader) probe(ctx context.Context, s tiered.Segment) error {
 	return retryFor(ctx, probeRetryPeriod, timeoutFor(3, layout.DefaultChunkSize), func(ctx context.Context, _ func()) error {
 		return r.o.Bucket.Probe(ctx, s)
 	})
 }
 
-// checkStillListed is called when segment s cannot be read from the store. It returns nil if the
-// catalog still lists s as uploaded, which means that s is really lost. If s was deleted on
-// purpose, it returns the cause argument, and the caller starts over with the new log start.
+// checkStillListed is called when the segment s cannot be read from the remote store. It tells a
+// lost segment from one that was deleted on purpose:
+//   - If __remote_log_metadata still lists s as uploaded, s is lost. The result is nil.
+//   - Otherwise s was deleted. The result is the read error, passed as cause, and the caller starts
+//     over with the new log start offset.
 func (r *Reader) checkStillListed(ctx context.Context, s tiered.Segment, cause error) error {
 	view, err := r.currentView(ctx, s.Partition)
 	if err != nil {

@@ -20,8 +20,8 @@ const (
 	// recordBytesPerIndexByte estimates the size of a segment's indexes. By default they grow by 20
 	// bytes per 4096 bytes of records.
 	recordBytesPerIndexByte = 200
-	// indexLimitFactor lets the cache of open segments grow to this multiple of its size limit
-	// while its segments are in use.
+	// The cache of open remote segments may exceed its size limit while the segments are in use. It
+	// may then grow to indexLimitFactor times the limit.
 	indexLimitFactor = 3
 )
 
@@ -40,11 +40,12 @@ func (r *Reader) startNeededOpen(j *job, now time.Time) bool {
 // argument is how long a cached segment must have been unused before it may be evicted.
 func (r *Reader) startOpen(j *job, now time.Time, idle time.Duration) bool {
 	s := j.segment
-	// The cache may stay full of segments in use for a long time. So if a read is waiting, the
-	// limit is multiplied by indexLimitFactor. Two exemptions below prevent deadlocks:
+	// Opening a segment needs room in the cache. The cache may stay full for a long time, because
+	// segments that are in use cannot be evicted. So if a read is waiting for this segment, the
+	// size limit is multiplied by indexLimitFactor. Two further rules prevent deadlocks:
 	//
-	//   - Segments that are still queued for opening do not count.
-	//   - The limit does not apply if the read of another cached segment waits for this job.
+	//   - Segments that are still queued for opening do not count against the limit.
+	//   - The limit is ignored if the waiting read keeps another segment in the cache.
 	limit := r.segments.limit
 	if idle == 0 {
 		limit *= indexLimitFactor
@@ -139,9 +140,10 @@ func (r *Reader) loadContents(ctx context.Context, s tiered.Segment, wanted []la
 	}, nil
 }
 
-// confirm downloads an index again and compares the bytes, unless checksums or encryption already
-// protect the index. Aiven's plugin stores no checksums. The comparison detects corruption in
-// transit, but not in storage.
+// confirm downloads a segment's index a second time, and compares it with the first download. This
+// detects corruption in transit, but not in storage. It is needed for segments from Aiven's tiered
+// storage plugin, which have no checksums. confirm does nothing if checksums or encryption already
+// protect the index.
 func (r *Reader) confirm(ctx context.Context, s tiered.Segment, opened *layout.Opened, first log.SegmentIndexes, index layout.Index) error {
 	if opened.HasChecksums() || opened.KeyID != "" {
 		return nil
@@ -156,9 +158,9 @@ func (r *Reader) confirm(ctx context.Context, s tiered.Segment, opened *layout.O
 	return nil
 }
 
-// contentsOf returns the contents of a remote segment if it is open. Otherwise it asks for the
-// segment to be opened, and returns a Pending to wait for. If the keep argument is not nil, that
-// other segment stays cached until then. The caller holds mu.
+// contentsOf returns the contents of a remote segment if the segment is open. Otherwise it
+// schedules the opening, and returns a Pending to wait on. The keep argument may name a second
+// segment, which then stays in the cache until the first is open. The caller holds mu.
 func (r *Reader) contentsOf(described tiered.Segment, keep *segment, now time.Time) (*contents, log.Pending, error) {
 	s := r.segments.get(described, now)
 	if s.contents != nil {

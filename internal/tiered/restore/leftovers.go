@@ -12,19 +12,20 @@ import (
 // was restored read-only, for example as a drill, is not the owner. So its operator can safely let
 // topics expire, delete their records, or disable their tiering.
 //
-// If that cluster later became the owner, two things would go wrong:
+// If the read-only cluster later became the owner, two things would go wrong:
 //   - All these changes would take effect in the store.
 //   - New records would reuse the offsets of segments that the former owner has uploaded since the
 //     restore. These segments would no longer belong to any log.
 //
-// So a cluster that still has such topics must not become the owner. Ownership covers the whole
-// prefix, so topics that are not being restored count too.
+// So a cluster must not become the owner while it has topics left over from a read-only restore.
+// Ownership covers the whole prefix, so every leftover topic counts, even one that the current
+// restore does not include.
 
 // shownTopics is how many topics a message names.
 const shownTopics = 10
 
-// leftovers lists the topics that this cluster has used or deleted while it had only read access to
-// their objects in the remote store.
+// leftovers lists the topics that this cluster has used or deleted while it did not own the remote
+// store. During that time the cluster could read the topics' remote segments, but not change them.
 type leftovers struct {
 	used []string // existing topics that are outdated or have been open to clients
 	// outdated lists the topics for which the remote store has newer segments than this cluster.
@@ -32,8 +33,8 @@ type leftovers struct {
 	deleted  []string // topics whose deletion this cluster has recorded
 }
 
-// findLeftovers finds the topics whose stored segments a takeover would endanger. The cluster must
-// not be the owner yet.
+// findLeftovers finds the topics whose remote segments would be in danger if this cluster became
+// the owner of the remote store. It must be called while the cluster is not the owner.
 func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftovers, error) {
 	// DescribeAll silently omits topics that the user may not see. So first request the topics with
 	// remote segments by name, which fails if the user may not see one of them.
@@ -50,8 +51,8 @@ func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftove
 	if err != nil {
 		return leftovers{}, err
 	}
-	// Topics in the trash, and topics that have returned from it under a new name, also count as in
-	// use.
+	// Add the topics that are in the trash, or were restored from the trash under a new name. They
+	// count as topics that this cluster still has.
 	if err := r.client.FindKept(ctx, cluster, r.catalog.Partitions()); err != nil {
 		return leftovers{}, err
 	}
@@ -83,12 +84,12 @@ func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftove
 	return left, nil
 }
 
-// wouldDelete reports whether the brokers would delete a topic's remote objects if this cluster
-// became their owner. They would if they have recorded the topic as deleted. Even a read-only
-// cluster does that if it cannot find out who the owner is at the time.
+// wouldDelete reports whether the brokers would delete a topic's remote objects once this cluster
+// owns the remote store. They would if they have recorded the topic as deleted. Even a cluster with
+// read-only access records a deletion, if it cannot find out at that moment who owns the store.
 //
-// The objects may be needed even if the backup lists the topic as deleted too. The backup also says
-// that of topics that vanished because metadata was lost.
+// It does not matter whether the backup lists the topic as deleted. A topic that vanished through a
+// loss of metadata is listed in the same way, and its objects may still be needed.
 func (r *restorer) wouldDelete(c *candidate) bool {
 	return len(c.stored) > 0 && r.wasDeletedHere(c)
 }
@@ -144,8 +145,9 @@ func (l leftovers) outdatedSentence() string {
 	return "The store has newer segments of " + words.SomeNamed("topic", l.outdated, shownTopics) + " than this cluster."
 }
 
-// checkLeftovers checks whether this cluster has used topics while it had only read access to their
-// remote objects. If so, it adds an obstacle or a note to the plan.
+// checkLeftovers looks for topics that are left over from an earlier read-only restore into this
+// cluster. They block a restore that would make the cluster the owner of the remote store. For
+// another read-only restore, the plan only notes the topics that are outdated.
 func (r *restorer) checkLeftovers(ctx context.Context, plan *Plan, all []*candidate) error {
 	o, err := r.place().ownership(ctx)
 	if err != nil || o.Ours {

@@ -21,8 +21,9 @@ import (
 const (
 	// writeSlack is how late a running broker's periodic backup may be.
 	writeSlack = 500 * time.Millisecond
-	// longestSilence limits the wait for the owner's next backup. If the wait would be longer, the
-	// user must confirm with --force that the owner has stopped.
+	// Before it takes over a remote store, a cluster waits to see whether the current owner still
+	// writes backups. longestSilence limits that wait. If a longer wait would be needed, the user
+	// must confirm with --force that the owner has stopped.
 	longestSilence = 10 * time.Minute
 	// longestIntervalMs caps the backup interval that is read from a backup file, so that it cannot
 	// overflow a time.Duration.
@@ -38,11 +39,12 @@ type Ownership struct {
 	Claim      owner.Claim
 	Unreadable bool // the object that names the owner is damaged
 	Ours       bool
-	// Behind is true if this cluster has the same ids as the owner, but an older state. It was
-	// started from copies of the owner's disks, or has lost its newest data.
+	// Behind is true if this cluster has the same ids as the cluster that owns the remote store,
+	// but an older state. Either this cluster was started from copies of the owner's disks, or it
+	// has lost its newest data.
 	Behind bool
-	// LastSign is the owner's last sign of life: the time of its last backup, or else the time at
-	// which it became the owner.
+	// LastSign is the last sign of life of the cluster that owns the remote store. It is the time
+	// of that cluster's last backup, or else the time at which the cluster became the owner.
 	LastSign time.Time
 	// Silence is the remaining time to wait for a new backup from the owning cluster. If none
 	// appears, that cluster counts as stopped.
@@ -132,8 +134,9 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 	if err != nil {
 		return o, err
 	}
-	// Find the owner's newest backup. The object that names the owner may be damaged or missing, so
-	// look at the backups of all other clusters. Only an owner writes backups.
+	// Find the newest backup of the cluster that owns the remote store. The object that names that
+	// cluster may be damaged or missing. But only an owner writes backups, so take the newest
+	// backup of any other cluster.
 	o.LastSign = o.Claim.Since
 	var interval time.Duration
 	for _, c := range clusters {
@@ -145,8 +148,8 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 		}
 	}
 	if interval == 0 && !o.Claim.Free() {
-		// The owner has no backup yet. It writes the first one within about Claim.Lease, which is
-		// the time for which its brokers cache the ownership check.
+		// The cluster that owns the store has written no backup yet. Its brokers check who the
+		// owner is about once per Claim.Lease, so expect the first backup within that time.
 		interval = o.Claim.Lease
 	}
 	if interval > 0 {
@@ -160,9 +163,9 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 // that the owner writes no more backups. That is no proof, because the backups of a running cluster
 // may be failing.
 //
-// A stronger check follows if this cluster was started from copies of the owner's disks, because
-// operators easily mistake such a clone for the original. awaitStop then writes a request into the
-// store, to which any running broker of the owner reacts ([owner.Challenge]).
+// This cluster may be a clone, started from copies of the owner's disks. Operators easily mistake a
+// clone for the original, so a clone makes a stronger check. It writes a request into the store,
+// which any running broker of the owner would answer ([owner.Challenge]).
 func (p place) awaitStop(ctx context.Context, o Ownership) error {
 	err := p.awaitSilence(ctx, o)
 	if err != nil || !o.Behind {
@@ -218,11 +221,13 @@ func (p place) takeOver(ctx context.Context, force bool) (changed bool, err erro
 	if err != nil {
 		return false, err
 	}
-	// The former owner's brokers cache their ownership check for the duration Claim.Lease. Wait
-	// that long, because until then they could delete a segment that the restore needs.
+	// The former owner's brokers check only once per Claim.Lease whether their cluster still owns
+	// the store. Wait that long, because until then they could delete a segment that the restore
+	// needs.
 	//
-	// If this cluster is already the owner, an earlier run may have been interrupted during that
-	// wait. The ownership object keeps the former owner's duration, so wait for what is left of it.
+	// This cluster may already be the owner, because an earlier restore was interrupted during the
+	// wait. Claim.Lease then still has the former owner's value, and only the rest of the time is
+	// needed.
 	wait := min(o.Claim.Lease-time.Since(o.Claim.Since), o.Claim.Lease)
 	if !o.Ours {
 		wait = o.Claim.Lease
@@ -245,9 +250,9 @@ func (p place) replace(ctx context.Context, o Ownership, force bool) error {
 			return err
 		}
 	}
-	// Mark this cluster as restored before making it the owner. As soon as it is the owner, its
-	// brokers write backups, and these lack the topics that are not restored yet. The marker object
-	// tells a later restore that their topic list may be incomplete.
+	// Mark this cluster as restored before making it the owner of the remote store. Once it is the
+	// owner, its brokers write backups, which lack the topics that are not restored yet. The marker
+	// object tells a later restore that this cluster's backups may not list all topics.
 	err := p.mark(ctx, owner.RestoredName, "This cluster has taken the prefix over from another one.\n")
 	if err != nil {
 		return err
@@ -259,9 +264,10 @@ func (p place) replace(ctx context.Context, o Ownership, force bool) error {
 // argument is that object as last read. writeClaim fails if another cluster has taken over since.
 func (p place) writeClaim(ctx context.Context, old owner.Claim) error {
 	token, err := p.newToken(ctx)
-	// The token is a record in __remote_log_metadata that tells a cluster from its clones, which
-	// have the same ids. So it is required only if the old owner has this cluster's ids. Otherwise
-	// a user who may not write to that topic takes over without a token, as older releases do.
+	// The token is a record in __remote_log_metadata. It distinguishes this cluster from clones
+	// that were started from copies of the same disks, and so have the same ids. The user may lack
+	// the permission to write to that topic. Continue without a token then, unless the store's old
+	// owner has this cluster's ids.
 	mayLackToken := errors.Is(err, kerr.TopicAuthorizationFailed) && old.Cluster != p.cluster
 	if err != nil && !mayLackToken {
 		return err

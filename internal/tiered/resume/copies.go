@@ -7,8 +7,8 @@ import (
 	"gregor/internal/tiered/inventory"
 )
 
-// copies combines three sources of information about one partition's remote segments: the catalog,
-// a listing of the store, and the backup.
+// copies combines three sources of information about one partition's remote segments:
+// __remote_log_metadata, a listing of the remote store, and the backup of the cluster's metadata.
 type copies struct {
 	view   catalog.View
 	listed bool // the store was listed; otherwise the fields below are empty
@@ -22,16 +22,17 @@ type copies struct {
 	saved      backup.Log // the partition's entry in this cluster's backup, or zero
 }
 
-// usable returns the segments after which the log may continue: the finished segments in the
-// catalog, and the additional segments found in the store. It excludes a found segment in three
-// cases:
-//   - The catalog lists it as CopyStarted. Its broker may consider the upload failed, and delete
-//     it.
+// usable returns the remote segments after which the log may continue. These are the finished
+// segments in __remote_log_metadata (the catalog), plus the segments that were found by listing the
+// store. A segment from the listing is left out in three cases:
+//   - The catalog has it in state CopyStarted. The uploading broker may consider the upload failed,
+//     and delete the segment.
 //   - It was uploaded before the catalog's newest segment. A catalog loses only its latest records,
-//     so the cluster must have continued without this segment, because old directories were
-//     restored or a restore chose another history. The segment's epoch may still be higher.
-//   - The backup shows that the log has continued without it. This test also works if the catalog
-//     is empty.
+//     so the segment's record was not simply lost. The cluster must have continued without the
+//     segment, for example from old copies of its log directories. This holds even if the segment
+//     has a higher leader epoch.
+//   - The backup shows that the log has continued without the segment. This test works even if the
+//     catalog is empty.
 func (c copies) usable() []tiered.Segment {
 	segments := finished(c.view)
 	newest, _ := Newest(c.view)
@@ -44,14 +45,16 @@ func (c copies) usable() []tiered.Segment {
 	return segments
 }
 
-// unreadableEnd returns an unreadable segment that may contain the newest record, or nil. The
-// epochs of such a segment are unknown, so offsets and modification times decide.
+// unreadableEnd returns an unreadable remote segment that may contain the partition's newest
+// record, or nil. The leader epochs of an unreadable segment are unknown, so it is judged by its
+// base offset and its modification time.
 func (c copies) unreadableEnd() *inventory.Stored {
 	from := max(c.view.LastDeletedEnd(), 0)
 	if last, found := newestOf(c.usable()); found {
 		from = last.Last + 1
-		// Replicas roll their segments at different offsets, so the next segment may begin inside
-		// the last segment.
+		// The backup says that uploads went beyond the last usable segment. The next remote segment
+		// may overlap that segment, because replicas roll their segments at different offsets. So
+		// search from the start of the last usable segment.
 		if c.saved.Copied > from {
 			from = last.First
 		}

@@ -22,19 +22,19 @@ const (
 	partitionsAtOnce = 16 // limit for comparisons that use the store concurrently
 	firstPause       = 50 * time.Millisecond
 	longestPause     = 2 * time.Second
-	// longestGapsPause replaces longestPause when searching the remote store for segments whose
-	// metadata is lost. It is longer because they may never be found, and each attempt lists the
-	// store.
+	// longestGapsPause is the longest pause between two searches of the remote store for segments
+	// whose metadata is lost. It exceeds longestPause, because the segments may never be found, and
+	// each search has to list the store.
 	longestGapsPause = time.Minute
-	// shortWait is the initial timeout for each of the two sources that list a partition's remote
-	// segments: __remote_log_metadata and the remote store itself. After the timeout, the
-	// comparison tries to do without the slow source.
+	// shortWait is the initial timeout for listing a partition's remote segments. There are two
+	// sources for that list: __remote_log_metadata and the remote store itself. If one times out,
+	// the broker tries to do without it.
 	shortWait = 3 * time.Second
 	// lastAttempt is the minimum time that a new leader gets to compare its log with the remote
 	// store, even if remote.log.recovery.timeout.ms has already expired.
 	lastAttempt = 10 * time.Second
-	// requestTimeout limits a single request. A whole attempt has no fixed limit, because a
-	// partition may have any number of segments.
+	// requestTimeout limits a single request. The whole comparison of a log with the remote store
+	// has no fixed limit, because a partition may have any number of segments.
 	requestTimeout = 2 * time.Minute
 )
 
@@ -60,8 +60,9 @@ func New(o Options) *Resumer {
 // which topics are being restored. Call it when either may have changed. It does not block.
 func (r *Resumer) Wake() { wake.Up(r.wake) }
 
-// Run compares replicas with the remote store, as Options.Questions requests, until ctx ends. Each
-// comparison gets its own goroutine, so that a failing partition does not delay other partitions.
+// Run compares the logs of this broker's replicas with the remote store, until ctx ends.
+// Options.Questions lists the replicas that need a comparison. Each comparison gets its own
+// goroutine, so that a failing partition does not delay other partitions.
 func (r *Resumer) Run(ctx context.Context) {
 	defer r.o.Board.Watch(r.problems.ReportTo)()
 	var running sync.WaitGroup
@@ -130,14 +131,14 @@ type attempt struct {
 	local    catalog.Lineage
 	syncWait time.Duration
 	hasSlot  bool
-	// manifests caches the manifests that earlier attempts have read, so that a large partition can
-	// finish on an unreliable store.
+	// manifests caches the remote segments' manifests across retries. Otherwise the comparison of a
+	// partition with many segments might never finish on an unreliable store.
 	manifests          *sync.Map
 	hasNamedUnreadable bool
 }
 
-// answer compares a replica with the remote store as q requests, and retries until that succeeds or
-// ctx ends.
+// answer compares the log of the replica that q names with the remote store. It retries until the
+// comparison succeeds or ctx ends.
 func (r *Resumer) answer(ctx context.Context, q Question) {
 	a := &attempt{Resumer: r, Question: q, name: tiered.PartitionOf(q.Log), syncWait: shortWait, manifests: &sync.Map{}}
 	defer a.report(nil)
@@ -167,8 +168,10 @@ func (r *Resumer) answer(ctx context.Context, q Question) {
 }
 
 // report sets or clears the health problem which says that a replica's log cannot be compared with
-// the remote store. A failed search for remote segments that have lost their metadata (Gaps) is not
-// reported here, because package tasks already reports missing segments.
+// the remote store.
+//
+// It ignores attempts of the kind Gaps, which search for remote segments whose metadata is lost.
+// Package tasks already reports those segments as missing.
 func (a *attempt) report(err error) {
 	switch a.About {
 	case End:
@@ -216,8 +219,8 @@ func (a *attempt) currentView(ctx context.Context) (catalog.View, error) {
 	return a.o.Catalog.View(a.name)
 }
 
-// takeSlot waits until fewer than partitionsAtOnce attempts use the store. The slot is held until
-// the attempt ends.
+// takeSlot waits until fewer than partitionsAtOnce logs are being compared with the remote store.
+// This attempt then counts against that limit until it ends.
 func (a *attempt) takeSlot(ctx context.Context) error {
 	if a.hasSlot {
 		return nil

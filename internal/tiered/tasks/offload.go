@@ -33,11 +33,12 @@ const (
 var errStaleProbe = fmt.Errorf("the local disk has not deleted a segment within %v of the look at its copy, so that look is repeated",
 	ProbeValidity)
 
-// hasOffloadWork reports whether offloadStep has work to do for a replica. Mainly, that function
-// deletes local segments that have been uploaded.
+// hasOffloadWork reports whether offloadStep has work to do for a replica. The main work is to
+// delete local segments that have been uploaded.
 //
-// After the broker starts, it also test-reads one remote segment per replica. So the operator
-// learns early if the remote store is the wrong one, or the segment metadata is outdated.
+// Once after the broker starts, offloadStep also reads one remote segment of the replica as a test.
+// So the operator learns early if the remote store is the wrong one, or the segment metadata is
+// outdated.
 func (t *Tasks) hasOffloadWork(p *partition, l *log.Log, f facts, copied int64) bool {
 	isDue := t.dueEnd(p, l, f) > f.localStart
 	return f.mode == copying && (isDue || !p.hasProbed.Load() && l.Copied() > f.localStart || hasCopiesAfterGap(f, copied))
@@ -82,15 +83,17 @@ func (t *Tasks) offloadBelow(ctx context.Context, p *partition, l *log.Log, f fa
 	if err := t.probeBelow(ctx, p, l, f, end); err != nil {
 		return false, err
 	}
-	// Checking the remote store may have taken minutes, and a deletion of these remote segments may
-	// have begun meanwhile. So look at their metadata again. It is in memory, and needs no request.
+	// Checking the remote store may have taken minutes. Read the remote segments' metadata again,
+	// in case their deletion began during that time. The metadata is in memory, so this adds no
+	// delay.
 	f.view, err = t.o.Catalog.View(p.id)
 	if err != nil || len(openNotices(f.view)) > 0 || !slices.EqualFunc(copies, copiesBelow(f, end), isSameSegment) {
 		return err == nil, nil
 	}
-	// The check of the remote store may be outdated by the time the log deletes the segment. So the
-	// log keeps the segment if its records were replaced meanwhile (LastEpoch), or if a slow disk
-	// has delayed the deletion for too long (Until).
+	// The remote store has just been checked, but the result can become outdated. So DeleteSeen
+	// keeps the local segment in two cases:
+	//   - The segment's records were replaced after the check, which LastEpoch detects.
+	//   - A slow disk has delayed the deletion beyond Until.
 	seen := log.SeenCopies{End: end, LastEpoch: f.lineage.EpochAt(end - 1), Until: time.Now().Add(ProbeValidity)}
 	n, err := l.DeleteSeen(seen)
 	if n == 0 && err == nil && time.Now().After(seen.Until) {
@@ -100,16 +103,16 @@ func (t *Tasks) offloadBelow(ctx context.Context, p *partition, l *log.Log, f fa
 }
 
 // viewOfOwner returns the partition's current remote segments, with all pending deletions applied.
-// It fails unless this cluster owns its key prefix in the remote store, because only the owner's
-// metadata records deletions.
+// It fails unless this cluster owns its key prefix in the remote store, because another owner's
+// deletions would not appear in this cluster's metadata.
 //
-// It is called before a local segment is deleted, when that segment has already exceeded local
-// retention. The operator may be disabling tiering, which is announced in the segment metadata
-// before the remote segments are deleted (see notice.go):
-//   - An earlier announcement is in the result, even on a follower that has missed the config
-//     change.
-//   - A later announcement does not matter, because the records were already beyond local
-//     retention.
+// A replica calls it before deleting a local segment that has exceeded local retention. The danger
+// is that the operator is disabling tiering, which deletes the remote segments. That deletion is
+// first announced in __remote_log_metadata (see notice.go):
+//   - An announcement made before this call is in the result, even on a follower that has missed
+//     the config change.
+//   - An announcement made after this call does not matter. The segment had exceeded local
+//     retention by then, so the operator could not expect to keep it.
 func (t *Tasks) viewOfOwner(ctx context.Context, p *partition) (catalog.View, error) {
 	if err := t.o.Guard.Allow(ctx); err != nil {
 		return catalog.View{}, err

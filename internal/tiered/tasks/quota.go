@@ -15,10 +15,12 @@ import (
 // quotaRecheck is how soon a waiting copy notices that the quota was raised.
 const quotaRecheck = time.Second
 
-// copyQuota limits the bytes that a broker copies (KIP-956). As in Kafka, a copy waits until the
-// quota is no longer exceeded, and is then charged in full. Kafka forgets the charge after its
-// sampling window, so large segments can far exceed the quota. copyQuota instead reduces the charge
-// at the configured rate.
+// copyQuota limits the rate at which a broker uploads segments to the remote store (KIP-956). As in
+// Kafka, an upload waits until the quota is no longer exceeded. The whole segment is then counted
+// at once.
+//
+// Kafka forgets the counted bytes when its sampling window has passed, so large segments can far
+// exceed the quota. copyQuota instead lets the count drain at the configured rate.
 type copyQuota struct {
 	limit  func() int64
 	window quota.Window

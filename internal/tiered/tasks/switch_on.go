@@ -10,13 +10,14 @@ import (
 )
 
 // lateDeletion is the longest expected delay until a record about a segment's deletion reaches
-// __remote_log_metadata. It far exceeds the time for which a leader retries that write. It also far
-// exceeds the time for which a hung broker can keep leading a partition of that topic.
+// __remote_log_metadata. It is far longer than both causes of delay:
+//   - The broker that deletes the segment retries a failed write.
+//   - A hung broker still leads the partition of __remote_log_metadata.
 const lateDeletion = 5 * time.Minute
 
-// undisputedEnd returns the offset below which local segments may be deleted. Normally that is the
-// copied argument, the end of the uploaded segments. If the remote segments are about to be
-// deleted, it is the local log start, so that all local segments stay.
+// undisputedEnd returns the offset below which local segments may be deleted. Normally it returns
+// the copied argument, which is the end offset of the uploaded segments. But if the remote segments
+// are about to be deleted, all local segments must stay, so it returns the local log start offset.
 func undisputedEnd(f facts, copied int64) int64 {
 	if len(openNotices(f.view)) > 0 {
 		return f.localStart
@@ -25,13 +26,13 @@ func undisputedEnd(f facts, copied int64) int64 {
 }
 
 // checkNotices closes deletion notices that have been open for too long. A notice is an entry in
-// __remote_log_metadata which says that a partition's remote segments are about to be deleted. It
-// blocks local retention while it is open. Every replica closes notices, because an Apache Kafka
-// leader would not.
+// __remote_log_metadata which says that a partition's remote segments are about to be deleted.
+// While a notice is open, local retention deletes nothing. Followers run this check as well as the
+// leader, because the leader may be an Apache Kafka broker, which closes no notices.
 //
-// A notice is closed by writing a record, and never just times out. The deletion records may stay
-// uncommitted for any length of time. But once the closing record is committed, so is every
-// deletion before it.
+// A notice must not simply time out, because the records that delete the segments may be written
+// but not yet committed. So closing a notice appends a record. Once that record is committed, all
+// deletions before it are committed too.
 func (t *Tasks) checkNotices(ctx context.Context, id tiered.Partition) (more bool, err error) {
 	p := t.partition(id)
 	if p == nil {

@@ -6,9 +6,9 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// Data that Load reads may only be in the page cache: the previous process may have been killed
-// before it synced the data, or its sync may have failed. From now on clients see this data, and
-// the next log continues after it, so it must be on disk first.
+// The data that Load reads at startup may be in the page cache but not on disk. The previous
+// process may have been killed before its sync, or the sync may have failed. The server must sync
+// this data before it shows the data to clients, or logs new transactions after it.
 
 // logEnd describes where the valid transactions of a log file end.
 type logEnd struct {

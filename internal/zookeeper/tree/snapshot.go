@@ -30,9 +30,9 @@ type NodeImage struct {
 }
 
 // Snapshot iterates over the tree to write a snapshot file, while the tree keeps changing. The file
-// contains all transactions up to Zxid, and possibly parts of later ones. Replaying the later
-// transactions makes it consistent. The replay also supplies any ACL that a node refers to but that
-// is missing from the ACLs field.
+// contains all transactions up to Zxid, and possibly parts of later ones. For example, a znode may
+// refer to a new ACL that the ACLs field lacks. A server that loads the file replays the later
+// transactions, which makes the tree consistent.
 type Snapshot struct {
 	Zxid     int64
 	Sessions []Session
@@ -80,9 +80,11 @@ func (s *Snapshot) Next(limit int, yield func(NodeImage)) (more bool) {
 // transactions up to that zxid are replayed. Call it when Next has returned all nodes.
 func (s *Snapshot) End() (zxid int64, digest proto.TxnDigest) { return s.t.zxid, *s.t.Digest() }
 
-// advance moves to the next node in depth-first order, and returns false at the end of the tree. If
-// the current node has been deleted, advance continues after its path. If that path was created
-// again, its new children are skipped, because the replay of the log creates them.
+// advance moves to the next znode in depth-first order, and returns false at the end of the tree.
+//
+// The current znode may have been deleted since the last call. advance then continues with the
+// znode that would have followed it. If a new znode has been created at the same path, its children
+// are skipped. Replaying the transaction log creates them when the snapshot is loaded.
 func (s *Snapshot) advance() bool {
 	if s.at.kids != nil { // a deleted node has no children
 		s.at = s.at.kids.first()

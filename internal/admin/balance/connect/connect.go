@@ -23,10 +23,12 @@ const (
 	refreshTimeout = 3 * time.Second
 )
 
-// Through returns a run.Client that sends its requests through kafka. A negative id selects any
-// broker. Unlike kgo.Client.Request, the result does not split a request among brokers. A request
-// fails immediately if its broker is stopped, and after the client's request timeout if the broker
-// does not respond.
+// Through adapts a franz-go client to a run.Client, which is a function that returns the requestor
+// for a broker id. A negative id selects any broker.
+//
+// Unlike kgo.Client.Request, these requestors never split a request among brokers. A request to a
+// stopped broker fails immediately. A request to a broker that does not respond fails after the
+// client's request timeout.
 func Through(kafka *kgo.Client) func(broker int32) kmsg.Requestor {
 	anyOne := &anyBroker{kafka: kafka}
 	return func(broker int32) kmsg.Requestor {
@@ -100,8 +102,8 @@ func (a *anyBroker) usualBroker(ctx context.Context) (*kgo.Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Discover the other brokers now, as fallbacks in case the first broker stops. Each refresh
-	// tries the next seed.
+	// Discover the other brokers now, as fallbacks in case the first broker stops. Each call of
+	// refreshAddresses asks the next seed broker, so try once per seed.
 	for range seeds {
 		if len(a.kafka.DiscoveredBrokers()) > 0 {
 			break

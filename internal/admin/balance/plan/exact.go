@@ -43,9 +43,10 @@ type placement struct {
 	price float64
 }
 
-// searchExactly tries all placements of replicas, and applies the best one to the model. That is
-// the one that satisfies all balancing rules with the least copying. If none satisfies them, it is
-// the cheapest one that makes no rule worse.
+// searchExactly tries all placements of replicas, and applies the best one to the model. The best
+// placement satisfies all balancing rules with the least copying. If the rules cannot all be
+// satisfied, the search looks for the cheapest placement that is no worse than the current plan on
+// any rule.
 //
 // The countsAsCopy function reports whether placing partition p on disk d counts as copying.
 func (m *model) searchExactly(countsAsCopy func(p int32, d *disk) bool) {
@@ -232,8 +233,9 @@ func (e *exactSearch) isAcceptable() bool {
 			return false
 		}
 	}
-	// The check above sees only the sum of the excess bytes on all file systems. So also reject a
-	// placement that copies replicas to a file system and leaves it too full.
+	// The loop above compares only the total by which all file systems exceed their limits. That
+	// total can fall while one file system gets worse. So reject a placement in which a file system
+	// receives replicas and ends up too full.
 	return len(e.fileSystems) == 1 || !slices.ContainsFunc(e.fileSystems, func(f *fileSystem) bool {
 		return f.incoming > 0 && f.used > relieved*f.total
 	})

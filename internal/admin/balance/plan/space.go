@@ -203,9 +203,9 @@ func (m *model) relieveTo(from *disk, b *broker) bool {
 	return false
 }
 
-// relievingStep picks a replica to move off an overfull disk. It tries the largest replica of a
-// sample first, and takes it if it is smaller than the space to free and fits on the target disk.
-// Otherwise it takes the replica whose size is closest to the space to free.
+// relievingStep picks a replica to move off an overfull disk. It first looks at the largest replica
+// in a random sample. It picks that replica if the target disk has room, and the move frees less
+// space than is needed. Otherwise it picks the replica whose size is closest to the needed space.
 func (m *model) relievingStep(from, to *disk) (step, bool) {
 	excess := from.fileSystem.excess(0)
 	var best step

@@ -11,12 +11,13 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// staleMetadataTimeout is how long a run waits for a change to appear in a broker's metadata. After
-// that, it forces the broker to catch up by making a metadata write.
+// staleMetadataTimeout is how long gregor balance waits for a change to appear in a broker's
+// metadata. After that time it sends a metadata write through the broker, which forces the broker
+// to catch up.
 const staleMetadataTimeout = time.Second
 
-// adopt adds the moves that other runs have recorded in the cluster to r.running. The next poll
-// shows whether they are really in progress.
+// adopt starts to track the replica moves that other runs of gregor balance have recorded in the
+// cluster. The next poll shows whether those moves are really in progress.
 func (r *runner) adopt(found *marks) {
 	for _, m := range found.moves {
 		name := m.markName()
@@ -24,8 +25,8 @@ func (r *runner) adopt(found *marks) {
 			continue
 		}
 		r.marked[name] = m
-		// A recorded move without replicas must have been edited by hand. Do not track it; its
-		// setting is deleted later.
+		// A move that lists no source or no target replicas must have been edited by hand. Do not
+		// track it. The config entry that records the move is deleted later.
 		if len(m.from) > 0 && len(m.to) > 0 {
 			r.running = append(r.running, m)
 		}
@@ -75,11 +76,11 @@ func (r *runner) needsCurrentFacts() bool {
 	})
 }
 
-// observeRunning polls the state of the replica moves that this run executes or waits for.
+// observeRunning polls the state of the replica moves that this run executes or waits for. It reads
+// the reassignments from the controller, and the metadata from a broker.
 //
-// The broker's metadata may lag behind the controller's list of reassignments. If the current
-// argument is true, observeRunning rules that out: it lists the reassignments, waits for the broker
-// to catch up, and then reads the metadata. The wait costs one metadata write.
+// The broker may lag behind the controller. If the boolean argument is true, observeRunning makes
+// the broker catch up between the two reads, which costs one metadata write.
 func (r *runner) observeRunning(ctx context.Context, current bool) (*facts, error) {
 	moves := slices.Concat(r.running, r.awaited)
 	if !current {
@@ -101,9 +102,9 @@ func (r *runner) observeRunning(ctx context.Context, current bool) (*facts, erro
 	return f, nil
 }
 
-// followBrokers discards the queued moves if the set of running brokers has changed since the plan.
-// A broker that goes down first gets Options.WaitTimeout to return, because a plan made without it
-// would later have to be undone.
+// followBrokers discards the queued replica moves if the set of running brokers has changed since
+// the plan was made. A broker counts as gone only after it has been down for Options.WaitTimeout.
+// If it merely restarts, the moves of a new plan without it would have to be undone later.
 func (r *runner) followBrokers(f *facts, now time.Time) {
 	r.up = f.up
 	outdated := false
@@ -169,8 +170,8 @@ func (r *runner) settle(f *facts, now time.Time) (elections []ident.TopicPartiti
 	return elections, cancelled
 }
 
-// count adds a completed move to the result, unless an earlier run started the move and it
-// completed before this run took over.
+// count adds a completed replica move to the totals of this run. It leaves out a move that an
+// earlier run of the command started, and that was already complete when this run found it.
 func (r *runner) count(m *move, now time.Time) {
 	r.planner.moved[m.TopicPartition] = m.to
 	if m.adopted && !m.confirmed {
@@ -306,8 +307,9 @@ func (r *runner) unthrottleEnded(ctx context.Context, f *facts) error {
 	return nil
 }
 
-// unthrottleAgain removes the throttle entries of all finished moves a second time. A delayed
-// request may have added the entries again, or a stale broker may have hidden them the first time.
+// unthrottleAgain removes the replicas of all finished moves from the throttled-replicas settings a
+// second time. The first removal may have missed entries, because it read the settings from a
+// broker with stale metadata. A delayed request may also have added entries back.
 func (r *runner) unthrottleAgain(ctx context.Context) error {
 	if len(r.unthrottled) == 0 {
 		return nil

@@ -60,9 +60,9 @@ type rateMeter struct {
 	samples         []sample // samples covers the last rateWindow, plus one older sample.
 	advanced        time.Time
 	stage           stage // stage is how far the current stall has escalated.
-	// writtenAtHalfTime is the producers' write rate just before stalled moves were reduced to a
-	// single one. The throttle suggested to the operator must cover this rate, because the next run
-	// starts several moves again.
+	// Halfway through the stall timeout, all stalled replica moves but one are cancelled.
+	// writtenAtHalfTime is the producers' write rate just before that. The throttle suggested to
+	// the operator must cover this rate, because the next run starts several moves again.
 	writtenAtHalfTime int64
 }
 
@@ -149,8 +149,9 @@ func (p *rateMeter) timeLeft(bytes int64) time.Duration {
 	return time.Duration(min(seconds, longest.Seconds()) * float64(time.Second))
 }
 
-// timeForMoves estimates the time for a number of moves that copy no data. It returns -1 if no move
-// has completed recently.
+// timeForMoves estimates how long the given number of replica moves takes, from the rate at which
+// moves have recently completed. It is meant for moves that have no data to copy. It returns -1 if
+// no move has completed recently.
 func (p *rateMeter) timeForMoves(moves int) time.Duration {
 	if len(p.samples) == 0 {
 		return -1
@@ -163,9 +164,9 @@ func (p *rateMeter) timeForMoves(moves int) time.Duration {
 	return last.at.Sub(first.at) / time.Duration(last.finished-first.finished) * time.Duration(moves)
 }
 
-// escalate checks whether the moves have been stalled long enough for the next, stronger reaction.
-// It returns that stage, or the constant flowing if none is due. The moves argument must exclude
-// blocked moves.
+// escalate decides how to react to replica moves that make no progress. The reaction grows in
+// stages, from a warning to the cancellation of the moves. escalate returns the next stage if it is
+// due, and otherwise the constant flowing. The moves argument must exclude blocked moves.
 func (p *rateMeter) escalate(moves []*move, now time.Time, timeout time.Duration) stage {
 	if len(moves) == 0 {
 		p.advance(now)
@@ -185,8 +186,8 @@ func (p *rateMeter) escalate(moves []*move, now time.Time, timeout time.Duration
 			m.atHalfTime = m.remaining()
 		}
 		if p.stage == hopeless && m.remaining() < m.atHalfTime {
-			// The move fell behind earlier, but has been catching up in the second half of the
-			// stall timeout.
+			// This move has fewer bytes left than it had halfway through the stall timeout. It is
+			// catching up, so restart the timeout instead of cancelling the moves.
 			p.startOver(moves, now)
 		}
 	}
@@ -202,9 +203,9 @@ func (p *rateMeter) startOver(moves []*move, now time.Time) {
 	p.advance(now)
 }
 
-// isLimitedBy reports whether the throttle could be the reason that the new replicas do not catch
-// up. A leader also counts its traffic to in-sync followers against the throttle, so that traffic
-// alone can use it up.
+// isLimitedBy reports whether the replication throttle could be the reason why the new replicas do
+// not catch up. A leader counts its traffic to in-sync followers against the throttle. So ordinary
+// replication alone can leave no bandwidth for the new replicas.
 func (p *rateMeter) isLimitedBy(throttle int64) bool {
 	const followers = 3
 	copied, written := p.rates()

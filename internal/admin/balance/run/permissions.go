@@ -78,15 +78,16 @@ func Check(ctx context.Context, client Client, p *plan.Plan, o Options) error {
 // unusedTopic is a topic name that only a wildcard ACL is expected to match.
 const unusedTopic = "-any-topic-at-all-"
 
-// checkSeesAll fails if ACLs hide any topic from the user. Metadata responses silently omit such
+// checkSeesAll fails if ACLs hide any topic from the user. Metadata responses silently omit hidden
 // topics, so a broker could appear empty while it still has replicas.
 //
 // The unlisted argument names the topics that brokers store but Metadata omitted. They are
 // requested by name, to tell hidden topics from those just created or deleted.
 //
-// allDescribed is false if some broker or directory could not list its logs, so that unlisted may
-// be incomplete. The user must then also be allowed to describe a made-up topic name, and every
-// name in a deny ACL.
+// If allDescribed is false, some broker or directory could not list its logs, and further topics
+// may be hidden. checkSeesAll then tests whether the user may describe every possible topic. It
+// requests a made-up name, which needs a wildcard permission, and each name that appears in a deny
+// ACL.
 func (c Client) checkSeesAll(ctx context.Context, unlisted []string, allDescribed bool) error {
 	_, err := c.someTopics(ctx, unlisted)
 	if err != nil || allDescribed {

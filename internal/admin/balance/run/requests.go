@@ -139,8 +139,9 @@ func (c Client) reassign(ctx context.Context, changes []change, anyFactor bool) 
 	return refused, nil
 }
 
-// chooseDir moves a replica to a directory of its broker. If the broker has no such replica yet, it
-// will create it there.
+// chooseDir tells a broker which log directory to use for its replica of p. The broker moves an
+// existing replica to that directory. If the replica does not exist yet, the broker will later
+// create it there.
 func (c Client) chooseDir(ctx context.Context, p ident.TopicPartition, place plan.Place) error {
 	req := kmsg.NewPtrAlterReplicaLogDirsRequest()
 	topic := kmsg.AlterReplicaLogDirsRequestDirTopic{Topic: p.Topic, Partitions: []int32{p.Partition}}

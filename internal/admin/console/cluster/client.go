@@ -89,8 +89,8 @@ func (c *Client) At(id int32) kmsg.Requestor {
 	})
 }
 
-// AskAll sends a request to each of some brokers, and returns the responses of those that answer in
-// time.
+// AskAll sends a request to each of the given brokers concurrently. It returns the responses that
+// arrive in time, and the joined errors of the other brokers.
 func AskAll[R kmsg.Response](ctx context.Context, c *Client, ids []int32, build func(id int32) kmsg.Request) (map[int32]R, error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()

@@ -14,8 +14,9 @@ import (
 	"gregor/internal/metadata/trash"
 )
 
-// restoredLeaderTimeout is how long a restore waits for leaders. After that the topic's page shows
-// which partitions have none.
+// restoredLeaderTimeout is how long the console waits for the partitions to get leaders, after it
+// has restored a topic from the trash. If the time runs out, the topic's page shows which
+// partitions have no leader.
 const restoredLeaderTimeout = 3 * time.Second
 
 func trashTable(r *Request, topics []trash.Topic) *view.Table {

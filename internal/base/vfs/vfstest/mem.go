@@ -52,8 +52,8 @@ type memNode struct {
 	lost []span
 	// opened counts the open files that refer to the node.
 	opened int
-	// removed is set if the node has no name any more. Its space is freed when its last file is
-	// closed.
+	// removed is set once no directory entry refers to this file. Its space is freed when its last
+	// open handle is closed.
 	removed bool
 	// freed is set once the content no longer counts towards Mem.used.
 	freed bool
@@ -156,8 +156,9 @@ func survivor(n *memNode, rnd *rand.Rand, block int, seen map[*memNode]*memNode)
 		for name := range n.syncedEntries {
 			names[name] = true
 		}
-		// Names that are connected by unsynced renames survive the crash together or not at all.
-		// renames records that decision for each such group.
+		// A rename is atomic, so a crash must keep or undo its effect on both file names. Unsynced
+		// renames thus tie names into groups. The map records for each group whether its changes
+		// survive.
 		renames := map[string]bool{}
 		for _, name := range slices.Sorted(maps.Keys(names)) {
 			child := n.syncedEntries[name]

@@ -91,7 +91,7 @@ func (c *conversion) partitionState(path string, r *metadata.PartitionRecord) {
 	if !slices.Contains(r.ISR, r.Leader) {
 		r.Leader = r.ISR[0]
 	}
-	// The version of the znode is the partition epoch. A new leader epoch makes followers compare
-	// their logs.
+	// Raise both epochs. The new leader epoch makes the followers compare their logs with the
+	// leader's log. In ZooKeeper mode, the partition epoch is the version of the state znode.
 	r.LeaderEpoch, r.PartitionEpoch, r.LeaderRecoveryState = s.Epoch+1, c.znodes[path].Version+1, s.Recovery
 }

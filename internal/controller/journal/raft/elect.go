@@ -14,18 +14,19 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// quickElection schedules campaigns that do not wait for the election timeout. It is used at
-// startup, and when the leader's process has ended. The voters take turns, one per tick, so that
-// they rarely split the vote, and so that the next voter tries soon if the first voter's log is too
-// old. A needless quick election is harmless, because voters that hear from a leader refuse the
-// pre-vote.
+// quickElection starts Raft elections without waiting for the election timeout. It is used at
+// startup, and when the leader's process has ended.
+//
+// The voters take turns to campaign, one per tick, so they rarely split the vote. If a voter loses
+// because its log is too old, the next one soon tries. A needless campaign is harmless, because
+// voters that hear from a leader refuse the pre-vote.
 type quickElection struct {
 	// left is the number of ticks until the quick election ends.
 	left int
 	// turn counts the ticks since the quick election began, or since another voter campaigned.
 	turn int
-	// rank is this node's position among the candidates. The node campaigns when turn%candidates
-	// equals rank.
+	// The voters take turns to start an election, and rank is this node's place in that order. The
+	// node campaigns when turn%candidates equals rank.
 	rank       int
 	candidates int
 }
@@ -139,9 +140,10 @@ func (e *Engine) peerUp(id int32) {
 func (e *Engine) reportRemoval(id int32, offset int64) {
 	e.enqueue(func(loop *eventLoop) error {
 		if loop.voters.Has(e.o.NodeID, e.o.DirectoryID) && offset < loop.committedEnd() {
-			// This node's log is committed beyond the offset of the alleged removal, and still
-			// lists this node as a voter. So the sender has an unrelated log, for example because
-			// it was formatted as a separate quorum. Ignore it.
+			// Another voter says that this node was removed from the quorum at the given offset.
+			// But the local log is committed beyond that offset, and still lists this node as a
+			// voter. So the other voter has an unrelated log, for example because it was formatted
+			// as a separate quorum. Ignore its report.
 			return nil
 		}
 		if loop.isRemovedAt(offset) {
@@ -181,12 +183,13 @@ func (e *eventLoop) noteRemoved(by int32) {
 	}
 }
 
-// leadAgain starts an election so that this node regains the leadership that it has just lost. It
-// had to step down because another voter raised the epoch. A voter does that when it may have lost
-// its log (see joining).
+// leadAgain starts an election so that this node regains the leadership that it has just lost. A
+// voter that may have lost its log raises the epoch when it rejoins, and that has forced this node
+// to step down (see joining).
 //
-// The remaining voters still follow this node, and would ignore an ordinary campaign. So the node
-// campaigns as the target of a leadership transfer, which they accept at once.
+// The other voters still take this node for the leader, so they would ignore an ordinary vote
+// request. The node therefore campaigns as if the leadership were being transferred to it. Voters
+// answer that kind of request at once.
 func (e *eventLoop) leadAgain() {
 	e.o.Logger.Info("a voter joins: starting an election", "epoch", e.node.BasicStatus().GetTerm())
 	_ = e.node.Step(&pb.Message{Type: new(pb.MsgTimeoutNow), From: new(raftID(e.o.NodeID)), To: new(raftID(e.o.NodeID))})
@@ -206,17 +209,18 @@ func (e *eventLoop) tick() error {
 	}
 	if e.voters.Find(e.o.NodeID) == nil {
 		// This node is not in its own list of voters, because it is being added or removed. It must
-		// not campaign, so Raft gets no ticks. The leader's silence is timed here instead:
+		// not campaign, so the Raft library gets no ticks. Count here how long the leader has been
+		// silent:
 		//
 		//   - After one election timeout, forget the leader, because a candidate may need this
 		//     node's vote.
-		//   - After three, check whether this node was removed and must become an observer. A
-		//     leader that is adding a node would keep sending to it.
+		//   - After three timeouts, check whether this node was removed and must become an
+		//     observer. If it were being added, the leader would not be silent.
 		//
-		// The second wait is long for the sake of a leader that stepped down while adding this
-		// node, and needs its vote. A vote request makes an observer switch to voter mode, but is
-		// itself dropped. The node must still be in voter mode when the next request arrives, up to
-		// two timeouts later.
+		// The node must not become an observer sooner. A leader may have stepped down while adding
+		// it, and need its vote to be elected again. An observer drops the first vote request, and
+		// only switches to voter mode. It must stay in that mode until the second request arrives,
+		// up to two timeouts later.
 		e.silentTicks++
 		if e.silentTicks > 3*electionTicks {
 			e.checkRemoval()
@@ -229,9 +233,9 @@ func (e *eventLoop) tick() error {
 	if e.awaitsLog() {
 		e.silentTicks++
 		if e.silentTicks > electionTicks {
-			// The leader has been silent for an election timeout, so make Raft forget it. Raft
-			// would do that itself if it got ticks, but it would then also campaign, which this
-			// node must not do yet.
+			// The leader has been silent for an election timeout, so tell the Raft library to
+			// forget the leader. The library cannot notice the timeout, because it gets no ticks
+			// here. Ticks would make it start an election, which this node must not do yet.
 			return e.node.ForgetLeader()
 		}
 		return nil
@@ -260,8 +264,9 @@ func (e *eventLoop) transfer() bool {
 	}
 	best, match := uint64(0), uint64(0)
 	e.node.WithProgress(func(id uint64, _ etcd.ProgressType, p tracker.Progress) {
-		// Raft clears RecentActive once per election timeout, and an Apache Kafka voter sets it
-		// again only with its next fetch. So check the time of that voter's last fetch too.
+		// The Raft library clears RecentActive once per election timeout. For a voter that runs
+		// Apache Kafka, the flag stays clear until the voter's next fetch. So such a voter also
+		// counts as active if its last fetch was recent.
 		a := e.apacheVoter(nodeID(id))
 		if active := p.RecentActive ||
 			a != nil && a.follows(e.quorum.LeaderEpoch); id != raftID(e.o.NodeID) && active && (best == 0 || p.Match > match) {

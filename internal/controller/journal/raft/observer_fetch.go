@@ -22,9 +22,9 @@ import (
 // errAnswer reports an invalid response to a fetch of the metadata log.
 var errAnswer = errors.New("not an answer to a fetch of the metadata log")
 
-// request builds the observer's next Fetch (KIP-595). While the leader's log is still being
-// compared with the local log, it asks for the batches to compare. Afterwards it asks for the
-// records after the end of the local log.
+// request builds the observer's next Fetch (KIP-595). At first the observer checks that its log
+// agrees with the leader's, and fetches the batches that it wants to compare. After that check, it
+// fetches from the end of its own log.
 func (e *Observer) request() *kmsg.FetchRequest {
 	if len(e.check.probes) > 0 {
 		return e.probeRequest()
@@ -184,8 +184,9 @@ func (e *Observer) noteLeader(to target, p *kmsg.FetchResponseTopicPartition) {
 	}
 }
 
-// isAdded reports whether this node is a voter after the batches in next, whether or not they are
-// committed. An Apache Kafka leader notifies a new voter only through the log.
+// isAdded reports whether this node is a voter once the given batches are applied, even if they are
+// not committed yet. The observer has to check this, because an Apache Kafka leader tells a new
+// voter of its role only through the log.
 func (e *Observer) isAdded(next []record.Batch) bool {
 	set := e.log.Voters()
 	for _, b := range next {

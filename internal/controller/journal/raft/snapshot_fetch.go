@@ -194,12 +194,12 @@ func (e *eventLoop) install(s *pb.Snapshot) error {
 	if err := e.log.Replace(filepath.Join(e.dir, fetchName(c)), c); err != nil {
 		return err
 	}
-	// The Raft library now uses the voters listed in the leader's MsgSnap. But this node must use
-	// the voters in its own log, as it would after a restart. So store the library's voters in
-	// e.config, from which adoptVoters computes the changes to apply.
+	// The Raft library has taken its voters from the leader's MsgSnap. But this node must use the
+	// voters in its own log, as it would after a restart. Copy the library's voters to e.config, so
+	// that adoptVoters sees the difference and corrects it.
 	//
-	// If this node is not among these voters, it was listed as a learner only to make the library
-	// accept the snapshot. Remove it again.
+	// If MsgSnap does not list this node as a voter, the node was listed as a learner, only to make
+	// the library accept the snapshot. Remove that learner from the library's configuration.
 	e.config = metalog.VoterSet{}
 	for _, id := range s.GetMetadata().GetConfState().GetVoters() {
 		e.config.Voters = append(e.config.Voters, journal.Voter{ID: nodeID(id)})

@@ -15,11 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// takeBack adds the voters back that gregor recover has left out of the quorum. Each is added as
-// soon as it runs and has caught up as an observer.
+// takeBack returns to the quorum the voters that gregor recover has left out. Each is added as soon
+// as it runs and has caught up as an observer.
 //
-// Once the addition is committed, the voter is deleted from gregor-former-voters.json. So if the
-// operator removes that voter later, it is not added again.
+// The file gregor-former-voters.json lists these voters. A voter is deleted from the file once its
+// addition is committed. So if the operator later removes it from the quorum, it stays out.
 func (s *links) takeBack(ctx context.Context) {
 	e := s.e
 	const byHand = "add it with kafka-metadata-quorum --bootstrap-controller HOST:PORT --command-config ITS_PROPERTIES add-controller"
@@ -78,8 +78,8 @@ func (s *links) takeBack(ctx context.Context) {
 	}
 }
 
-// missingVoter returns the subject of the health problem that is reported until a former voter is
-// back.
+// missingVoter returns the text that identifies a health problem: gregor recover has left v out of
+// the quorum, and v has not been added back yet.
 func missingVoter(v journal.Voter) string {
 	return fmt.Sprintf("former voter %d is missing since the recovery", v.ID)
 }

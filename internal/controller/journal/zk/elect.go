@@ -36,8 +36,8 @@ func (e *Engine) elect(s *session) (again time.Duration, err error) {
 			return wait, nil
 		}
 	case e.controller.id == migrationController:
-		// The migration tool holds /controller. The metadata log exists only once the tool has
-		// finished its import, so this node may take over.
+		// The migration tool still holds /controller. But this node has found a metadata log, which
+		// exists only after the tool has finished its import. So this node may take over.
 		takeOver = e.controller.zxid
 	case gone >= 0 && gone == e.controller.id:
 		e.log.Info("the process of the controller has ended, taking over", "controller", gone)
@@ -62,13 +62,15 @@ func (e *Engine) elect(s *session) (again time.Duration, err error) {
 	return 0, e.campaign(s, takeOver)
 }
 
-// recheckAfter is the interval at which this node checks whether the leader is dead, if the leader
-// is another process with the same node id.
+// recheckAfter applies if the leader of the metadata log is another process with this node's id,
+// such as this node before a restart. It is the interval between checks of whether that process has
+// ended.
 const recheckAfter = time.Second
 
-// isDead is called if the leader is another process with this node's id, and reports whether that
-// process has certainly ended. A running process would still hold its broker registration and the
-// lock on its log directory. So it has ended if this process holds either of them.
+// isDead is called if the leader is another process with this node's id. It reports whether the
+// other process has certainly ended. While it runs, that process holds the broker registration and
+// the lock on its log directory. So if this process has obtained either one, the other process has
+// ended.
 func (e *Engine) isDead(s *session) (bool, error) {
 	if e.c.hasRegistered(e.o.NodeID) {
 		return true, nil
@@ -100,8 +102,9 @@ func (e *Engine) followController(s *session) error {
 		return err
 	}
 	if e.head.Leader != e.controller.id {
-		// Either there was an election after /controller was read, and the watch will fire soon, or
-		// somebody has changed one of the two znodes by hand.
+		// /controller and /gregor/head name different nodes. There may have been an election since
+		// /controller was read, in which case the watch on it fires soon. Otherwise somebody has
+		// changed one of the two znodes by hand.
 		e.log.Warn("/controller and the head of the metadata log name different controllers",
 			"controller", e.controller.id, "head", e.head.Leader)
 		e.follow(e.head.Epoch, -1, "")
@@ -120,9 +123,9 @@ func (e *Engine) campaign(s *session, takeOver int64) error {
 		if err != nil {
 			return err
 		}
-		// Read the ACL only after /controller_epoch. A tool that changes the ACL also changes the
-		// version of that znode (see deposeController). So if the ACL read here becomes outdated,
-		// this node is fenced.
+		// Read /controller_epoch first, and the ACL for new znodes second. A tool that changes the
+		// ACL also raises the version of /controller_epoch (see deposeController). Every write of a
+		// controller checks that version, so this node cannot write with an outdated ACL.
 		if err := s.readOwners(e.ctx); err != nil {
 			return err
 		}

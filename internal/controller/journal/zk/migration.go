@@ -57,8 +57,8 @@ func (m *Migration) Close() { m.c.Close() }
 // MigrationState is the state of a migration at one moment.
 type MigrationState struct {
 	Phase Phase
-	// Step is the zxid of the last change of Phase. It shows whether the migration has left a phase
-	// and entered it again.
+	// Step is the zxid of the last change of Phase. If two states have the same Phase but a
+	// different Step, the migration has left that phase and entered it again.
 	Step      int64
 	ClusterID string // "" if there is no cluster
 
@@ -71,9 +71,9 @@ func (m *Migration) State(ctx context.Context) (st MigrationState, err error) {
 	err = m.c.inSession(ctx, func(s *session) (err error) {
 		st = MigrationState{Phase: PhaseNone, s: s}
 		var id znode
-		// Read /controller_epoch before /controller. If a controller is elected in between, the
-		// epoch read here is stale. A ZooKeeper transaction that checks this epoch therefore never
-		// deletes a newer /controller than the one read here.
+		// Read /controller_epoch before /controller. A later ZooKeeper transaction may delete
+		// /controller, but only if the epoch is still as read here. Any election from now on
+		// changes the epoch, so the transaction cannot delete the znode of a newer controller.
 		into := []*znode{&st.own, &st.epoch, &st.controller, &id}
 		for i, p := range []string{ownPath, controllerEpochPath, controllerPath, clusterIDPath} {
 			if *into[i], err = s.find(ctx, p); err != nil {
@@ -123,16 +123,17 @@ func (m *Migration) change(ctx context.Context, plan func(MigrationState) (ops, 
 			return st, err
 		}
 		if _, err = st.s.try(ctx, o); err == nil {
-			// The write has succeeded, and the next iteration reads the state to verify it. Set the
-			// error to return in case this was the last attempt.
+			// The write has succeeded, and the next iteration verifies the result. If no iteration
+			// is left, the function fails with this error.
 			err = ErrOvertaken
 		}
 	}
 	return st, fmt.Errorf("cannot change the znodes below %s: %w", m.c.path("/"), err)
 }
 
-// Begin brings the migration to PhaseWaiting. If Freeze has fenced Apache Kafka's controller, Begin
-// undoes that: Apache Kafka elects a controller, and its brokers can start again.
+// Begin puts the migration into PhaseWaiting, in which Apache Kafka still runs the cluster. If
+// Freeze has fenced Kafka's controller, Begin lifts the fence. Kafka then elects a controller, and
+// Kafka's brokers can start again.
 func (m *Migration) Begin(ctx context.Context) error {
 	_, err := m.change(ctx, func(st MigrationState) (ops, error) {
 		s := st.s
@@ -147,9 +148,9 @@ func (m *Migration) Begin(ctx context.Context) error {
 	return err
 }
 
-// Freeze takes the place of Apache Kafka's controller, as a KRaft controller does in KIP-866. Each
-// write of a controller checks the version of /controller_epoch, so leaders and ISRs no longer
-// change. Running brokers keep serving.
+// Freeze takes the place of Apache Kafka's controller, as a KRaft controller does in KIP-866. It
+// raises /controller_epoch. Every write of Kafka's controller checks the version of that znode, and
+// now fails. So leaders and ISRs no longer change. Running brokers keep serving.
 func (m *Migration) Freeze(ctx context.Context) (MigrationState, error) {
 	return m.change(ctx, func(st MigrationState) (ops, error) {
 		if st.Frozen() {
@@ -188,8 +189,8 @@ func (m *Migration) Thaw(ctx context.Context, frozen MigrationState) (MigrationS
 	})
 }
 
-// thaw returns the operations that go from PhaseFrozen back to PhaseWaiting, or nil in any other
-// phase.
+// thaw returns the ZooKeeper operations that undo Freeze, so that Apache Kafka can elect a
+// controller again. It returns nil unless the migration is in PhaseFrozen.
 func (st MigrationState) thaw() ops {
 	if st.Phase != PhaseFrozen {
 		return nil

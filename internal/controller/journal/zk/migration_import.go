@@ -13,11 +13,12 @@ import (
 // The frozen argument is the result of Freeze.
 //
 // The import takes effect in one ZooKeeper transaction, which creates /gregor/head. The transaction
-// fails if the cluster is no longer frozen, or if one of the gregor brokers that wait to take over
-// has stopped.
+// fails if Freeze has been undone, or if one of the gregor brokers that wait to take over has
+// stopped.
 //
-// /controller is not deleted, because an Apache Kafka broker takes part in elections even after it
-// has closed its logs. A gregor broker replaces that znode later.
+// Import leaves /controller in place, and a gregor broker replaces it later. If the znode were
+// deleted, an Apache Kafka broker could become the controller, even one that has already closed its
+// logs.
 func (m *Migration) Import(ctx context.Context, frozen MigrationState, standbys map[int32]Standby, records []metadata.Versioned) error {
 	epoch, err := frozen.controllerEpoch()
 	if err != nil {

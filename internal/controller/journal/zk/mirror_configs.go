@@ -65,8 +65,9 @@ func (w *mirrorWrite) changeConfigs(old, image *metadata.Image, configs map[meta
 	if err != nil {
 		return err
 	}
-	// Never write secrets to a znode with a wrong ACL. Check whether such a znode has been found
-	// since all znodes were last compared.
+	// Config znodes may hold secrets, which must never be written to a znode with a wrong ACL. If a
+	// wrong ACL has been noticed and not yet dealt with, reconcile all znodes below /config instead
+	// of writing only the changes.
 	if len(entities) > 0 {
 		damaged, err := w.m.findDamage(w.f)
 		if err != nil {
@@ -181,8 +182,9 @@ func (w *mirrorWrite) follow(old, now map[string][]byte) error {
 			}
 		}
 	}
-	// Each user and broker has a second znode, its baseline, which is used to tell which settings a
-	// tool has changed. Write the baselines that remain because the main znode needed no write.
+	// The config znode of each user and broker has a companion znode, the baseline, which records
+	// the values that the controller already knows. A baseline is normally written together with
+	// its config znode. Now write the baselines whose config znodes needed no change.
 	for _, baseline := range w.baselines {
 		if err := w.add(baseline); err != nil {
 			return err
@@ -191,8 +193,9 @@ func (w *mirrorWrite) follow(old, now map[string][]byte) error {
 	return nil
 }
 
-// gather recursively reads the znodes below parent into found. It does not descend into the znode
-// of a topic or a broker that is in want, so children that other programs keep there are preserved.
+// gather recursively reads the znodes below parent into the found map. It skips the children of a
+// topic's or broker's config znode, if the want map says that this znode stays. Other programs may
+// keep children there, and the caller would delete them if they were in the found map.
 func (w *mirrorWrite) gather(parent string, found, want map[string][]byte) error {
 	names, err := w.s.children(w.ctx, parent)
 	if err != nil {

@@ -34,11 +34,11 @@ func (m *Mirror) attempt(t *mirrorTask, work func() error) bool {
 		m.configsCopy.written = nil
 	}
 	switch {
-	// This is not a failure. kafka-configs has written a change notification, which must be handled
-	// first, and which triggers the next attempt.
+	// This is not a failure. kafka-configs has written a change notification to ZooKeeper, and the
+	// controller must apply that change first. Doing so makes this task run again.
 	case errors.Is(err, errChangesWaiting):
-	// A lost leadership needs no retry, because the engine wakes the mirror when this node leads
-	// again.
+	// If this node is no longer the active controller, schedule no retry. The task runs again when
+	// the node is next elected.
 	case err == nil || isDeposed(err):
 		m.forgetFailure(t)
 	default:

@@ -72,8 +72,9 @@ func (c *aclChange) protectByTool(running runningBrokers, own []gozk.ACL) error 
 		if err == nil {
 			err = c.closeOrders(st)
 		}
-		// Force an election even if the znodes already had restrictive ACLs, because the users in
-		// those ACLs may have changed.
+		// A controller reads the ACL for new znodes when it is elected, so force an election. This
+		// is needed even if the znodes were already protected, because the ACL may now name other
+		// users.
 		if err == nil {
 			err = c.s.deposeController(c.ctx)
 		}

@@ -29,8 +29,8 @@ func Uniform(members []Member, sizes Sizes) []Tasks {
 	return sortAll(result)
 }
 
-// uniform is an assignment in progress for members with different subscriptions. It refers to
-// members and pools by their indexes.
+// uniform is an assignment in progress for members with different subscriptions. Topics that have
+// the same subscribers form a pool. The fields refer to members and pools by their indexes.
 type uniform struct {
 	pools         []*pool
 	poolOfTopic   map[string]int

@@ -22,10 +22,12 @@ type Ack struct {
 	Types       []int8
 }
 
-// Acknowledge applies acks, which must have passed Valid, to the records that owner holds. It
-// ignores records that are already finished, even by another consumer: the response has one error
-// code for the whole partition, so an error would also fail the owner's other records. If
-// Acknowledge returns an error, the window is unchanged.
+// Acknowledge applies acks to the records that the consumer named owner has acquired. The caller
+// must have checked the acks with Valid. If Acknowledge returns an error, it has changed nothing.
+//
+// An ack for a record that is already finished is ignored, even if another consumer finished it.
+// The response has one error code for the whole partition, so an error would fail the valid acks
+// too.
 func (w *Window) Acknowledge(owner string, acks []Ack, nowMs int64) error {
 	if err := w.check(owner, acks); err != nil {
 		return err
@@ -147,8 +149,9 @@ type Dead struct {
 	Rejected bool // true if a consumer rejected the records, false if they were delivered too often
 }
 
-// Dead returns the records that must be sent to the dead-letter queue: those in state Archiving. It
-// omits a record until Changes has handed its new state to the caller for storing.
+// Dead returns the records that must be sent to the dead-letter queue, which are those in state
+// Archiving. That state must be on its way to storage first, so a record appears here only after
+// the method Changes has returned it.
 func (w *Window) Dead() (all []Dead) {
 	for _, s := range w.spans {
 		if s.state == sharestate.Archiving && !s.unsaved {
@@ -165,8 +168,9 @@ func (w *Window) Archive(ranges []Range) {
 	for _, r := range ranges {
 		bounds = append(bounds, r.First, r.Last+1)
 	}
-	// Split the spans at the bounds of the ranges. Since Dead returned them, a span may have grown
-	// to include other records in state Archiving.
+	// A span is a run of adjacent records in the same state. Since Dead returned the offset ranges,
+	// a span may have grown beyond its range. Split the spans at the bounds of the ranges, so that
+	// only the requested records are archived.
 	w.cutAll(bounds)
 	for _, r := range ranges {
 		for s := range w.within(r.First, r.Last) {

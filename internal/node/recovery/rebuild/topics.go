@@ -119,8 +119,8 @@ func (b *builder) nameOf(id metadata.UUID) string {
 	return ""
 }
 
-// usableLogs returns the logs that may be served, by topic name and topic id. It adds the reasons
-// for omitting other logs to the result.
+// usableLogs returns the partition logs that the recovered cluster may serve, by topic name and
+// topic id. It notes in the recovery's report why other logs were left out.
 func (b *builder) usableLogs() map[string]map[metadata.UUID][]located {
 	deleted, cameBack := b.deletedTopics(), b.restoredFromTrash()
 	usable := map[string]map[metadata.UUID][]located{}
@@ -132,8 +132,8 @@ func (b *builder) usableLogs() map[string]map[metadata.UUID][]located {
 				r.Topic = known.Name // the name of a stray directory may be shortened
 			}
 			if known != nil && known.Comeback != nil {
-				// The topic was deleted and restored, possibly under a new name that this broker
-				// has missed.
+				// The topic was deleted and then restored from the trash, possibly under a new
+				// name. The log's directory may still have the old name.
 				r.Topic = known.Name
 			}
 			r.Topic = cmp.Or(cameBack[r.TopicID], r.Topic)
@@ -237,9 +237,9 @@ func (b *builder) newestID(name string, logs map[metadata.UUID][]located) metada
 	inBase := newest
 	for _, id := range sortedIDs(logs) {
 		for _, l := range logs[id] {
-			// The metadata that the recovery starts from may have a different topic with this name.
-			// If that metadata includes every change that this log's broker has seen, then the log
-			// belongs to an older topic.
+			// The metadata that the recovery starts from may give this topic name a different id
+			// than the log has. If that metadata is at least as new as what the log's broker has
+			// seen, the log belongs to an older topic of the same name.
 			isSuperseded := !inBase.IsZero() && id != inBase && (b.Chosen.relationTo(l.dir) == confirmed || l.Stray)
 			servedMs := l.CreatedMs
 			if !l.Stray && !l.dir.Seen.IsZero() {
@@ -298,13 +298,13 @@ func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 // not change, because it determines where a group or a transaction is stored. The found argument is
 // the count that the log directories show.
 //
-// The configured count is normally right. It is wrong if it was changed after the topic was
-// created, or is set only on the brokers. The sign of that is that the directories show far fewer
-// partitions, with no gaps in their numbers.
+// The configured count is normally right. But the setting may have changed since the topic was
+// created, or may be set only on the brokers. So the count from the directories wins if it is far
+// lower and the partition numbers have no gaps.
 func internalPartitions(t InternalTopic, found int32, logs []located) int32 {
-	// The disks may show fewer partitions than are configured, because the last partitions are on
-	// brokers whose directories were not read. That is plausible for up to 10 partitions, and
-	// unlikely for more.
+	// The disks may show fewer partitions than are configured, because the highest-numbered
+	// partitions are on brokers whose directories were not read. near is the largest shortfall that
+	// this plausibly explains.
 	const near = 10
 	present := map[int32]bool{}
 	for _, l := range logs {
@@ -381,10 +381,12 @@ func (b *builder) place(t *topic, l located, isNew bool) {
 	t.partitions[l.Partition] = &p
 }
 
-// withoutLog creates the metadata for a partition that must exist, but of which no trace was found.
-// Brokers whose directories were not read may have it, so they become its replicas. If all brokers
-// were read, the partition gets one replica that is marked as lost. That keeps it from restarting
-// at offset 0 without the operator's consent.
+// withoutLog creates the metadata for a partition that must exist, although the recovery found no
+// trace of it.
+//
+// If the directories of some brokers were not read, those brokers may have the partition, and
+// become its replicas. Otherwise the partition gets one replica that is marked as lost. The mark
+// keeps the partition from restarting at offset 0 without the operator's consent.
 func (b *builder) withoutLog(t *topic) *metadata.Partition {
 	if len(b.Unseen) > 0 {
 		return &metadata.Partition{Leader: metadata.NoLeader, Replicas: b.Unseen, Dirs: make([]metadata.UUID, len(b.Unseen))}

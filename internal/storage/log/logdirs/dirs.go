@@ -298,8 +298,8 @@ func (d *Dirs) Get(topic string, partition int32) *log.Log {
 	return d.logs[ident.TopicPartition{Topic: topic, Partition: partition}].l
 }
 
-// Broken returns why a partition's log could not be opened, or why it failed while its directory
-// works; nil if there is no such log.
+// Broken returns the error of a partition's log that could not be opened, or that has failed on a
+// log directory that is still online. For any other partition it returns nil.
 func (d *Dirs) Broken(topic string, partition int32) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -369,12 +369,14 @@ func (d *Dirs) DirOf(l *log.Log) [16]byte {
 	return [16]byte{}
 }
 
-// Create creates a log in the directory with the id dir. If dir is zero, it uses the choice of
-// Plan, or the usable directory with the fewest logs. The log is not durable before its first
-// flush.
+// Create creates a log in the log directory with the id dir. If dir is zero, it uses the directory
+// that an earlier call of Plan has chosen, or else the usable directory with the fewest logs. The
+// log is not durable before its first flush.
 //
-// Errors: ErrExists, ErrNoSpace, ErrDirOffline if the requested directory or all directories are
-// offline, and the error of an existing log that cannot be opened.
+// The possible errors include:
+//   - ErrExists and ErrNoSpace
+//   - ErrDirOffline, if the requested directory or all directories are offline
+//   - the reason why an existing log of the partition cannot be opened
 func (d *Dirs) Create(topic string, id [16]byte, partition int32, dir [16]byte, c *log.Config) (*log.Log, error) {
 	key := ident.TopicPartition{Topic: topic, Partition: partition}
 	defer d.moving.lock(key)()

@@ -16,17 +16,18 @@ import (
 )
 
 // A log's topic id must be durable before its first record is. Otherwise a power failure could
-// leave records without an id, and a new topic of the same name would adopt them. Syncing each
-// partition.metadata would slow down the first appends to a large topic. Instead, the logs of a
-// directory share the sync of one file, .gregor_new_ids, which has a line "NAME TIME ID" for each
-// log that was never flushed. The last line for a name wins.
+// leave records without an id, and a new topic of the same name would adopt them.
+//
+// Syncing each partition.metadata would slow down the first appends to a large topic. So each log
+// directory has one file, .gregor_new_ids, and a single sync of that file covers many logs. It has
+// a line "NAME TIME ID" for each log that was never flushed. The last line for a name wins.
 
 const (
 	// .gregor_new_ids is pruned when it exceeds 2 * (its size after the last pruning) +
 	// newIDsSlack.
 	newIDsSlack = 64 << 10
-	// maxPendingIDs is the number of unwritten lines above which prune writes them, even if none of
-	// their logs has received a record.
+	// The topic id of a new log is normally written to .gregor_new_ids just before the log's first
+	// append. If more than maxPendingIDs ids are waiting, prune writes them earlier.
 	maxPendingIDs = 256
 )
 
@@ -37,9 +38,9 @@ type idLine struct {
 	writtenNs int64 // writtenNs is the modification time of partition.metadata, or -1.
 }
 
-// fits reports whether a partition.metadata with the given modification time is the file that the
-// line describes. After a power failure the file may show its creation time, which on a slow disk
-// is seconds before the recorded write.
+// fits reports whether the modification time of a partition.metadata file matches the time in this
+// line of .gregor_new_ids. The file's time may be up to a minute earlier. After a power failure the
+// file may show when it was created, and on a slow disk that is seconds before it was written.
 func (line idLine) fits(modified time.Time) bool {
 	earlier := time.Unix(0, line.writtenNs).Sub(modified)
 	return earlier >= 0 && earlier < time.Minute
@@ -142,8 +143,9 @@ func (n *newIDs) prune(fsys vfs.FS, dir string) error {
 	return nil
 }
 
-// neededNewIDs returns the lines of .gregor_new_ids whose logs still exist. A log that is created
-// meanwhile loses nothing, because its line is still queued in memory.
+// neededNewIDs returns the lines of .gregor_new_ids whose logs still exist. The result may miss a
+// log that is created during the call. That log's line is still queued in memory, and is written
+// later.
 func neededNewIDs(fsys vfs.FS, dir string) (lines []byte, err error) {
 	ids, err := readNewIDs(fsys, dir)
 	if err != nil {
@@ -158,17 +160,19 @@ func neededNewIDs(fsys vfs.FS, dir string) (lines []byte, err error) {
 			lines = line.appendTo(lines)
 		}
 	}
-	// The topic ids of deleted logs were left out. Make those deletions durable, so that a power
-	// failure cannot bring back such a log without its id.
+	// The lines omit the topic ids of logs whose directories have been deleted. Make the deletions
+	// durable, so that a power failure cannot bring back a log whose topic id is no longer
+	// recorded.
 	return lines, fsys.SyncDir(dir)
 }
 
 // extendNewIDs appends to the file, syncs it, and returns its new size.
 func extendNewIDs(fsys vfs.FS, dir string, b []byte) (end int64, err error) {
 	err = logio.UpdateFile(fsys, filepath.Join(dir, logfile.NewIDsFile), func(f vfs.File) error {
-		// This sync makes the file's name durable, and also earlier deletions of logs. It must
-		// precede the write: otherwise a power failure could bring back a deleted log, which would
-		// get the id of the new log of the same name.
+		// Syncing the directory makes the name of .gregor_new_ids durable, as well as earlier
+		// deletions of logs. It must happen before the new topic ids are written. Otherwise a power
+		// failure could bring back a deleted log, and the file would give it the topic id of a new
+		// log with the same name.
 		if err := fsys.SyncDir(dir); err != nil {
 			return err
 		}

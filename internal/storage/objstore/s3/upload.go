@@ -146,8 +146,8 @@ func (r *partReader) next() (content []byte, last bool, err error) {
 	return content, false, err
 }
 
-// putInParts performs a multipart upload. It releases the slot in s.parts that the caller has
-// acquired for the first part.
+// putInParts performs a multipart upload. The semaphore s.parts limits the parts in memory. The
+// caller must have acquired it for the first part, and putInParts releases it.
 func (s *store) putInParts(ctx context.Context, key string, first []byte, source *partReader) error {
 	var id string
 	err := s.call(ctx, func(ctx context.Context, c *client) (err error) {
@@ -174,9 +174,11 @@ func (s *store) putInParts(ctx context.Context, key string, first []byte, source
 	return err
 }
 
-// sendParts uploads all parts, and reads each part while the earlier parts are being sent. Uploads
-// cannot deadlock on memory, because a waiting upload holds slots only for parts that are already
-// being sent.
+// sendParts uploads all parts, and reads each part while the earlier parts are being sent.
+//
+// Each part in memory holds a slot of the semaphore s.parts, which all uploads share. This cannot
+// deadlock: while an upload waits for a slot, its other parts are already being sent, and will free
+// their slots.
 func (s *store) sendParts(ctx context.Context, key, id string, content []byte, source *partReader) ([]minio.CompletePart, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)

@@ -67,8 +67,9 @@ func (p *Pool) Remove(f Follower) {
 	leader := f.Assignment().Leader
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	// Notify all fetchers that read from this leader. The fetcher that has f cannot be computed,
-	// because num.replica.fetchers or f's log directory may have changed since Add.
+	// Tell every fetcher that reads from this leader to drop f. Add chose a fetcher by
+	// num.replica.fetchers and f's log directory. Both may have changed since, so repeating that
+	// choice could give the wrong fetcher.
 	for key, l := range p.loops {
 		if key.broker == leader && !p.closed {
 			l.enqueue(f, false)
@@ -122,8 +123,9 @@ func (p *Pool) leadersWhere(matches func(*loop) bool) (brokers []int32) {
 	return slices.Compact(brokers)
 }
 
-// Machine returns the state machine that fetches from a broker, with all earlier calls of Add and
-// Remove applied, or nil if there is none. Only the owner of an Inline Pool may call it.
+// Machine returns the state machine that fetches from a broker, or nil if there is none. It first
+// applies the changes that Add and Remove have queued. It may be called only by a simulation that
+// drives the Pool itself (the Inline option).
 func (p *Pool) Machine(broker int32) *Machine {
 	p.mu.Lock()
 	l := p.loops[loopKey{broker: broker}]

@@ -64,10 +64,11 @@ func (m *Machine) fetch() kmsg.Request {
 	req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = m.o.NodeID, m.o.NodeID, brokerEpoch
 	m.brokerEpoch = brokerEpoch
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(c.Wait.Milliseconds()), c.MinBytes, c.MaxBytes
-	// Do not long-poll while a partition waits for the leader's answer to an offset or epoch query.
-	// Responses come in order, so its next query would wait behind the poll. Meanwhile the leader's
-	// local log start could advance, and make the earlier answer useless. There is no busy loop,
-	// because this fetch is answered only after the query.
+	// Do not long-poll while a partition is asking the leader for an offset or epoch. The partition
+	// may need a follow-up query, whose response would queue behind the long poll. During that
+	// delay the leader's local log start could advance, which would make the first answer useless.
+	//
+	// This causes no busy loop, because the leader answers this fetch only after the pending query.
 	if m.hasOpenQuestion() {
 		req.MaxWaitMillis = 0
 	}

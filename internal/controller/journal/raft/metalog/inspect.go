@@ -22,8 +22,8 @@ type Summary struct {
 
 	EndOffset int64
 	LastEpoch int32
-	// Contradicts is true if the log conflicts with the committed batch that the caller of Inspect
-	// expects: it has a different batch at that offset.
+	// The caller of Inspect may name a batch that it knows to be committed. Contradicts is true if
+	// the log has a different batch at the same offset.
 	Contradicts bool
 
 	// Voters is the newest voter set in the log, whether committed or not. It is empty for a static

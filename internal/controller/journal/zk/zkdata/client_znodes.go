@@ -14,8 +14,8 @@ type ClientZnodes map[string]*clientZnode
 
 type clientZnode struct {
 	values map[string]string
-	// uses counts the values in this znode and its descendants. The znode exists while uses is
-	// positive.
+	// uses is the number of settings stored in this znode and its descendants. The znode exists as
+	// long as that number is positive.
 	uses int
 }
 
