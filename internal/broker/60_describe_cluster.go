@@ -86,9 +86,9 @@ func asksForNodes(req kmsg.Request) bool {
 	return health.IsAskedForNodes(&req.(*kmsg.DescribeClusterRequest).UnknownTags)
 }
 
-// describeNodes answers a DescribeCluster request if it asks for the health problems of other
-// nodes, and reports whether it did. Controllers, and brokers that are not ready yet, serve such
-// requests too.
+// describeNodes answers a DescribeCluster request that asks for the health problems of other nodes.
+// It returns false, without answering, for an ordinary DescribeCluster request. It works on every
+// node, including controllers and brokers that are not ready yet.
 func (n *node) describeNodes(r *server.Request) bool {
 	if n.askNodes == nil || !asksForNodes(r.Body) {
 		return false

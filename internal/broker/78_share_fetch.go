@@ -14,11 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ShareFetch: versions 1-2 (KIP-932; KIP-1206 a strict limit of records and KIP-1222 renewal of
-// locks in 2).
+// ShareFetch: versions 1-2 (KIP-932). Version 2 adds a strict limit on the number of records
+// (KIP-1206), and the renewal of locks (KIP-1222).
 //
-// A request acknowledges previously fetched records, and acquires new records. The acknowledgements
-// are stored concurrently with the read of the log.
+// A request acknowledges previously fetched records, and acquires new records. The shareFetch
+// handler stores the acknowledgements concurrently with its read of the log.
 func (b *Broker) shareFetch(ctx context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.ShareFetchRequest)
 	if !validShareFetch(req) {

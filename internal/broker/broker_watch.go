@@ -26,10 +26,10 @@ const (
 	maxProbes    = 64 // the limit of concurrent probes
 )
 
-// brokerWatch detects that the process of a broker has ended, without waiting until its session
-// expires: the connection with the broker's heartbeats was lost, and its address refuses
-// connections. Only a refused connection is proof. A host that does not answer, or a process that
-// is paused, is fenced when its session expires.
+// brokerWatch lets the active controller fence a dead broker before the broker's session expires.
+// When the connection that carries a broker's heartbeats is lost, brokerWatch dials the broker.
+// Only a refused connection proves that the process has ended. If the host does not answer, or the
+// process is paused, the normal session timeout applies.
 type brokerWatch struct {
 	self        int32 // this node's id, which is never probed
 	server      *server.Server
@@ -134,8 +134,8 @@ func (w *brokerWatch) probe(b *metadata.Broker) {
 			w.lost(b.ID, b.Epoch)
 			return
 		case neterr.IsReset(err):
-			// The host accepted the connection and then reset it, so the process is probably
-			// exiting. That is no proof. Try again: if it has exited, the next attempt is refused.
+			// The host accepted the connection and then reset it. The broker's process is probably
+			// exiting, but only a refused connection proves that it is gone. Try again.
 		case err != nil:
 			w.log.Info("broker unreachable: it will be fenced unless it sends a heartbeat before its session expires",
 				"broker", b.ID, "address", addr, "error", err.Error())

@@ -99,9 +99,9 @@ func (t *postponedAppends) writeJoined() bool {
 		t.joined = append(t.joined, w.batch...)
 	}
 	info, err := first.part.AppendGuarded(t.joined, first.request.Acks, replica.NoEpoch, log.Client, 0)
-	// Fall back to single appends only if the log has refused the batches without writing. After a
-	// disk error they may be in the log, and a second append would duplicate them, so all of them
-	// get that error.
+	// If the log has refused the joined batches without writing them, return false so that they are
+	// appended one by one. Do not retry after a disk error: the batches may already be in the log,
+	// and would be duplicated. Each of them fails with the disk error instead.
 	if info.Duplicate || err != nil && !logio.Retriable(err) && !errors.Is(err, log.ErrDirOffline) {
 		return false
 	}

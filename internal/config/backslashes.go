@@ -14,17 +14,17 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// Java reads log.dirs=C:\kafka\logs as C:kafkalogs, and so does this package. A file with such a
-// path is refused. But a server that has already run with the file has its data under the mangled
-// name and must still start, so in that case there is only a warning.
+// Java reads log.dirs=C:\kafka\logs as C:kafkalogs, and so does this package. A properties file is
+// refused if a path in it loses its backslashes. The exception is a server that already has data
+// under the mangled name. It must still start, so it only logs a warning.
 
 // ErrBackslashes is returned for a properties file with a path that loses its backslashes.
 var ErrBackslashes = errors.New("a single backslash is an escape character in a properties file")
 
 const backslashAdvice = `write paths with slashes (C:/kafka/logs), or double each backslash (C:\\kafka\\logs)`
 
-// pathKeys matches the keys of brokers, ZooKeeper, clients and plugins whose values are paths, with
-// any prefix.
+// pathKeys matches the names of settings whose values are paths. It covers brokers, ZooKeeper,
+// clients and plugins. It looks only at the end of a name, so any prefix is allowed.
 var pathKeys = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(?i)(dirs?|directory|location|files?|paths?|keytab|keystore|truststore|\.(conf|login\.config|root|cmd))$`)
 })

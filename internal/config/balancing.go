@@ -6,16 +6,18 @@ import (
 )
 
 // ControllerBalancingKey is a cluster-wide setting whose value is a list of NAME=VALUE. A dedicated
-// controller, while active, stores the balance.auto.* settings of its properties file there. The
-// broker that does the balancing reads them.
+// controller, while active, copies the balance.auto.* settings of its properties file into this
+// list. The broker that does the balancing reads the list.
 //
-// They are not stored under their own names, because they would then override the brokers' files,
-// and would remain after their removal from the controller's file.
+// Storing each value as an ordinary cluster-wide setting would not work. The value would override
+// the brokers' properties files, and would stay in effect after its removal from the controller's
+// file.
 const ControllerBalancingKey = "balance.auto.controller.settings"
 
 // BalancingForBrokers returns the balance.auto.* settings of a dedicated controller's properties
-// file as a NAME=VALUE list. The active controller publishes this list to the brokers in
-// ControllerBalancingKey. An empty result means that this setting must be absent.
+// file as a NAME=VALUE list. The active controller passes the list to the brokers by storing it in
+// the setting ControllerBalancingKey. If the list is empty, the controller must delete
+// ControllerBalancingKey.
 func (v *Values) BalancingForBrokers() string {
 	if v.Roles().Broker {
 		return ""

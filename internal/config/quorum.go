@@ -66,9 +66,9 @@ func (v *Values) IsAlone() bool {
 	if len(q.Voters) > 0 {
 		return len(q.Voters) == 1
 	}
-	// If controller.quorum.bootstrap.servers has one entry, that may be this node's own address, or
-	// a member of a quorum that this node should join. Assume that it is this node only if
-	// process.roles is not set.
+	// A single entry in controller.quorum.bootstrap.servers is ambiguous. It may be this node's own
+	// address, or the address of an existing quorum that this node should join. If process.roles is
+	// not set, assume that the address is this node's own.
 	return len(q.Bootstrap) == 0 || !v.Has("process.roles")
 }
 

@@ -110,11 +110,12 @@ func (r *Removal) String() string {
 }
 
 // RemovesSooner compares a topic's old and new cleanup settings. It returns the first change that
-// can remove records earlier, or nil. A changed value that cannot be parsed counts as such a
-// change.
+// can remove records earlier, or nil. A changed value that cannot be parsed is assumed to remove
+// records earlier.
 //
-// A lower limit counts only if cleanup.policy uses it: retention.ms, for example, needs "delete".
-// This leaves no loophole, because adding that policy later counts as well.
+// Lowering a limit is ignored if cleanup.policy does not use the limit. For example, retention.ms
+// has no effect without "delete". A user cannot exploit this in two steps, because adding "delete"
+// to the policy is itself reported.
 func RemovesSooner(before, after Cleanup) *Removal {
 	for _, name := range cleanupKeys {
 		if changeRemovesSooner(name, before, after) {

@@ -242,10 +242,13 @@ func (c *Controller) submit(e event) {
 	}
 }
 
-// Write calls decide with the newest metadata, appends the returned records, and waits until they
-// are committed. It serves changes that no Kafka request can express. decide runs in the event
-// loop, and must not block or keep the image. The records must be valid. If they lower the brokers'
-// default retention, topics with deletion.protection keep their previous retention.
+// Write makes a metadata change that no Kafka request can express. It passes the newest metadata to
+// the decide callback, appends the records that the callback returns, and waits until they are
+// committed.
+//
+// The callback runs in the event loop. It must not block or keep the image, and must return valid
+// records. If the records lower the brokers' default retention, topics with deletion.protection
+// keep their previous retention.
 //
 // Write returns journal.ErrNotLeader if this node is not the active controller, or loses that role
 // before the commit.
@@ -303,10 +306,12 @@ func (c *Controller) Active() bool { return c.leader.Load() == c.o.NodeID }
 // image yet.
 func (c *Controller) Committed() *metadata.Image { return c.loader.image.Load() }
 
-// AddControllerPublisher is like AddPublisher, but for a component that must stay current while the
-// broker hangs, such as the authorizer. p receives each image in the loader's goroutine, before any
-// reply is sent. So p must never wait for a disk or for another goroutine, and must not keep the
-// delta.
+// AddControllerPublisher subscribes p to metadata changes. Unlike with AddPublisher, p keeps
+// receiving them even if this node's broker hangs. The authorizer needs this, for example.
+//
+// The controller calls p in the goroutine that applies committed records, before it replies to the
+// request that caused the change. So p must never wait for a disk or for another goroutine. It must
+// not keep the delta after the call.
 func (c *Controller) AddControllerPublisher(ctx context.Context, p metadata.Publisher) error {
 	return c.loader.do(ctx, func() error { return subscribe(&c.loader.publishers, p, c.Committed()) })
 }

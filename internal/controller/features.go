@@ -154,9 +154,9 @@ func (m *machine) updateFeatures(e env, req *kmsg.UpdateFeaturesRequest) decisio
 		case u.Feature == metadata.ELRVersionFeature && u.MaxVersionLevel > 0:
 			records = append(records, m.minISRRecords(e)...)
 		case u.Feature == metadata.ELRVersionFeature:
-			// Eligible leader replicas (ELR) are being disabled. While they are, a change of
-			// min.insync.replicas does not clear the ELR lists, so the lists could become wrong.
-			// Clear them now, so that they are not used when the feature is enabled again.
+			// The request disables eligible leader replicas (ELR). With the feature off, the
+			// controller no longer clears the ELR lists when min.insync.replicas changes, so they
+			// could become wrong. Clear them now, in case the feature is enabled again later.
 			records = append(records, m.clearAllELR()...)
 		}
 	}

@@ -167,8 +167,8 @@ func (r *Runtime[E, R]) Close() {
 		s.stop()
 	}
 	for _, s := range all {
-		// This also waits for the shards that served the same partition in earlier leader epochs,
-		// because s ends only after them.
+		// A partition gets a new shard each time that this broker becomes its leader. A shard ends
+		// only after all of its predecessors, so waiting for s is enough.
 		<-s.ended
 	}
 	r.jobs.wait()

@@ -7,12 +7,13 @@ import (
 )
 
 // A topic that is missing from the metadata has not necessarily been deleted: the metadata may have
-// been restored from an older copy. So the image remembers deletions explicitly, for brokers that
-// have missed the RemoveTopicRecord.
+// been restored from an older copy. So the image keeps a list of deleted topics. It tells a broker
+// that has missed a RemoveTopicRecord which logs it may remove.
 //
-// Each node derives this list from the RemoveTopicRecords, whichever controller wrote them. A
-// snapshot stores the list in a tagged field of NoOpRecords, which Apache Kafka and older releases
-// skip. Their snapshots lack the list; the only consequence is that data is kept for longer.
+// Each node builds the list from the RemoveTopicRecords, whichever controller wrote them. A
+// snapshot stores the list in a tagged field of NoOpRecords. Apache Kafka and older gregor releases
+// skip the field, and write snapshots without it. Losing the list only means that the data of
+// deleted topics is kept for longer.
 
 // MaxDeletedTopics is how many of the latest deletions an image remembers.
 const MaxDeletedTopics = 10_000
@@ -38,12 +39,12 @@ func (i *Image) DeletedTopics() iter.Seq[UUID] { return i.deleted.inOrder.values
 // list.
 func (d *Delta) HasDeletions() bool { return d.deletions }
 
-// deleteTopic applies a RemoveTopicRecord. It either moves the topic into the trash, from which it
-// can be restored, or adds its id to the list of permanently deleted topics.
+// deleteTopic applies a RemoveTopicRecord. It either moves the topic into the trash, or adds its id
+// to the list of permanently deleted topics, whose logs the brokers erase.
 //
-// A topic that was once restored from the remote store is never added to that list, because it may
-// be restored again under the same id. If the metadata were then rolled back to a backup that lists
-// the id as deleted, brokers would erase the restored records.
+// A topic that was re-created from the remote store never enters the list, because it may be
+// re-created again under the same id. The metadata could later be rolled back to a backup that has
+// the id in the list, and brokers would then erase the live topic.
 func (d *Delta) deleteTopic(r *RemoveTopicRecord) error {
 	switch t := d.next.TopicByID(r.TopicID); {
 	case t == nil:
@@ -76,8 +77,8 @@ func (d *Delta) loadDeleted(ids []UUID) {
 }
 
 func (d *Delta) rememberDeleted(id UUID) {
-	// Every log whose topic id is unknown has the zero id. Remembering that id would allow all
-	// these logs to be removed.
+	// Never record the zero id as deleted. It stands for every log whose topic id is unknown, so
+	// brokers could remove all of those logs.
 	if id.IsZero() {
 		return
 	}
@@ -99,8 +100,8 @@ func (t *deletedTopics) oldest() UUID {
 	return ZeroUUID
 }
 
-// forgetDeleted removes id from the deleted topics. It is also called for each new topic, because a
-// restore creates a topic with its old id.
+// forgetDeleted removes id from the list of deleted topics. It must be called whenever a topic is
+// created, because a restored topic reuses its old id.
 func (d *Delta) forgetDeleted(id UUID) {
 	deleted := &d.next.deleted
 	if number := deleted.numbers.get(string(id[:])); number != "" {

@@ -31,9 +31,9 @@ type Options struct {
 	// sessions and timers use Go's monotonic clock. The logs of partitions always use the clock of
 	// the machine.
 	Now func() time.Time
-	// NoOlderCluster promises that no earlier cluster has used this node's addresses. Normally, a
-	// node that starts for the first time waits to see whether members of such a cluster contact
-	// it. This option skips that wait.
+	// NoOlderCluster promises that no existing cluster has used this node's addresses. Normally, a
+	// node that starts for the first time waits a moment, in case members of an existing cluster
+	// contact it. This option skips the wait.
 	NoOlderCluster bool
 	// ProcessProblems contains the problems of the enclosing process, which the node reports along
 	// with its own. It may be nil.

@@ -94,12 +94,12 @@ func (t *tiering) CheckCopies(ctx context.Context, topicID [16]byte, partition i
 	return p.reader.CheckCopies(ctx, id, from, end)
 }
 
-// lateDeletions reports whether a broker might delete remote segments of the partition without
-// announcing that first. There are two possible reasons:
+// lateDeletions reports whether remote segments of the partition might be deleted without a prior
+// announcement in __remote_log_metadata. It returns two risk factors:
 //
-//   - Tiered storage may have been turned off for the topic.
-//   - A replica runs a release that does not announce deletions. These are the same releases that
-//     lack support for deletion.protection, so that is what is checked.
+//   - Tiered storage may have been turned off for the topic, which can delete its remote segments.
+//   - A replica's broker runs a release that does not announce deletions. These releases are
+//     recognized by their lack of support for deletion.protection.
 func lateDeletions(image *metadata.Image, id tiered.Partition) (late tasks.LateDeletions) {
 	// Look the topic up by id, because a deleted topic may be restored under another name.
 	topic := image.TopicByID(id.TopicID)
@@ -151,11 +151,11 @@ func (t *tiering) Publish(delta *metadata.Delta, image *metadata.Image) {
 }
 
 // deletedTopics returns the topics that a metadata change deletes, and whose remote segments must
-// be deleted too.
+// therefore be deleted.
 //
-// It returns nil if the change comes from loading a snapshot. Those topics may have been deleted
-// before this cluster became the owner of the remote store, so the background tasks examine them
-// separately.
+// It returns nil if the change comes from loading a snapshot. A topic that the snapshot lacks may
+// have been deleted before this cluster became the owner of the remote store. The background tasks
+// of tiered storage handle that case.
 func deletedTopics(before *metadata.Image, delta *metadata.Delta) []metadata.UUID {
 	if delta.FromSnapshot() {
 		return nil

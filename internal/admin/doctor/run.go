@@ -29,8 +29,8 @@ type Options struct {
 	CheckCertificates bool          // CheckCertificates checks broker and client certificates. It needs TLS.
 	ForBundle         bool          // ForBundle also collects logs and profiles for Report.Bundle.
 	Progress          io.Writer
-	// Early, if not nil, receives a preliminary report after the first sample. A check that is ok
-	// in that report may not have run yet.
+	// Early, if not nil, receives a preliminary report after the first of the doctor's two readings
+	// of the cluster's state. In this report, a check that has not run yet may appear as ok.
 	Early func(Report)
 }
 

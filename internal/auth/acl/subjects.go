@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// SubjectPrefix marks a topic ACL that applies to a schema registry subject. Subjects have no
-// resource type of their own, because Apache Kafka could not read such ACLs. Topic names cannot
-// contain a colon, so these ACLs match no topic, and no topic prefix matches the name of a
-// subject's ACL.
+// SubjectPrefix begins the resource name of an ACL for a schema registry subject. These ACLs are
+// stored as topic ACLs, because Apache Kafka could not read a new resource type. Topic names cannot
+// contain a colon. So a subject's ACL never matches a topic, and an ACL for a topic prefix never
+// matches a subject.
 const SubjectPrefix = ":subject:"
 
 // TopicOfSubject returns T for the subjects T-key and T-value, and "" for all others. Subjects
@@ -38,10 +38,10 @@ func (a *Authorizer) AuthorizeSubject(c Client, op kmsg.ACLOperation, subject st
 		return Reason{loading: true}
 	}
 	d := index.decideSubject(c, op, subject)
-	// If the default context lacks a schema, the registry searches the other contexts. Suppose that
-	// subject S has ACLs and ":.ctx:S" has none. With allow.everyone.if.no.acl.found, anyone could
-	// then register schemas under ":.ctx:S" that the readers of S would receive. So ":.ctx:S"
-	// counts as having ACLs whenever S has some. The ACLs of S still grant no access to it.
+	// If the default context lacks a schema, the registry searches the other contexts. So readers
+	// of subject S can receive schemas that were registered under ":.ctx:S". If only S had ACLs,
+	// allow.everyone.if.no.acl.found would let anyone plant schemas there. Therefore ignore that
+	// setting for ":.ctx:S" whenever S has ACLs. The ACLs of S do not grant access to ":.ctx:S".
 	if inContext, ok := strings.CutPrefix(subject, ":."); ok && !d.Guarded {
 		_, bare, _ := strings.Cut(inContext, ":")
 		d.Guarded = index.decideWithTopic(c, op, bare).Guarded

@@ -77,8 +77,8 @@ func (l *Log) ReportProblems(report health.Report) {
 	}
 }
 
-// Open opens the file and records the start of a node. Events for the topic wait until OpenTopic. A
-// second call does nothing.
+// Open opens the audit log file, and records that the node has started. Events for the audit topic
+// stay queued until OpenTopic is called. A second call of Open does nothing.
 func (l *Log) Open(node int32) error {
 	if l == nil || l.opened {
 		return nil
@@ -180,9 +180,10 @@ func (l *Log) change(e Event, made, frequent bool, receipt *Receipt) {
 	}
 }
 
-// split divides resources into parts that each fit into one event. If there are several parts,
-// changed and refused resources go into separate parts, changed resources first. So a client cannot
-// crowd real changes out of the queue by naming many resources that get refused.
+// split divides the resources that a request names into parts that each fit into one audit event.
+// If one event is not enough, the resources that the request has really changed get the first parts
+// to themselves. Otherwise a client could hide a change by overflowing the audit queue with
+// resources that were refused.
 func split(resources []Resource) (parts [][]Resource) {
 	total := 0
 	for i := range resources {
@@ -272,8 +273,8 @@ func (l *Log) CloseTopic(ctx context.Context) {
 	}
 }
 
-// Close flushes the queued events, and closes the destinations. It waits briefly for them even if
-// the node's shutdown deadline has passed.
+// Close flushes the queued events, and closes the outputs of the audit log. It waits briefly for
+// the flush even if the node's shutdown deadline has passed.
 func (l *Log) Close() {
 	if l == nil {
 		return

@@ -42,11 +42,11 @@ func (s settings) onLoopback() bool {
 	})
 }
 
-// forChecker returns the settings for validating client tokens.
+// forChecker returns the settings with which a listener validates client tokens.
 //
 // A listener may opt into unsigned tokens, by selecting the unsecured handler in a
-// listener-prefixed setting. The result then omits the broker-wide settings for signed tokens. As
-// in Kafka, those apply only to the other listeners.
+// listener-prefixed setting. As in Kafka, the listener then ignores the broker-wide settings for
+// signed tokens, so the result omits them.
 func (s settings) forChecker() oauth.Settings {
 	name, handler := s.text(oauth.ServerHandler)
 	if name == oauth.ServerHandler || !oauth.IsUnsecuredHandler(handler) {

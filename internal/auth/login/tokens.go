@@ -16,10 +16,12 @@ type tokens struct {
 	image  func() *metadata.Image
 }
 
-// find returns the SCRAM credential of a token, and its owner, who becomes the client's principal.
-// An unknown id gets a salt too, but skips the key derivation, so that unauthenticated clients
-// cannot keep the CPU busy. The timing difference is harmless, because ids are 128 random bits and
-// cannot be guessed.
+// find returns the SCRAM credential of a delegation token, and the token's owner, who becomes the
+// client's principal.
+//
+// For an unknown token id, it returns a fake credential without running the costly key derivation,
+// so that unauthenticated clients cannot keep the CPU busy. The faster response reveals that the id
+// is unknown, but ids are 128 random bits and cannot be guessed anyway.
 func (t tokens) find(mechanism, id string) (c sasl.ScramCredential, user string, expiresMs int64) {
 	// The salt must be the same for every login and on every node. It must not depend on the
 	// secret, or clients could use it to test guesses of the secret offline.

@@ -74,8 +74,8 @@ func expand(text string, system map[string]string) (string, error) {
 	}
 }
 
-// unknownProperty returns the error for an undefined ${name}. The error includes the name only if
-// the name cannot be part of a random password.
+// unknownProperty returns the error for an undefined ${name}. A random password can contain ${...}
+// by chance, so the error hides a name that could be part of one.
 func unknownProperty(name string) error {
 	shown, _ := properties.Placeholder("${" + name + "}")
 	if strings.Contains(name, ":") {

@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// Allow lists for the URLs and files that the settings may refer to. They are Java system
-// properties, so they also restrict users who can alter settings at run time. If no list is set,
-// everything is allowed.
+// These Java system properties list the URLs and files that the OAuth settings may refer to. A user
+// who may alter broker settings at run time cannot change system properties, and so cannot bypass
+// the lists. If no list is set, everything is allowed.
 const (
 	AllowedURLs  = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
 	allowedFiles = "org.apache.kafka.sasl.oauthbearer.allowed.files"
@@ -25,9 +25,9 @@ func (s Settings) address(name string) (*url.URL, error) {
 		return nil, fmt.Errorf(
 			"%s is not a URL with http, https or file, such as https://login.example.com/keys or file:///etc/kafka/keys.json", name)
 	}
-	// There is one allow list for URLs and one for files. Kafka checks a file: URL only against the
-	// first, and refuses it if that list is unset. In gregor an unset list allows everything, so in
-	// that case check the list for files instead.
+	// Kafka checks a file: URL against the allow list for URLs, and refuses the URL if that list is
+	// unset. In gregor, an unset list allows everything, so a file: URL could bypass the allow list
+	// for files. Therefore use the list for files if the list for URLs is unset.
 	list, entry := AllowedURLs, s.get(name)
 	if _, set := s(AllowedURLs); !set && isFile(u) {
 		list, entry = allowedFiles, filePath(u)

@@ -32,8 +32,9 @@ type Server interface {
 type Terms struct {
 	ExpiresMs int64 // when the credential of the client expires, in Unix milliseconds; 0: never
 	Token     bool  // the credential is a delegation token, so the client may not create tokens
-	// Problem is set if the login has failed, but Next has not returned the error yet. OAUTHBEARER
-	// first sends an error challenge for a bad token.
+	// Problem is set if the login has failed, but [Server.Next] has not returned the error yet.
+	// This happens with OAUTHBEARER, where the server answers a bad token with an error challenge,
+	// and fails the login only after the client's reply.
 	Problem error
 }
 

@@ -5,9 +5,9 @@ import (
 	"unicode"
 )
 
-// size estimates the number of instructions that re compiles to. The operand of a counted
-// repetition such as x{5} counts once for each copy if writtenOut is set, and otherwise only once.
-// The parser refuses trees of more than a few million instructions, so the result cannot overflow.
+// size estimates the number of instructions that re compiles to. In a repetition such as x{5}, x
+// counts five times if writtenOut is set, and otherwise once. The parser refuses trees of more than
+// a few million instructions, so the result cannot overflow.
 func size(re *syntax.Regexp, writtenOut bool) int {
 	parts := 0
 	for _, sub := range re.Sub {
@@ -100,8 +100,8 @@ func measureSequence(parts []*syntax.Regexp) width {
 	var w width
 	fixed := true // fixed is true while all parts so far have a fixed length.
 	widestFixed := 0
-	// Anchors do not end the fixed-length prefix, because many people put ^ and $ around each
-	// alternative.
+	// Count anchors separately. They match no characters, so they must not be mistaken for parts of
+	// variable length. The case is common: many people put ^ and $ around each alternative.
 	anchors := 0
 	for _, sub := range parts {
 		part := measure(sub)

@@ -37,13 +37,13 @@ func isWritten(fd int, position int64) bool {
 	return err == nil && pages.Dirty == 0
 }
 
-// RemoveInPieces implements Piecewise. It unlinks the file first, and then truncates it step by
-// step, but only if nobody else can read it: a fetch or a backup may have the file open, or there
-// may be another hard link.
+// RemoveInPieces implements Piecewise. It unlinks the file, and then frees its blocks by truncating
+// it in steps of RemovalBytes. It does not truncate a file that somebody can still read, through an
+// open descriptor or another hard link.
 //
-// Data that sendfile has queued in a socket is not affected. A truncation only drops pages from the
-// cache, unless it cuts through a folio (a group of pages). With 4 KB pages a folio is aligned and
-// at most 2 MB large, so no folio crosses a multiple of RemovalBytes.
+// sendfile may have queued cached pages of the file in a socket. A truncation changes their content
+// only if it cuts through a folio (a group of pages). These steps never do: with 4 KB pages, a
+// folio is aligned and at most 2 MB large, so none crosses a multiple of RemovalBytes.
 func (o OS) RemoveInPieces(name string) error {
 	fd, err := openDescriptor(name, os.O_RDWR|unix.O_NOFOLLOW, 0)
 	if err != nil {

@@ -83,9 +83,9 @@ func (c *Call) changedTopics(answers []wire.FetchPartition) []wire.FetchTopic {
 		p := c.parts[i].inSession
 		answer := &answers[i]
 		// Two requests of one fetch session may run at once. Omit this partition if the other
-		// request has changed its fetch position, or has already sent these records to the
-		// follower. The receiver would wrongly assume that the records start at its current fetch
-		// offset.
+		// request has changed the partition's fetch offset, or has already sent these records to
+		// the follower. In both cases the client has moved on, and would wrongly assume that the
+		// records start at its new fetch offset.
 		if c.parts[i].positions != p.positions || p.recordsSent {
 			closeRecords(answers[i : i+1])
 			return false

@@ -23,8 +23,8 @@ type Request interface {
 	// MayReplicate reports whether the sender may fetch as a follower.
 	MayReplicate() bool
 	// MayRead reports whether the client may read a topic, given by id or by name. It returns true
-	// for an unknown id, so that the client gets UNKNOWN_TOPIC_ID. It may also be called at the end
-	// of a long poll.
+	// for an unknown id, so that the client gets UNKNOWN_TOPIC_ID. It must keep working for as long
+	// as the request waits in a long poll.
 	MayRead(byID bool, topic string, id [16]byte) bool
 	// Access returns the current inputs of MayRead: the client's identity and the ACLs.
 	Access() Access
@@ -47,8 +47,8 @@ type Request interface {
 	// closes, and the second when the server shuts down. If the event has already happened, its
 	// callback is called at once.
 	OnEnd(closed, draining func())
-	// Resume runs a task on a worker, which may block until the client has read the response. It
-	// returns false if the server is closed, and with it the connection.
+	// Resume runs a task on a worker goroutine, where the task may block until the client has read
+	// the response. Resume returns false if the server has shut down and closed the connection.
 	Resume(Task) bool
 	// AllowBlocking permits ReplyFetch to block. It is called only from a task that Resume has
 	// started.

@@ -6,26 +6,28 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// Most partitions of a session are idle. So the partitions notify the session of changes, and the
-// cost of a request depends on the number of changes, not on the size of the session. Between two
-// reads a partition is in one of three states:
+// Most partitions of a fetch session are idle. So each partition watches its replica, and notifies
+// the session of changes. The cost of a request then depends on the number of changes, not on the
+// size of the session. Between two reads a partition is in one of three states:
 //
 //   - Changed: the next read visits it.
-//   - Unread: it has records that did not fit into a response, and no other changes. It waits in
-//     the backlog.
+//   - Unread: it has records that did not fit into a response, and no other changes. It waits in a
+//     queue, the backlog.
 //   - Idle: a read would return nothing new.
 //
-// No change is missed. The result of a read depends on the replica, the fetch position and the
-// view. A new position or view arrives with a request, which marks the partition as changed. A
-// change of the replica calls Wake, which does the same. Only a read clears the mark, and the
-// replica is watched from before that read.
+// Everything that can affect the result of a read marks the partition as changed:
 //
-// A read that finds something new marks the partition again. The mark stays cleared only when a
-// later read finds that everything was sent. So nothing is lost if a request continues to wait,
-// exceeds its quota or loses its connection.
+//   - A request has a new fetch offset, or new parameters such as the isolation level.
+//   - The replica changes, and calls Wake. The watch starts before the read that clears the mark,
+//     so no change is missed.
 //
-// A changed partition needs its watch only while a long poll waits. At other times Wake stops the
-// watch, so an abandoned session costs each partition at most two wakeups.
+// A read that finds something new leaves the partition marked, until a later read confirms that
+// everything was sent. So nothing is lost if a request continues to wait, exceeds its quota or
+// loses its connection.
+//
+// Once a partition is marked, further notifications matter only to a waiting long poll. Without
+// one, Wake stops the watch. An abandoned session therefore costs each partition at most two
+// wakeups.
 
 // markChanged schedules a partition for the next read. The caller holds s.mu.
 func (s *session) markChanged(p *sessionPartition) {
@@ -77,10 +79,10 @@ func (s *session) park(waiting *poll) bool {
 	if !s.isCurrent(waiting.call) {
 		return false
 	}
-	// A partition may have changed since this request read it. No long poll was registered then, so
-	// the partition may also have unsubscribed from its replica's changes. So subscribe again, and
-	// then check the partition. A later change cannot be missed, because s.mu is held until the
-	// poll is registered.
+	// Before the long poll begins, check for changes since this request read the partitions. A
+	// partition that changes while no poll is waiting stops watching its replica, so renew the
+	// watch first. No change can slip in after the check, because s.mu is held until the poll is
+	// registered.
 	for _, p := range s.changed {
 		p.watchReplica(p.replica)
 		if p.ends(waiting) {

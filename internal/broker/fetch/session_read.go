@@ -107,9 +107,9 @@ func (c *Call) keepChanged(found *readResult) {
 //   - A partition whose records did not fit into the response waits in a queue, the backlog.
 //   - Any other partition is not read until it changes.
 //
-// mayBeFull is true if the response contains records of earlier partitions. Only then can lack of
-// space explain why this partition returned no records. If there is another reason, the partition
-// must stay out of the backlog, where it would block the partitions behind it.
+// The mayBeFull argument is true if earlier partitions have already put records into the response.
+// If it is false, this partition did not lack space. It then stays out of the backlog even if it
+// has unread records, because it would block the partitions queued behind it.
 func (c *Call) keep(in *part, answer *wire.FetchPartition, mayBeFull bool) {
 	s := c.session
 	p := in.inSession

@@ -86,8 +86,9 @@ func brokerTable(cluster *plan.Cluster, p *plan.Plan, all bool) string {
 	return text
 }
 
-// changingMost selects the brokers that the plan changes most, for a shortened table, and returns
-// their sorted indexes. It prefers brokers that are down or cordoned to other unchanged brokers.
+// changingMost selects the brokers to show in a shortened table, and returns their sorted indexes.
+// It picks those whose replica and leader counts the plan changes most. In a tie, a broker that is
+// down or cordoned wins.
 func changingMost(cluster *plan.Cluster, p *plan.Plan, rows [][]report.Row) []int {
 	difference := func(a, b int) int { return max(a-b, b-a) }
 	weight := func(i int) []int {

@@ -67,8 +67,8 @@ func checkClass(props map[string]string, name string) error {
 }
 
 // warnUnused warns about security settings that have no effect, without printing their values. The
-// caller must install the result as a client hook, which prints the warning about TLS settings
-// later.
+// warning about TLS settings is postponed until a broker has answered in plaintext. The returned
+// hook prints it, so the caller must install the hook in the Kafka client.
 func warnUnused(log io.Writer, props map[string]string) *unencrypted {
 	later := &unencrypted{log: log}
 	useTLS, useSASL, err := protocol(props)

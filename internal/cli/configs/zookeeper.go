@@ -181,8 +181,8 @@ func checkBrokerKeys(e configEntity, set map[string]string) error {
 	return nil
 }
 
-// isPassword reports whether a setting of a broker is a password, also with the prefix of a
-// listener or a mechanism.
+// isPassword reports whether a broker setting is a password. The key may have the prefix of a
+// listener or of a SASL mechanism.
 func isPassword(key string) bool {
 	for more := true; more; _, key, more = strings.Cut(key, ".") {
 		if k := config.Lookup(config.ScopeBroker, key); k != nil {

@@ -35,8 +35,9 @@ const (
 
 func (f Format) className(pattern string) string { return fmt.Sprintf(pattern, f.subpackage, f.class) }
 
-// typeOfClass returns the schema type of a Confluent class that matches pattern, or "" for any
-// other class.
+// typeOfClass returns the schema type that a Confluent Java class handles, such as Avro for
+// KafkaAvroSerializer. The pattern argument is a format string for the names of the expected
+// classes. The result is "" for any other class.
 func typeOfClass(pattern, class string) schema.Type {
 	for _, f := range []Format{Avro, Protobuf, JSONSchema} {
 		if f.className(pattern) == strings.TrimSpace(class) {

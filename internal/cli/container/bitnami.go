@@ -193,9 +193,9 @@ func (b *bitnami) conflict(key, winner, loser string) error {
 	return nil
 }
 
-// require sets a security property on behalf of the named environment variable. It reports a
-// conflict if the property already has another value. In Bitnami's image, the variable would
-// override KAFKA_CFG_* instead.
+// require sets a security property that the named Bitnami environment variable implies. It reports
+// a conflict if KAFKA_CFG_* or server.properties gives the property another value. (Bitnami's image
+// lets the named variable override KAFKA_CFG_*.)
 func (b *bitnami) require(key, value, variable string) error {
 	if other, ok := b.Properties[key]; ok && !strings.EqualFold(strings.TrimSpace(other), value) {
 		return b.conflict(key, cmp.Or(b.variables[key], "server.properties"), variable)

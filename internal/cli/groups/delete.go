@@ -31,9 +31,10 @@ func (f *consumerTool) runDelete(ctx context.Context, c *groupsClient) error {
 	return nil
 }
 
-// deletable returns the selected groups that are empty and of this tool's kind, because
-// DeleteGroups would delete a group of any kind. It records the other groups as failed in d.
-// foreign is the format of the error for a group of the wrong kind.
+// deletable returns the selected groups that are empty and have the group type that this tool
+// manages. It checks the type because DeleteGroups would delete a group of any type. The other
+// groups are recorded as failed in d. The foreign argument is the format string of the error for a
+// wrong type.
 func (f *options) deletable(ctx context.Context, c *groupsClient, foreign string) (groups []string, d deletion, err error) {
 	chosen, err := f.chosen(ctx, c)
 	if err != nil {

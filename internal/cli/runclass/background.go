@@ -10,8 +10,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// startInBackground starts a tool as a process of its own. Like Kafka's script it does not wait,
-// and replaces the output of an earlier run.
+// startInBackground starts a tool in a separate process, and does not wait for it. As with Kafka's
+// script, the tool writes to a .out file, which replaces that of an earlier run.
 func (c call) startInBackground() error {
 	program, err := tool.ThisProgram()
 	if err != nil {

@@ -120,10 +120,10 @@ func warn(logs *logging.Logs, warnings []config.Warning) {
 	}
 }
 
-// advertisedPortWarning returns the warning for an --override that moves the listeners while the
-// file's advertised.listeners still names the old port: clients would connect once, and then be
-// sent to a port where nobody listens. It is not an error, because the advertised port may be that
-// of a proxy.
+// advertisedPortWarning returns a warning if --override changes a listener's port, while
+// advertised.listeners in the properties file still names the old port. Clients would bootstrap,
+// and then be sent to a port where nobody listens. The mismatch is not an error, because the
+// advertised port may belong to a proxy.
 func advertisedPortWarning(f serverFlags, v *config.Values) string {
 	overridden := func(key string) bool {
 		return slices.ContainsFunc(f.overrides, func(o string) bool { return strings.HasPrefix(o, key+"=") })

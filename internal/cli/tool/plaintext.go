@@ -56,8 +56,8 @@ func AsIs(w io.Writer) io.Writer {
 	return w
 }
 
-// Plain escapes the control characters in text, except tabs and line endings. Use it with a writer
-// from AsIs.
+// Plain escapes the control characters in text, except tabs and line endings. A tool's output is
+// normally escaped automatically, so Plain is needed only where [AsIs] has turned the escaping off.
 func Plain(text string) string { return string(escape([]byte(text), isControl)) }
 
 // Cell escapes all control characters in text, including tabs and line endings, so that the text

@@ -33,8 +33,9 @@ type layout struct {
 	registryURLs []string
 }
 
-// These are the keys that up rewrites at each start: optionKeys in a secured cluster, and startKeys
-// in an unsecured cluster, whose ports may change too.
+// These are the broker settings that `gregor up` rewrites at each start. In a secured cluster, it
+// rewrites only optionKeys. In an unsecured cluster, the ports may change between starts, so it
+// rewrites the longer list startKeys.
 var (
 	optionKeys = []string{"web.listener", "web.console", "schema.registry.listener", config.StoreURLKey,
 		"remote.log.manager.task.interval.ms", "remote.log.backup.interval.ms", "log.retention.check.interval.ms"}
@@ -48,8 +49,8 @@ const plainComment = "A broker of a cluster that `gregor up` starts."
 // start. It is the end of their first line.
 const rewrittenComment = "which writes this file anew."
 
-// plainLayout describes a cluster without security. Its brokers listen at port, port+1, ..., or at
-// free ports if that is 0.
+// plainLayout describes a cluster without security. Its brokers listen on consecutive ports,
+// starting at --port. With --port 0, they use any free ports.
 func (s *start) plainLayout() (*layout, error) {
 	brokers, port := s.brokers.Int(), s.port.Int()
 	if highest := 65536 - controllerPortOffset - brokers; port > highest {
@@ -188,8 +189,9 @@ func (l *layout) checkStopped() error {
 func relocate(c *clusterdir.Cluster) error {
 	for _, n := range c.Nodes {
 		if c.Kind == clusterdir.Plain && strings.Contains(string(n.Text()), rewrittenComment) {
-			// This file is from a release that ignored the stored paths, and always used the data
-			// next to the file. So that data is current, and the paths can safely point to it.
+			// An older release wrote this properties file. That release ignored the paths in the
+			// file, and always used the data directories next to it. So those directories have the
+			// current data, and the paths can safely be changed to point there.
 			c.Relocate(n)
 		} else if _, err := c.RelocateUnasked(n); err != nil {
 			return err

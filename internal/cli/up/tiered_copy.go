@@ -54,10 +54,12 @@ func (n storeNote) write(store string) error {
 // checkLeftover returns an error if the data directory was just moved, and the tiered store next to
 // its new location belongs to another cluster.
 //
-// The store's up.json names the data directory that last used it. Suppose that the data has moved
-// from A to B. A store that moved along with it still names A. A store that already names B was
-// left behind by other data. Later starts cause no false alarm: by the time up.json is changed to
-// B, the brokers have recorded B too, and no move is detected.
+// The store's up.json names the data directory that last used the store. Suppose that the data has
+// moved from A to B. If the store has moved with the data, up.json still names A. If up.json
+// already names B, the store is left over from a cluster that used to be in B.
+//
+// After a successful start, up.json rightly names B. But the brokers have recorded their new
+// location by then, so later starts detect no move and skip the check.
 func (s *start) checkLeftover() error {
 	former := s.formerDir()
 	if former == "" || tool.SameFile(former, s.dir) || !tool.SameFile(readNote(s.store()).Data, s.dir) {
@@ -71,10 +73,12 @@ func (s *start) checkLeftover() error {
 // adoptStore records in the remote store's up.json which data directory uses the store. It is
 // called once the brokers are serving.
 //
-// The store may be a copy that this cluster does not own yet. In that case adoptStore runs `gregor
-// tiered claim --force` in the background, with the connection options in connect, until stop is
-// called. Forcing is safe: no other cluster writes to the copy, and any segments that the command
-// abandons remain in the original store.
+// The store may be a copy of another cluster's store, and still name that cluster as its owner. To
+// take ownership, adoptStore runs `gregor tiered claim --force` in the background. The connect
+// argument has the command's connection options, and the stop function cancels the command.
+//
+// Forcing is safe: no other cluster writes to the copy, and any segments that the command abandons
+// remain in the original store.
 func (s *start) adoptStore(ctx context.Context, connect []string, say func(string)) (stop func()) {
 	if !s.tiered.Seen() {
 		return func() {}

@@ -38,10 +38,10 @@ func (m *Machine) fetchOffsets(t coordinator.Token, req *kmsg.OffsetFetchRequest
 	m.inSteps(len(req.Groups), visit, reply)
 }
 
-// offsetFetch is the state of one OffsetFetch. It limits the response to a request with
-// duplicates: the full list of a group's offsets is returned only once, and so is the metadata of
-// an offset. Otherwise each repeated partition number of 4 bytes could add 4 KB to the response,
-// and exhaust the memory.
+// offsetFetch is the state of one OffsetFetch request. It keeps duplicates in the request from
+// inflating the response. The full list of a group's offsets is returned only once, and so is the
+// metadata string of an offset. Otherwise each repeated partition number of 4 bytes could add 4 KB
+// to the response, and exhaust the memory.
 type offsetFetch struct {
 	*Machine
 	stable bool
@@ -130,9 +130,9 @@ func (m *offsetFetch) fetchPartition(p place, s *slot, id [16]byte) kmsg.OffsetF
 	none := ""
 	r.Partition, r.Offset, r.LeaderEpoch, r.Metadata = p.partition, -1, -1, &none
 	if m.stable && len(m.inTransactions[p.group][p]) > 0 {
-		// The open transaction may still commit. A consumer that started from the older offset
-		// would then process that transaction's input a second time, so it must retry until the
-		// marker has arrived.
+		// An open transaction has a newer offset for this partition, and may still commit. A
+		// consumer that started from the older offset would process the transaction's input a
+		// second time. So make the consumer retry until the transaction has ended.
 		r.ErrorCode = kerr.UnstableOffsetCommit.Code
 		return r
 	}

@@ -13,9 +13,9 @@ import (
 // Machine is the group coordinator of one partition of __consumer_offsets. It implements
 // [coordinator.Machine].
 //
-// After a failover, the stored part of each group, the offsets and the open transactions are
-// rebuilt from the log. The timers exist only in memory and are lost, as are the structs named live
-// and groupSoft.
+// After a failover, the new coordinator rebuilds the groups, their offsets and the open
+// transactions from the log. The timers are lost, and so is the part of a group's state that exists
+// only in memory (the types live and groupSoft).
 type Machine struct {
 	config func() Config
 	logger *slog.Logger
@@ -24,8 +24,9 @@ type Machine struct {
 
 	groups  map[string]*group
 	offsets map[string]offsets // by group; offsets of a deleted group stay until the deletion is committed
-	// epochGroups contains the consumer, share and streams groups. Such a group may also have an
-	// entry in the groups field, which then only stands for its committed offsets.
+	// epochGroups contains the consumer, share and streams groups. The same group id may appear in
+	// the groups field. That entry is not a real classic group, but a placeholder for the committed
+	// offsets.
 	epochGroups  map[string]*epochGroup
 	transactions map[int64]transaction // the open transaction of each producer id
 	// groupsByTopic maps each topic name to the groups that have offsets for it.

@@ -25,9 +25,10 @@ type stateLedger map[records.UUID]*ledgerTopic
 type ledgerTopic struct {
 	name string
 
-	// isNew is set from the first subscription to the topic until its state is initialized. Only
-	// the partitions of a new topic start at share.auto.offset.reset. A new topic is stored as
-	// initializing with no partitions, so that it is still new after a failover.
+	// isNew is set from the group's first subscription to the topic until the topic's share state
+	// is initialized. share.auto.offset.reset applies only to the partitions that are initialized
+	// during this time. To survive a failover, the flag is stored in the group's record, as an
+	// initializing topic with an empty partition list.
 	isNew    bool
 	deleting bool
 
@@ -36,18 +37,19 @@ type ledgerTopic struct {
 	initialized  []int32
 }
 
-// readLedger builds a ledger from its record. Apache Kafka can leave a topic in several lists of
-// the record, which readLedger interprets as follows:
+// readLedger decodes the record that says which partitions of a share group have state at the share
+// coordinators. The record has three lists: initializing, initialized and deleting. Apache Kafka
+// can leave a topic in two of them:
 //
-//   - Initializing and initialized: a reset has failed. The partition has kept its position, and
-//     the group continues from there.
-//   - Deleting and initialized: an initialization finished after a deletion began. Kafka keeps
-//     delivering, and never resumes the deletion, so the state may be in use and must stay. If the
-//     state is gone, checkState detects that.
-//   - Deleting and initializing: the deletion came later, because an initialization removes the
-//     topic from the deleting list.
+//   - Initializing and initialized counts as initialized. An offset reset has failed, and the
+//     partition has kept its position.
+//   - Deleting and initialized counts as initialized. An initialization finished after a deletion
+//     began. Kafka keeps delivering records and never resumes the deletion, so the state may be in
+//     use. If the state is in fact gone, checkState notices later.
+//   - Deleting and initializing counts as deleting. The deletion must have begun last, because
+//     beginning an initialization removes the topic from the deleting list.
 //
-// A reset that Kafka refused can also leave negative partition numbers, which are ignored.
+// An offset reset that Kafka refused can leave negative partition numbers, which are ignored.
 func readLedger(r *records.ShareTopics) stateLedger {
 	l := stateLedger{}
 	for _, stored := range r.Initialized {
@@ -139,8 +141,8 @@ func (m *Machine) storeLedger(g *epochGroup, l stateLedger) bool {
 		m.logger.Error("the partitions of a share group do not fit into a record, so it gets no more; raise the limit",
 			"group", g.id, "setting", "max.message.bytes of "+ident.OffsetsTopic)
 		g.soft.retryMs = m.now + m.cluster.InitializeRetryMs
-		// Report the health problem only until untilMs. If the group still needs the partitions, a
-		// heartbeat retries after retryMs and reports the problem again.
+		// Report a health problem that expires by itself at untilMs. If the group still needs the
+		// partitions, a heartbeat will retry the write before then, and renew the problem.
 		untilMs := g.soft.retryMs + m.cluster.InitializeRetryMs
 		m.noteOversized(oversizedKey{g.id, "ledger"}, "its partitions do not fit into a record, so it gets no more",
 			func() bool { return m.hasMembers(g) && m.now <= untilMs })

@@ -118,12 +118,12 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 	}
 }
 
-// minRemoteBytes is the smallest size to which a read from the remote tier is reduced.
+// minRemoteBytes is the smallest size to which a read from the remote store is reduced.
 //
-// A consumer typically asks for 50 MB, but acquires only a few hundred records. A large local read
-// is free, because it only describes a range of a file. A remote read is verified, copied and
-// charged to the quota. So a partition requests at most twice the bytes that it used of its
-// previous remote read.
+// A share consumer typically asks for 50 MB, but acquires only a few hundred records. A large local
+// read is free, because it only describes a range of a file. But every byte of a remote read is
+// verified, copied and charged to the quota. So if the consumer used n bytes of one remote read,
+// the partition's next remote read is limited to 2n.
 const minRemoteBytes = 64 << 10
 
 // bytesUsed returns how many bytes of slice a scan has consumed: up to the end of the last acquired

@@ -108,7 +108,8 @@ func (m *Manager) Coordinate(req kmsg.Request) kmsg.Response {
 	if topic := m.o.Image().Topic(ident.ShareStateTopic); topic != nil {
 		partitions = int32(len(topic.Partitions))
 	}
-	// The first pass submits all events, so that they share their writes. The second collects the
+	// Go through the request twice. The first pass submits all its partitions to the share
+	// coordinator, so that their records can be written together. The second pass waits for the
 	// results.
 	var results []<-chan sharestate.Result
 	sharestate.Answer(req, func(e sharestate.Event) sharestate.Result {
@@ -123,9 +124,10 @@ func (m *Manager) Coordinate(req kmsg.Request) kmsg.Response {
 			r = <-results[0]
 			results = results[1:]
 		}
-		// This broker may also lead the partition, and have its share state cached. Check that
-		// cache after a change notification, and also after every Initialize and Delete, because
-		// Apache Kafka's group coordinator sends no such notifications.
+		// This broker may be the partition's leader, and have a cached share state that is now
+		// stale. gregor's group coordinator sends a notification when the state changes, but Apache
+		// Kafka's does not. So revalidate the cache after every notification, Initialize and
+		// Delete.
 		if isNotice(e) || e.Op == sharestate.Initialize || e.Op == sharestate.Delete {
 			m.revalidate(e.Group, ident.TopicIDPartition{TopicID: e.TopicID, Partition: e.Partition})
 		}

@@ -118,9 +118,9 @@ func (m *Machine) Apply(_ int64, stored coordinator.Record) {
 	case *records.ShareSnapshot:
 		k := Key{r.Group, r.TopicID, r.Partition}
 		if e := m.entries[k]; isPartOf(r, e) {
-			// The state was too large for one record, so this snapshot holds only a part of it, and
-			// must not replace e. It cannot be ignored either: if the previous snapshot has been
-			// deleted from the log, e contains only the last updates. So merge the two.
+			// This snapshot record holds only a part of a state that was too large for one record,
+			// so it must not replace the state in e. But e may itself be incomplete, if the
+			// previous snapshot has been deleted from the log. So merge the snapshot into e.
 			e.Batches = mergeBatches(e.Batches, r.Batches, e.StartOffset)
 			return
 		}
@@ -143,15 +143,16 @@ func (m *Machine) applyUpdate(r *records.ShareUpdate) {
 	k := Key{r.Group, r.TopicID, r.Partition}
 	e := m.entries[k]
 	if e == nil {
-		// The snapshot that this update builds on is no longer in the log. If it was deleted as
-		// obsolete, a newer snapshot or a tombstone follows and replaces this entry. Otherwise the
-		// update at least provides the start offset.
+		// The snapshot that this update builds on is no longer in the log, so start from an empty
+		// state. Normally the snapshot was deleted because a newer snapshot or a tombstone follows,
+		// which will replace this state. If none follows, the update at least provides the start
+		// offset.
 		e = &entry{State: State{StartOffset: Unknown}, snapshotEpoch: r.SnapshotEpoch}
 		m.entries[k] = e
 	}
 	if r.StartOffset != Unknown {
-		// Only Kafka before 4.4 writes updates that lower the start offset. It then delivers from
-		// the lower offset, so do the same.
+		// Only Apache Kafka before 4.4 writes updates that lower the start offset. Those versions
+		// go on to deliver records from the lower offset, so accept it.
 		e.StartOffset = min(e.StartOffset, r.StartOffset)
 	}
 	e.State = e.withPosition(State{LeaderEpoch: r.LeaderEpoch, StartOffset: r.StartOffset, Completed: r.Completed})
@@ -197,8 +198,8 @@ func (m *Machine) Decide(t coordinator.Token, ev Event, at clock.Time, out *effe
 	out.Reply(t, r)
 }
 
-// keeps reports whether an Initialize leaves an entry as it is. A repeated request must not reset a
-// partition that is in use.
+// keeps reports whether the Initialize request ev must leave the existing share state e unchanged.
+// For example, a repeated request must not reset a partition that is in use.
 func (ev *Event) keeps(e *entry) bool {
 	switch {
 	case e == nil:
@@ -221,13 +222,14 @@ func (m *Machine) check(ev *Event, e *entry) Result {
 		return refuse(kerr.InvalidRequest, "The leader epoch cannot be a negative number.")
 	case ev.StateEpoch < 0:
 		return refuse(kerr.InvalidRequest, "The state epoch cannot be a negative number.")
-	// These two cases fence former group coordinators. Without them, a delayed offset reset from a
-	// former coordinator could arrive after its successor has deleted the group's state. The next
-	// group with that id would then inherit the offset.
+	// The next two cases fence former group coordinators. Otherwise a delayed offset reset from a
+	// former coordinator could arrive after the new coordinator has deleted the group's state. The
+	// next group with the same id would inherit the offset.
 	//
-	// The first case makes the successor wait until this broker's metadata has its epoch. From then
-	// on, the second case refuses all requests of former coordinators. That also holds after a
-	// failover of this share coordinator, because the next one's metadata is at least as new.
+	// The first case makes a new group coordinator wait until its epoch appears in this broker's
+	// metadata. From then on, the second case refuses all requests with an older epoch. The fence
+	// survives a failover of the share coordinator, because the broker that takes over has metadata
+	// that is at least as new.
 	case ev.CoordinatorEpoch != nil && *ev.CoordinatorEpoch > m.config().CoordinatorEpoch(ev.Group):
 		return refuse(kerr.CoordinatorLoadInProgress, "The share coordinator does not know the new coordinator of the group yet.")
 	case ev.CoordinatorEpoch != nil && *ev.CoordinatorEpoch < m.config().CoordinatorEpoch(ev.Group):

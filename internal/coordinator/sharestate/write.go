@@ -19,9 +19,10 @@ func (m *Machine) batchesPerRecord(k Key) int {
 	return (m.config().MaxBatchBytes - fixedRecordBytes - len(k.Group)) / storedBatchBytes
 }
 
-// isUnread reports whether no partition leader has read this state since it was initialized. A
-// leader reads before it writes, so a write to an unread state was meant for an earlier state. The
-// state epoch does not always reveal that, because a recreated group repeats its epochs.
+// isUnread reports whether no partition leader has read this share state since it was initialized.
+// A leader always reads the state before it writes. So a write that arrives before any read is
+// stale: it is based on the state before the initialization. The state epoch cannot always detect a
+// stale write, because a recreated group reuses its epochs.
 func (e *entry) isUnread() bool { return e.LeaderEpoch == Unknown }
 
 // read returns a copy of the state for a reply. Later writes do not change the copy.
@@ -59,16 +60,17 @@ func (m *Machine) write(k Key, e *entry, w State, now int64, out *effects) {
 	}
 }
 
-// rewrite writes the whole state of a share partition again, so that its earlier records can be
-// deleted. They are deleted only after all new records are committed.
+// rewrite writes the whole state of a share partition again. Once the new records are committed,
+// the earlier ones can be deleted.
 //
-// If the state does not fit into one record, its first batches go into a partial snapshot, and the
-// rest into updates. Apache Kafka and earlier versions of gregor read that like any snapshot with
-// updates.
+// The state may not fit into one record. Its first batches then go into a partial snapshot record,
+// and the rest into update records. To Apache Kafka and earlier versions of gregor, these look like
+// an ordinary snapshot and ordinary updates.
 //
-// A failover may lose those updates. If the partial snapshot then replaced the state, confirmed
-// acknowledgements would be undone. So Apply merges a partial snapshot into the state instead. It
-// recognizes one by its unchanged snapshot epoch, which every complete snapshot raises.
+// A failover may keep the partial snapshot but lose the updates. Replacing the state with that
+// snapshot would undo confirmed acknowledgements, so Apply merges the snapshot into the state
+// instead. Apply can tell that a snapshot is partial because only complete snapshots raise the
+// snapshot epoch.
 func (m *Machine) rewrite(k Key, e *entry, now int64, out *effects) {
 	perRecord := m.batchesPerRecord(k)
 	if len(e.Batches) <= perRecord {

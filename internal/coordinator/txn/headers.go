@@ -16,8 +16,9 @@ const (
 	epochsHeader  = "gregor.epochs"
 )
 
-// withHeaders returns r with headers that store s.stints and s.history. If a header does not fit
-// into the record, that header and all later headers are omitted.
+// withHeaders returns r with the record headers that store gregor's additions to Kafka's
+// transaction state s. If a header does not fit into the record, that header and all later headers
+// are omitted.
 func (m *Machine) withHeaders(r coordinator.Record, s *stored) coordinator.Record {
 	used := 0
 	add := func(key string, value []byte) {

@@ -47,9 +47,9 @@ type Options struct {
 	ProducerID func(done func(id int64, err error))
 	Cluster    Cluster
 	Trash      Trash // if nil, every topic deletion is final
-	// Stint returns the leader epoch since which a partition has existed without interruption, that
-	// is, without its topic being deleted and restored. It must not block. If it is nil, that epoch
-	// counts as unknown for all partitions.
+	// Stint returns the leader epoch since which a partition has been in the metadata without
+	// interruption. Deleting and restoring the topic, for example, is an interruption. The function
+	// must not block. If the field is nil, the epoch counts as unknown for all partitions.
 	Stint func(ident.TopicPartition) Stint
 	Clock coordinator.Clock // defaults to the system clock
 	// WallClock returns the time for timestamps that are stored or shown. It defaults to Clock.Now.
@@ -58,8 +58,10 @@ type Options struct {
 }
 
 // Service coordinates the transactions in the partitions of __transaction_state that this broker
-// leads. All methods can be called from any goroutine. Only Close and ListMatching block. done is
-// called exactly once, in any goroutine, possibly before the method returns, and must not block.
+// leads. All methods can be called from any goroutine. Only Close and ListMatching block.
+//
+// A method that takes a done callback calls it exactly once, in any goroutine, possibly before
+// returning. The callback must not block.
 type Service struct {
 	config     func() Config
 	producerID func(done func(id int64, err error))

@@ -9,10 +9,9 @@ import (
 )
 
 // A producer often starts its next transaction while the markers of the previous transaction are in
-// flight. CONCURRENT_TRANSACTIONS would make it back off for much longer than the markers take. So
-// the coordinator holds such a request until the markers are written, for at most
-// Config.MarkerWaitMs, and decides it then. The producer cannot distinguish that from a request
-// that was slow to arrive.
+// flight. CONCURRENT_TRANSACTIONS would make the producer back off for much longer than the markers
+// take. So the coordinator postpones the producer's request until the markers are written, for at
+// most Config.MarkerWaitMs. To the producer, the wait looks like network latency.
 
 // waitTag is the empty, gregor-specific tagged field that AllowWaiting sets. Apache Kafka ignores
 // it.
@@ -80,12 +79,12 @@ func (m *Machine) postpone(to coordinator.Token, e Event) bool {
 // release wakes the requests that wait for the markers of t, which is being completed. The next
 // argument is the producer id and epoch after the transaction.
 //
-// The record that completes t is not applied yet, and the requests must see its effect. So they are
-// only queued here, and later calls of Tick handle them.
+// The requests must see t as complete, but the record that completes t is not applied yet. So
+// release only queues them, and later calls of Tick handle them.
 //
 // The exception is a retried EndTxn, which is answered at once. By the next Tick, the producer may
-// have begun another transaction. In transaction version 1 that has the same epoch, so the retry
-// would end it by mistake.
+// have begun another transaction. With transaction version 1, both transactions have the same
+// producer epoch, so the retry would end the new one by mistake.
 func (m *Machine) release(t *transaction, next Producer) {
 	for _, w := range t.waiting {
 		w.released = true

@@ -155,8 +155,8 @@ func (d *Decoder) Uvarint() int {
 	return int(v)
 }
 
-// length decodes a compact length, or -1 for null. It must not exceed the rest of the buffer. So a
-// wrong length never causes a larger allocation than the data that was sent.
+// length decodes a compact length, and returns -1 for null. It fails if the length exceeds the rest
+// of the buffer, so that a corrupt length cannot cause a huge allocation.
 func (d *Decoder) length() int {
 	n := d.Uvarint() - 1
 	if n > len(d.B) {
@@ -221,8 +221,8 @@ func ReadNullArray[T any](d *Decoder, item func(*Decoder) T) []T {
 	return items
 }
 
-// Tags decodes the tagged section. field decodes known tags and returns false for unknown ones,
-// which are skipped.
+// Tags decodes the tagged fields, and calls the field callback for each one. The callback returns
+// false for an unknown tag, which is then skipped.
 func (d *Decoder) Tags(field func(tag int, d *Decoder) bool) {
 	last := -1
 	for range d.Uvarint() {

@@ -27,8 +27,8 @@ const GregorTag = 26482
 // version supports tiered storage, whether or not the feature is enabled.
 const TieringTag = 26491
 
-// HasGregorTag reports whether an ApiVersions response contains GregorTag. The request must have
-// used SoftwareName.
+// HasGregorTag reports whether an ApiVersions response contains the tagged field that identifies a
+// gregor node. A node sends the field only if the request's client software name is [SoftwareName].
 func HasGregorTag(resp *kmsg.ApiVersionsResponse) bool {
 	return tagged.Has(&resp.UnknownTags, GregorTag)
 }

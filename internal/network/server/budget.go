@@ -82,8 +82,9 @@ func (b *budget) resize(limit int64) {
 }
 
 func (b *budget) grant() {
-	// While the budget is exceeded, nothing more is granted. So usage exceeds the limit by at most
-	// one grant, plus any bytes that were added with charge.
+	// A partly read request gets its memory even if that exceeds the limit. But nothing more is
+	// granted until usage is within the limit again. So usage exceeds the limit by at most one
+	// grant, apart from the bytes that the charge method adds unconditionally.
 	for len(b.begun) > 0 && (b.limit <= 0 || b.used <= b.limit) {
 		b.begun = b.grantFirst(b.begun)
 	}

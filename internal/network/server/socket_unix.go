@@ -36,8 +36,8 @@ func frameSource(c net.Conn) io.Reader {
 	return r
 }
 
-// socketOf returns the socket that a result of frameSource reads from, or nil if there is no raw
-// socket.
+// socketOf returns the raw socket beneath a connection's reader, which may be a TLS reader. It
+// returns nil if the reader does not use a raw socket.
 func socketOf(source io.Reader) *rawReader {
 	if secure, ok := source.(*tlsReader); ok {
 		return secure.socket

@@ -7,8 +7,9 @@ import (
 	"gregor/internal/node/membership"
 )
 
-// publishTimeout is how long the broker may take to apply one change of the metadata before it
-// counts as stalled. It is much longer than the replicas' wait for a hung data disk.
+// publishTimeout is how long the broker may take to apply one metadata change before the broker
+// counts as stalled. Applying a change can include a limited wait for a hung data disk, so this
+// timeout is much longer than that wait.
 const publishTimeout = 15 * time.Second
 
 // Stall implements Plane.

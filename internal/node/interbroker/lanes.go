@@ -6,8 +6,9 @@ const (
 	// maxLanes is the number of dedicated connections to each broker, and so the number of requests
 	// that may wait there.
 	maxLanes = 16
-	// firstTryLanes limits the dedicated connections that are used for first attempts to verify a
-	// transactional write with its coordinator. Retries may use all of them.
+	// A partition leader verifies each transactional write with the transaction coordinator.
+	// firstTryLanes is how many of the dedicated connections it may use for first attempts. Retries
+	// may use all maxLanes connections.
 	//
 	// On a dedicated connection the coordinator may delay its response instead of asking for a
 	// retry, which saves a round trip. The limit is low because one shared connection is more

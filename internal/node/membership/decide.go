@@ -7,15 +7,16 @@ import (
 
 // cases is the decision table for the start of a node. Decide checks the rows in order, and the
 // first matching row with Wait or Refuse is the verdict. A matching row with Serve only adds a
-// warning. If no row waits or refuses, the node takes its next step.
+// warning. If no row waits or refuses, the startup continues.
 //
-// Facts accumulate during a start, and the table is evaluated again whenever they change. A row
-// never matches before the facts that it needs are known. So the first three groups decide before
-// anything is written, and the last group before any partition is touched.
+// The table is evaluated again whenever the node learns new facts, and a row matches only once the
+// facts that it needs are known. The rows about directories, controllers and ZooKeeper take effect
+// before the node writes anything. The rows about the current metadata take effect before it
+// touches any partition.
 //
-// A missing fact must not count as permission. A refusal that depends on the response of another
-// node therefore comes with a row that waits until that node has been asked, or is repeated in
-// casesAfterStart.
+// Some Refuse rows need a response from another node, and must not be bypassed because the response
+// is late. For each of them, either a Wait row delays the start until the other node has been
+// asked, or casesAfterStart repeats the check.
 var cases = []startCase{
 	// These rows check the directories and the settings. See decide_disks.go and decide_anew.go.
 	{"the metadata directory, or every log directory, cannot be read", Refuse, neededDirectoryUnreadable},

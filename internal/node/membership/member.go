@@ -29,9 +29,9 @@ type Options struct {
 	Audit     *audit.Log       // records the logins on the controller listeners during startup
 	Problems  *health.Board
 	Logger    *slog.Logger
-	// NoOlderCluster promises that no earlier cluster has used this node's address. Normally, a
-	// node that starts for the first time waits to see whether members of such a cluster contact
-	// it. This option skips that wait.
+	// NoOlderCluster promises that no existing cluster has used this node's address. Normally, a
+	// node that starts for the first time waits a moment, in case members of an existing cluster
+	// contact it. This option skips the wait.
 	NoOlderCluster bool
 }
 
@@ -183,11 +183,11 @@ func (m *Member) CloseStartupServer() {
 }
 
 // Imported is called after the node has waited for a migration from Apache Kafka. The argument is
-// the incarnation id under which the migration has registered this broker, or zero if there is
-// none.
+// the incarnation id under which the migration has registered this broker, or zero if no migration
+// took place.
 //
-// Imported reads the data directories again, because Apache Kafka may have changed them. If there
-// was a migration, it ignores gregor-node.json and the stored broker epochs, because they refer to
+// Imported reads the data directories again, because Apache Kafka may have changed them during the
+// wait. After a migration, it ignores gregor-node.json and the stored broker epochs, which refer to
 // an earlier metadata log.
 func (m *Member) Imported(incarnation metadata.UUID) {
 	m.imported = incarnation

@@ -21,10 +21,9 @@ const (
 	forUnfencing     = "unfencing"
 )
 
-// doctorAfter is how long a broker's start must be stuck before a temporary server accepts
-// connections on its listeners, so that gregor doctor can ask what is wrong. A normal start takes
-// less time. Clients that connect early then wait in the listen backlog until the broker serves
-// them.
+// doctorAfter is how long a broker's startup must be stuck before a temporary server accepts
+// connections on its listeners, so that `gregor doctor` can ask what is wrong. A normal startup
+// ends sooner, and leaves early clients waiting in the listen backlog until the broker serves them.
 const doctorAfter = 5 * time.Second
 
 // The waiting type reports, as a health problem, what a starting node is waiting for. Its methods

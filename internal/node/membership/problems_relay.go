@@ -13,10 +13,13 @@ import (
 	"gregor/internal/network/peer"
 )
 
-// gregor doctor talks to brokers. But a dedicated controller has no listener for clients, and a
-// node that is stuck in its start is in no list of brokers. So their problems are relayed: a
-// starting node includes its problems in each Hello, the controllers cache them briefly, and the
-// broker that the doctor asks collects them from the controllers.
+// `gregor doctor` talks only to brokers. It cannot reach a dedicated controller, which has no
+// listener for clients. Nor can it discover a node that is stuck in its startup. So the health
+// problems of these nodes are relayed:
+//
+//  1. A starting node includes its problems in each Hello request to the controllers.
+//  2. The controllers cache these problems briefly.
+//  3. When the doctor asks a broker, the broker fetches the controllers' own and cached problems.
 
 const (
 	// callerTTL is how long the content of another node's Hello is kept. A starting node repeats
@@ -47,15 +50,16 @@ func (m *Member) self() health.Node {
 	return health.Node{ID: who.NodeID, Role: m.role, Problems: m.o.Problems.Found()}
 }
 
-// helloWhileStarting returns the identity that this node sends in its Hello requests. During
-// startup, the identity includes the node's health problems. After startup, it says instead whether
-// the node has lost the leader of the metadata log.
+// helloWhileStarting returns the identity that this node sends to other nodes in Hello requests.
+// During startup, the identity includes the node's health problems. After startup, the identity
+// reports instead whether the node has lost contact with the leader of the metadata log.
 func (m *Member) helloWhileStarting() peer.Identity {
 	who := m.Hello()
 	if m.peers.hasStarted() {
-		// LostLeader can make a controller that has just created a new cluster shut down. So set it
-		// only if this node had a leader and now has none. A node that still has a leader may
-		// merely have contacted a wrong or stale address.
+		// If the receiver is a controller that has just created a new cluster, LostLeader can make
+		// it shut down. So set the flag only if this node once knew a leader of the metadata log,
+		// and now has none. If this node still has a leader, its Hello may merely have gone to a
+		// wrong or stale address.
 		s := (*m.journal.Load()).Status()
 		who.LostLeader = s.LeaderCommitted >= 0 && s.Leader < 0
 		return who

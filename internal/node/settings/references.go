@@ -50,12 +50,13 @@ func (p *Dynamic) resolveAgain() {
 	if p.closed || len(p.reported) == 0 {
 		return
 	}
-	// If this fails, the ${...} references stay unresolved, and watchReferences schedules a retry.
+	// Try again to resolve the ${...} references. After an error, watchReferences schedules the
+	// next attempt.
 	//
-	// Retention and compaction may have been suspended because of an unresolved setting. Even after
-	// a success, they resume only with the next change of the broker's settings. The logs need
-	// topic settings and broker defaults from the same metadata image, which only ReplicaPublisher
-	// can give them.
+	// If an unresolved setting has suspended retention and compaction, a success here does not
+	// resume them. They resume with the next change of the broker's settings. The reason is that a
+	// log must get its topic settings and the broker defaults from the same metadata image, so logs
+	// are reconfigured only when an image is published.
 	_ = p.live.Update(p.cluster, p.own)
 	p.watchReferences()
 }

@@ -19,15 +19,18 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// planForward plans the move to controllers. The order of the steps makes it safe to interrupt:
+// planForward plans the migration from ZooKeeper to KRaft controllers. The order of the steps makes
+// it safe to interrupt:
 //
-//  1. Write the new properties files. They have no effect yet, because the directories are still
-//     marked for ZooKeeper.
-//  2. Close the log in ZooKeeper. The log can no longer change, so every machine reads the same
-//     metadata and the same voters. A voter that was seeded earlier could miss a change.
-//  3. Seed each voter with that metadata, and record that in ZooKeeper.
-//  4. Switch the node's directories. Only now can the node start. So every voter that may have
-//     voted is recorded as seeded, which a rollback relies on.
+//  1. Write the new properties files. They have no effect yet, because the nodes' directories are
+//     still marked for use with ZooKeeper.
+//  2. Make the metadata in ZooKeeper read-only. From now on, every machine reads the same metadata
+//     and the same list of voters.
+//  3. Copy the metadata to each voter's disk, and record in ZooKeeper which voters have it.
+//  4. Mark the node's directories for use with controllers. Only now can the node start.
+//
+// Because step 3 precedes step 4, ZooKeeper lists every voter that may have voted. A rollback
+// relies on this list.
 func (s *survey) planForward(ctx context.Context) error {
 	move := s.stored.Move
 	if move != nil && move.Returning {
@@ -63,10 +66,10 @@ func (s *survey) planForward(ctx context.Context) error {
 	}
 	for _, n := range s.plan.changed {
 		_, votes := quorum.find(n.id)
-		// Never copy the metadata to the same voter twice. The voter may have voted and
-		// acknowledged records since the first time, and then lost its log. A second copy would
-		// hide that loss, and let it vote at once. It must instead catch up first, like any voter
-		// with an empty disk.
+		// Never copy the metadata from ZooKeeper to the same voter twice. Since the first copy, the
+		// voter may have voted, acknowledged records, and then lost its log. With a second copy,
+		// the voter would look intact and vote at once. Without one, it first catches up with the
+		// leader, like any voter with an empty disk.
 		if votes && !slices.Contains(move.Seeded, n.id) {
 			s.plan.step(func(ctx context.Context) error { return s.seed(ctx, n, quorum) },
 				"Copy the metadata to %s.", filepath.Join(n.settings.MetadataDir(), metalog.TopicDir))
@@ -124,8 +127,9 @@ func (s *survey) checkNode(n *node, quorum voters) error {
 	}
 	if move != nil {
 		s.describeMissingDirectory(n)
-		// Skip the remaining checks. They advise starting the broker on ZooKeeper, which is no
-		// longer possible, and the start with controllers detects the same problems.
+		// The migration has already begun, so skip the remaining checks. Their errors advise
+		// starting the broker on ZooKeeper, which is no longer possible. The broker detects the
+		// same problems itself when it starts with the new controllers.
 		return nil
 	}
 	if dir := n.missingDirectory(); dir != "" {
@@ -139,8 +143,9 @@ func (s *survey) checkNode(n *node, quorum voters) error {
 	return nil
 }
 
-// checkMetadataDir refuses a metadata.log.dir of another node. On ZooKeeper that setting has no
-// effect, so nothing has checked it yet.
+// checkMetadataDir returns an error if metadata.log.dir names another node's directory, or is not
+// writable. A broker in ZooKeeper mode ignores this setting, so a wrong value may have gone
+// unnoticed.
 func (s *survey) checkMetadataDir(n *node) error {
 	dir := n.settings.MetadataDir()
 	meta, err := logfile.ReadMetaProperties(s.o.FS, dir)
@@ -207,9 +212,9 @@ func (s *survey) seed(ctx context.Context, n *node, quorum voters) error {
 	if err := metalog.Seed(s.o.FS, dir, snapshotOf(s.metadata), s.stored.Epoch, quorum.ids()); err != nil {
 		return err
 	}
-	// Record in ZooKeeper that the voter has the metadata only after it is on disk. After a crash
-	// in between, the next run copies the metadata again. That is safe, because the voter cannot
-	// start while its directories are still marked for ZooKeeper.
+	// The voter's copy of the metadata is on disk, so ZooKeeper may now record it. If the command
+	// crashes before this write, the next run overwrites the copy. No change can be lost that way,
+	// because the voter cannot start while its directories are still marked for use with ZooKeeper.
 	move := *s.stored.Move
 	move.Seeded = append(slices.Clone(move.Seeded), n.id)
 	return s.zooKeeper.WriteMove(ctx, &s.stored, zk.MoveStep{Move: &move})
@@ -242,8 +247,8 @@ func (s *survey) describeQuorum(quorum voters) {
 	}
 }
 
-// describeSilentVoters warns of chosen voters that are not running, and so may be gone for good. It
-// can detect them only while other brokers run.
+// describeSilentVoters warns if a broker that was chosen as a voter is not running, because it may
+// be gone for good. There is no warning if the whole cluster is stopped.
 func (s *survey) describeSilentVoters(quorum voters) {
 	silent := slices.DeleteFunc(quorum.ids(), func(id int32) bool { return slices.Contains(s.plan.Running, fmt.Sprint(id)) })
 	if len(silent) > 0 && len(s.plan.Running) > 0 {

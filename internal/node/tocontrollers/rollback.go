@@ -14,19 +14,21 @@ import (
 	"gregor/internal/node/recovery/rebuild"
 )
 
-// planRollback plans the return to ZooKeeper. If the controllers have run, the metadata in
-// ZooKeeper is outdated: its ISRs would elect replicas that lack records, and its ACLs would admit
-// users whose access was revoked. So the rollback works like a Raft election that ZooKeeper wins:
+// planRollback plans the return from KRaft controllers to ZooKeeper. If the controllers have run,
+// the metadata in ZooKeeper is outdated: its ISRs would elect replicas that lack records, and its
+// ACLs would admit users whose access was revoked. So the rollback collects the voters' metadata
+// logs:
 //
-//  1. Record the rollback in ZooKeeper, so that no further voter is seeded.
-//  2. Switch a node's directories. The node can no longer vote or acknowledge a change, so its log
-//     is final.
-//  3. Copy the node's log to ZooKeeper if it is newer, and count the node as returned.
-//  4. Open ZooKeeper when a majority of the voters have returned.
+//  1. Record the rollback in ZooKeeper, so that the migration sets up no further voter.
+//  2. Mark a node's directories for use with ZooKeeper. The node can no longer vote or acknowledge
+//     a change, so its metadata log is final.
+//  3. If that log is newer than the metadata in ZooKeeper, copy it there. In either case, count the
+//     node as returned.
+//  4. Let brokers start on ZooKeeper once a majority of the voters have returned.
 //
-// A committed change is stored on a majority, and so on at least one returned voter. As in every
-// election, the newest of their logs contains it. The remaining voters are too few to commit
-// another change.
+// A committed change is stored on a majority, and so on at least one returned voter. As in a Raft
+// election, the newest of the collected logs therefore contains every committed change. The
+// remaining voters are too few to commit another.
 func (s *survey) planRollback(ctx context.Context) error {
 	logs, err := s.readLogs()
 	if err != nil {
@@ -52,8 +54,8 @@ func (s *survey) planRollback(ctx context.Context) error {
 			}
 			s.plan.step(s.write(step), text, l.node.id)
 		}
-		// Set the log aside only after ZooKeeper has its content, so that an interrupted run finds
-		// it again.
+		// Move the node's metadata log aside only after ZooKeeper has its content. If the command
+		// is interrupted earlier, the next run must still find the log in its usual place.
 		s.planSetAside(l)
 	}
 	if err := s.checkCanEnd(move, newest); err != nil {
@@ -87,10 +89,10 @@ func awaitedVoters(move zk.Move) []int32 {
 	case 2*len(notReturned(quorum)) < len(quorum):
 		return nil
 	case len(move.Quorum) == 0:
-		// All metadata logs collected so far are unchanged copies of the metadata in ZooKeeper, so
-		// the quorum may never have had a leader. Its first leader must be one of the voters that
-		// received such a copy (move.Seeded). So wait only for those: if their logs are unchanged
-		// too, no majority is needed.
+		// None of the metadata logs collected so far has changed since it was copied from
+		// ZooKeeper, so the quorum may never have had a leader. Only a voter that received the
+		// metadata (move.Seeded) could have become the first leader. If none of these voters has a
+		// changed log, nothing was ever committed. So wait for them instead of for a majority.
 		return notReturned(move.Seeded)
 	}
 	return notReturned(quorum)

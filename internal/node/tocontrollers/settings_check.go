@@ -78,9 +78,9 @@ func dynamicSettings(image *metadata.Image, id int32) map[string]string {
 	return dynamic
 }
 
-// checkDynamicSettings guards the new controller listener, which copies a broker listener's
-// settings from the properties file. It returns an error if dynamic configs override these
-// settings. The file's values are then outdated, and may trust more clients.
+// checkDynamicSettings returns an error if the new controller listener would get outdated settings.
+// The migration copies them from a broker listener in the properties file. If dynamic configs
+// override the file's values, the copy could trust more clients than the broker listener does.
 func (n *node) checkDynamicSettings(image *metadata.Image) error {
 	dynamic := dynamicSettings(image, n.id)
 	prefix, static := prefixOf(n.settings.ControllerListener().Name), n.settings.Static()
@@ -186,8 +186,9 @@ func isOnlyForControllers(key string, listeners []string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
-// brokersEntries returns the sorted NAME:... entries of a listener setting, or of its default if
-// value is empty. It omits the controller listeners.
+// brokersEntries splits the value of a setting such as listeners into its NAME:... entries, and
+// sorts them. It omits the entries of controller listeners. If the value is empty, it uses the
+// setting's default.
 func brokersEntries(key, value string, controllers []string) (entries []string) {
 	if usual := config.Lookup(config.ScopeBroker, key).Default; value == "" && usual != nil {
 		value = *usual

@@ -40,8 +40,8 @@ func (r *Recompressor) ValidateAndRecompress(b Batch, rules Rules, c Codec, leve
 	return r.rebuild(b, s.buf, c, level)
 }
 
-// rebuild returns a new batch with the header of b, and with the records in plain compressed by
-// codec c.
+// rebuild returns a new batch with the header of b. Its payload is the uncompressed records in the
+// plain argument, after compression with codec c.
 func (r *Recompressor) rebuild(b Batch, plain []byte, c Codec, level int) (Batch, error) {
 	scratch := getScratch()
 	defer putScratch(scratch)

@@ -182,9 +182,10 @@ func (k keywords) enumeration(of kind, values ...*jsontree.Value) *node {
 	n := k.newNode(of)
 	k.meter.Add(partsPerTable)
 	for _, value := range values {
-		// Count the canonical text against the schema's size limit, because it can be much larger
-		// than the input. A $ref can point into a constant, and so turn each of its nesting levels
-		// into a schema. Each of these schemas stores its own copy of everything below it.
+		// Each constant is stored as canonical JSON text. Count this text against the schema's size
+		// limit, because the total can be much larger than the input. For example, $refs can point
+		// to every nesting level of one deep constant. Each level then becomes a schema, and stores
+		// its own copy of all deeper levels.
 		text := canonical(value)
 		k.meter.Add(len(text) / canonicalBytesPerPart)
 		n.values.add(text, value)

@@ -27,8 +27,9 @@ func Parse(source schema.Source) (schema.Parsed, error) {
 	}
 	text := compact(tree)
 	if text != source.Text {
-		// Printing changes some numbers, such as NaN. Parse the printed text again, so that the
-		// schema that is checked is the schema that is stored.
+		// The registry stores the compacted text, in which some numbers, such as NaN, differ from
+		// the original. Parse the compacted text, so that the checks apply to exactly what is
+		// stored.
 		source.Meter.Reset()
 		tree, err = readSchema(text, source.Meter)
 		if err != nil {

@@ -127,11 +127,11 @@ func (c *comparer) messages(r, w *message) {
 func (m *message) size() int { return len(m.oneofs) + len(m.allFields()) }
 
 // movesIntoOneofs checks the fields that are ordinary fields in the writer's schema, but part of a
-// oneof in the reader's. That is incompatible if the writer can set two fields of the same oneof at
-// once.
+// oneof in the reader's. The schemas are incompatible if the writer can set two fields of the same
+// oneof at once.
 //
-// The plain argument holds the writer's ordinary fields. Those that are in a oneof of the reader
-// are deleted from it.
+// The plain argument maps field numbers to the writer's ordinary fields. movesIntoOneofs deletes
+// the fields that it has checked from this map.
 func (c *comparer) movesIntoOneofs(r, w *message, plain map[int]*field) {
 	wasInOneof := map[int]bool{}
 	for _, o := range w.oneofs {

@@ -44,8 +44,9 @@ func (c *comparer) types(at place, r, w *typeName) string {
 }
 
 // isSameMessage reports whether two message types have the same name, ignoring their packages. If
-// either type is imported, it queues the definitions for comparison. Types defined in the two
-// schemas themselves are compared anyway.
+// either type comes from an imported file, it queues the two definitions for a later comparison.
+// Other types need no queueing, because the comparer visits every message in the schemas' own
+// files.
 func (c *comparer) isSameMessage(at place, r, w *typeName) bool {
 	if r.message == nil || w.message == nil {
 		return c.Budget.Spend(len(r.written)/maxNameBytes) && r.written == w.written

@@ -21,8 +21,9 @@ func (p *parsed) recordFile() *file {
 	return f
 }
 
-// messageAt returns the message type that a record's message indexes select. The indexes count the
-// messages declared in the stored text.
+// messageAt returns the Protobuf message type that the message indexes in a Kafka record select.
+// For example, [1, 0] selects the first nested message of the second top-level message in the
+// stored schema text.
 func (p *parsed) messageAt(indexes []int) (*message, error) {
 	if len(indexes) == 0 {
 		indexes = []int{0}
@@ -46,24 +47,24 @@ func itemAt(messages []*message, index int) *message {
 	return messages[index]
 }
 
-// nestedAt returns the nested message at index, or nil. Serializers disagree on whether generated
-// map entry types are counted, so it also accepts the other numbering where the result is
-// unambiguous.
+// nestedAt returns the nested message at index, or nil. Some serializers count the entry types that
+// are generated for map fields, and others do not. nestedAt accepts both numberings where the
+// result is unambiguous.
 func (m *message) nestedAt(index int) *message {
 	nested := itemAt(m.messages, index)
 	switch {
 	case nested != nil && nested.isMapEntry:
-		// The index points to a type that was generated for a map field. That is never the type of
-		// a Kafka record, so the serializer must have numbered the messages without such types. Do
-		// the same.
+		// The index points to the entry type that was generated for a map field. A Kafka record
+		// never has that type, so the serializer must have skipped map entry types when it numbered
+		// the messages. Look up the index again without them.
 		return itemAt(slices.DeleteFunc(slices.Clone(m.messages), func(n *message) bool { return n.isMapEntry }), index)
 	case nested != nil || index < 0:
 		return nested
 	}
-	// The index is too large for the declared messages, so the serializer has also counted the
-	// types that a compiler generates for maps and groups. Each of these types may have raised the
-	// index by one, depending on its position, which is unknown. So subtract them all. If that
-	// gives the last declared message, no other message can be meant.
+	// The index is beyond the declared messages. So the serializer must have counted the types that
+	// a Protobuf compiler generates for maps and groups. It is unknown how many of these precede
+	// the wanted message. Subtracting all of them gives the earliest message that the index can
+	// mean. The answer is unambiguous only if that message is the last one.
 	earliest := index
 	for _, f := range m.allFields() {
 		if f.keyType != "" || f.isGroup {

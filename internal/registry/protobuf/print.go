@@ -50,7 +50,8 @@ func (p *printer) endLine(parts ...string) {
 }
 
 // paragraph prints a line break followed by the statements, or nothing if there are no statements.
-// The line break ends the line of an opening brace, or otherwise produces a blank line.
+// Directly after an opening brace, the line break just ends that line. Anywhere else, it produces a
+// blank line.
 func (p *printer) paragraph(indent int, parts ...statements) {
 	isFirst := true
 	for _, part := range parts {

@@ -86,8 +86,8 @@ func listVersionsOfID(c *call) (any, error) {
 	return listUses(c, func(v *subjects.Version) any { return use{v.Subject, v.Number} })
 }
 
-// listUses lists the readable subjects that use the requested id. It calls show with one version of
-// each subject.
+// listUses lists the subjects that use the requested schema id and that the client may read. The
+// show function builds each list item from one version of the subject.
 func listUses(c *call, show func(*subjects.Version) any) (any, error) {
 	d, found, err := c.findByID()
 	if err != nil {

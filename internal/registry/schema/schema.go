@@ -63,8 +63,11 @@ type Parsed interface {
 	// is used.
 	Decode(data []byte, indexes []int) (json []byte, err error)
 	// Encode converts JSON to the data of a record, and fails if the JSON does not match the
-	// schema. message names a message of a Protobuf schema, and defaults to the first. indexes is
-	// nil for the other schema types.
+	// schema.
+	//
+	// For Protobuf, the message argument names the message type, and defaults to the first in the
+	// schema. The indexes result is that type's position in the schema. It is nil for Avro and JSON
+	// Schema.
 	Encode(json []byte, message string) (data []byte, indexes []int, err error)
 }
 

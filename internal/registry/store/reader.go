@@ -45,13 +45,13 @@ type reader struct {
 	// hasOtherWriter is true if another program has written to the topic since a broker last
 	// confirmed that no other schema registry is active.
 	hasOtherWriter bool
-	// After an unclean election of the topic's leader, a range of schema ids is skipped, because
-	// lost records may have used them. skippedFor is the leader epoch of the last election for
-	// which this was done.
+	// skippedFor is the leader epoch of the last unclean election of the schemas topic that the
+	// reader has handled. After each unclean election, the registry skips a range of schema ids,
+	// because lost records may have used them.
 	skippedFor int32
-	// compared identifies the list of highest schema ids, from the cluster metadata, that was last
-	// checked against the topic. It points to the list's first element, so that an unchanged list
-	// is not checked again.
+	// The cluster metadata has a list of the highest schema ids, which the reader checks against
+	// the schemas topic. The compared field points to the first element of the list that was
+	// checked last, so that an unchanged list is not checked again.
 	compared *metadata.SchemaID
 
 	// state is the registry's content as of the last time that the reader reached the end of the
@@ -59,8 +59,9 @@ type reader struct {
 	state      *subjects.State
 	stateEnd   int64
 	leadership Leadership
-	// hasLostIDs is true if the ids of lost schemas are reserved only in memory, and that
-	// reservation must still be written to the topic.
+	// hasLostIDs is true if schemas have disappeared from the schemas topic, and their ids are so
+	// far reserved only in memory. The reservation, which prevents reuse of the ids, must still be
+	// written to the topic.
 	hasLostIDs bool
 }
 
@@ -81,8 +82,9 @@ func (r *reader) noTopic() {
 func (r *reader) catchUp(ctx context.Context, leader Broker, l Leadership) error {
 	end, err := leader.ListOffset(ctx, l, request.Latest)
 	if errors.Is(err, kerr.OffsetNotAvailable) && r.state == nil {
-		// The leader cannot report its end offset while too few replicas are in sync. Load the
-		// records that it does serve, so that their ids can be resolved in the meantime.
+		// The leader of the schemas topic cannot report its end offset while too few replicas are
+		// in sync. Load the records that it does serve, so that the registry can at least look up
+		// those schemas by id.
 		return errors.Join(err, r.load(ctx, leader, l, unknownEnd))
 	}
 	if err != nil {
@@ -121,11 +123,11 @@ func (r *reader) readOn(ctx context.Context, leader Broker, l Leadership, end in
 	return r.readTo(ctx, leader, l, end)
 }
 
-// load reads the topic from its start into a new state machine.
+// load reads the schemas topic from its start into a new state machine.
 //
-// After an error it discards that machine, so the next load starts over. Resuming would be unsafe,
-// because compaction may remove a tombstone during a long interruption. The load would not notice,
-// since it expects gaps in the offsets.
+// After an error it discards the machine, so the next load starts over. Resuming could miss a
+// deletion: during a long interruption, compaction may remove the tombstone for a record that was
+// already read. The resulting gap in the offsets would look normal.
 func (r *reader) load(ctx context.Context, leader Broker, l Leadership, end int64) error {
 	began := time.Now()
 	start, err := leader.ListOffset(ctx, l, request.Earliest)
@@ -189,9 +191,9 @@ func (r *reader) applyBatches(batches []byte) error {
 		if err != nil {
 			return fmt.Errorf("the batch at offset %d: %w", r.position.Offset, err)
 		}
-		// Compaction leaves gaps, which are expected while loading. Afterwards, a gap may hide the
-		// tombstone of an entry that the machine has already applied, and the entry would never be
-		// deleted on this broker.
+		// Compaction leaves gaps in the offsets, which are harmless during the initial load of the
+		// topic. A later gap may hide the tombstone for a record that this broker has already
+		// applied. The broker would then miss the deletion forever.
 		hasGap := b.BaseOffset() > r.position.Offset || b.NumRecords() <= b.LastOffsetDelta()
 		if hasGap && !r.loading {
 			return errOvertaken
@@ -238,8 +240,8 @@ func (r *reader) finish(l Leadership) {
 	}
 	if r.loading && r.state != nil {
 		// The schemas topic was read again from its start, and may have lost schemas since the
-		// previous read. Produced records may still contain their ids, so these ids must not be
-		// assigned again.
+		// previous read. Records in other topics may still refer to the lost schemas by id, so
+		// never reuse an id from the previous state.
 		r.machine.ReserveIDsOf(r.state)
 	}
 	r.loading = false

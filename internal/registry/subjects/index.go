@@ -24,9 +24,10 @@ func (s *State) put(v *Version) error {
 	default:
 		s.remove(old)
 		if len(s.keys.get(v.entry())) > 1 {
-			// Registries encode the same key as different bytes, so compaction has kept several
-			// records for this version. One of them may still have the old schema id. Mark the
-			// version to be rewritten.
+			// The schema id of this version has changed. The topic has the version under several
+			// record keys, because registry implementations encode a key differently. Compaction
+			// keeps one record per key, so a record with the old id may survive. Mark the version
+			// to be rewritten.
 			s.unsettled.set(v.entry(), true)
 		}
 	}

@@ -16,16 +16,20 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// A transaction index duplicates the abort markers of its segment, and has no checksum. A wrong
-// index would give aborted records to read_committed consumers, so an index is used only once it is
-// verified: this process has written it, it matches a saved checksum (see
-// segment_txn_checksums.go), or it has been compared with the batches. Logs without transactions
-// skip the verification.
+// A transaction index duplicates the abort markers of its segment, and contains no checksum. A
+// wrong index would give aborted records to read_committed consumers. So an index is used only once
+// it is verified in one of these ways:
+//   - This process has written it.
+//   - It matches a checksum that was saved separately (see segment_txn_checksums.go).
+//   - It has been compared with the segment's batches.
+//
+// Logs without transactions skip the verification.
 
 var errUnverified = errors.New("the transaction index is not verified")
 
-// verifiedAborted is like aborted, but returns errUnverified if the index must first be compared
-// with the batches.
+// verifiedAborted appends to dst the segment's aborted transactions that overlap the given offset
+// range. It returns errUnverified if the transaction index cannot be trusted until it has been
+// compared with the segment's batches.
 func (s *segment) verifiedAborted(
 	dst []logfile.AbortedTxn, from, to int64, transactional bool,
 ) (_ []logfile.AbortedTxn, done bool, err error) {
@@ -61,9 +65,9 @@ func (l *Log) verifyTxnsIfWorthwhile(s *segment, searchedBytes int64) {
 	})
 }
 
-// verifyTxns compares the transaction index of list[i] with the batches, and rebuilds the index if
-// they differ. If the segment is damaged, it returns the *Damage and leaves the index unverified:
-// the damage could hide an abort marker that the index lacks too.
+// verifyTxns compares the transaction index of the segment list[i] with its batches, and rebuilds
+// the index if they differ. If the segment is damaged, it returns the *Damage and leaves the index
+// unverified. The unreadable batches could contain an abort marker that is missing from the index.
 func (l *Log) verifyTxns(ctx context.Context, list []*segment, i int) error {
 	s := list[i]
 	s.verifying.Lock() // Concurrent callers wait for the first verification.
@@ -126,8 +130,8 @@ func compareMarker(txn logfile.AbortedTxn, offset int64) int {
 }
 
 // txnsOf replays the batches to find the transactions that were aborted in the last segment of
-// list, below the offset end. With errRemoteProducersLost, the result is still returned, but is
-// based on the local batches alone.
+// list, before the given end offset. If the error is errRemoteProducersLost, txns is still set, but
+// may lack transactions that began in remote segments.
 func (l *Log) txnsOf(ctx context.Context, list []*segment, end int64, snapshots []int64) (txns []logfile.AbortedTxn, err error) {
 	s := list[len(list)-1]
 	ps, from, err := l.producersAtOrBefore(s.base, list[0].base, snapshots)
@@ -195,9 +199,10 @@ func (l *Log) walkChecked(s *segment, from int64, do func(b record.Batch, w *rec
 	return nil
 }
 
-// damageFrom scrubs a segment in which an invalid batch was found, and returns the first damage
-// that ends after position. If there is none, an index entry was wrong or the log has changed, and
-// damageFrom returns cause.
+// damageFrom is called after a read has found an invalid batch at the given position. It verifies
+// the whole segment, and returns the first damaged range that ends after the position. If there is
+// none, the read failed because an index entry was wrong or the log has changed. damageFrom then
+// returns the cause argument.
 func (l *Log) damageFrom(s *segment, position int64, cause error) error {
 	if err := l.scrubSegment(s, nil); err != nil {
 		return err
@@ -215,10 +220,12 @@ func (l *Log) damageFrom(s *segment, position int64, cause error) error {
 // their aborts, and consumers would get the aborted records.
 var errRemoteProducersLost = errors.New("no producer snapshot has the state after the remote records")
 
-// producersAtOrBefore loads the newest intact producer snapshot at or below offset, and returns it
-// with its offset. If there is no such snapshot, it returns an empty table, and the argument named
-// first as the offset. In that case it also returns errRemoteProducersLost if part of the log is in
-// the remote store.
+// producersAtOrBefore loads the newest intact producer snapshot at or below offset. It returns the
+// producer state and the snapshot's offset.
+//
+// If it finds no snapshot, it returns an empty state, with the argument named first as the offset.
+// An empty state is wrong for a log that has older records in the remote store, so the error is
+// then errRemoteProducersLost.
 func (l *Log) producersAtOrBefore(offset, first int64, snapshots []int64) (*producer.Table, int64, error) {
 	ps := new(producer.Table)
 	for _, at := range slices.Backward(snapshots) {
@@ -256,8 +263,9 @@ func (l *Log) replaceTxns(s *segment, txns []logfile.AbortedTxn, end int64) erro
 		return err
 	}
 	n, _ := slices.BinarySearchFunc(x.list, end, compareMarker)
-	// Keep the entries at or above end, which were appended during the verification. An entry
-	// beyond the end of the segment can only be damage, so drop it.
+	// The verification has covered the offsets below the end argument. Later index entries were
+	// appended while it ran, so keep them. But drop any entry whose offset lies beyond this
+	// segment, because it must be corrupt.
 	segmentEnd := l.next
 	list := *l.segments.Load()
 	if i := floor(list, s.base); i+1 < len(list) {
@@ -292,8 +300,8 @@ func (x *txnIndex) replace(fsys vfs.FS, path string) error {
 	return err
 }
 
-// replayer returns a function for walkBatches that applies the batches of a segment to the
-// producers.
+// replayer returns a callback that replays one batch of segment s into the producer state ps. It
+// passes each aborted transaction to the aborted function.
 func replayer(
 	ps *producer.Table, s *segment, aborted func(logfile.AbortedTxn) error,
 ) func(record.Batch, *record.Scanner, int64, int64) error {

@@ -7,9 +7,10 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// An operator may free space by truncating a segment file to zero bytes. Compaction leaves empty
-// segments too, but their time indexes are also empty, which tells the cases apart. A file that is
-// cut at another size normally ends inside a batch, and is reported as damage.
+// An operator may free space by truncating a segment file to zero bytes. The segment's time index
+// then still has entries. If compaction has emptied a segment, the time index is empty, so the two
+// cases can be told apart. A file that is cut to a nonzero size normally ends inside a batch, and
+// is reported as damage.
 
 // withoutEmptied filters out the segments whose files an operator has truncated to zero bytes. It
 // returns the remaining segments, and the base offsets of the truncated ones.
@@ -27,8 +28,9 @@ func (s *segment) hasTimeEntry() bool {
 	return s.readLastEntry(logfile.TimeIndexSuffix, entry[:]) && logfile.DecodeTimeEntry(entry[:]).TimestampMs > 0
 }
 
-// wasOnDisk reports whether some missing records had reached the disk, so that a power failure
-// cannot explain their loss. They lie between the given offset and the start of the given segment.
+// wasOnDisk examines the records that are missing between the given offset and the start of the
+// given segment. It reports whether they had reached the disk, in which case a power failure cannot
+// explain their loss.
 func (l *Log) wasOnDisk(from int64, next *segment) bool {
 	lost, err := l.lostBefore(next, from)
 	return err == nil && !lost
@@ -43,8 +45,9 @@ func (l *Log) removeEmptied(bases []int64) error {
 			if err := logio.RemoveFile(l.fs, logfile.SegmentPath(l.dir, base, suffix)); err != nil {
 				return err
 			}
-			// Sync each removal. If a power failure brought back the empty .log file without its
-			// time index, the segment would look compacted.
+			// Sync each removal, so that the .log file is durably gone before its time index. Only
+			// the time index shows that an operator has emptied the file. If a power failure
+			// brought back the file alone, it would pass for a segment that compaction has emptied.
 			if err := l.fs.SyncDir(l.dir); err != nil {
 				return err
 			}

@@ -10,22 +10,23 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// On a full disk, an operator may remove segments by hand. The result looks like a log after
-// retention or compaction. If such a replica became the leader, its followers would delete their
-// oldest records too, and consumers would skip the records missing in the middle.
+// This file detects segments that an operator has removed by hand, typically on a full disk. If the
+// affected replica became the leader, its followers would delete their own oldest records to match,
+// and consumers would skip the records missing in the middle.
 //
-// Offsets cannot reveal the removal, because a compacted log has gaps, even on a follower that has
-// never compacted. So a clean stop lists the segments, and the next start compares them with the
-// list. The list is valid only together with the clean shutdown marker of the same stop, and so not
-// if Apache Kafka or an older release has run in between.
+// Offsets cannot reveal the removal, because retention and compaction leave the same gaps. So a
+// clean shutdown saves a list of the segments, and the next start compares the files with the list.
+// The list is tied to that shutdown's clean shutdown marker, so it is ignored if Apache Kafka or an
+// older release has run in between.
 //
-// After a crash, the leader epochs reveal that the oldest segments are missing: they begin at the
-// log start offset, and retention saves them before it deletes a segment. Older releases do not
-// save them first, so this evidence is used only with Options.EpochsShowStart. For segments in the
-// middle, see recover_successors.go.
+// After a crash there is no list, but the leader epoch checkpoint begins at the log start offset.
+// Retention updates the checkpoint before it deletes a segment. So if the first segment begins
+// later than the checkpoint, older segments were removed by hand. This test requires
+// Options.EpochsShowStart, because older releases do not update the checkpoint first. For segments
+// in the middle, see recover_successors.go.
 //
-// The log records the missing segments in its hole file, until they are back or the replica has
-// accepted the loss.
+// The missing segments are recorded in the file gregor-removed-segments, until they are back or the
+// replica has accepted the loss.
 
 // Hole is a range of offsets [From, To) whose segments an operator has removed.
 type Hole struct{ From, To int64 }
@@ -64,8 +65,8 @@ func (l *Log) setMissing(ranges []Hole) {
 // saveMissing stores the missing ranges for the next start. Log.structure is held.
 func (l *Log) saveMissing(ranges []Hole) error {
 	if len(ranges) == 0 {
-		// Save the leader epochs first. After a crash, stale epochs would make Open report the
-		// segments as missing again.
+		// Save the leader epoch checkpoint first. After a crash, Open infers the log start offset
+		// from it, and a stale checkpoint would make the oldest segments look missing again.
 		if err := l.trySaveEpochs(); err != nil {
 			return err
 		}
@@ -107,11 +108,12 @@ func missingIn(had logfile.SegmentList, list []*segment) (ranges []Hole) {
 	return ranges
 }
 
-// findHole detects removed segments, and records them in memory and in the hole file. names lists
-// the log's directory.
+// findHole detects segments that an operator has removed, and records them in memory and in the
+// file gregor-removed-segments. The names argument lists the files in the log's directory.
 func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) error {
-	// MustExist is set for the logs that package logdirs loads. Other logs have no replica that
-	// could fetch missing segments.
+	// Look for missing segments only in the partition logs that the broker loads from its log
+	// directories, for which MustExist is set. Other logs are not replicated, so their segments
+	// could not be fetched again.
 	if len(list) == 0 || !l.o.MustExist {
 		return nil
 	}
@@ -153,15 +155,15 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) er
 			"stop the broker and put the segments back; to free space, use kafka-delete-records or a shorter retention",
 		"dir", l.dir, "from", h.From, "to", h.To)
 	l.noteCut()
-	// Record only the missing segments, because retention and compaction may rightly remove the
-	// others.
+	// Save only the base offsets of the missing segments. Retention or compaction may later delete
+	// the segments that still exist, and that must not look like a loss.
 	had.Bases = slices.DeleteFunc(slices.Compact(slices.Clone(had.Bases)), func(base int64) bool {
 		i := floor(list, base)
 		return base >= h.To || i >= 0 && list[i].base == base
 	})
 	err := logfile.WriteHoleFile(l.fs, l.dir, l.Name().String(), had)
-	// If the disk is too full to record the loss, keep the emptied segment files, so that the next
-	// Open detects it again.
+	// The disk may be too full to record which segments are missing. In that case, keep the segment
+	// files that were truncated to zero bytes, so that the next Open detects the loss again.
 	if logio.IsNoSpace(err) {
 		return nil
 	}
@@ -171,10 +173,11 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) er
 	return l.removeEmptied(emptied)
 }
 
-// restoreStart handles segments that an operator has removed and then put back. It reapplies the
-// start offset that was saved in gregor-removed-segments, so that deleted records stay deleted. It
-// does nothing with tiered storage: that file then has only the local start offset, and the log
-// start offset comes from gregor-remote-part.
+// restoreStart handles segments that an operator has removed and then put back. The start argument
+// is the log start offset from before the removal. Applying it again keeps deleted records deleted.
+//
+// With tiered storage, restoreStart does nothing. The argument is then only the local log start
+// offset, and the log start offset is read from the file gregor-remote-part.
 func (l *Log) restoreStart(start, firstBase int64) {
 	if firstBase < start && !l.remote.possible.Load() {
 		l.o.LogStartOffset = max(l.o.LogStartOffset, start)
@@ -185,16 +188,18 @@ func (l *Log) restoreStart(start, firstBase int64) {
 // previous process ended. It returns false if there is no evidence.
 func (l *Log) segmentsAtStop(list []*segment) (logfile.SegmentList, bool) {
 	if had := l.o.AtStop; len(had.Bases) > 0 {
-		// A segment that is not in the list means that the directory was copied from another
-		// replica, whose segments begin at other offsets.
+		// If a segment on disk is not in the list saved at shutdown, the list does not describe
+		// this log. Somebody has copied the directory from another replica, whose segments begin at
+		// other offsets.
 		if slices.ContainsFunc(list, func(s *segment) bool { return !had.Contains(s.base) }) {
 			return logfile.SegmentList{}, false
 		}
 		return had, true
 	}
-	// There is no list of segments, so use the leader epoch checkpoint. After a clean stop of
-	// gregor or Apache Kafka, its first entry is at the log start offset. That does not help with
-	// tiered storage, where the local segments may begin later.
+	// No list of segments was saved at shutdown, so infer where the first segment should begin.
+	// After a clean shutdown of gregor or Apache Kafka, the leader epoch checkpoint begins at the
+	// log start offset. With tiered storage nothing can be inferred, because the local segments may
+	// rightly begin after the log start offset.
 	epochs := l.epochs.entries()
 	if !l.o.CleanShutdown && !l.o.EpochsShowStart || len(epochs) == 0 || l.remote.confirmed.Load() {
 		return logfile.SegmentList{}, false
@@ -202,11 +207,13 @@ func (l *Log) segmentsAtStop(list []*segment) (logfile.SegmentList, bool) {
 	return logfile.SegmentList{Start: max(epochs[0].Start, l.o.LogStartOffset)}, true
 }
 
-// ListSegments lists the segments of a closed log. A clean stop saves the list, so that the next
-// start can detect removed segments. needed is false in two cases:
-//   - The log has one segment. If that is removed, the whole log counts as missing anyway.
-//   - The file gregor-remote-part could not be written. If the next start found a list but not that
-//     file, it would conclude that the log has no remote segments.
+// ListSegments lists the segments of a closed log. A clean shutdown saves the list, so that the
+// next start can detect removed segments. The needed result is false, and the list is not saved, in
+// two cases:
+//   - The log has only one segment. Without it, the whole log counts as missing anyway.
+//   - The file gregor-remote-part, which records that the log has remote segments, could not be
+//     written. From a saved list without this file, the next start would conclude that the log has
+//     none.
 func (l Maintenance) ListSegments() (list logfile.SegmentList, needed bool) {
 	list.Start = l.LocalStartOffset()
 	for _, s := range *l.segments.Load() {

@@ -147,8 +147,9 @@ func (p *Partition) lockRole() {
 	}
 }
 
-// flushed is called when more records are on disk. With flush.messages=1, the log end offset
-// advances only then, so the leader treats it like an append.
+// flushed is called after the log has synced more records to disk. With flush.messages=1, the log
+// end offset advances at the sync and not at the append. So the leader reacts as if the records had
+// just been appended.
 func (p *Partition) flushed() {
 	if ld := p.role.Load().leader; ld != nil {
 		ld.appended(0)

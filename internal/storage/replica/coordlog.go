@@ -7,18 +7,18 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// leadership is a period in which this replica was the leader without interruption. It consists of
-// one leader epoch, unless Options.SpansEpochs allows more.
+// leadership is a period in which this replica was the leader, and never a follower. It consists of
+// one leader epoch, or of several if Options.SpansEpochs allows it.
 //
-// A coordinator may keep its state for the whole period, because a replay of the log would give the
-// same state. Only a follower truncates its log or appends records of another broker, and this
-// replica was never a follower in between.
+// A coordinator need not reload its state from the log during this period. Only a follower
+// truncates its log or appends another broker's records, so a reload would give the same state.
 //
-// This holds even if another broker led for an epoch that this replica never heard of. That
-// broker's records are not in this log, and it will truncate them. There are two cases:
+// Another broker may have led briefly without this replica noticing. Even then no reload is needed,
+// because the other broker will truncate the records that it wrote:
 //
-//   - This replica stayed in the ISR without fetching, so none of those records was committed.
-//   - This replica won an unclean election, so its log is authoritative.
+//   - If this replica stayed in the ISR, it never fetched these records, so they were not
+//     committed.
+//   - Otherwise this replica has won an unclean election, so its log is authoritative.
 type leadership struct {
 	newest atomic.Pointer[leader]
 }
@@ -41,10 +41,11 @@ func (p *Partition) CoordinatorLog() CoordinatorLog {
 	return CoordinatorLog{p: p, leadership: ld.leadership, firstEpoch: ld.epoch}
 }
 
-// append appends with the same ISR requirement as acks=all. The coordinator passes the leader epoch
-// in which it got the log. If the epoch has risen since while this broker stayed the leader, append
-// uses the newest epoch instead. After ErrStorage the coordinator must give up the batch, and load
-// the log again.
+// append writes to the log with the same ISR requirement as acks=all. After ErrStorage, the
+// coordinator must give up the batch and load the log again.
+//
+// The coordinator passes the leader epoch in which it received the log. The partition's epoch can
+// rise without a change of leader, and append then uses the newest epoch instead.
 func (c CoordinatorLog) append(leaderEpoch int32, a appendArgs) (lastOffset int64, err error) {
 	if err := c.p.checkDisk(); err != nil {
 		return 0, err
@@ -77,9 +78,9 @@ func (c CoordinatorLog) AppendMarker(leaderEpoch int32, m log.Marker) (lastOffse
 	return c.append(leaderEpoch, appendArgs{marker: &m})
 }
 
-// Committed returns the high watermark. Once this broker has stopped leading, it returns the last
-// value from its time as leader. The log may have been truncated and extended since, so the current
-// high watermark says nothing about earlier appends.
+// Committed returns the high watermark. The value freezes when this broker stops leading. As a
+// follower, the broker may replace the coordinator's uncommitted records with the new leader's. A
+// later high watermark would therefore not prove that the coordinator's records were committed.
 func (c CoordinatorLog) Committed() int64 {
 	if c.leadership == nil {
 		return 0

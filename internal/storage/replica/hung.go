@@ -77,12 +77,12 @@ func (p *Partition) diskHangs() bool {
 	return p.watchdog().Hung() || p.leftBehind.Load() > 0 || target != nil && target.watchdog.Hung()
 }
 
-// unlessHung runs step, but stops waiting for it if one of the disks hangs. So a goroutine that
-// works for the replicas on all disks cannot get stuck on one. It reports whether step has
-// finished.
+// unlessHung runs the step function, but stops waiting for it if one of the disks hangs. It reports
+// whether the function has finished. One hung disk thus cannot block a goroutine that serves the
+// replicas of all disks.
 //
-// The step is skipped if a disk already hangs, or if the replica's previous step is still running.
-// The busy flag tracks the latter.
+// The busy flag is set while the function runs. unlessHung does nothing if the flag is still set
+// from an earlier call, or if a disk already hangs.
 func unlessHung(busy *atomic.Bool, step func(), disks ...*vfs.Watchdog) (ended bool) {
 	if slices.ContainsFunc(disks, (*vfs.Watchdog).Hung) || busy.Swap(true) {
 		return false
@@ -105,8 +105,8 @@ func (p *Partition) checkDisk() error {
 	return nil
 }
 
-// isDeposed reports whether the metadata has ended the leadership ld, while a slow disk delayed the
-// replica's change of role. It returns false if ld is nil.
+// isDeposed reports whether the metadata has ended ld's term as leader, although a slow disk may
+// still keep the replica from changing its role. It returns false if ld is nil.
 func (p *Partition) isDeposed(ld *leader) bool { return ld != nil && ld.epoch < p.deposedBelow.Load() }
 
 // DiskHangs ends the long polls of the replicas on hung disks. The caller calls it when a disk has

@@ -13,14 +13,16 @@ import (
 var ErrLeftBehind = fmt.Errorf("%w, and the call has not returned", errDiskHung)
 
 // OnDisk runs a call that needs the disk of a replica. If the disk hangs, OnDisk abandons the call
-// and returns ErrLeftBehind. Use it wherever a blocked caller would also stall replicas on healthy
+// and returns ErrLeftBehind. Use it wherever a blocked caller would stall replicas on healthy
 // disks: in a coordinator, while writing transaction markers, or under a shared lock.
 //
-// An abandoned call may still take effect, so the caller must not reuse its arguments. The replica
-// refuses all work until the call has returned, so a retry cannot overtake it. Otherwise a delayed
-// transaction marker could end the producer's next transaction.
+// An abandoned call may still take effect, so the caller must not reuse the memory that it passed
+// to the call. The replica refuses all work until the abandoned call has returned. Otherwise, for
+// example, an abandoned write of a transaction marker could land after its retry, and end the
+// producer's next transaction.
 //
-// A broker with one log directory has no other disk to serve, and runs the call directly.
+// With only one log directory there are no other disks to protect, so OnDisk runs the call
+// directly.
 func OnDisk[T any](p *Partition, call func() (T, error)) (T, error) {
 	return onDisk(p, call, func(T) {})
 }
@@ -56,12 +58,12 @@ func onDisk[T any](p *Partition, call func() (T, error), discard func(T)) (none 
 	return none, p.errorf(ErrLeftBehind)
 }
 
-// awaitDisk runs the work function on another goroutine, and waits until it returns or the
-// replica's disk hangs.
+// awaitDisk runs the work function on another goroutine, and waits until the function returns or
+// the replica's disk hangs.
 //
-// If the replica is moving to another log directory, the final switch can begin at any time. The
-// work then also depends on the target disk. That is rare, so the target disk is only polled once a
-// second.
+// During the last step of a move between log directories, a hung target disk can block the function
+// as well. That step may begin in the middle of the wait, but rarely does, so the target disk is
+// checked only once a second.
 func (p *Partition) awaitDisk(work func()) (ended bool) {
 	done := make(chan struct{})
 	go func() {

@@ -27,9 +27,9 @@ type proposal struct {
 
 // expand proposes to add the followers that have caught up to the ISR. ld.mu is held.
 func (ld *leader) expand(now time.Time, todo *effects) {
-	// Only one ISR change may be outstanding. The high watermark waits for the members of both
-	// ld.isr and ld.proposed. Overwriting ld.proposed would stop it from waiting for an ISR that
-	// the controller may have accepted.
+	// Only one ISR change may be outstanding. The controller may already have accepted ld.proposed,
+	// so the high watermark must keep waiting for its members. A second proposal would overwrite
+	// that list of members.
 	if ld.proposed != nil || ld.resigned || len(ld.isr) >= len(ld.replicas) {
 		return
 	}
@@ -37,12 +37,11 @@ func (ld *leader) expand(now time.Time, todo *effects) {
 	var join []int32
 	for _, id := range ld.replicas {
 		r := ld.remote[id]
-		// A member of the ISR can be elected, so it must contain every committed record. Reaching
-		// the high watermark does not prove that. A new leader starts with the high watermark that
-		// it knew as a follower, while its predecessor may have committed more. A follower could
-		// join at that stale value, be elected, and make the others truncate acknowledged records.
-		// Everything that earlier leaders committed is below ld.start, so the follower must have
-		// reached that offset too.
+		// A member of the ISR can be elected, so a follower may join only if it has every committed
+		// record. Reaching the high watermark is not enough, because a new leader's high watermark
+		// can lag behind what the previous leader has committed. So the follower must have reached
+		// ld.start, the start offset of the current leader epoch, as well. Everything that earlier
+		// leaders have committed lies below ld.start.
 		if r == nil || slices.Contains(ld.isr, id) || r.endOffset < hw ||
 			r.endOffset < ld.start || r.endOffset < 0 || now.Before(r.refusedUntil) {
 			continue
@@ -96,10 +95,10 @@ func (ld *leader) propose(isr []int32, grows bool) *proposal {
 		}
 		pr.epochs = append(pr.epochs, epoch)
 	}
-	// Store the proposal in the critical section that checked the followers' offsets, before the
-	// request is sent. From here on the high watermark waits for the proposed members. If it waited
-	// only after the response, the leader could commit records without a follower that the
-	// controller has already made electable.
+	// Setting ld.proposed makes the high watermark wait for the members of the proposed ISR. Set it
+	// now, still under the lock with which the followers' offsets were checked. The controller's
+	// response would be too late: until then, the leader could commit records without a follower
+	// that the controller has already made electable.
 	ld.proposed = pr
 	return pr
 }
@@ -108,8 +107,8 @@ func (ld *leader) propose(isr []int32, grows bool) *proposal {
 func (ld *leader) accepted(pr *proposal, isr []int32, leaderEpoch, partitionEpoch int32) {
 	var todo effects
 	ld.mu.Lock()
-	// The metadata can overtake the response. Ignore the response then, because its ISR may be
-	// older than ld.isr.
+	// A metadata update can reach this leader before the AlterPartition response does. In that case
+	// ignore the response, because its ISR may be older than ld.isr.
 	if ld.proposed == pr && !ld.resigned && leaderEpoch == ld.epoch && partitionEpoch >= ld.partitionEpoch {
 		ld.proposed = nil
 		ld.recovering = false
@@ -124,8 +123,8 @@ func (ld *leader) accepted(pr *proposal, isr []int32, leaderEpoch, partitionEpoc
 	ld.runEffects(&todo)
 }
 
-// refusedPause is how long the leader waits before it proposes a follower again that the controller
-// has refused. Without the pause, every fetch of that follower would cause a new proposal.
+// refusedPause is the backoff after the controller has refused to add a follower to the ISR.
+// Without it, the leader would ask again at every fetch of that follower.
 const refusedPause = 500 * time.Millisecond
 
 // refused discards an ISR change that the controller has rejected. Call it only if the response
@@ -166,10 +165,11 @@ func (pr *proposal) isStillWanted() bool {
 func (ld *leader) review(now time.Time, shrink bool) (missing bool) {
 	var todo effects
 	ld.mu.Lock()
-	// Decide whether another call is needed before ld.settle updates the high watermark. In the
-	// other order, ld.settle could hold the high watermark back for a follower that is fenced a
-	// moment later. A fenced follower causes no further calls, so the high watermark would stay
-	// stuck.
+	// The result says whether review must be called again. Compute it before ld.settle updates the
+	// high watermark. In the opposite order, the high watermark could get stuck:
+	//  1. ld.settle holds the high watermark back for a follower.
+	//  2. The follower is fenced.
+	//  3. The result ignores fenced followers, so review is not called again.
 	missing = !ld.resigned && (slices.ContainsFunc(ld.replicas, ld.mayReturn) || ld.owesProgress())
 	ld.settle(now, &todo)
 	if shrink {

@@ -35,25 +35,26 @@ type losses struct {
 }
 
 type loss struct {
-	// shown is set once the cluster metadata has recorded that the log is lost. From then on, an
-	// unclean election of this replica means that the operator has given up its records. An earlier
-	// election proves nothing: an Apache Kafka controller may have held it without knowing of the
-	// loss.
+	// shown is set once the cluster metadata records that this replica has lost its log. If the
+	// replica wins an unclean election after that point, the operator has accepted the data loss.
+	// An earlier election does not imply consent, because an Apache Kafka controller may have
+	// elected the replica without knowing of the loss.
 	shown    bool
 	reported bool
 }
 
-// noteStart records which replicas this broker had at startup, before their logs are opened. If the
-// metadata places a replica in a log directory that is gone, it also records that a directory is
-// missing. That matters for replicas whose directory is unknown: they may have been in it too.
+// noteStart records which replicas this broker had at startup, before their logs are opened. It
+// also records whether the metadata refers to a log directory that the broker no longer has. If a
+// directory is gone, any replica without a known directory may have lost its log with it.
 func (m *Manager) noteStart(steps []*step) {
 	absent := false
 	for _, s := range steps {
 		s.p.sinceStart = true
 		absent = absent || m.inAbsentDir(s.to)
 	}
-	// The id of an offline directory may be unreadable, so the directory that seems to be gone may
-	// only be offline.
+	// The metadata names a directory id that this broker has not found. Count the directory as
+	// missing only if no directory is offline, because the id of an offline directory may be
+	// unreadable.
 	if absent && len(m.o.Dirs.Offline()) == 0 {
 		m.o.Dirs.RememberMissingDir()
 	}
@@ -69,9 +70,11 @@ func (m *Manager) isLost(p *Partition, mp *metadata.Partition, l *log.Log) bool 
 	return m.inAbsentDir(mp) || l == nil && m.o.Dirs.Missing(p.name(), p.id)
 }
 
-// isOriginal reports whether an empty log is the replica's real log, rather than a replacement for
-// a lost log. A replacement is created to be filled from another replica, so the log of a sole
-// replica is original, as is a log that was moved in from another directory.
+// isOriginal reports whether an empty log is known to be the replica's real log, and not a
+// replacement for a log that has disappeared. There are two cases:
+//   - The partition has only one replica. A replacement is created only to be filled from another
+//     replica.
+//   - The log was moved here from another log directory.
 func isOriginal(p *Partition, mp *metadata.Partition, l *log.Log) bool {
 	return metadata.UUID(l.TopicID()) == p.id && (l.MovedIn() || len(mp.Replicas) == 1)
 }
@@ -83,9 +86,9 @@ func (m *Manager) inAbsentDir(mp *metadata.Partition) bool {
 	return !dir.IsReserved() && !m.o.Dirs.HasDir(dir)
 }
 
-// mayBeLost reports whether a replica without a log may have had a log that vanished without a
-// trace, because a whole log directory is missing or offline. This cannot apply to a replica that
-// was assigned after this process started.
+// mayBeLost is called for a replica whose log was not found. It reports whether the log may have
+// been in a log directory that is now missing or offline. It returns false for a replica that was
+// assigned to this broker after the process started.
 func (m *Manager) mayBeLost(p *Partition, mp *metadata.Partition) bool {
 	if !p.sinceStart || isNew(mp) {
 		return false
@@ -93,9 +96,9 @@ func (m *Manager) mayBeLost(p *Partition, mp *metadata.Partition) bool {
 	return m.o.Dirs.DirMayBeMissing() || mp.Dir(m.o.NodeID).IsReserved() && len(m.o.Dirs.Offline()) > 0
 }
 
-// isNew reports whether a partition has not changed since it was created. A broker's restart
-// changes every partition in whose ISR the broker was, so an earlier process cannot have held
-// committed records of a new partition.
+// isNew reports whether a partition has not changed since it was created. If so, this broker cannot
+// have held committed records of it before its last restart. The broker would have been in the ISR,
+// and the restart of an ISR member always raises the partition epoch.
 func isNew(mp *metadata.Partition) bool { return mp.LeaderEpoch == 0 && mp.PartitionEpoch == 0 }
 
 // showsLoss reports whether the metadata records that this broker's replica has lost its log. It
@@ -110,23 +113,26 @@ func (m *Manager) showsLoss(mp *metadata.Partition) bool {
 func (m *Manager) mayRefill(mp *metadata.Partition) bool {
 	me := m.o.NodeID
 	otherLeads := mp.Leader != me && mp.Leader != metadata.NoLeader
-	// While the replica is in the ISR or the ELR, the controller may elect it cleanly, and an empty
-	// log would then erase the partition. The exception is Apache Kafka's controller, which keeps a
-	// replica in the ELR even after its directory was reported as lost. Waiting longer would not
-	// change that.
+	// Do not create an empty log while this replica is in the ISR or the ELR. The controller could
+	// elect the replica cleanly, and the empty log would erase the partition.
+	//
+	// But ignore the ELR once the metadata marks the replica's directory as lost. Apache Kafka's
+	// controller leaves the replica in the ELR even then, so waiting would not help.
 	countedOn := mp.InISR(me) || slices.Contains(mp.ELR, me) && !metadata.IsLostDir(mp.Dir(me))
 	return otherLeads && !countedOn && (m.showsLoss(mp) || m.o.AssignDirs == nil)
 }
 
-// isGivenUp reports whether the controller has made this replica the leader, although it knew that
-// the replica's log is gone. Such an election gives up the log's records.
+// isGivenUp reports whether the loss of this replica's records has been accepted. That is the case
+// if the controller knew that the replica's log is gone, and still made it the leader in an unclean
+// election.
 func (m *Manager) isGivenUp(p *Partition, mp *metadata.Partition) bool {
 	elected := mp.Leader == m.o.NodeID && mp.RecoveryState == metadata.LeaderRecovering
 	return elected && (m.showsLoss(mp) || m.losses.wasShown(p))
 }
 
-// prepareReplacing writes the checkpoints once for all lost replicas that are about to get a new
-// log, instead of once for each.
+// prepareReplacing removes the checkpoint entries of the replicas that have lost their logs and are
+// about to get empty ones. Removing the entries together takes one write per log directory instead
+// of one per replica.
 func (m *Manager) prepareReplacing(steps []*step) {
 	var names []ident.TopicPartition
 	for _, s := range steps {
@@ -207,8 +213,8 @@ func (ls *losses) report(p *Partition) {
 // maxNamedLosses is the largest number of partitions that the error message about lost logs lists.
 const maxNamedLosses = 20
 
-// reviewLosses logs the newly lost replicas in one message. When no lost replica remains, it clears
-// the note that a log directory may be missing.
+// reviewLosses logs one error that names the replicas whose logs were newly found missing. Once no
+// replica lacks its log and no log directory is offline, it resets Dirs.DirMayBeMissing.
 func (m *Manager) reviewLosses() {
 	m.losses.mu.Lock()
 	names, left := m.losses.unlogged, len(m.losses.replicas)

@@ -84,10 +84,10 @@ func copyOnce(l, f *log.Log) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	// Compare the logs again between the read and the append. If this replica is a follower, it may
-	// have truncated l and fetched other records since the last comparison. The new batches would
-	// then follow stale records in the future log. No later comparison would notice, because each
-	// checks only the last epoch.
+	// Before appending, check again that the future log f is a prefix of the current log l. If this
+	// replica is a follower, it may have truncated l and fetched other records since the last
+	// check. The new batches would then bury stale records in f. Later checks would miss those
+	// records, because they compare only the last leader epoch.
 	if err := alignFuture(l, f); err != nil || f.EndOffset() != from {
 		return 0, err
 	}

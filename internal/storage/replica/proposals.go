@@ -42,8 +42,9 @@ func (ps *proposals) submit(pr *proposal) {
 	ps.send()
 }
 
-// send sends the queued proposals, unless a request is in flight, requests are held, or a backoff
-// is running.
+// send sends the queued ISR changes to the controller in one AlterPartition request. It does
+// nothing while another request is in flight, while sending is suspended, or during the backoff
+// after a failure.
 func (ps *proposals) send() {
 	ps.mu.Lock()
 	if len(ps.waiting) == 0 || !ps.begin() {

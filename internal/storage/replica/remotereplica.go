@@ -11,16 +11,17 @@ import (
 // remoteReplica is the leader's view of a follower, as learned from its fetches. leader.mu guards
 // it.
 //
-// A fetch proves something about only one copy of the log, and another copy on the same broker may
-// be empty. So the leader must stop trusting a position whenever the copy may have changed:
+// A follower can lose records after it has fetched them. The leader must then forget the follower's
+// fetch offset. There are four cases:
 //
-//   - A restarted process may have lost unsynced records. It has a new broker epoch (KIP-903).
-//   - A log in another directory is another copy, because the disk was replaced or the replica was
-//     moved.
-//   - A damaged log is reported as lost and created again, perhaps in the same directory. The
-//     controller then raises the leader epoch, so a late fetch of the old copy is refused.
-//   - A replica that is reassigned away is deleted. The controller raises the leader epoch for that
-//     too, so the position is dropped even if one delta moves the replica away and back.
+//   - The follower restarts, and may lose unsynced records. The leader sees a new broker epoch
+//     (KIP-903).
+//   - The follower's disk is replaced, or the replica moves to another disk. The leader sees a new
+//     log directory.
+//   - The follower discards a damaged log, and starts over, perhaps in the same directory. The
+//     controller raises the leader epoch, so a delayed fetch from before is refused.
+//   - A reassignment deletes the replica, and a later one adds it back. The controller raises the
+//     leader epoch, so the leader notices even if both changes arrive in one metadata update.
 type remoteReplica struct {
 	endOffset   int64         // endOffset is the last fetch offset, or -1 before the first fetch.
 	startOffset int64         // startOffset is the follower's log start offset, or -1 if unknown.
@@ -91,8 +92,8 @@ func later(a, b time.Time) time.Time {
 func (ld *leader) admit(f *ReplicaRead, epoch int32) (*remoteReplica, error) {
 	r := ld.remote[f.ID]
 	if r == nil {
-		// The follower may know of a newer assignment than this leader. It tries again after this
-		// error, as with Kafka.
+		// The fetching broker is not a replica according to this leader, but it may have seen a
+		// newer assignment. As in Kafka, return an error that makes it retry.
 		if epoch != NoEpoch {
 			return nil, fmt.Errorf("%w: %s-%d: broker %d is not one of its replicas", ErrUnknownEpoch, ld.p.topic, ld.p.index, f.ID)
 		}
@@ -121,13 +122,14 @@ func (ld *leader) mayFetch(f *ReplicaRead, epoch int32) error {
 	return err
 }
 
-// ErrOldConnection refuses a fetch that would raise a follower's position, if the follower has
-// already sent a position on a newer connection. Such a fetch was usually delayed, and the follower
-// may have truncated its log since. Correcting the position later would be too late, because the
-// high watermark rises at once, past records that the follower lacks.
+// ErrOldConnection refuses a follower's fetch that arrives on an old connection, and has a higher
+// offset than the follower has sent on a newer one. The fetch was probably delayed, and the
+// follower may have truncated its log since. Accepting it could irrevocably raise the high
+// watermark past records that the follower lacks.
 //
-// The caller must close the connection. If the follower still uses it, because the partition has
-// moved to another fetcher, the follower reconnects, and its positions are accepted again.
+// The caller must close the old connection. The follower may in fact still use it, if the partition
+// has moved to another of its fetchers. The follower then reconnects, and its fetches are accepted
+// again.
 var ErrOldConnection = fmt.Errorf("%w: the follower fetches on a newer connection", ErrNotLeader)
 
 // fetched updates the position of a follower, which has all records below offset. It raises the
@@ -174,8 +176,8 @@ func (ld *leader) eligible(id int32, r *remoteReplica) bool {
 	return b != nil && !b.Fenced && !b.ShuttingDown && ld.hasLog(b, r) && (r.brokerEpoch == unknownBrokerEpoch || r.brokerEpoch == b.Epoch)
 }
 
-// assign creates a remoteReplica for each new follower of an assignment, and removes the others.
-// ld.mu is held.
+// assign updates ld.remote to match the partition's replica list. It adds the new followers, and
+// removes those that are no longer replicas. ld.mu is held.
 func (ld *leader) assign(mp *metadata.Partition) {
 	now := ld.p.manager.now()
 	for _, id := range mp.Replicas {

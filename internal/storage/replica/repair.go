@@ -20,15 +20,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A damaged range of a log is overwritten with the records of another in-sync replica. The repair
-// fetches like a consumer that may read from followers (KIP-392). So a leader can also ask a
-// follower, only committed records are returned, and neither the high watermark nor the ISR
-// changes. If no replica can help, the remote tier may have a copy.
+// A broker repairs a damaged range of a log by overwriting it with the records of another in-sync
+// replica. It fetches them like a consumer that may read from followers (KIP-392). This lets a
+// leader fetch from a follower, returns only committed records, and affects neither the high
+// watermark nor the ISR. If no replica can help, the broker tries the remote store.
 //
-// If no other replica has matching records, for example after a compaction, the whole replica is
-// copied again. It must first leave the ISR and give up the leadership, so the broker reports its
-// log directory as lost (KIP-858). The broker does so only while another replica is in sync.
-// Otherwise the log keeps serving its intact records.
+// The records of the other replicas may not match the damaged range, for example after a
+// compaction. The broker then replicates the whole partition again. Its replica must first leave
+// the ISR and give up the leadership, so the broker reports the replica's log directory as lost
+// (KIP-858). If no other replica is in sync, the broker instead keeps the damaged log, and serves
+// its intact records.
 
 // repairs is the state of the goroutine that repairs logs, which runs while something is damaged.
 type repairs struct {
@@ -249,8 +250,9 @@ func (m *Manager) repairFrom(ctx context.Context, broker int32, p *Partition, d 
 	return fmt.Errorf("%w: more than %d bytes", log.ErrNoFit, maxRepair)
 }
 
-// errShort means that the committed records of another replica fit so far, but end before the
-// damaged range does. A later attempt may get more records.
+// errShort means that the records fetched from another replica for a repair are usable, but cover
+// only the beginning of the damaged range. The rest is not committed there yet, so a later attempt
+// may succeed.
 var errShort = errors.New("not enough records are committed")
 
 // endOf returns the offset after the last of some batches.
@@ -340,8 +342,8 @@ func (m *Manager) copyAgain(p *Partition, l *log.Log) {
 		return // Wait until the metadata shows the loss, so that the leader learns of it.
 	}
 	// Replace the damaged log only if another replica has all records and this replica cannot be
-	// elected. This was checked before, but the other replicas may have failed since. The damaged
-	// log would then be the best that is left.
+	// elected. Check at the last moment, because the other replicas may have failed since the
+	// repair began. The damaged log would then be the best one left.
 	switch whole, needed := m.hasOtherCompleteReplica(ids, mp), m.isLeaderOrElectable(mp); {
 	case whole && !needed:
 		m.recreate(p, mp)

@@ -11,18 +11,19 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// trash keeps the logs of deleted topics that can still be restored, and reports their state to the
-// controller. Unsent reports are lost in a crash. That loses no records, because the first election
-// after a restore examines the logs themselves.
+// trash keeps the logs of deleted topics that can still be restored, and reports the state of these
+// logs to the controller. A crash discards the reports that have not been sent yet. No records
+// depend on the reports, because the first leader election after a restore examines the logs
+// themselves.
 type trash struct {
 	manager *Manager
 
 	mu     sync.Mutex // No other lock is taken while mu is held.
 	unsent []trashReport
 	asked  bool
-	// purged contains the ids of deleted topics that were permanently removed from the trash while
-	// this process was running. It omits the topics that the metadata itself still lists as
-	// deleted.
+	// purged contains the ids of topics that were permanently removed from the trash while this
+	// process was running. It supplements the metadata's own list of permanently deleted topics,
+	// and omits the ids in that list.
 	purged map[metadata.UUID]bool
 }
 
@@ -138,8 +139,8 @@ func (t *trash) keep(image *metadata.Image, removed []*step) {
 		}
 	}
 	if m.current.Load() != image {
-		// The metadata has changed meanwhile, and the topics may have been purged from the trash.
-		// Check whether their logs can now be deleted.
+		// Newer metadata has arrived while this function ran, and may have purged the topics from
+		// the trash. Check whether their logs can now be deleted.
 		m.reviewSetAside()
 	}
 }

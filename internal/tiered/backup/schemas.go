@@ -48,9 +48,10 @@ func schemasFolders(cluster metadata.UUID, broker int32) []string {
 }
 
 // segmentIn describes a backup of the schemas topic as a remote segment, so that it gets the same
-// checksums, compression and encryption as other records. The folder is used as the topic name.
-// This places the objects below gregor/, where they cannot be mistaken for segments of a real
-// topic.
+// checksums, compression and encryption as other records.
+//
+// The object keys of a segment begin with its topic name. Using the folder argument as that name
+// places the backup below gregor/, where it cannot be mistaken for a segment of a real topic.
 func (c *SchemasCopy) segmentIn(folder string) tiered.Segment {
 	return tiered.Segment{
 		Partition: tiered.Partition{Topic: folder, TopicID: metadata.UUID(c.Topic)},
@@ -71,8 +72,9 @@ type SavedSchemas struct {
 	broker int32 // the broker that uploaded Copy
 }
 
-// schemas returns the saved schemas topic. It returns nil if the cluster had no such topic, or if
-// the topic was tiered and is therefore restored like any other topic.
+// schemas returns the backup of the schema registry's topic. It returns nil if the cluster had no
+// registry topic. It also returns nil if the topic used tiered storage, because it is then restored
+// from its remote segments like any other topic.
 func (c *Cluster) schemas(current *File) *SavedSchemas {
 	name := cmp.Or(current.SchemasTopic, DefaultSchemasTopic)
 	i := slices.IndexFunc(current.Topics, func(t Topic) bool { return t.Name == name && !t.Tiered })

@@ -56,8 +56,9 @@ func (s *State) Load(chunk []byte) error {
 		state = &partitionState{View: View{partition: p}}
 		s.keep(state)
 	}
-	// Merge the deletions with those from earlier chunks, because older releases saved them
-	// separately for each topic name.
+	// Merge this chunk's record of deleted segments with what earlier chunks said about the
+	// partition. The chunks can differ: if a topic id has had several names, older releases saved
+	// the deletions separately for each name.
 	state.deleted = d.Bool() || state.deleted
 	ends := codec.ReadArray(d, func(d *codec.Decoder) epochEnd {
 		return epochEnd{epoch: d.Int32(), end: d.Int64()}

@@ -27,9 +27,9 @@ type logs struct {
 	names      map[metadata.UUID]string // current topic names, by topic id
 	localStart map[tiered.Partition]int64
 	start      map[tiered.Partition]int64
-	// doubt contains the partitions whose remote segment metadata may be incomplete, each with the
-	// reason. Such a partition may need segments in the store that the metadata does not list, so
-	// these are kept if they are complete.
+	// doubt contains the partitions whose remote log metadata may be incomplete, each with the
+	// reason. For these partitions, a fully uploaded segment is kept in the store even if the
+	// metadata does not list it, because it may still be needed.
 	doubt map[tiered.Partition]string
 }
 
@@ -78,9 +78,11 @@ func (c *Check) readLogs(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// findGaps fetches the log start offsets, and reports the offset ranges that no segment covers. It
-// must run after the remote segment metadata is refreshed. A leader raises the log start before it
-// deletes a segment, so in this order an expired segment never looks like a gap.
+// findGaps fetches the log start offsets, and reports the offset ranges that no segment covers.
+//
+// It must run after the remote segment metadata is refreshed. A leader raises the log start offset
+// before it deletes an expired segment. So if the metadata already lacks the segment, the offset
+// fetched here is beyond it, and no false gap appears.
 func (c *Check) findGaps(ctx context.Context) error {
 	answered := slices.SortedFunc(maps.Keys(c.logs.localStart), comparePartitions)
 	var err error

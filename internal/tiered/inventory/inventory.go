@@ -67,8 +67,8 @@ func (s *Stored) Objects(bucket *layout.Bucket) (present, absent []string) {
 	return present, absent
 }
 
-// Inventory is a listing of a prefix. It may or may not include objects that were written or
-// deleted during the listing.
+// Inventory lists the objects below one key prefix of the remote store. It may or may not include
+// objects that were written or deleted during the listing.
 type Inventory struct {
 	Segments []*Stored // in the order of their keys
 	// Others counts the objects that are neither parts of segments nor below gregor/. FirstOther is

@@ -14,24 +14,26 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// A clone is a cluster that was started from copies of another cluster's directories. The two must
-// never write to the remote store at the same time.
+// A clone is a cluster that was started from copies of another cluster's directories. The clone and
+// the original must never write to the remote store at the same time.
 //
 // One object in the store, the claim, controls access. It lists the processes that may write
 // (writers) and those that ask to (applicants). It also has a token, which identifies a record in
-// the owning cluster's catalog. The rules are:
+// the owning cluster's __remote_log_metadata. The rules are:
 //
 //   - A process may write only after reading a claim that lists it as a writer and has no
 //     applicants. That permission lasts for a fixed time, the lease.
-//   - A writer admits only processes that are registered in its own metadata. An admitted process
-//     accepts only if its catalog contains the token. So all writers belong to one cluster.
+//   - A writer admits an applicant only if the applicant is registered in the writer's cluster. The
+//     applicant accepts only if its own cluster has the token's record. So all writers belong to
+//     one cluster.
 //   - An applicant replaces the writers only if they have not answered for more than a lease. By
-//     then their permissions have expired. If a writer answers at the last moment, the conditional
-//     write lets only one of the two changes succeed. On a store without conditional writes, an
-//     extra wait does that job (see mustOutwaitRival).
+//     then their permissions have expired.
+//   - A writer's late answer can race with a takeover. Both update the claim with a conditional
+//     write, so only one succeeds. On a store without conditional writes, an extra wait settles the
+//     race (see mustOutwaitRival).
 //
-// An applicant that takes over also creates a new token, which the other cluster's catalog lacks.
-// So that cluster's former writers never apply again, even if they were only paused.
+// An applicant that takes over creates a new token. The former writers' cluster lacks the new
+// token's record, so they never apply again, even if they were only paused.
 
 const (
 	// changesPerDecision is the maximum number of times that one call of Guard.Allow updates the
@@ -74,8 +76,8 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 		if err != nil {
 			return claim, began, err
 		}
-		// A write may succeed although its response is lost, so only an unchanged version proves
-		// that the write failed.
+		// The last write may have succeeded despite its error, if only the response was lost. It
+		// has certainly failed only if the object in the remote store still has its old version.
 		if writeErr != nil && claim.Version == replaced {
 			g.dropBallast(ctx)
 			return claim, began, writeErr
@@ -106,11 +108,12 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 }
 
 // checkAdmission verifies that this process got its write access to the remote store from its own
-// cluster.
+// cluster, and not from a clone.
 //
-// A clone, started from copies of the cluster's disks, could also have granted it: the clone's
-// metadata may contain this process's registration. But a clone that takes over the store writes a
-// new token there. This cluster's catalog lacks that token, which reveals the clone.
+// A clone is a cluster started from copies of this cluster's disks. Its metadata may list this
+// process as a broker, so it may grant the request for access. But a clone that owns the store has
+// written its own token there. The check fails because this cluster's __remote_log_metadata lacks
+// that token.
 func (g *Guard) checkAdmission(ctx context.Context, claim Claim, cluster Cluster) error {
 	a := &g.admission
 	if !a.hasApplied || !g.mayWrite(claim, cluster) || claim.Token == a.draft.token {
@@ -125,9 +128,10 @@ func (g *Guard) checkAdmission(ctx context.Context, claim Claim, cluster Cluster
 
 // writeClaim replaces the remote store's ownership object with the wanted content.
 //
-// A new token in that content means, for example, a takeover from brokers that do not answer. In
-// that case a failed write is retried at once, because the wait for those brokers would otherwise
-// start over. The write is conditional, so a retry cannot overwrite a late answer from them.
+// A failed write is retried at once only if it changes the object's token, as a takeover of the
+// store does. Before a takeover, this process has waited in vain for the previous owners to answer,
+// and giving up would restart that wait. The retry is a conditional write, so it cannot overwrite a
+// late answer.
 func (g *Guard) writeClaim(ctx context.Context, old, wanted Claim) (err error) {
 	for range takeoverTries {
 		err = write(ctx, g.Store, g.Prefix, wanted)
@@ -138,9 +142,10 @@ func (g *Guard) writeClaim(ctx context.Context, old, wanted Claim) (err error) {
 	return err
 }
 
-// readClaim reads the object that lists who may write to the remote store. Other processes request
-// write access through that object, so one hanging read must not keep this broker from answering
-// them. The timeout is therefore short, and grows only if the previous read was slow.
+// readClaim reads the object that lists who may write to the remote store. Other processes put
+// their requests for write access into this object, and this broker must answer promptly. A hanging
+// read would delay the answer, so the timeout is short. It grows only if the previous read was
+// slow.
 func (g *Guard) readClaim(ctx context.Context) (Claim, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*(DefaultLease+g.lastReadTook))
 	defer cancel()
@@ -155,12 +160,15 @@ func (g *Guard) readClaim(ctx context.Context) (Claim, error) {
 }
 
 // mustOutwaitRival reports whether this process must wait, and then check its write access again,
-// before it writes to the remote store. The wait lasts one lease, the time for which a process
-// trusts one read of the store's ownership object.
+// before it writes to the remote store.
 //
-// On a store without conditional writes, a delayed write can overwrite that object after a rival
-// process has gained access through it. The rival notices within one lease. No wait is needed if
-// this process had access less than a lease ago, because no rival can finish a takeover that fast.
+// A process gets access by writing itself into the store's ownership object. Without conditional
+// writes, this process may have overwritten a rival that had just gained access. The rival keeps
+// writing until it reads the object again, which it must do within a fixed time, the lease. So the
+// wait lasts one lease.
+//
+// No wait is needed if this process had access less than a lease ago, because no rival can finish a
+// takeover that fast.
 func (g *Guard) mustOutwaitRival() bool {
 	last := g.last.Load()
 	return objstore.LacksConditions(g.Store) &&
@@ -174,21 +182,25 @@ func (g *Guard) mayWrite(claim Claim, cluster Cluster) bool {
 func (g *Guard) noteWrite(old, wanted Claim, err error) {
 	a := &g.admission
 	if !errors.Is(err, objstore.ErrChanged) {
-		// This process takes over the store if the brokers with write access do not answer it in
-		// time. Restart that timeout. After a successful write they need time to see the change.
-		// After a failed write the store may be rejecting their answers too.
+		// This process takes over the remote store if the store's current writers stay silent for
+		// too long. Restart that timer, because this process has just tried to update the ownership
+		// object:
+		//   - If the update succeeded, the writers need time to see it.
+		//   - If it failed, the store may be failing for everybody, so their silence proves
+		//     nothing.
 		a.silence.restart()
 	}
 	if err == nil && slices.Contains(wanted.applicants, g.Self) {
 		a.applications++
 		a.nextApplication = time.Now().Add(backoff.Doubled(firstPause, longestPause, a.applications))
 	}
-	// Pause before requesting write access again. The request is a write to the store's ownership
-	// object. Without conditional writes, it looks as if it had failed when another process answers
-	// or overwrites it at once.
+	// This process has requested write access by writing to the remote store's ownership object,
+	// and the write seems to have lost a race. On a store without conditional writes, it may in
+	// fact have arrived, and been answered or overwritten at once.
 	//
-	// Immediate retries would keep a request pending all the time, and no broker may write while
-	// one is pending. The pause is random, so that requests do not collide again.
+	// So pause before the next request. No broker may write to the store while a request is
+	// pending, and immediate retries would keep one pending all the time. The pause is random, so
+	// that requests do not collide again.
 	if errors.Is(err, objstore.ErrChanged) && objstore.LacksConditions(g.Store) && slices.Contains(wanted.applicants, g.Self) {
 		a.collisions++
 		pause := backoff.Doubled(firstPause, longestPause, a.collisions)
@@ -212,9 +224,10 @@ func (g *Guard) nextClaim(ctx context.Context, cluster Cluster, claim Claim) (Cl
 	case g.mayWrite(claim, cluster):
 		return claim.answered(g.Registered), nil
 	case g.mayWrite(claim, a.owned):
-		// The cluster's identity includes the topic id of __remote_log_metadata. That topic was
-		// deleted and created again, for example by a script that deletes all topics. This process
-		// had write access under the old id, so the store still belongs to its cluster.
+		// The remote store identifies its owner partly by the topic id of __remote_log_metadata.
+		// This id has changed, for example because a script has deleted all topics. But this
+		// process had write access under the old id, so the store still belongs to this cluster.
+		// Record the new id.
 		claim.Cluster = cluster
 		claim.Since = time.Now()
 		return g.withNewToken(ctx, &a.draft, claim)
@@ -246,9 +259,10 @@ func (g *Guard) checkToken(ctx context.Context, claim Claim) error {
 	return nil
 }
 
-// join returns the content that this process should write to the store's ownership object to get
-// write access. Normally it adds a request, which one of the brokers that have access must grant.
-// If those brokers have stopped or do not answer, this process replaces them instead.
+// join returns the content that this process should write to the remote store's ownership object,
+// which lists the brokers with write access. Normally the new content adds a request for access,
+// which a listed broker must grant. If the listed brokers have stopped or do not answer, the new
+// content lists this process in their place.
 func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 	if err := g.checkToken(ctx, claim); err != nil {
 		return Claim{}, err
@@ -256,9 +270,10 @@ func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 	a := &g.admission
 	subject := claim.Version
 	if claim.HasWriters() {
-		// The wait for an answer restarts whenever subject changes. Use a constant instead of the
-		// ownership object's version, so that other processes that request access do not restart
-		// it.
+		// This process takes over the remote store if its request for write access stays unanswered
+		// for too long. The timer restarts whenever the subject variable changes. So use a constant
+		// here: the version of the ownership object changes each time that another process adds a
+		// request.
 		subject = "the application"
 		if !slices.Contains(claim.applicants, g.Self) {
 			a.silence.restart()

@@ -23,10 +23,12 @@ type Tokens interface {
 	Changes() int64
 }
 
-// draft is a new ownership token that is committed to __remote_log_metadata, but may not be in the
-// store's ownership object yet. If writing that object fails, the retry reuses the token, so that
-// the topic does not grow with each attempt. The draft is discarded when the object changes,
-// because a token must be newer than the version that it replaces.
+// draft is a new token that is waiting to be written to the remote store's ownership object. A
+// token names a record in __remote_log_metadata, and the draft's record is already committed.
+//
+// If the write to the store fails, the retry reuses the draft, so that the topic does not grow with
+// each attempt. But if the ownership object has changed in between, a new draft is needed: a token
+// must be newer than the object that it replaces.
 type draft struct {
 	token   catalog.Token
 	version string
@@ -34,12 +36,12 @@ type draft struct {
 	changes int64
 }
 
-// withNewToken returns the next version of the store's ownership object. That version has a new
-// token, and answers all processes that have asked for write access.
+// withNewToken returns new content for the remote store's ownership object. The content has a new
+// token, and grants or refuses each pending request for write access.
 //
-// The token is committed to __remote_log_metadata before the caller writes the object. In the
-// opposite order, a crash could leave the object with a token that this cluster lacks. The cluster
-// would then be mistaken for a clone.
+// A token names a record in __remote_log_metadata, and only a cluster that has the record counts as
+// the store's owner. So the record is committed here, before the caller writes the object. In the
+// opposite order, a crash in between would lock this cluster out of its own store.
 func (g *Guard) withNewToken(ctx context.Context, d *draft, claim Claim) (Claim, error) {
 	if d.token.IsZero() || d.version != claim.Version || !g.catalogHas(ctx, d.token) {
 		changes := g.Tokens.Changes()
@@ -54,8 +56,8 @@ func (g *Guard) withNewToken(ctx context.Context, d *draft, claim Claim) (Claim,
 	return claim.answered(g.Registered), nil
 }
 
-// catalogHas reports whether __remote_log_metadata still contains the ownership token, so that a
-// broker that starts now would find it.
+// catalogHas reports whether __remote_log_metadata still contains the record that the token names.
+// A starting broker must find this record to get write access to the remote store.
 func (g *Guard) catalogHas(ctx context.Context, token catalog.Token) bool {
 	ctx, cancel := context.WithTimeout(ctx, DefaultLease)
 	defer cancel()
@@ -63,24 +65,26 @@ func (g *Guard) catalogHas(ctx context.Context, token catalog.Token) bool {
 	return has && err == nil
 }
 
-// moveTokens keeps replacing the token in the store's ownership object, while this process may
-// write to the store. The token names a record in __remote_log_metadata. A clone of this cluster
-// lacks newer records, so a new token keeps it from taking over the store. The token is replaced in
-// three cases:
-//   - A clone has asked for write access, and was rejected. It could otherwise take over when this
-//     cluster restarts.
-//   - The remote segments have changed. A clone that lacks these changes must not take over.
-//   - The token's record is lost. A process with write access is no clone, so it may repair that.
+// moveTokens keeps a clone of this cluster from taking over the remote store. The store's ownership
+// object contains a token, which names a record in __remote_log_metadata. Only a cluster that has
+// this record can take over, and a clone lacks all records written after the cloning.
 //
-// An idle cluster keeps its token. Another goroutine answers requests for write access, so this
-// cluster stays the owner even if this loop hangs.
+// While this process may write to the store, moveTokens writes a new token in three cases:
+//   - A clone has asked for write access, and was rejected. With the old token, the clone could
+//     take over while this cluster restarts.
+//   - The remote segments have changed. A clone that lacks these changes must not take over.
+//   - This cluster has lost the record that the token names.
+//
+// This cluster stays the owner even if moveTokens hangs, because another goroutine answers the
+// requests for write access.
 func (g *Guard) moveTokens(ctx context.Context) {
 	ticker := time.NewTicker(max(g.Lease, shortestPause))
 	defer ticker.Stop()
 	var d draft
 	var seen catalog.Token
-	// covered is the value of Tokens.Changes when the current token was created. A higher value
-	// means that the segments have changed since.
+	// Tokens.Changes counts the changes to remote segments. The covered variable holds the count at
+	// the time when the store's current ownership token was created. Once the count has grown, a
+	// new token is due.
 	var covered int64
 	wanted := false
 	for {
@@ -98,8 +102,9 @@ func (g *Guard) moveTokens(ctx context.Context) {
 		if claim.Token == d.token {
 			covered = max(covered, d.changes) // our write succeeded, even if its response was lost
 		} else if claim.Token != seen && !seen.IsZero() {
-			// Another broker has just replaced the ownership token. Leave the segment changes so
-			// far to that broker: only later changes make this one write a new token.
+			// Another broker has just written a new ownership token to the remote store. Assume
+			// that its token accounts for all changes to remote segments so far. This broker then
+			// needs to write a token only after further changes.
 			covered = g.Tokens.Changes()
 		}
 		seen = claim.Token
@@ -135,9 +140,11 @@ func (g *Guard) move(ctx context.Context, d *draft, change func(Claim) (Claim, b
 	return write(ctx, g.Store, g.Prefix, claim)
 }
 
-// Leave records in the store's ownership object that this process has stopped. After a restart, the
-// broker can then write without waiting for this process to time out. Leave also replaces the
-// ownership token, so that an earlier clone of the cluster cannot take over instead.
+// Leave marks this process as stopped in the remote store's ownership object. After a restart, the
+// broker can then write without waiting for this process to time out.
+//
+// A clone of the cluster, made earlier from copies of its disks, must not take over the store while
+// the broker is down. So Leave writes a new ownership token, which the clone does not know.
 //
 // Call Leave after Run has returned and after the last call of Allow. If Leave fails, the restarted
 // broker merely has to wait.

@@ -97,9 +97,9 @@ func (c *pageCache) spend(p *page) {
 	p.moveTo(&c.spent)
 }
 
-// park protects a cached page from eviction for longer than usual, for a consumer that is slow or
-// waiting. It does nothing if such pages would fill more than half of the cache, so that other
-// pages can still be loaded.
+// park protects a cached page from eviction for longer than usual, because its consumer is slow or
+// waiting. Parked pages may fill at most half of the cache, so that other pages can still be
+// loaded. Beyond that limit, park does nothing.
 func (c *pageCache) park(p *page, now time.Time) {
 	if c.parked.bytes+p.cost <= c.limit/2 {
 		p.leased = now
@@ -148,9 +148,10 @@ func (c *pageCache) makeRoom(bytes, held int64, now time.Time, lease time.Durati
 	fits := func() bool { return c.used+bytes <= c.limit || c.used == held }
 	c.evict(&c.spent, func(*page) bool { return !fits() })
 	c.evict(&c.unread, func(p *page) bool { return !fits() && !p.leased.After(now.Add(-lease)) })
-	// As a last resort, evict the pages that are kept for slow or waiting reads. Do so if their
-	// protection has expired, or if the requested bytes could never fit otherwise. The second case
-	// avoids a deadlock: those reads may be waiting for downloads that are queued behind this one.
+	// As a last resort, evict parked pages, which are reserved for slow or waiting consumers.
+	// Normally a page must first outlive its reservation. But do not wait if the new download can
+	// never fit beside the parked pages. Waiting could deadlock, because their consumers may need
+	// downloads that are queued behind this one.
 	c.evict(&c.parked, func(p *page) bool {
 		return !fits() && (c.parked.bytes+bytes+held > c.limit || now.Sub(p.leased) >= aheadLease)
 	})

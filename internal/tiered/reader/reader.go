@@ -35,8 +35,8 @@ const (
 // They never mean that an offset is out of range.
 var (
 	ErrClosed = errors.New("the reader of remote records is closed")
-	// ErrNoSegment means that the catalog has no finished segment with records that the log expects
-	// in the store.
+	// ErrNoSegment means that the requested records should be in the remote store, but the remote
+	// log metadata lists no fully uploaded segment that contains them.
 	ErrNoSegment = errors.New("no remote segment has the records")
 )
 

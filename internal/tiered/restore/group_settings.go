@@ -8,8 +8,9 @@ import (
 )
 
 // planGroupSettings adds to the plan the group configs that are in the backup but not in the
-// cluster. It includes groups without committed offsets, because they need their configs before
-// their first read. Those groups are left out if the user restores only selected topics.
+// cluster. A full restore includes the groups without committed offsets, because a group needs its
+// configs before its first read. A restore of selected topics includes only groups with committed
+// offsets.
 func (r *restorer) planGroupSettings(ctx context.Context, plan *Plan, due []*candidate) error {
 	saved := map[string]map[string]string{}
 	for _, c := range due {

@@ -38,9 +38,10 @@ func (a *attempt) settleEnd(ctx context.Context) error {
 	return err
 }
 
-// continueAfterNewest lets the leader continue after the newest readable record. A missing or
-// damaged object may still be recovered, so it is skipped only after the timeout that the operator
-// has set. givenUp describes the newest skipped object.
+// continueAfterNewest makes the leader's log continue after the newest readable record in the
+// remote store. If the object of a newer segment is missing or damaged, it returns an error,
+// because somebody may still recover that object. Once the configured timeout has passed, it skips
+// unreadable objects instead, and describes the newest of them in givenUp.
 func (a *attempt) continueAfterNewest(ctx context.Context, c copies) (givenUp, err error) {
 	if s := c.unreadableEnd(); s != nil {
 		if !a.isOverdue() {
@@ -78,17 +79,19 @@ func (a *attempt) winnersAmong(ctx context.Context, segments []tiered.Segment) (
 	if err != nil && !layout.IsLost(err) {
 		return nil, fmt.Errorf("the log and the last segment in the store have different records: %w", err)
 	}
-	// later lists the leader epochs that followed the remote segment in the uploader's log. The
-	// segment may replace the local log only if all of them are below this leader's epoch. Higher
-	// epochs occur if the cluster metadata was restored from an older backup.
+	// The remote segment contradicts the local log. The variable later has the leader epochs that
+	// followed the segment in the uploading broker's log. Replace the local log only if all these
+	// epochs precede the current leader epoch. If they do not, the cluster metadata was restored
+	// from an older backup.
 	if isOverruled(a.local, later) && slices.Max(later) < a.Epoch {
 		return []tiered.Segment{last}, nil
 	}
 	return nil, nil
 }
 
-// storeShowsNoMore reports whether the store alone proves that the log lacks no remote records. It
-// is used while the catalog is unavailable.
+// storeShowsNoMore is used while __remote_log_metadata is unavailable. It examines the remote store
+// directly, and returns true if the store has no records that are newer than the local log or
+// conflict with it.
 func (a *attempt) storeShowsNoMore(ctx context.Context) bool {
 	isUnused := a.hasNeverCopied()
 	if a.Restore || a.isLost() && !isUnused {
@@ -117,18 +120,19 @@ func (a *attempt) hasNeverCopied() bool {
 // isLost reports whether the log is the empty replacement of a lost log.
 func (a *attempt) isLost() bool { return a.local.End == 0 && a.Log.StartInDoubt() }
 
-// findCopies returns the remote segments of the partition. It lists the store if the catalog may be
-// incomplete.
+// findCopies returns the remote segments of the partition. If the remote log metadata in view may
+// be incomplete, it lists the objects in the remote store to find the rest.
 func (a *attempt) findCopies(ctx context.Context, view catalog.View) (copies, error) {
 	lists, err := a.needsListing(ctx, view)
 	if !lists {
 		return copies{view: view}, err
 	}
 	c, err := a.listCopies(ctx, view)
-	// Suppose that the topic was restored from the store, and this cluster's own backup does not
-	// mention the partition. Then this cluster has uploaded no segments of it, so ignore segments
-	// that only the listing has found. Either the restore left them out, or they belong to another
-	// cluster whose prefix this cluster only reads.
+	// For a topic that was restored from the remote store, the listing can find segments that are
+	// not part of the topic. The restore may have left them out, or they may belong to another
+	// cluster whose store this cluster only reads. If this cluster's backup does not mention the
+	// partition, this cluster has uploaded nothing for it. So use only the segments in the remote
+	// log metadata.
 	topic := a.o.Image().TopicByID(a.name.TopicID)
 	if topic != nil && topic.Restored && c.saved.At.IsZero() && (!a.isLost() || view.Len() > 0) {
 		return copies{view: view, listed: true}, err
@@ -137,19 +141,20 @@ func (a *attempt) findCopies(ctx context.Context, view catalog.View) (copies, er
 }
 
 // needsListing reports whether the leader must list the objects in the remote store, instead of
-// relying on the catalog. It returns an error only if the log has certainly lost records. The
-// leader then keeps waiting for the store.
+// relying on __remote_log_metadata. An unreachable store is an error only if the local log has
+// certainly lost records. The leader then keeps waiting for the store.
 //
-// After a plain power failure the catalog is complete, because each of its records is synced. A
-// partition's only replica must not list the store in that case. The whole cluster may instead have
-// been restored from an older backup, and the store then has different records under the same
-// leader epochs.
+// For a partition with one replica, an apparent power failure is not a reason to list the store:
+//   - After a real power failure, __remote_log_metadata is complete, because each of its records is
+//     synced.
+//   - A cluster whose disks were restored from an older backup looks the same. There a listing
+//     would do harm, because the store has different records under the same leader epochs.
 func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, error) {
 	newest, hasCopies := Newest(view)
 	catalogMayLack := CatalogLoss(a.o.Image(), a.name) > 0
-	// A catalog without segments of the partition may be incomplete, because __remote_log_metadata
-	// may have been deleted and recreated. But the catalog can be trusted if it records the
-	// deletion of those segments.
+	// If __remote_log_metadata lists no segments for the partition, that topic may have been
+	// deleted and recreated. So trust an empty list only if the topic records that the partition's
+	// segments were deleted.
 	isKnown := hasCopies || hasPassedDeletions(view, a.local)
 	switch {
 	case a.Restore:
@@ -198,8 +203,8 @@ func (a *attempt) continueAfter(ctx context.Context, c copies, last tiered.Segme
 		return err
 	}
 	state.Start = firstCopied(view, history)
-	// Keep unreadable segments inside the log. A higher start would discard their records, although
-	// the objects may be recovered.
+	// If an earlier remote segment is unreadable, lower the log start offset to include it. Its
+	// records would otherwise be discarded, although somebody may still recover the segment.
 	if s := c.unreadableBelow(state.Start); s != nil {
 		state.Start = max(s.First, history.Start)
 	}
@@ -225,9 +230,11 @@ func (a *attempt) replaceLog(state log.RemoteState, keepFrom int64) error {
 	return err
 }
 
-// askForLaterEpoch asks the controller to raise the leader epoch above an epoch found in the store.
-// It always returns an error, so the leader keeps waiting. A deposed leader also sees higher epochs
-// in the store, so the metadata is refreshed first.
+// askForLaterEpoch asks the controller to raise the partition's leader epoch above an epoch found
+// in the remote store. It always returns an error, so that the leader does not serve clients yet.
+//
+// The store's epoch may be higher simply because another broker has become the leader. To rule that
+// out, this broker first brings its metadata up to date.
 func (a *attempt) askForLaterEpoch(ctx context.Context, remote int32) error {
 	ctx, cancel := context.WithTimeout(ctx, lastAttempt)
 	defer cancel()
@@ -259,12 +266,12 @@ func (a *attempt) keepLog(ctx context.Context, c copies) error {
 	return a.Replica.Resume(how, a.Epoch)
 }
 
-// startAfterDeletions returns the log start offset that the partition had reached, if all its
-// remote segments were deleted.
+// startAfterDeletions is for a partition whose remote segments have all been deleted. It returns
+// the log start offset that the partition had reached.
 //
-// A deletion in the catalog is never enough to make a replica drop local records, because it does
-// not prove that they have expired. Remote segments are also deleted when tiering is disabled, and
-// when a damaged segment is uploaded again.
+// A replica must never drop local records only because their remote segment was deleted. The
+// records need not have expired: disabling tiering deletes remote segments, and so does replacing a
+// damaged upload.
 func (a *attempt) startAfterDeletions(ctx context.Context, c copies) (int64, error) {
 	if a.Restore {
 		return a.RestoreStart, nil

@@ -9,8 +9,8 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// CatalogLoss returns the last leader epoch in which the catalog partition responsible for p may
-// have lost records, or 0.
+// CatalogLoss examines the partition of __remote_log_metadata that lists the remote segments of p.
+// It returns the last leader epoch in which that metadata partition may have lost records, or 0.
 func CatalogLoss(image *metadata.Image, p tiered.Partition) int32 {
 	topic := image.Topic(ident.RemoteLogTopic)
 	if topic == nil || len(topic.Partitions) == 0 {

@@ -26,9 +26,11 @@ func (a *attempt) keepStart() error {
 	return a.Replica.SettleStart(a.Log, a.local.Start, a.local.Start, nil)
 }
 
-// lowerStart lowers the log start offset, so that the log includes the remote segments directly
-// before it. If the start lies inside the first remote segment, it stays unchanged: it was probably
-// raised on purpose, and the earlier segments were deleted.
+// lowerStart lowers the log start offset, so that the log includes the remote segments that
+// directly precede it.
+//
+// An offset that lies inside the oldest remote segment stays unchanged. Somebody has probably
+// raised that offset on purpose, to delete the earlier records.
 func (a *attempt) lowerStart(ctx context.Context, view catalog.View) error {
 	segments := finished(view)
 	before, found := segmentBefore(segments, a.local)
@@ -44,8 +46,8 @@ func (a *attempt) lowerStart(ctx context.Context, view catalog.View) error {
 	if err != nil {
 		return err
 	}
-	// Use the log start from the backup only if it is below the local log's start. Otherwise the
-	// backup may merely have saved the same wrong offset.
+	// The local log's start offset is suspected to be too high, and the backup in the remote store
+	// may have copied it. So trust the backup's start offset only if it is lower.
 	if saved < a.local.Start {
 		history.Start = max(history.Start, saved)
 	}
@@ -58,11 +60,11 @@ func (a *attempt) lowerStart(ctx context.Context, view catalog.View) error {
 	return err
 }
 
-// raiseStart handles a log that has ignored a higher log start offset in Kafka's checkpoint files,
-// because that offset might be wrong. It accepts the offset under two conditions, which ensure that
-// no remote record is deleted as a result:
-//   - The catalog of remote segments records a deletion.
-//   - Neither the catalog nor the store has a segment below the offset.
+// raiseStart reconsiders a log start offset that was ignored when the log was opened. The offset
+// came from Kafka's checkpoint files, was higher than the log's own, and might have been wrong.
+// Accepting it must not delete any remote record, so raiseStart requires both of the following:
+//   - The remote log metadata records that segments were deleted.
+//   - Neither that metadata nor the remote store has a segment below the offset.
 func (a *attempt) raiseStart(ctx context.Context, view catalog.View) error {
 	start := a.Log.OverruledStart()
 	hasSegments := slices.ContainsFunc(finished(view), func(s tiered.Segment) bool { return s.First < start })

@@ -72,8 +72,8 @@ func (a *attempt) isStored(ctx context.Context, s tiered.Segment) bool {
 	return inventory.Retry(ctx, func() error { return a.o.Bucket.Probe(ctx, s) }) == nil
 }
 
-// laterEpochs downloads the leader epochs that came after segment s in the log of the broker that
-// uploaded it.
+// laterEpochs returns the leader epochs that followed the remote segment s in the uploading
+// broker's log. They are stored with the segment, and must be downloaded.
 func (a *attempt) laterEpochs(ctx context.Context, s tiered.Segment) (epochs []int32, err error) {
 	err = inventory.Retry(ctx, func() error {
 		opened, _, err := a.o.Bucket.Open(ctx, s)
@@ -135,9 +135,10 @@ func (a *attempt) listCopies(ctx context.Context, view catalog.View) (copies, er
 	c.unreadable = a.unreadableOf(c, stored)
 	kept := finished(view)
 	c.found = slices.DeleteFunc(segments, func(s tiered.Segment) bool {
-		// A delayed upload can recreate a segment that was deleted, so ignore such a segment. Check
-		// this only below the first segment that is recorded as uploaded. Further up, a segment is
-		// deleted only when another upload of the same records has replaced it.
+		// A delayed upload can put a deleted segment back into the store. So ignore a segment whose
+		// offsets the remote log metadata records as deleted. Apply this rule only below the oldest
+		// segment that the metadata lists as uploaded. At higher offsets, a deletion only means
+		// that another upload of the same records has replaced the segment.
 		isFirst := len(kept) == 0 || s.First < kept[0].First
 		wasDeleted := isFirst && view.DeletedEnd(catalog.Lineage{Epochs: s.Epochs, Start: s.First, End: s.Last + 1}) > s.Last
 		return wasDeleted || slices.ContainsFunc(saved.Losses, func(l *backup.Loss) bool { return l.Disowns(s) })
@@ -145,11 +146,12 @@ func (a *attempt) listCopies(ctx context.Context, view catalog.View) (copies, er
 	return c, err
 }
 
-// unreadableOf returns the stored segments that are missing from the remote log metadata and have
-// no readable manifest. It logs the first.
+// unreadableOf returns the segments in the remote store that are missing from the remote log
+// metadata and have no readable manifest. It logs a warning that names the first of them.
 //
-// A segment that lacks one of its objects is usually a failed upload or an unfinished deletion. It
-// is returned only if the backup shows that its records were uploaded.
+// A segment that lacks one of its objects is usually a failed upload or an unfinished deletion, and
+// is left out. It is included only if the cluster's backup in the store shows that its offsets had
+// been uploaded.
 func (a *attempt) unreadableOf(c copies, stored []*inventory.Stored) (unreadable []*inventory.Stored) {
 	for _, s := range stored {
 		_, isRead := a.manifests.Load(s.Key)
@@ -210,11 +212,12 @@ func (a *attempt) record(ctx context.Context, segments ...tiered.Segment) error 
 	})
 }
 
-// recordMissing adds segments that were found in the remote store to the remote log metadata, if
-// they fill gaps in the log that the history argument describes. It returns the updated metadata.
+// recordMissing repairs gaps in the remote log metadata by adding segments that were found in the
+// remote store. It returns the updated metadata.
 //
-// It skips segments of a diverged version of the log, because retention would delete them once they
-// are recorded.
+// The history argument gives the log's offset range and leader epochs. A segment with other epochs
+// comes from a diverged replica. It is not added, because retention would then delete it from the
+// store.
 func (a *attempt) recordMissing(
 	ctx context.Context, view catalog.View, history catalog.Lineage, found []tiered.Segment,
 ) (catalog.View, error) {
@@ -232,7 +235,8 @@ func (a *attempt) recordMissing(
 }
 
 // stateAt downloads the leader epochs and the producer state for an offset in the remote segment s.
-// They may come from another remote segment that contains the same record.
+// Remote segments can overlap, so the download may use another segment that contains the same
+// record.
 func (a *attempt) stateAt(ctx context.Context, s tiered.Segment, offset int64) (log.RemoteState, error) {
 	if err := a.takeSlot(ctx); err != nil {
 		return log.RemoteState{}, err
@@ -242,9 +246,11 @@ func (a *attempt) stateAt(ctx context.Context, s tiered.Segment, offset int64) (
 	return a.o.StateAt(ctx, a.Log, offset, epochAt(s, offset))
 }
 
-// savedStart returns the partition's log start offset from the running restore, or else from the
-// backup. An unclean election can leave diverging versions of a log, and the history argument
-// selects one of them.
+// savedStart returns the partition's log start offset according to the backup in the remote store.
+// While the topic is being restored, it returns the offset that the restore has chosen.
+//
+// After an unclean election, the backup can describe diverging logs of one partition. The leader
+// epochs in the history argument select the right one.
 func (a *attempt) savedStart(ctx context.Context, history catalog.Lineage) (int64, error) {
 	if a.Restore {
 		return a.RestoreStart, nil

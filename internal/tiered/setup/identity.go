@@ -27,18 +27,19 @@ type Identity struct {
 	// are unknown.
 	Keys map[string]string `json:"keys"`
 
-	// The remaining fields describe what the broker last read in the store's ownership object (see
-	// [owner.Observation]). They are omitted from the broker's registration.
+	// The remaining fields describe what this broker last read in the remote store's ownership
+	// object, which lists the brokers that may write (see [owner.Observation]). These fields are
+	// omitted from the broker's registration.
 	//
-	// Witness is the incarnation id of a running broker that this object lists. Two brokers that
-	// find the same id use the same store, even if they reach it at different addresses.
+	// Witness is the incarnation id of a running broker in that list. If two brokers report the
+	// same Witness, they use the same store, even if they reach it at different addresses.
 	Witness   string `json:"witness,omitempty"`
 	ClaimedMs int64  `json:"claimedMs,omitempty"`
 	MissedMs  int64  `json:"missedMs,omitempty"`
 }
 
-// claimingMs is the longest expected delay between the timestamp in a new ownership object and that
-// object's appearance in the store.
+// claimingMs is the longest time that a cluster is expected to need for writing a new ownership
+// object to the remote store. It is measured from the timestamp inside the object.
 const claimingMs = 10_000
 
 // Lacks compares the remote stores of two brokers, id and other. It explains why the first broker

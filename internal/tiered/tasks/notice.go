@@ -9,29 +9,37 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// Disabling tiering also deletes the copies of segments that are still local. The deletion record
-// can reach the catalog after its write has timed out and tiering was enabled again. A replica may
-// by then have deleted its local segment, so the late record would destroy the last copy. Kafka's
-// record format cannot fence such a record. So the leader first commits a notice, which announces
-// the deletion and is harmless if it is late itself.
+// When tiering is disabled, the leader deletes the remote segments, including those that still
+// exist locally. It records each deletion in __remote_log_metadata. A delayed record could lose
+// data:
 //
-// A notice is a catalog segment without objects. It duplicates the first copy of a local segment
-// under a special id, so Apache Kafka and older releases treat it as a failed copy. It has two
-// effects:
-//   - While a notice is open (CopyStarted), replicas keep their local segments. The last record of
-//     the deletion closes the notice.
-//   - A closed notice (DeleteStarted) is kept until all copies are gone, or until the log start has
-//     been copied again. A new Apache Kafka leader uses the catalog's first segment as its log
-//     start, and would otherwise skip local records.
+//  1. The write of the deletion record times out.
+//  2. Tiering is enabled again, and a replica deletes its local segment, relying on the remote one.
+//  3. The record arrives after all, and the remote segment is deleted.
+//
+// Kafka's record format cannot fence the delayed record. So the leader first commits a notice,
+// which only announces the deletion. A delayed notice is harmless.
+//
+// A notice looks like the metadata of the first remote segment that still exists locally, but has a
+// special id and no objects in the store. Apache Kafka and older gregor releases treat it as a
+// failed upload. It has two states:
+//   - While it is open (CopyStarted), replicas keep their local segments. The last record of the
+//     deletion closes it.
+//   - Once it is closed (DeleteStarted), it stays until all remote segments are gone, or until the
+//     start of the log has been uploaded again. A new Apache Kafka leader takes its log start
+//     offset from the first segment in the metadata, and without the notice would skip local
+//     records.
 
-// noticeSuffix marks a catalog entry as a deletion notice and not a real segment. It ends the
-// entry's segment id, whose other bytes are random.
+// noticeSuffix ends the segment id of a deletion notice. A notice is an entry in the remote log
+// metadata that looks like a segment, but only announces that the partition's remote segments will
+// be deleted. The other bytes of the id are random.
 const noticeSuffix = "tier-off"
 
 func isNotice(s tiered.Segment) bool { return bytes.HasSuffix(s.ID[:], []byte(noticeSuffix)) }
 
-// needsNotice reports whether disabling tiering would delete remote copies of local records, and
-// that deletion has yet to be announced in the catalog.
+// needsNotice is called when tiering has been disabled. It reports whether the leader must still
+// announce in the remote log metadata that the remote segments will be deleted. The announcement is
+// required only if some of their records are also in the local log.
 func needsNotice(f facts) bool {
 	hasNone := len(noticesOf(f.view)) == 0 // Apache Kafka and older releases begin deletions without a notice
 	for s := range f.view.Reaching(f.lineage.Start) {
@@ -42,9 +50,10 @@ func needsNotice(f facts) bool {
 	return false
 }
 
-// describeNotice builds the catalog entry that announces the deletion of a partition's remote
-// segments. The entry duplicates the first remote segment whose records are also local, preferably
-// a segment whose leader epochs match the log.
+// describeNotice builds the entry in the remote log metadata that announces the deletion of a
+// partition's remote segments. The entry looks like a segment, but has a special id. Its other
+// fields are copied from an existing remote segment that overlaps the local log, preferably the
+// first one whose leader epochs match the log.
 func describeNotice(f facts, random metadata.UUID) tiered.Segment {
 	var notice tiered.Segment
 	for s := range f.view.Reaching(f.lineage.Start) {
@@ -71,15 +80,16 @@ func noticesOf(view catalog.View) []tiered.Segment {
 	return notices
 }
 
-// openNotices returns the catalog entries that announce an unfinished deletion of the partition's
-// remote segments. While such an entry exists, the records that carry out the deletion may still
-// reach the catalog.
+// openNotices returns the entries in __remote_log_metadata that announce an unfinished deletion of
+// the partition's remote segments. As long as the result is not empty, delayed records that delete
+// the segments may still arrive in that topic.
 func openNotices(view catalog.View) []tiered.Segment {
 	return slices.DeleteFunc(noticesOf(view), func(s tiered.Segment) bool { return s.State != tiered.CopyStarted })
 }
 
-// isSpent reports whether a notice can be removed, now that tiering is enabled again. A notice is
-// the catalog entry that announced the deletion of the remote segments when tiering was disabled.
+// isSpent reports whether a deletion notice is no longer needed, now that tiering is enabled again.
+// A notice is an entry in the remote log metadata. The leader wrote it when tiering was disabled,
+// to announce that the remote segments would be deleted.
 func isSpent(f facts, notice tiered.Segment) bool {
 	if notice.State == tiered.CopyStarted {
 		return false
@@ -88,9 +98,9 @@ func isSpent(f facts, notice tiered.Segment) bool {
 	return isCopied || !hasRecordsOfLog(f, notice)
 }
 
-// withLastNotices extends a batch of remote segments to delete. If the batch contains all of the
-// partition's remaining segments, it appends the notices: the catalog entries that announced this
-// deletion. They must be deleted last.
+// withLastNotices appends the partition's deletion notices to a batch of remote segments to delete,
+// if no other segments remain. A notice is an entry in the remote log metadata that has announced
+// the deletion. It must be deleted after the last segment.
 func withLastNotices(batch []tiered.Segment, view catalog.View) []tiered.Segment {
 	notices := noticesOf(view)
 	if len(batch)+len(notices) < view.Len() {

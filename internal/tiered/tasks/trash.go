@@ -20,9 +20,10 @@ func (t *Tasks) TopicPurged(id metadata.UUID, deletedMs int64) {
 	wake.Up(s.wake)
 }
 
-// notePurged schedules the deletion of the remote objects of topics that were purged from the
-// trash. It skips a topic that entered the trash before this cluster became the owner of its key
-// prefix in the store. At that time the objects belonged to another cluster, so they must be kept.
+// notePurged schedules the deletion of remote segments for the topics that were purged from the
+// trash. It skips a topic that was deleted before this cluster became the owner of the remote
+// store. The topic's segments belonged to another cluster at the time of the deletion, so they must
+// be kept.
 func (t *Tasks) notePurged(ctx context.Context) {
 	s := &t.sweeper
 	s.mu.Lock()

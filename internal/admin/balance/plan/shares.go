@@ -115,8 +115,8 @@ func (m *model) takeCensus() *census {
 		fixed:        make([]amount, len(m.disks)),
 		largestOther: make([]float64, len(m.disks)),
 	}
-	// Keep the layouts in order of appearance. Map order is random, and would make the
-	// floating-point sums differ between runs.
+	// layouts keeps the keys of the partitions map in insertion order. Iterating over the map in
+	// random order would make the floating-point sums differ between runs.
 	var layouts []layout
 	partitions := map[layout]*amount{}
 	for p := range m.partitions {
@@ -202,9 +202,10 @@ func (m *model) rackBounds(l layout) []bounds {
 	return result
 }
 
-// boundsOf returns the range of replica counts and bytes that a broker or disk can hold. The
-// minimum size includes its largest replica. An oversized partition has to be stored somewhere, so
-// its broker or disk gets a larger share, and the others divide the rest.
+// boundsOf returns the lower and upper bounds for the target replica count and the target size of a
+// broker or disk. The lower bound for the size always leaves room for the largest replica that is
+// stored there. A huge replica cannot be split, so its broker or disk must be allowed more than an
+// equal share of the bytes.
 func (c *census) boundsOf(b *bin) (count, bytes bounds) {
 	var fixed amount
 	largest := 0.0

@@ -38,8 +38,9 @@ var errBehind = errors.New("the broker is behind the controller")
 type marker struct {
 	client Client
 	claim  claim
-	// stamp is a counter that is added to each write, as one more cluster-wide setting. A broker
-	// whose settings contain the current stamp has applied the latest write.
+	// stamp numbers the balancer's writes to the cluster-wide settings. Each write stores its
+	// number in an extra setting. A broker that reports the current number has therefore applied
+	// the latest write.
 	stamp stamp
 	// stale names the counter settings that earlier writes have left. The next write deletes them.
 	stale []string
@@ -73,8 +74,9 @@ func (k *marker) write(ctx context.Context, edits ...request.ConfigEdit) error {
 	}
 	edits = append(slices.Clone(edits), deleteMarks(k.stale)...)
 	k.stamp.count++
-	// Note the name of the counter setting before sending it, so that a later write deletes it.
-	// Even a request that fails may have created the setting.
+	// Each write creates a numbered setting (a stamp), which the next write deletes. Add the new
+	// stamp to the deletion list before sending the request, because even a failed request may have
+	// created it.
 	k.stale = append(k.stale, k.stamp.name())
 	err := k.client.editBroker(ctx, allBrokers, append(edits, setMark(k.stamp.name())))
 	if err != nil {
@@ -104,9 +106,9 @@ func (k *marker) await(ctx context.Context, broker int32, timeout time.Duration,
 	})
 }
 
-// acquire obtains the exclusive right to move replicas in the cluster. seen is the stored state of
-// all runs, read before the call. acquire reports whether it displaced a run that may still be
-// alive.
+// acquire takes the lock that lets this run of the balancer move replicas. The seen argument is the
+// state that all runs have stored in the cluster-wide settings, as the caller last read it. The
+// result is true if the lock was taken away from a run that may still be alive.
 func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err error) {
 	var edits []request.ConfigEdit
 	for _, other := range seen.claims {
@@ -135,9 +137,10 @@ func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err 
 			return false, ErrBusy
 		}
 		if place == 0 || k.claim.role == cancelling || time.Now().After(deadline) {
-			// Each run keeps a write counter (a stamp) in the cluster-wide settings. Delete the
-			// stamps of dead runs. Take them from the settings just read, and not from the older
-			// seen argument, because the last write of a killed run can arrive late.
+			// Each run of the balancer keeps a write counter (a stamp) in the cluster-wide
+			// settings. Delete the stamps of dead runs. Look for them in the settings that were
+			// just read, because the last write of a killed run may have arrived since the caller
+			// read the settings.
 			isAlive := func(s stamp) bool {
 				return slices.ContainsFunc(now.claims[place:], func(c claim) bool { return c.id == s.id })
 			}
@@ -166,17 +169,19 @@ func (k *marker) removeOldClaims(ctx context.Context, stamps []stamp, claims []c
 	return request.Retry(ctx, retryTimeout, func() error { return k.write(ctx, edits...) })
 }
 
-// hold checks that this run still has the exclusive right to move replicas, deletes the competing
-// claims of later runs, and returns the stored state of all runs. It returns ErrBusy if another run
-// has taken over, and ErrCancelled if the run was cancelled.
+// hold checks that this run of the balancer still holds the lock for moving replicas. It deletes
+// the lock requests of runs that started later, and returns the state that all runs have stored in
+// the cluster-wide settings. It returns ErrBusy if another run has the lock, and ErrCancelled if
+// this run was cancelled.
 func (k *marker) hold(ctx context.Context) (*marks, error) {
 	m, err := k.read(ctx)
 	if err != nil || k.off {
 		return m, err
 	}
 	if !slices.Contains(m.claims, k.claim) {
-		// This run seems to have lost the lock, but the broker's metadata may just be stale. An
-		// empty write waits until the broker has caught up. Then read again.
+		// This run of the balancer seems to have lost the lock, but the broker that answered may
+		// just have stale metadata. Calling k.write without edits waits until that broker has
+		// caught up. Then read again.
 		err = k.write(ctx)
 		if err != nil {
 			return nil, err
@@ -212,8 +217,8 @@ func (k *marker) release(ctx context.Context, edits ...request.ConfigEdit) error
 		slices.Concat(edits, deleteMarks(k.stale), []request.ConfigEdit{request.DeleteConfig(k.claim.name())}))
 }
 
-// awaitRelease waits briefly until the brokers have applied the release, so that the next command
-// sees that the run has ended.
+// awaitRelease waits briefly until the brokers' metadata shows that this run has released the
+// balancer's lock. The next command then does not find the lock still held.
 func (k *marker) awaitRelease(ctx context.Context, brokers []int32) {
 	if k.off {
 		return

@@ -19,9 +19,9 @@ type facts struct {
 	// settings compares the retention settings of the brokers. It is set only in polls that may
 	// start moves or elect leaders.
 	settings *comparison
-	// current is set if the field partitions is known to be at least as recent as the field
-	// reassignments. The latter comes from the controller, but the former comes from a broker,
-	// which may lag behind.
+	// current is set if the partition states are known to be at least as recent as the
+	// reassignments. They can be older, because they come from a broker, whereas the reassignments
+	// come directly from the controller.
 	current bool
 }
 

@@ -142,8 +142,9 @@ func (r *runner) admit(moves []*move, f *facts) []*move {
 	var admitted []*move
 	for _, m := range moves {
 		if f.settings.harm(m.Topic, m.source(f), m.gainers()...) != "" {
-			// A setting makes this move unsafe, so skip it and ask for a new plan. That plan
-			// reports the setting, or includes the move again if the setting has been corrected.
+			// A broker setting makes this replica move unsafe, so skip the move and ask for a new
+			// plan. If the setting is still wrong, the planner reports it. Otherwise the planner
+			// can schedule the move again.
 			r.planner.disturbed = true
 			continue
 		}
@@ -190,9 +191,9 @@ func (r *runner) chooseDirs(ctx context.Context, moves []*move) ([]*move, error)
 	return agreed, nil
 }
 
-// reassign sends the reassignments to the controller. Only moves that intend to change the
-// replication factor are allowed to. This protects a partition whose factor another user has
-// changed since the last poll.
+// reassign sends the reassignments to the controller. Unless a move is meant to change the
+// replication factor, the request forbids changing it. So if another user has changed a partition's
+// factor since the last poll, the move fails instead of undoing that change.
 func (r *runner) reassign(ctx context.Context, moves []*move) error {
 	for _, anyFactor := range []bool{false, true} {
 		var group []*move

@@ -51,8 +51,8 @@ type Request struct {
 	Live         bool   // Live is set for a live update, as opposed to a full page load.
 	Download     []byte // Download, if set by the page, is sent instead of the HTML.
 	DownloadName string // DownloadName must be a constant, because it is not escaped.
-	// Answer is the result of a dry run. If an action sets it, the page shows it together with the
-	// form and the user's input.
+	// Answer is the result of a dry run. If the handler of a submitted form sets Answer, the page
+	// shows it together with the form and the user's input.
 	Answer string
 
 	path  string

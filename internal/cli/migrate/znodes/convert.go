@@ -149,9 +149,9 @@ func (c *conversion) registrations() {
 		path := fmt.Sprint("/brokers/ids/", id)
 		switch b, ok := c.standbys[id]; {
 		case ok:
-			// In KRaft, a broker's epoch is an offset of the metadata log, so it must not lie
-			// beyond the snapshot that is built here. i+1 is safe, because the snapshot has a
-			// record for each broker.
+			// In KRaft, a broker epoch is an offset of the metadata log. So the epoch must not
+			// exceed the last offset of the snapshot that is built here. The value i+1 is small
+			// enough, because the snapshot has at least one record per broker.
 			c.add(path, &metadata.RegisterBrokerRecord{
 				BrokerID: id, IncarnationID: b.Incarnation, BrokerEpoch: int64(i) + 1, EndPoints: b.Endpoints,
 			})

@@ -154,8 +154,9 @@ func (s *links) updateEndpoints(ctx context.Context, view quorumView, set metalo
 	if view.leader >= 0 {
 		return s.requestUpdate(ctx, view.leader, view.epoch, own)
 	}
-	// No leader is known, so send the request to every voter. Waiting would not help if this
-	// voter's address has changed: a leader of an earlier release contacts only the old address.
+	// No leader is known, so send the request to every voter. This voter cannot just wait to hear
+	// from the leader. Its address may have changed, and a leader that runs an earlier gregor
+	// release contacts only the old address.
 	err := fmt.Errorf("%w: no leader is known", journal.ErrNotLeader)
 	for _, v := range set.Others(e.o.NodeID) {
 		if s.requestUpdate(ctx, v.ID, view.epoch, own) == nil {
@@ -165,18 +166,18 @@ func (s *links) updateEndpoints(ctx context.Context, view quorumView, set metalo
 	return err
 }
 
-// chooseEndpoints returns the endpoints that the log should contain for this voter. If the stored
-// address differs from the configured address, the result depends on which process responds at the
+// chooseEndpoints returns the endpoints that the metadata log should contain for this voter. If the
+// address stored in the log differs from the configured address, it checks who responds at the
 // stored address:
 //
-//   - Another process with this node id and directory id: this node runs on a copy of the voter's
-//     directory, and gets ErrVoterRuns. The copy lacks the voter's later votes and
-//     acknowledgements, so it must never take the voter's place.
-//   - This process: the stored address is kept unless advertised.listeners overrides it. The stored
-//     address is known to work, whereas an address derived from listeners may resolve only on this
-//     machine.
-//   - No process: the configured address is used. If it is only derived from listeners, final is
-//     false, because the stored name may start to resolve later, as the name of a new pod does.
+//   - If another process responds with the same node id and directory id, this node runs on a copy
+//     of the real voter's directory. The result is ErrVoterRuns. The copy lacks the real voter's
+//     later votes and acknowledgements, so it must never replace that voter.
+//   - If this process responds, the stored address works, and is kept unless advertised.listeners
+//     overrides it. An address taken from the listeners setting might resolve only on this machine.
+//   - If nobody responds, the configured address is used. But the stored host name may start to
+//     resolve later, as that of a new Kubernetes pod does. So the choice is final only if the
+//     address comes from advertised.listeners.
 func (e *Engine) chooseEndpoints(ctx context.Context, stored journal.Voter) (own []journal.Endpoint, final bool, err error) {
 	own = slices.Clone(e.o.Self.Endpoints)
 	at, ok := stored.Endpoint(e.o.Listener)
@@ -185,8 +186,8 @@ func (e *Engine) chooseEndpoints(ctx context.Context, stored journal.Voter) (own
 	}
 	who, err := e.o.identify(ctx, at.Addr())
 	if err != nil && !neterr.IsRefused(err) && clock.Sleep(ctx, updatePause) {
-		// Retry once. The address may be this node's own, and a node closes its connections once
-		// during its start.
+		// Retry once. The request may have reached this node itself, which drops its incoming
+		// connections at one point during startup.
 		who, err = e.o.identify(ctx, at.Addr())
 	}
 	switch {

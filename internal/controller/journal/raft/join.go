@@ -9,22 +9,21 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// joining is the state of a voter that may have forgotten votes and acknowledgements: its disk was
-// replaced, or it starts for the first time in an existing quorum, which it cannot distinguish. If
-// it voted at once, committed changes could be lost. For example, leader A commits a change with
-// the acknowledgement of B. B loses its disk and then elects C, which lacks the change.
+// joining is the state of a voter that may have forgotten its votes and acknowledgements because
+// its disk was replaced. A first start in an existing quorum looks the same, and is treated alike.
+// If the voter voted at once, committed changes could be lost. For example, leader A commits a
+// change with the acknowledgement of B. B loses its disk and then elects C, which lacks the change.
 //
 // The voter therefore joins in two stages. The current stage is stored in quorum-state.
 //
 //  1. The voter asks all other voters for their epochs, using a pre-vote request, and ignores all
-//     other messages. Every epoch in which it has voted was the epoch of some candidate, so the
-//     highest response is an upper bound. After askTicks, responses from a majority of the voter
-//     set, not counting this voter, are enough.
-//  2. The voter moves to an epoch above all responses. On seeing that epoch the leader steps down,
-//     forgets this voter's earlier acknowledgements, and is re-elected by the other voters. This
-//     voter accepts entries, but does not vote until it has an entry of a still later epoch. The
-//     leader of that epoch was elected without this voter and has all committed entries, so at that
-//     point this voter has them too.
+//     other messages. It cannot have voted in an epoch above the highest answer, because the
+//     candidate would have reported that epoch. After askTicks, answers from a majority of the
+//     voter set, not counting this voter, are enough.
+//  2. The voter moves to an epoch above all answers. The new epoch makes the leader step down and
+//     forget this voter's earlier acknowledgements. The other voters then elect a leader in a still
+//     later epoch, without this voter. Once this voter has an entry from that leader, it has all
+//     committed entries, and may vote again.
 type joining struct {
 	// epochs maps each other voter to the current epoch that it has reported.
 	epochs map[int32]uint64
@@ -82,8 +81,8 @@ func (e *eventLoop) joinAgain(heartbeat *pb.Message) error {
 		return err
 	}
 	if len(e.voters.Others(e.o.NodeID)) == 0 {
-		// The voter set was lost with the log, so the leader's epoch is the only epoch that this
-		// node can learn.
+		// This node has lost the voter set together with its log, so it cannot ask the other voters
+		// for their epochs. Use the epoch in the leader's heartbeat.
 		return e.beginEpoch(heartbeat.GetTerm())
 	}
 	return e.askEpochs()
@@ -134,16 +133,17 @@ func (e *eventLoop) askEpochs() error {
 func (e *eventLoop) tickJoining() error {
 	e.join.ticks++
 	if !e.asking() {
-		// This voter may vote again only in an epoch after the epoch that it chose for joining. But
-		// a leader may exist in that very epoch, perhaps elected with a vote that this voter has
-		// forgotten. A later epoch might then never come, so force another election.
+		// A voter that has lost its state may vote again only in an epoch after e.quorum.Joining.
+		// If the quorum has a stable leader in exactly that epoch, a later epoch might never come.
+		// So force another election. (This voter may itself have helped to elect that leader,
+		// before it lost its state.)
 		s := e.node.BasicStatus()
 		if s.Lead != 0 && s.GetTerm() == uint64(*e.quorum.Joining) {
 			return e.beginEpoch(s.GetTerm())
 		}
-		// The voter set may list this node id with the directory id of its former disk. No leader
-		// would then contact this node, so ask the other voters whether that is the case. Keep
-		// asking, because earlier they may not have known that their voter set is committed.
+		// No leader has contacted this node. Perhaps the voter set lists the node with the
+		// directory id of its former disk, so ask the other voters for their voter set. Ask
+		// repeatedly, because an answer counts only once the voter knows that its set is committed.
 		if s.Lead == 0 && e.join.ticks%electionTicks == 0 {
 			e.askWhetherLeftOut()
 		}
@@ -184,17 +184,20 @@ func (e *eventLoop) beginEpoch(highest uint64) error {
 	if err := e.node.Step(e.message(pb.MsgForgetLeader, e.o.NodeID, int32(epoch))); err != nil {
 		return err
 	}
-	// Setting Joining to the new epoch allows this voter to accept entries. Store it and
-	// LeaderEpoch in one atomic write, before any message of the new epoch is sent. If only Joining
-	// survived a restart, the voter would accept entries from the old leader. That leader still
-	// counts acknowledgements for entries that this voter has lost.
+	// Setting Joining allows this voter to accept entries again. But it must not accept any from
+	// the leader of the old epoch, which still believes that this voter has the entries that it has
+	// lost. Raising LeaderEpoch shuts that leader out. So store both fields in one atomic write,
+	// before any message of the new epoch is sent.
 	e.quorum.LeaderEpoch, e.quorum.VotedID, e.quorum.LeaderID = int32(epoch), -1, -1
 	e.quorum.Joining = new(int32(epoch))
 	return e.saveQuorum()
 }
 
-// finishJoining lets a joining voter vote again once its log has an entry from a leader that was
-// elected without it. It also clears NewVoter once the log has reached the current leader's epoch.
+// finishJoining lifts the restrictions on this voter once it has caught up:
+//   - A voter that had lost its state may vote again once its log has an entry from a leader that
+//     was elected without its vote.
+//   - A voter that is new to the quorum may campaign once its log has an entry of the current
+//     leader's epoch.
 func (e *eventLoop) finishJoining() error {
 	if e.quorum.NewVoter && e.leader >= 0 && e.log.LastEpoch() == e.quorum.LeaderEpoch {
 		e.quorum.NewVoter = false
@@ -215,14 +218,15 @@ func (e *eventLoop) finishJoining() error {
 }
 
 // awaitsLog reports whether this voter must wait to receive the log from another voter. While it
-// waits, it does not campaign, and does not vote for a candidate with an empty log.
+// waits, it does not campaign, and does not vote for a candidate with an empty log. Otherwise
+// several new voters could form a majority and elect one of themselves, which would lose the
+// committed log.
 //
-// A newly added voter has no earlier votes to forget, so it may vote. But several new voters could
-// form a majority and elect one of themselves, which would lose the committed log. So with
-// Options.NeverVoted, a voter waits until it has a batch from the current leader's epoch. It then
-// has all earlier commits too.
-//
-// A voter that may have been restored from a backup also waits; see reportedEnd.
+// A voter waits in three cases:
+//   - It was newly added to the quorum (Options.NeverVoted), and has no batch from the current
+//     leader's epoch yet. Once it has one, it has all earlier commits.
+//   - It may have been restored from a backup; see reportedEnd.
+//   - Its log is empty, and another voter is known to have a log.
 func (e *eventLoop) awaitsLog() bool {
 	if e.quorum.NewVoter || e.log.EndOffset() < e.reportedEnd() {
 		return true

@@ -24,9 +24,9 @@ type Offsets struct {
 	Report *Report
 }
 
-// unmatched is a bit that numberAppend sets in the index of an append that does not continue the
-// local log. The huge index makes Raft reject the append. offsetsOf clears the bit in the
-// rejection, so that the leader gets back the index that it sent.
+// unmatched is a bit that a follower sets in the index of an incoming MsgApp whose batches do not
+// continue the follower's log. The huge index makes Raft reject the message. The follower clears
+// the bit in the outgoing rejection, so that the leader gets back the index that it sent.
 const unmatched = 1 << 63
 
 // unsaved holds the batches that the event loop is about to write to the log. Raft messages that
@@ -36,9 +36,9 @@ type unsaved struct {
 	batches []record.Batch
 }
 
-// appended is the end position of the last MsgApp that Raft has received but that is not stored
-// yet. If the next MsgApp continues from this position, its offsets can be translated to Raft
-// indexes without first syncing the log.
+// appended is the end position of the last MsgApp that this follower has passed to Raft but not yet
+// written to disk. If the next MsgApp starts at this position, the follower can translate that
+// message's offsets to Raft indexes without first syncing the log.
 type appended struct {
 	term, index uint64
 	offset      int64
@@ -111,16 +111,17 @@ func (e *eventLoop) handleAt(m *pb.Message, at Offsets) error {
 	}
 	claimed := func(offset int64) *uint64 {
 		if offset > e.log.EndOffset() {
-			// This node has no Raft index for an offset beyond its log. Any index beyond the log
-			// can stand for it.
+			// The offset is beyond this node's log, so its Raft index is unknown. Raft only needs
+			// to see an index that is beyond the log.
 			return new(e.log.LastIndex() + 1)
 		}
 		return new(e.log.IndexUpTo(offset))
 	}
 	switch m.GetType() {
 	case pb.MsgVote, pb.MsgPreVote:
-		// Raft compares the candidate's index with its own last index, which includes entries that
-		// are not stored yet. Store them first, so that the translation sees the same log as Raft.
+		// The candidate's end offset is converted to a Raft index by looking it up in the stored
+		// log. Raft compares that index with its own last index, which counts entries that are not
+		// stored yet. So store the pending entries before the conversion.
 		if err := e.drain(); err != nil {
 			return err
 		}
@@ -128,9 +129,9 @@ func (e *eventLoop) handleAt(m *pb.Message, at Offsets) error {
 	case pb.MsgHeartbeat:
 		m.Commit = claimed(at.Commit)
 		if b := subject(m, at); b.End > e.log.Snapshot().End && e.log.IDAt(b.End).Excludes(b) {
-			// This voter's log no longer contains a batch that it once acknowledged: another batch
-			// is in its place. Pass on a commit index beyond the log, from which e.handle concludes
-			// that the voter has lost records.
+			// This voter once acknowledged a batch, but its log now has a different batch at that
+			// offset. Set the heartbeat's commit index beyond the end of the log. When e.handle
+			// sees that index, it treats this voter as having lost records.
 			m.Commit = new(e.log.LastIndex() + 1)
 		}
 	case pb.MsgAppResp:
@@ -223,9 +224,12 @@ func (e *eventLoop) numberAppend(m *pb.Message, at Offsets) error {
 	return nil
 }
 
-// numberSnapshot returns the local Raft index for a leader's snapshot, and whether the log already
-// contains the snapshot's records. It keeps the leader's index where possible, because old voters
-// of format version 1 send no offsets and need equal indexes on all nodes.
+// numberSnapshot chooses this node's Raft index for a snapshot received from the leader, and
+// reports whether the local log already contains the snapshot's records.
+//
+// It uses the leader's index where possible, for the sake of voters that still use message format
+// version 1. Their messages carry Raft indexes but no offsets, and so work only if all nodes have
+// the same indexes.
 func (e *eventLoop) numberSnapshot(c metalog.Checkpoint) (index uint64, have bool) {
 	if c.End <= e.log.OffsetAfter(e.applied) {
 		return e.applied, true

@@ -13,15 +13,15 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// The znodes of a cluster are either all open to everybody or all protected. The ACL of /gregor
-// decides which. A new znode follows that ACL, and not zookeeper.set.acl of the broker that creates
-// it. Otherwise two things could go wrong during a rolling restart that changes the setting:
-//   - A controller with the setting would write a metadata log that other brokers cannot read.
-//   - A controller without it would write the users' credentials into open znodes.
+// The znodes of a cluster are either all open to everybody or all protected. A new znode is
+// protected if /gregor is, regardless of zookeeper.set.acl on the broker that creates it. Otherwise
+// two things could go wrong during a rolling restart that changes zookeeper.set.acl:
+//   - A controller with the value true would write a metadata log that other brokers cannot read.
+//   - A controller with the value false would write the users' credentials into open znodes.
 //
-// Only the znode with which a broker registers follows the broker's own setting. So the ACLs of
-// these znodes show which brokers have the setting, and under which identities they are
-// authenticated.
+// The exception is a broker's registration znode, which follows the broker's own zookeeper.set.acl.
+// Its ACL therefore shows whether the broker has enabled the setting, and under which identities
+// the broker is authenticated.
 
 var (
 	// openACL allows everybody to read and change a znode.

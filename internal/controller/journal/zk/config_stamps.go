@@ -31,8 +31,8 @@ func (f *fence) writeStamps(ctx context.Context, changed entityKeys, zxid int64)
 	return f.putAll(ctx, overtakenPath, stamps, strconv.AppendInt(nil, zxid, 10))
 }
 
-// stampAnnouncement records in ZooKeeper that the change notification at path p is superseded for
-// all its settings. To get the zxid of this write, call readStamp with the key wholeAnnouncement.
+// stampAnnouncement records in ZooKeeper that the config change notification at path p must never
+// be applied. To get the zxid of this write, call readStamp with the key wholeAnnouncement.
 func (f *fence) stampAnnouncement(ctx context.Context, p string) error {
 	return f.writeStamps(ctx, entityKeys{p: {wholeAnnouncement}}, math.MaxInt64)
 }
@@ -68,9 +68,9 @@ func (s *session) splitByStamps(ctx context.Context, entity string, keys []strin
 	return newer, others, err
 }
 
-// readStamp returns the zxid at which a client request last changed a setting, or 0 if none is
-// recorded. It is recorded only if older changes by kafka-configs --zookeeper may still have been
-// waiting to be applied.
+// readStamp returns the zxid at which a Kafka admin request last changed a setting, or 0 if no zxid
+// is recorded. The controller records the zxid only when an older change by kafka-configs
+// --zookeeper may still be pending, and could overwrite the setting.
 func (s *session) readStamp(ctx context.Context, entity, key string) (int64, error) {
 	n, err := s.find(ctx, stampPath(entity, key))
 	if err != nil || n.stat == nil {
@@ -81,9 +81,9 @@ func (s *session) readStamp(ctx context.Context, entity, key string) (int64, err
 	return min(zxid, n.stat.Mzxid), nil
 }
 
-// sweepStamps deletes the znodes below overtakenPath, which are needed only while change
-// notifications are pending. Leftovers do no harm, so errors are ignored, and the next poll tries
-// again.
+// sweepStamps deletes the znodes that record when a client request last changed a setting. They are
+// needed only while changes by kafka-configs --zookeeper are pending. Leftovers do no harm, so
+// errors are ignored, and the next poll tries again.
 func (m *Mirror) sweepStamps(f *fence) {
 	names, _ := f.s.list(m.ctx, overtakenPath)
 	for some := range slices.Chunk(childPaths(overtakenPath, names), maxDeletes) {

@@ -84,8 +84,9 @@ type head struct {
 	Writer string `json:"writer"`
 
 	// BaselinesSince is the epoch since which all controllers have kept /gregor/baselines up to
-	// date. That tree records which values of each config znode the controller already knows, so
-	// that it can tell what a tool has changed. A controller of an older release drops this field.
+	// date. There the controller records the last known content of each config znode, to detect
+	// changes that tools make directly in ZooKeeper. A controller of an older release does not
+	// maintain these records, and drops this field.
 	BaselinesSince int32 `json:"baselinesSince,omitempty"`
 
 	// First is the number of the first znode of the log. That znode starts at a batch boundary.
@@ -127,8 +128,8 @@ func (h head) encode() []byte {
 	return b
 }
 
-// parseHead decodes and validates a head. It fails if the cluster has moved to a quorum of
-// controllers.
+// parseHead decodes and validates the data of the znode /gregor/head. It fails if the cluster has
+// migrated from ZooKeeper to KRaft controllers.
 func parseHead(b []byte) (head, error) {
 	h, err := decodeHead(b)
 	if err == nil && h.Move != nil {
@@ -137,8 +138,8 @@ func parseHead(b []byte) (head, error) {
 	return h, err
 }
 
-// decodeHead is like parseHead, but also accepts the head of a cluster that has moved to a quorum
-// of controllers.
+// decodeHead decodes and validates the data of the znode /gregor/head. Unlike parseHead, it
+// succeeds even if the cluster has migrated from ZooKeeper to KRaft controllers.
 func decodeHead(b []byte) (h head, err error) {
 	if err := json.Unmarshal(b, &h); err != nil {
 		return h, fmt.Errorf("znode %s: %w", headPath, err)

@@ -18,9 +18,9 @@ type Znodes map[string]Znode
 
 // Read reads the znodes in which Apache Kafka keeps its state.
 //
-// The earlier argument may be nil. Otherwise it is the result of a previous Read, and Freeze must
-// have kept Kafka's controller fenced ever since. Only that controller changes the partition
-// states, so they are reused instead of being read again. They make up most of the znodes.
+// Most of them are partition states, which only Kafka's controller changes. If Freeze has kept the
+// controller fenced since a previous Read, pass that Read's result as the argument named earlier.
+// Its partition states are then reused instead of being read again. Otherwise pass nil.
 func (m *Migration) Read(ctx context.Context, earlier Znodes) (all Znodes, err error) {
 	err = m.c.inSession(ctx, func(s *session) error {
 		all = Znodes{}

@@ -28,9 +28,9 @@ const (
 	startWait = time.Second
 )
 
-// protector runs on each broker with zookeeper.set.acl=true. While its node leads, it protects the
-// znodes as soon as no broker would be locked out. Until then, it logs why the znodes are still
-// open.
+// protector restricts the ACLs of the cluster's znodes. It runs on each broker with
+// zookeeper.set.acl=true, but changes ACLs only on the active controller. It waits until the change
+// would lock out no broker, and logs the reason for the wait.
 type protector struct {
 	m       *Mirror
 	release func() // lets the start of the broker continue
@@ -40,13 +40,14 @@ type protector struct {
 	// walked identifies the controller term in which this node last checked the ACLs of all znodes.
 	walked *fence
 	// idle is when this node began to wait for the active controller, on another node, to restrict
-	// the ACLs of the znodes. Only time in which that controller could have done so counts.
+	// the ACLs of the znodes. The wait counts only while nothing prevents the controller from
+	// restricting them.
 	idle     time.Time
 	warning  string
 	warnedAt time.Time
 
 	// replaced identifies the controller term in which this node overwrote the ACLs of all znodes.
-	// The znodes where that failed are in stillLocked.
+	// The znodes whose ACLs could not be overwritten are in stillLocked.
 	replaced    *fence
 	stillLocked subtrees
 
@@ -92,9 +93,9 @@ func (p *protector) run(led <-chan struct{}) {
 		p.release()
 		var again <-chan time.Time
 		var foundOpen <-chan struct{}
-		// foundOpen signals that anybody can write to /admin. Ignore the signal while attempts to
-		// restrict that ACL fail. Otherwise it would start a walk over all znodes every few
-		// seconds.
+		// foundOpen fires every few seconds while anybody can write to /admin, and each signal
+		// starts a walk over all znodes. So ignore the channel if the last attempt to restrict the
+		// ACL of /admin has failed.
 		if done || p.ordersAreClosed(s) {
 			foundOpen = p.m.foundOpen
 		}
@@ -161,8 +162,8 @@ func (p *protector) attempt(s *session) (done bool, err error) {
 		if err := p.closeOrdersAgain(f, st); err != nil {
 			return false, err
 		}
-		// Go on to check the ACLs of all znodes. The operator may have removed the restrictions
-		// from other znodes besides /admin.
+		// The ACL of /admin is restricted again. Now check all other znodes, because the operator
+		// may have removed the restrictions from more than /admin.
 		st = protection{}
 	}
 	if !st.unfinished {
@@ -172,11 +173,12 @@ func (p *protector) attempt(s *session) (done bool, err error) {
 }
 
 // warnAboutOtherOwners warns if the ACL on the cluster's znodes grants access to identities other
-// than this broker's. The operator may intend that. But an intruder may also have set the ACL, to
-// make the cluster look protected.
+// than this broker's. The ACL may be intended, or an intruder may have set it to make the cluster
+// look protected.
 //
-// If the brokers share a SASL user, other certificate names cause no warning. The ACL then also
-// names the certificate of whichever broker wrote it.
+// There is one exception. Brokers that share a SASL user may each have their own TLS certificate,
+// and the ACL names the certificate of whichever broker wrote it. So in that setup, an unknown
+// certificate causes no warning.
 func (p *protector) warnAboutOtherOwners(owners, own []gozk.ACL) {
 	hasUser := slices.ContainsFunc(own, func(a gozk.ACL) bool { return a.Scheme == "sasl" })
 	others := slices.DeleteFunc(slices.Clone(owners), func(a gozk.ACL) bool {
@@ -242,8 +244,8 @@ func (p *protector) log(message, why string) {
 	p.m.log.Warn(message, "reason", why)
 }
 
-// protect sets restrictive ACLs on the cluster's znodes. If that was done before, it restricts the
-// world-accessible znodes that older releases or operators have created since.
+// protect sets restrictive ACLs on the cluster's znodes. On a cluster that is already protected, it
+// restricts any world-accessible znodes that older releases or operators have added.
 func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 	c := &aclChange{s: f.s, ctx: p.m.ctx, owners: f.s.c.currentOwners(), hasLog: true}
 	defer p.report(c)
@@ -252,8 +254,8 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 		p.replaced = nil
 	}
 	// If this controller has already overwritten the ACLs in its current term, retry only the
-	// subtrees where that failed. That preserves any ACL entries that an operator has since added
-	// elsewhere.
+	// subtrees that it could not change. Overwriting all ACLs again would remove the entries that
+	// an operator has added since.
 	if p.replaced == f {
 		c.replaceIn = p.stillLocked
 	}
@@ -300,8 +302,7 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 }
 
 // closeOrdersAgain restricts the ACLs of /admin again after an operator has opened that znode to
-// everybody. The ACLs of /gregor are still restricted, so the same ZooKeeper identities keep their
-// access.
+// everybody. It grants access to the identities in the ACL of /gregor, which is still restricted.
 func (p *protector) closeOrdersAgain(f *fence, st protection) error {
 	if err := f.s.readOwners(p.m.ctx); err != nil {
 		return err

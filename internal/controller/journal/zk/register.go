@@ -43,8 +43,8 @@ type registration struct {
 	data []byte
 }
 
-// process is the data of a broker's znode below processesPath. It identifies the log directory of
-// the newest process with that broker id.
+// process is the data of a broker's znode below processesPath. It identifies a log directory of the
+// process that registered most recently with the broker's id.
 type process struct {
 	Version   int    `json:"version"`
 	Directory string `json:"directory"`
@@ -79,8 +79,8 @@ func (c *Client) Register(ctx context.Context, info BrokerInfo) error {
 			return ErrClosed
 		}
 		c.regs = append(c.regs, r)
-		// An earlier process with this broker id may have been the active controller. The
-		// registration proves that it is dead, so try to take over.
+		// An earlier process with this broker id may have been the active controller. This process
+		// could register, so the earlier one is dead. Try to become the controller now.
 		for _, e := range c.engines {
 			e.Campaign()
 		}

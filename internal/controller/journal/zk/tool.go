@@ -70,9 +70,9 @@ func (t *Tool) Config(ctx context.Context, entity string) (values map[string]str
 	return values, err
 }
 
-// findDistrusted returns the znode p or its closest ancestor that is marked as distrusted, or "" if
-// there is none. A znode gets that mark if its ACL has locked the brokers out, so that its data may
-// be stale or forged.
+// findDistrusted checks whether the znode p or one of its ancestors is marked as distrusted. It
+// returns the closest marked path, or "". A znode is marked if its ACL has locked the brokers out,
+// because its data may then be stale or forged.
 func (s *session) findDistrusted(ctx context.Context, p string) (string, error) {
 	distrusted, err := s.readDistrusted(ctx)
 	if errors.Is(err, gozk.ErrNoAuth) { // an operator may have given this tool access to configsPath alone
@@ -167,9 +167,9 @@ func (s *session) ownConfigs(ctx context.Context) (closingZxid int64, err error)
 	return closingZxid, err
 }
 
-// announce atomically writes the config znode of a user or a broker, and creates a change
-// notification below /config/changes. It returns the path of the notification. closingZxid is the
-// zxid at which the ACLs of /config were last restored, or 0.
+// announce writes the config znode of a user or a broker, and creates a change notification below
+// /config/changes, in one atomic step. It returns the path of the notification. If /config has ever
+// had wrong ACLs, closingZxid is the zxid at which they were last corrected; otherwise it is 0.
 func (s *session) announce(
 	ctx context.Context, change configChange, check func(before, after map[string]string) error,
 ) (announcement string, closingZxid int64, err error) {
@@ -201,8 +201,9 @@ func (s *session) announceOnce(
 	if distrusted == "" {
 		entityOp, err = s.prepareEntity(ctx, change, check)
 	} else {
-		// Do not write secrets to a znode that has had a wrong ACL. The write can be skipped,
-		// because the notification below /config/changes contains the whole change.
+		// The entity's config znode has had a wrong ACL, so secrets are not safe in it. Do not
+		// write it. The controller still gets the whole change, from the notification below
+		// /config/changes.
 		entityOp = s.check(markerPath(distrusted), anyVersion)
 		err = checkWithoutZnode(change, check)
 	}
@@ -220,8 +221,9 @@ func (s *session) announceOnce(
 	return strings.TrimPrefix(results[1].String, s.c.chroot), nil
 }
 
-// prepareEntity validates a change, and restricts the ACL of its user's or broker's znode. It
-// returns the operation that writes the change to that znode.
+// prepareEntity validates a change to the settings of a user or broker, and returns the ZooKeeper
+// operation that writes the entity's config znode. If the cluster's znodes are protected, it first
+// restricts the ACL of the existing znode.
 func (s *session) prepareEntity(ctx context.Context, change configChange, check func(before, after map[string]string) error) (any, error) {
 	p := change.path()
 	n, before, err := s.readConfig(ctx, p)

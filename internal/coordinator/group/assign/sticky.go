@@ -137,8 +137,8 @@ func (s *sticky) keepActive() {
 }
 
 // warmUp postpones the move of each task whose destination thread has not caught up with the task's
-// state. That thread gets a warm-up task instead. If this would exceed the limit on warm-up tasks,
-// those already running take precedence over new ones.
+// state. The destination gets a warm-up task instead. The number of warm-up tasks is limited, and
+// warm-ups that are already running take precedence over new ones.
 func (s *sticky) warmUp() {
 	type move struct {
 		task     *stickyTask
@@ -167,10 +167,10 @@ func (s *sticky) warmUp() {
 	}
 }
 
-// waitsAt reports whether task t cannot move to its destination thread yet, because that thread
-// must first warm up its state. If so, it also returns the thread that runs t meanwhile. This is
-// the previous active thread or, if that has left, a thread whose state is more up to date than the
-// destination's.
+// waitsAt reports whether task t cannot move to its destination thread yet, because the destination
+// must first warm up the task's state. If so, the from result is the thread that runs t during the
+// warm-up. Normally the task stays on its previous thread. If that thread has left the group, the
+// task goes to a thread whose state is more up to date than the destination's.
 func (s *sticky) waitsAt(t *stickyTask, to int) (from int, mustWait bool) {
 	if !t.stateful || len(t.before) == 0 {
 		return 0, false
@@ -223,10 +223,10 @@ func (s *sticky) addStandbys() {
 	}
 }
 
-// standbyOf chooses the thread for another standby copy of task t, or returns noThread. The
-// candidates are the threads that share the fewest rack tags with the threads that already have t.
-// It prefers a candidate that had t in the previous assignment and whose load is below fairLoad.
-// Otherwise it takes the least loaded candidate.
+// standbyOf chooses the thread for another standby copy of task t, or returns noThread. To spread
+// the copies, it considers only the threads whose rack tags differ most from those of the existing
+// copies. It prefers a thread that had t in the previous assignment and whose load is below
+// fairLoad. Otherwise it takes the least loaded thread.
 func (s *sticky) standbyOf(t *stickyTask, fairLoad int) int {
 	best := s.loads.best(t.holders)
 	kept := noThread

@@ -19,8 +19,8 @@ type Range struct {
 	Deliveries  int16
 }
 
-// Next returns the first offset that can be acquired, which may be the end of the log. ok is false
-// while the window is full.
+// Next returns the first offset that can be acquired, which may be the end of the log. It returns
+// false if no record awaits redelivery and the limit on in-flight records (MaxLocks) is reached.
 func (w *Window) Next() (offset int64, ok bool) {
 	w.compact()
 	for i := range w.spans {

@@ -34,8 +34,9 @@ func Valid(acks []Ack, highest int8) bool {
 
 var errNotAcquired = Refusal{kerr.InvalidRecordState, "The batch cannot be acknowledged. The batch is not in the acquired state."}
 
-// check returns an error unless owner has acquired at least one of the acknowledged records, and
-// all the other acknowledged records are already finished.
+// check validates the acknowledgements of the share group member named owner. Each acknowledged
+// record must either be acquired by this member, or already be finished. At least one record must
+// be acquired.
 func (w *Window) check(owner string, acks []Ack) error {
 	holdsAny := false
 	for _, a := range acks {

@@ -7,8 +7,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// Publish counts changes of partitions: elections at the active controller, and changes of the ISR
-// at the leader.
+// Publish counts the leader elections and ISR changes in a metadata delta. Every node sees each
+// delta. To avoid double counting, only the active controller counts an election, and only the
+// partition's leader counts an ISR change.
 func (c *Collector) Publish(delta *metadata.Delta, _ *metadata.Image) {
 	for t := range delta.Topics() {
 		if t.Old == nil || t.New == nil {

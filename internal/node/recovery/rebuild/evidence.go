@@ -84,8 +84,8 @@ type Copy struct {
 	Image     *metadata.Image `json:"-"`
 	ChangedMs int64           `json:"changedMs"` // the timestamp of the last record
 
-	// Marks lists the offset, epoch and timestamp of the metadata log's batches, in order. From the
-	// offset MarksFrom on, no batch is left out. The timestamp of a control batch is zero.
+	// Marks lists the offset, epoch and timestamp of the metadata log's batches, in order. The list
+	// may have gaps only below the offset MarksFrom. The timestamp of a control batch is zero.
 	Marks       []journal.Mark `json:"marks"`
 	MarksFrom   int64          `json:"marksFrom"`
 	IsCommitted bool           `json:"isCommitted"` // the log is an observer's, so all of it is committed

@@ -10,13 +10,14 @@ import (
 )
 
 // While a topic is missing from the metadata, its logs receive no transaction markers, although the
-// coordinators keep completing transactions. When a recovery brings such a log back, those
-// transactions still look open in it.
+// coordinators keep completing transactions. When `gregor recover` brings the topic back, the
+// completed transactions still look open in its logs.
 //
-// The leader would abort each of them, unless a coordinator knows it to be running or committed
-// (decision 44 in docs/decisions). That could abort a committed transaction. So a partition whose
-// log was found in a -stray directory gets no leader until the operator accepts this risk. The
-// restore of a deleted topic works the same way.
+// A partition leader aborts an open transaction unless a coordinator knows it as running or
+// committed (decision 44 in docs/decisions). But the coordinator may no longer remember a commit,
+// so the leader could abort a committed transaction. Therefore a partition whose log was found in a
+// -stray directory gets no leader until the operator accepts this risk. The same rule applies to a
+// topic that is restored from the trash.
 
 // raisedEpoch is a placeholder for the leader epoch that the recovery will give a partition.
 const raisedEpoch = -1
@@ -52,10 +53,12 @@ func (b *builder) openTransactions() {
 	}
 }
 
-// markComebacks finds the partitions of t that may have missed transaction markers. It marks them
-// as being restored after a deletion, so that they get no leader while the outcome of a transaction
-// is unknown. It returns the marked partitions that may have open transactions, including those
-// marked earlier.
+// markComebacks finds the partitions of t that may have missed transaction markers. It sets their
+// Comeback field, as for a topic that is restored from the trash. A partition with this field gets
+// no leader while the outcome of one of its transactions is unknown.
+//
+// The result lists the partitions that may have to wait for this reason, including those whose
+// field was already set.
 func (b *builder) markComebacks(t *topic, coordinatorsWentOn bool) []int {
 	logs := t.latestLogs()
 	wasAway := func(l located) bool { return l.Trashed || l.Stray && coordinatorsWentOn }
@@ -87,20 +90,21 @@ func (b *builder) markComebacks(t *topic, coordinatorsWentOn bool) []int {
 	return waiting
 }
 
-// coordinatorsWentOn reports whether the transaction coordinators may have kept running while other
-// logs were out of service in -stray directories. Those logs may then have missed transaction
-// markers.
+// coordinatorsWentOn reports whether the transaction coordinators may have kept running while some
+// partitions' logs were out of service in -stray directories. If so, those logs may have missed
+// transaction markers.
 //
-// It returns false only if all logs of __transaction_state were out of service too. The
-// coordinators will then still send the markers.
+// It returns false only if all logs of __transaction_state are themselves in -stray directories. In
+// that case the coordinators were not running, and will send the outstanding markers after the
+// recovery.
 func (b *builder) coordinatorsWentOn() bool {
 	t := b.topics[ident.TransactionsTopic]
 	return t == nil || len(t.logs) == 0 || slices.ContainsFunc(t.latestLogs(), func(l located) bool { return !l.Stray })
 }
 
-// mayHaveOpenTxn reports whether a partition may have an open transaction. It assumes so if the
-// recovery has not seen the disks of one of its replicas. A false positive is harmless: if the log
-// turns out to have no open transaction, the partition does not wait for the operator.
+// mayHaveOpenTxn reports whether a partition may have an open transaction. It returns true if a log
+// has one, or if the recovery has not examined the disks of every replica. A false positive is
+// harmless: the partition stays offline only if its log really has an open transaction.
 func (b *builder) mayHaveOpenTxn(p *metadata.Partition, logs []located) bool {
 	return slices.ContainsFunc(logs, func(l located) bool { return l.HasOpenTxn }) ||
 		slices.ContainsFunc(p.Replicas, func(id int32) bool { return !b.seen[id] })
@@ -116,10 +120,10 @@ func (t *topic) latestLogs() (latest []located) {
 		}
 		hasEpoch := l.LatestEpoch == fullest.LatestEpoch
 		hasEnd := l.EndOffset >= fullest.EndOffset
-		// A log that was put into the trash proves that its topic was deleted, so be slow to ignore
-		// it. It is outdated only if another replica has both a later epoch and more records, as
-		// after the topic was restored. A leader that merely missed the deletion is ahead in only
-		// one of the two.
+		// Normally a log is outdated if it is behind in either its leader epoch or its end offset.
+		// A log in the trash is evidence that the topic was deleted, so it is outdated only if it
+		// is behind in both. Being behind in both suggests that the topic was restored and used
+		// again. A leader that merely missed the deletion gets ahead in only one of the two.
 		if hasEpoch && hasEnd || l.Trashed && (hasEpoch || hasEnd) {
 			latest = append(latest, l)
 		}
@@ -128,8 +132,9 @@ func (t *topic) latestLogs() (latest []located) {
 }
 
 // withEndsLost returns a copy of a partition's metadata in which the list of transaction outcomes
-// is marked as incomplete. That list records the transactions that ended while the topic was
-// deleted. Recovered metadata may lack its last entries, even if no broker knows of newer metadata.
+// is marked as incomplete. The list records the transactions that ended while the topic was in the
+// trash. After `gregor recover`, the newest outcomes may be missing even if the recovered metadata
+// seems up to date.
 func withEndsLost(old *metadata.Partition) *metadata.Partition {
 	p := *old
 	p.Comeback = new(*old.Comeback)

@@ -12,16 +12,16 @@ import (
 	"gregor/internal/storage/log/logio"
 )
 
-// The run file of a log directory, .gregor_run, lists the logs that a process has, so that the next
-// process can tell whether any were removed or replaced. The file is valid only until the machine
-// reboots, so it is never synced. A process writes it after loading the logs, and then appends to
-// it:
+// Each log directory has a run file, .gregor_run, which lists the logs of the running broker. After
+// a restart, the broker uses it to tell whether any log was removed or replaced. The file is valid
+// only until the machine reboots, so it is never synced. The broker writes it after loading the
+// logs, and then appends to it. Its lines are:
 //
-//	boot ID          the boot id of the machine
-//	dirs WORD        the result of Dirs.dirsIdentity
-//	since EPOCH      the next Dirs.IntactSince; the last such line wins
-//	log NAME WORD    a partition's directory, and the identity of its partition.metadata
-//	gone NAME        a partition's directory that the process has removed
+//	 boot ID          the boot id of the machine
+//	 dirs WORD        a fingerprint of the set of log directories
+//	 since EPOCH      no record was lost since this broker epoch; the last such line wins
+//	 log NAME WORD    a partition's directory, and the identity of its partition.metadata
+//	 gone NAME        a partition's directory that the broker has removed
 
 // runRecord is the parsed content of .gregor_run.
 type runRecord struct {
@@ -30,8 +30,9 @@ type runRecord struct {
 	logs  map[string]string
 }
 
-// logIdentity returns a word that distinguishes a partition's directory from its copies. It uses
-// the identity of partition.metadata, because that file is written only once.
+// logIdentity returns a string without spaces that distinguishes a partition's directory from its
+// copies. It uses the file system's identity of partition.metadata, because that file is written
+// only once.
 func logIdentity(fsys vfs.FS, path string) string {
 	return logio.IdentityOf(fsys, filepath.Join(path, logfile.PartitionMetadataFile))
 }

@@ -15,8 +15,8 @@ import (
 )
 
 // MetaProperties is the content of meta.properties, which says which node a log directory belongs
-// to. Version 1 is for nodes with controllers, version 0 for brokers on ZooKeeper. Apache Kafka 3.9
-// keeps an existing directory id in version 0, but does not create one.
+// to. The file has version 1 in KRaft mode, and version 0 in ZooKeeper mode. Apache Kafka 3.9 never
+// adds a directory id to a version 0 file, but preserves one that is already there.
 type MetaProperties struct {
 	Version     int
 	ClusterID   string
@@ -115,8 +115,8 @@ func (m MetaProperties) CheckEngine(path string, zooKeeper bool) error {
 // MetaPropertiesPath returns the path of a log directory's meta.properties.
 func MetaPropertiesPath(dir string) string { return filepath.Join(dir, MetaPropertiesFile) }
 
-// ReadMetaProperties reads a log directory's meta.properties; nil if the directory was never
-// formatted. It locks and writes nothing.
+// ReadMetaProperties reads a log directory's meta.properties. It returns nil if the directory was
+// never formatted. It neither locks nor modifies the directory.
 func ReadMetaProperties(fsys vfs.FS, dir string) (*MetaProperties, error) {
 	path := MetaPropertiesPath(dir)
 	b, err := logio.ReadFile(fsys, path)
@@ -173,10 +173,10 @@ func (m MetaProperties) Map() map[string]string {
 // LockPath returns the path of a directory's lock file.
 func LockPath(dir string) string { return filepath.Join(dir, LockFile) }
 
-// Origins returns values that distinguish a log directory from its copies: the file identities of
-// meta.properties and of the lock file. It uses two files because either may be replaced, as Apache
-// Kafka does with the lock. The identity of the directory itself would not do, because all machines
-// built from one image may share it.
+// Origins returns values that distinguish a log directory from its copies: the file system's
+// identities of meta.properties and of the lock file. One file is not enough, because either may be
+// replaced in normal use. Apache Kafka, for example, recreates the lock file. The identity of the
+// directory itself is useless, because all machines built from one disk image may share it.
 func Origins(fsys vfs.FS, dir string) (origins []vfs.Origin) {
 	for _, name := range []string{MetaPropertiesFile, LockFile} {
 		if origin, err := vfs.OriginOf(fsys, filepath.Join(dir, name)); err == nil {

@@ -139,10 +139,10 @@ func parseEndpoint(text string) (*url.URL, error) {
 	return &url.URL{Scheme: endpoint.Scheme, Host: endpoint.Host}, nil
 }
 
-// lookup chooses between path-style and virtual-host addressing. Like Amazon's SDK, it overrides
-// VirtualHost if the bucket name cannot be part of the host name, so that settings written for
-// Aiven's plugin keep working. That includes a name with dots over HTTPS, which a certificate for
-// *.host does not cover.
+// lookup chooses between path-style and virtual-host addressing. If the bucket name cannot be part
+// of a host name, it chooses path-style even if VirtualHost is configured. For example, a name with
+// dots fails over HTTPS, because a certificate for *.host does not cover it. Amazon's SDK has the
+// same fallback, and settings written for Aiven's plugin may rely on it.
 func (o *Options) lookup(endpoint *url.URL) minio.BucketLookupType {
 	isLabel := s3utils.CheckValidBucketNameStrict(o.Bucket) == nil
 	lacksCertificate := endpoint.Scheme == "https" && strings.Contains(o.Bucket, ".")

@@ -39,14 +39,17 @@ func (s *store) Swap(ctx context.Context, key string, content []byte, version st
 // LacksConditions reports whether the server has turned out not to enforce conditional writes.
 func (s *store) LacksConditions() bool { return s.conditions.Load() == conditionsMissing }
 
-// swap is atomic if the server enforces conditional writes. The first call probes for that: it
-// compares the version itself, and then writes with a condition that cannot hold. If the server
-// stores the object anyway, no harm is done, and its conditions are never relied on again.
+// swap replaces an object if it still has the given version. The replacement is atomic only if the
+// server enforces conditional writes.
 //
-// Without conditional writes, swap compares, writes, waits for settleTime, and reads the object
-// back. If two writers both pass the comparison, only the later writer reads its own content back.
-// But if the later write takes longer than settleTime, both succeed, and the earlier writer notices
-// only at its next Load.
+// The first call tests the server. It checks the version with a read, and then writes with a
+// condition that cannot hold. If the write succeeds, the server ignores conditions. The test is
+// harmless, because the object was to be written anyway.
+//
+// Without conditional writes, swap checks the version, writes, waits for settleTime, and reads the
+// object back. If two writers both pass the check, only the later writer reads its own content
+// back. But if the later write takes longer than settleTime, both succeed, and the earlier writer
+// notices only at its next Load.
 func (s *store) swap(ctx context.Context, key string, content []byte, version string) error {
 	if s.conditions.Load() == conditionsEnforced {
 		return s.swapAtomically(ctx, key, content, version)
@@ -64,9 +67,9 @@ func (s *store) swap(ctx context.Context, key string, content []byte, version st
 			s.conditions.Store(conditionsMissing)
 			return s.confirmLater(ctx, key, content)
 		case version == "" && answerOf(err).Code == "AccessDenied":
-			// Some servers answer AccessDenied for any missing object. So this server has rejected
-			// the test write with the impossible condition, which shows that it does not ignore
-			// conditions.
+			// The object does not exist yet, and some servers report a missing object as
+			// AccessDenied. A server that ignored conditions would have accepted the test write
+			// above. So assume that this server enforces them.
 			return s.swapAtomically(ctx, key, content, version)
 		case !isUnsupported(answerOf(err)):
 			return err

@@ -26,7 +26,7 @@ func LeaderChangeBatch(offset int64, epoch int32, timestampMs int64, leader int3
 	return b.Build()
 }
 
-// VotersBatch builds the control batch that changes the voters to set (KIP-853). If withVersion is
+// VotersBatch builds the control batch that installs a new voter set (KIP-853). If withVersion is
 // true, the batch starts with a KRaftVersion record.
 func VotersBatch(offset int64, epoch int32, timestampMs int64, set VoterSet, withVersion bool) record.Batch {
 	b := record.NewBuilder(record.BuilderOptions{BaseOffset: offset, LeaderEpoch: epoch, Control: true})
@@ -43,7 +43,7 @@ func (s VoterSet) appendRecords(b *record.Builder, timestampMs int64, withVersio
 	b.Append(timestampMs, record.AppendControlKey(nil, record.ControlKRaftVoters), s.record().AppendTo(nil))
 }
 
-// VotersAfter returns the voter set that results from applying the batch b to the set before. ok is
+// VotersAfter applies the batch b to the given voter set, and returns the new set. The ok result is
 // false if the batch contains neither voters nor a kraft.version.
 func VotersAfter(b record.Batch, before VoterSet) (set VoterSet, ok bool, err error) {
 	if !b.IsControl() {

@@ -30,10 +30,12 @@ type formerVoter struct {
 	Endpoints []journal.Endpoint `json:"endpoints"`
 }
 
-// WriteFormerVoters stores the voters that a recovery has left out, so that the engine can add them
-// again once they have fetched the recovered log. logDir is the directory of the log itself.
-// Directory ids are not stored, because a voter may return with a new disk. An empty list removes
-// the file.
+// WriteFormerVoters stores the voters that `gregor recover` has removed from the quorum. They are
+// added back once they have fetched the recovered log. Their directory ids are not stored, because
+// a voter may return with a new disk.
+//
+// The file is written to logDir, the directory that contains the metadata log's segments. An empty
+// list removes the file.
 func WriteFormerVoters(fsys vfs.FS, logDir string, voters []journal.Voter) error {
 	path := filepath.Join(logDir, FormerVotersFile)
 	if len(voters) == 0 {

@@ -181,9 +181,11 @@ func (l *Log) write(batches []record.Batch) error {
 	return nil
 }
 
-// addEntry adds a stored batch to the table, the segment's indexes and the list of epochs. keep is
-// true for a newly appended batch, whose bytes are then cached. During recovery keep is false, and
-// b may be only the header, unless it is a control batch.
+// addEntry adds a stored batch to l.entries, the segment's indexes and the list of epochs.
+//
+// The keep argument is true for a newly appended batch, whose bytes are then cached. It is false
+// for a batch that is read during recovery. In that case b needs to contain only the header of a
+// data batch, but all of a control batch.
 func (l *Log) addEntry(b record.Batch, size int, seg *segment, pos int64, keep bool) error {
 	e := Entry{
 		Epoch: b.LeaderEpoch(), Offset: b.BaseOffset(), records: b.LastOffsetDelta() + 1,
@@ -245,10 +247,10 @@ func (l *Log) Truncate(offset int64) error {
 		if err := removeSegment(l.fs, l.dir, gone.base); err != nil {
 			return err
 		}
-		// Remove the segments from the last to the first, and sync each removal before the next
-		// step, so that a crash always leaves a prefix of the old log. Otherwise a power failure
-		// could bring back a later segment. It would follow a gap, which Open refuses, or happen to
-		// continue the new records with batches that the leader has replaced.
+		// Remove the segments from the last to the first, and sync each removal, so that a crash
+		// always leaves a prefix of the old log. Without the sync, a power failure could bring back
+		// a removed segment. If there is a gap before that segment, Open would refuse the log. If
+		// its offsets happen to fit, its stale batches would become part of the log again.
 		if err := l.fs.SyncDir(l.dir); err != nil {
 			return err
 		}
@@ -279,8 +281,8 @@ func (l *Log) roll() error {
 	}
 	seg, err := openSegment(l.fs, l.dir, l.EndOffset())
 	if err != nil {
-		// Appends may continue in the old segment. A leftover new segment would then overlap it,
-		// and the next Open would refuse the log as corrupt.
+		// Remove any files of the new segment, because appends may continue in the old segment. The
+		// two segments would then overlap, and the next Open would refuse the log as corrupt.
 		return errors.Join(err, removeSegment(l.fs, l.dir, l.EndOffset()), l.fs.SyncDir(l.dir))
 	}
 	l.mu.Lock()

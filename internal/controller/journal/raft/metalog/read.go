@@ -23,7 +23,8 @@ func (e *Entry) Read() (record.Batch, error) {
 }
 
 // readEntries reads the batches of consecutive entries from disk, with one read for each segment.
-// They are always there, because a batch is written before its entry is added in memory.
+// Every entry has its batch on disk, because the batch is written before the entry is added in
+// memory.
 func readEntries(entries []Entry) ([]byte, error) {
 	var batches []byte
 	for len(entries) > 0 {

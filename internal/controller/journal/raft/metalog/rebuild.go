@@ -52,12 +52,12 @@ func Rebuild(fsys vfs.FS, dir string, r Rebuilt) error {
 		return err
 	}
 	voters := VoterSet{Version: 1, Voters: []journal.Voter{r.Voter}}
-	// Renaming the snapshot into place commits the rebuild. A crash before the rename leaves the
-	// old log intact. A crash after it is safe too: a starting node takes its voters and its epoch
-	// from the snapshot, and ignores the older segments.
+	// The rebuild takes effect when WriteCheckpoint renames the snapshot into place. A crash before
+	// the rename leaves the old log intact. After the rename, a starting node takes its voters and
+	// its epoch from the snapshot, and ignores the older segments.
 	//
-	// The backup of the old log and the list of former voters were written first, because they
-	// cannot be reconstructed.
+	// The backup of the old log and the list of former voters must already be on disk, because they
+	// cannot be reconstructed later.
 	if err := WriteCheckpoint(fsys, logDir, c, voters, r.Snapshot, r.Snapshot.TimestampMs); err != nil {
 		return err
 	}
@@ -73,12 +73,12 @@ func SnapshotName(id journal.SnapshotID) string {
 	return Checkpoint{End: id.End, Epoch: id.Epoch}.Name()
 }
 
-// SetAsideBeforeRecovery backs up the snapshot file at path if gregor recover has run since
-// WriteSnapshotFile wrote it. That is the case if the epoch argument is at least RecoveryEpochGap
-// above the file's epoch.
+// SetAsideBeforeRecovery backs up the snapshot file at path if it predates a run of `gregor
+// recover`. A recovery shows as a jump in the epoch: the epoch argument is at least
+// RecoveryEpochGap above the file's epoch.
 //
-// It moves the file into a new directory next to it, and returns that directory's path. It does
-// nothing and returns "" if the file is more recent or unreadable.
+// The file is moved into a new subdirectory, whose path is returned. If the file is more recent or
+// unreadable, it stays in place and the result is "".
 func SetAsideBeforeRecovery(fsys vfs.FS, path string, epoch int32) (string, error) {
 	s, err := ReadSnapshotFile(fsys, path)
 	if err != nil || int64(s.Epoch)+RecoveryEpochGap > int64(epoch) {

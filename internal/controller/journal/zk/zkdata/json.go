@@ -60,10 +60,12 @@ func ClusterIDJSON(id string) []byte {
 	return newObject().text("version", "1").text("id", id).end()
 }
 
-// GuardedClusterIDJSON is like ClusterIDJSON, but returns data that keeps Apache Kafka from
-// starting. Kafka's broker reads the znode before it opens its log directories, and stops with an
-// error that shows the value of "id". A merely different id would not do: the broker would advise
-// changing meta.properties, and would start if its directories were empty.
+// GuardedClusterIDJSON returns data for the znode /cluster/id that keeps Apache Kafka from
+// starting. Its "id" field is not a string, but an array with a message for the operator. A Kafka
+// broker fails to parse the field, prints it, and stops before opening its log directories.
+//
+// Storing a different cluster id would not be enough. The broker would advise changing
+// meta.properties, and would even start if its directories were empty.
 func GuardedClusterIDJSON(id string) []byte {
 	return newObject().text("version", "1").
 		raw("id", []byte(`["gregor has taken over this cluster; do not start Apache Kafka"]`)).text("gregor_id", id).end()
