@@ -21,9 +21,9 @@ type TrashedTopic struct {
 	PauseLeftMs int64
 	// EarlierNames lists the names that the topic had at earlier deletions.
 	EarlierNames []string
-	// Held is set after a loss of metadata records, because the lost records may have restored the
-	// topic from the trash. Only the operator can purge a held topic. It is not purged on expiry or
-	// when a disk is full.
+	// Held is set after a loss of metadata records. Somebody may have restored the topic, and the
+	// record of that restore may be lost. Only the operator can purge a held topic. It is not
+	// purged on expiry or when a disk is full.
 	Held bool
 	// Partitions holds each partition as it will be when the topic is restored. It has no leader,
 	// the next leader epoch, and an entry for each replica that says whether the replica may lack

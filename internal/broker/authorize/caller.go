@@ -71,8 +71,8 @@ func (c Caller) isWorkOfBrokers(kind kmsg.ACLResourceType, name string) bool {
 		return kind == kmsg.ACLResourceTypeTopic && name == ident.RemoteLogTopic
 	case kmsg.Fetch, kmsg.ListOffsets:
 		return kind == kmsg.ACLResourceTypeTopic && (name == ident.RemoteLogTopic || name == schemasTopic)
-	// A controller does not know the brokers' schema.registry.topic, so it checks in the metadata
-	// whether this is a schemas topic.
+	// CreateTopics is also authorized on the controller, which lacks the brokers' setting
+	// schema.registry.topic. So the metadata decides whether the requested topic stores schemas.
 	case kmsg.CreateTopics:
 		return kind == kmsg.ACLResourceTypeTopic && schemausage.Of(c.Node.Image(), name) != nil
 	case kmsg.DescribeGroups:

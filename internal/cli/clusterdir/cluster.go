@@ -83,7 +83,7 @@ func (c *Cluster) NewNode(id int) *Node {
 	return &Node{ID: id, Name: name, File: filepath.Join(c.Dir, name+fileSuffix), mode: Public}
 }
 
-// Brokers returns the nodes that are not only controllers.
+// Brokers returns all nodes except the dedicated controllers.
 func (c *Cluster) Brokers() []*Node {
 	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return n.Get("process.roles") == "controller" })
 }

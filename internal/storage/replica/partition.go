@@ -114,8 +114,7 @@ func (p *Partition) Leader() (id, epoch int32) {
 	return r.leaderID, r.leaderEpoch
 }
 
-// Leadership describes whether this broker leads a partition. It serves callers that keep state
-// across leader epochs.
+// Leadership describes whether this broker leads a partition.
 type Leadership struct {
 	// Leads is true if this broker is the leader. Two cases are special:
 	//   - While the broker passes from one of its own epochs to the next, Leads stays true, and

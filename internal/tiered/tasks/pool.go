@@ -211,7 +211,7 @@ func (p *pool[K]) idleShare() float64 {
 	return max(0, 1-float64(p.running)/float64(max(p.size(), 1)))
 }
 
-// close waits for the steps that run. The context of the pool must have ended.
+// close waits for the running jobs. The context of the pool must have ended.
 func (p *pool[K]) close() {
 	p.mu.Lock()
 	for _, j := range p.jobs {

@@ -46,8 +46,8 @@ var resumption = []mutation{{
 }, {
 	name: "retention empties the restore of an earlier time",
 	file: "tiered/restore/earlier.go",
-	old:  "return true // retention",
-	new:  "return saved == nil || s.First <= saved.End // retention",
+	old:  "if last == nil {",
+	new:  "if last == nil { if saved != nil && s.First > saved.End { return false }",
 	pkg:  "internal/tiered/restore",
 	test: "TestNeitherRetentionNorASecondCopyCutsAHistory",
 }, {

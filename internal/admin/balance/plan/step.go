@@ -99,7 +99,7 @@ func (m *model) mayLeave(r int32, to *disk) bool {
 	return !m.diskOf(r).cordoned || m.rackChange(r, to.broker) < 0
 }
 
-// receives reports whether replicas may be moved to b only to even out the load.
+// receives reports whether an uneven load is reason enough to move replicas to b.
 func (m *model) receives(b *broker) bool { return m.goal.Even || b.fill }
 
 // canCopyWithin returns false if b holds the partition in an offline or unknown directory, and so

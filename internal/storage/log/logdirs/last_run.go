@@ -51,8 +51,8 @@ type dirHistory struct {
 	// records are missing, it appends a note to this file.
 	lastRunFile runFile
 	run         runFile
-	// lastNewIDs holds the topic ids of the logs that were never flushed. It is read only if the
-	// power may have failed.
+	// lastNewIDs holds the topic ids of the logs that the previous process created and never
+	// flushed. It is loaded only after a possible power failure.
 	lastNewIDs map[string]idLine
 	newIDs     newIDs
 
