@@ -116,7 +116,7 @@ var durability = []mutation{
 		"l.dropOldest(old)", "l.dropSegments(old)",
 		"internal/storage/log", "TestPowerFailureDuringADeletionLeavesNoHole"},
 	{"do not sync a vote", "controller/journal/raft/metalog/quorumstate.go",
-		"QuorumStateFile), text, vfs.Synced)", "quorumStateFile), text, vfs.Unsynced)",
+		"QuorumStateFile), text, vfs.Synced)", "QuorumStateFile), text, vfs.Unsynced)",
 		"internal/controller/journal/raft", "TestCommittedBatchesSurvivePowerFailures"},
 	{"do not sync a snapshot from the leader", "controller/journal/raft/snapshot_fetch.go",
 		"return true, f.file.Sync()", "return true, nil",
