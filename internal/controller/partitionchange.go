@@ -184,10 +184,11 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 // keepLastInISR sets the ISR and the recovery state of a partition without a leader.
 //
 // Without the ELR feature, the ISR keeps its last member, because no other replica is known to have
-// all committed records. If that member may have lost records, one of two things happens (see
+// all committed records. If that member may have lost records, one of three things happens (see
 // completeness.go):
 //   - It is removed, which leaves the ISR empty.
 //   - It stays, and the partition is marked RECOVERING. The ISR then only tells who led last.
+//   - It stays and can be elected, if staysInISR is set.
 func (c *partitionChange) keepLastInISR() {
 	doubtful := hasDoubtfulISR(c.old)
 	if len(c.isr) == 0 && (doubtful || !c.hasELR) {
@@ -254,9 +255,9 @@ func (c *partitionChange) completeReassignment() {
 // the ISR is empty.
 func (c *partitionChange) eligible() []int32 {
 	// A replica has all committed records when it leaves the ISR. It misses none while the ISR is
-	// smaller than min.insync.replicas, because the leader then commits nothing. Once the ISR is
-	// large enough, commits resume without the replica. So the change that expands the ISR to that
-	// size must also clear the ELR.
+	// smaller than min.insync.replicas, because the leader then commits only records that every
+	// replica has. Once the ISR is large enough, commits resume without the replica. So the change
+	// that expands the ISR to that size must also clear the ELR.
 	if len(c.isr) >= min(c.minISR, len(c.replicas)) || len(c.isr) > 0 && !c.hasELR {
 		return nil
 	}

@@ -18,7 +18,7 @@ import (
 
 // Start starts a node and returns when it serves its listeners. In a quorum it may have to wait
 // until a majority of the voters is running. ctx limits only the start. Start checks the
-// configuration before it writes anything. If it returns an error, everything that it started has
+// configuration before it changes any file. If it returns an error, everything that it started has
 // stopped.
 func Start(ctx context.Context, o Options) (*Node, error) {
 	began := time.Now()
@@ -29,8 +29,8 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	if err := n.configure(o); err != nil {
 		return nil, err
 	}
-	// Open the ports first: if the same node is started twice, the second start fails here and does
-	// not touch the directories of the first.
+	// Open the ports first: if the same node is started twice, the second start fails here and
+	// changes nothing in the directories of the first.
 	started, err := n.listen(ctx)
 	if err != nil {
 		return nil, err
@@ -160,7 +160,7 @@ func (n *Node) standBy(ctx context.Context, o standby.Options) (*standby.Standby
 
 // start starts the parts of the node. Two steps, Join and AwaitMetadata, check whether it is safe
 // to continue (see [membership.Decide]). Either may wait, or refuse the start. Before Join, the
-// node writes nothing but the audit log.
+// node changes nothing but the audit log.
 func (n *Node) start(ctx context.Context) error {
 	// Open the audit log before any listener accepts a login. This needs the node id. If ZooKeeper
 	// has yet to generate the id, the audit log is opened further below. No listener serves before

@@ -209,9 +209,9 @@ func (l *Log) recoverSegments(list []*segment) ([]*segment, error) {
 		return nil, err
 	}
 	// Forget the producer snapshots above base, but keep their files until recovery is complete.
-	// Recovery accepts a gap in the offsets as the work of compaction if a snapshot file lies above
-	// the gap. If the files were gone and recovery had to start over, it would delete the segments
-	// after the gap.
+	// Recovery accepts a gap in the offsets as the work of compaction if the segment after the gap
+	// has a snapshot file at its base offset. If the files were gone and recovery had to start
+	// over, it would delete the segments after the gap.
 	old := l.forgetSnapshots(func(offset int64) bool { return offset > base })
 	l.next = base
 	epoch := int32(-1)

@@ -100,8 +100,8 @@ func (l *Log) truncationNotBegun(err error) error {
 func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop func([]*segment) error) error {
 	defer l.damage.rewrites.Add(1)
 	// Lower the log's offsets in memory first, so that no new read reaches the bytes that are about
-	// to change. A read that is already running detects the change through the counter
-	// l.damage.rewrites, which is incremented when this function returns.
+	// to change. If a running read fails because of the change, it sees that l.damage.rewrites has
+	// grown, and tries again. If the read succeeds, Slice.whole notices the truncation.
 	l.lowerEnd(end)
 	l.start.Store(min(l.start.Load(), end))
 	l.setSegments(list[:i+1])

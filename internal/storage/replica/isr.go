@@ -25,7 +25,7 @@ type proposal struct {
 	progress       logreport.Progress
 }
 
-// expand proposes to add the followers that have caught up to the ISR. ld.mu is held.
+// expand proposes to expand the ISR with the followers that have caught up. ld.mu is held.
 func (ld *leader) expand(now time.Time, todo *effects) {
 	// Only one ISR change may be outstanding. The controller may already have accepted ld.proposed,
 	// so the high watermark must keep waiting for its members. A second proposal would overwrite
@@ -157,8 +157,8 @@ func (pr *proposal) isStillWanted() bool {
 	return pr.ld.proposed == pr && !pr.ld.resigned
 }
 
-// review asks the controller to add the followers that have caught up to the ISR. If the shrink
-// argument is true, it also asks to remove lagging followers.
+// review asks the controller to expand the ISR with the followers that have caught up. If the
+// shrink argument is true, it also asks to remove lagging followers.
 //
 // It returns true if it must be called again later. That is the case while an unfenced replica is
 // outside the ISR, or while the leader still has to send an AlterPartition request.
