@@ -1,4 +1,4 @@
-package backoff
+package backoff_test
 
 import (
 	"context"
@@ -8,11 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/test/kit"
 )
 
 func TestPausesDoubleUpToTheLimitAndStartAgainAfterReset(t *testing.T) {
-	b := Backoff{First: 3, Max: 13}
+	b := backoff.Backoff{First: 3, Max: 13}
 	for range 2 {
 		got := []time.Duration{b.Next(), b.Next(), b.Next(), b.Next(), b.Next()}
 		if want := []time.Duration{3, 6, 12, 13, 13}; !slices.Equal(got, want) || b.Failures() != 5 {
@@ -24,7 +25,7 @@ func TestPausesDoubleUpToTheLimitAndStartAgainAfterReset(t *testing.T) {
 
 func TestManyFailuresDoNotOverflowThePause(t *testing.T) {
 	for _, failures := range []int{34, 63, 64, 1 << 20} {
-		if got := Doubled(time.Second, math.MaxInt64, failures); got != math.MaxInt64 {
+		if got := backoff.Doubled(time.Second, math.MaxInt64, failures); got != math.MaxInt64 {
 			t.Errorf("got %v after %d failures, want the limit", got, failures)
 		}
 	}
@@ -32,7 +33,7 @@ func TestManyFailuresDoNotOverflowThePause(t *testing.T) {
 
 func TestJitterFollowsTheRandomnessOfTheCaller(t *testing.T) {
 	for random, want := range map[float64]time.Duration{0: 50, 0.5: 100, 0.75: 125} {
-		b := Backoff{First: 100, Max: 100, Jitter: 0.5, Random: func() float64 { return random }}
+		b := backoff.Backoff{First: 100, Max: 100, Jitter: 0.5, Random: func() float64 { return random }}
 		if got := b.Next(); got != want {
 			t.Errorf("got %v for the random number %v, want %v", got, random, want)
 		}
@@ -54,7 +55,7 @@ func TestRetryEndsWithSuccessAFinalErrorOrTheContext(t *testing.T) {
 			start := time.Now()
 			attempts := 0
 			isEOF := func(err error) bool { return err == io.EOF }
-			err := Retry(ctx, Backoff{First: time.Second, Max: time.Hour}, isEOF, func() error {
+			err := backoff.Retry(ctx, backoff.Backoff{First: time.Second, Max: time.Hour}, isEOF, func() error {
 				attempts++
 				if attempts == 3 {
 					return c.third
