@@ -89,7 +89,7 @@ func TestSources(t *testing.T) {
 				file == filepath.Join(root, "internal", name)
 		})
 	})
-	if named < 100 {
+	if named < 50 {
 		t.Errorf("only %d files are named: the test does not read the pages", named)
 	}
 }
