@@ -22,11 +22,11 @@ export AWS_EC2_METADATA_DISABLED := true
 # Property tests make the same choices in every run, unless the soak gives them a new seed. test/kit does the same for the others.
 export RAPID_SEED ?= 1
 
-# These packages test whole processes, and take minutes. `make e2e` runs them, and `make test` runs all other packages.
-E2E := gregor/test/(e2e|features|failures|docs|interop|release)(/.*)?
+# These packages test whole processes or clusters, and take minutes. `make e2e` runs them, and `make test` runs all other packages.
+E2E := gregor/test/(e2e|features|failures|docs|interop|release|sim/nodes)(/.*)?
 
 # These packages mostly wait for real timeouts, so `make test` starts them first.
-WAITING := ./internal/controller/journal/... ./internal/node ./test/sim/nodes
+WAITING := ./internal/controller/journal/... ./internal/node ./internal/storage/replica ./internal/tiered/backup ./internal/zookeeper
 
 # `make race` tests every package except the following ones.
 # These only drive other processes, so the detector would see no code of a server. It would also keep e2e/memory from making its load.
@@ -40,8 +40,10 @@ NORACE += internal/registry/rest
 # This counts allocations, which the detector changes.
 NORACE += bench/growth
 
-# Four packages run at once also on two cores, because tests often wait.
-GOTEST = -vet=off -p 4 -count=1 -timeout 10m $(TESTFLAGS)
+# Four packages run at once also on two cores, because tests often wait. `make test` runs two more, for those in WAITING.
+AT_ONCE = 4
+test: AT_ONCE = 6
+GOTEST = -vet=off -p $(AT_ONCE) -count=1 -timeout 10m $(TESTFLAGS)
 
 # GNU make 3.81, which macOS has, refuses this option.
 OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
@@ -136,11 +138,12 @@ platforms: dist ## tests the archives for arm64, Windows and macOS
 # Tests that start a broker as a process start the one that was just built.
 test race e2e soak upgrade s3 crash interop-clients interop-answers web: export GREGOR_BINARY = build/gregor
 
-test: build ## runs the unit, scenario, protocol and simulation tests; needs only Go
+test: build ## runs the unit, scenario and protocol tests; needs only Go
 	@$(GO) run ./test/kit/progress $(GO) test -json $(GOTEST) $(WAITING) $$($(GO) list ./... | grep -vxE '$(E2E)')
 
-e2e: build ## runs the slow tests of whole processes, and the commands of the manual
-	@$(GO) run ./test/kit/progress $(GO) test -json $(GOTEST) $$($(GO) list ./... | grep -xE '$(E2E)')
+# The simulation starts first, because it computes while the other tests wait.
+e2e: build ## runs the slow tests of whole processes and simulated nodes, and the commands of the manual
+	@$(GO) run ./test/kit/progress $(GO) test -json $(GOTEST) ./test/sim/nodes $$($(GO) list ./... | grep -xE '$(E2E)')
 
 race: build ## runs the tests with the race detector; needs a C compiler
 	CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race $(GOTEST) \
