@@ -120,3 +120,21 @@ func TestLateRequestDoesNotRaiseAPosition(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyTheFollowerClosesItsSession(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFixture(t, 1, []int32{1, testFollower}, replica.Options{})
+		session := f.send(followerBody(0, initialEpoch, 0, 0)).session
+		ofConsumer := fetchBody(0, 0)
+		ofConsumer.SessionID = session
+		ofConsumer.SessionEpoch = finalEpoch
+		f.send(ofConsumer)
+		if got := f.Sessions(); len(got) != 1 {
+			t.Fatalf("after the consumer's request the sessions are %v, want the follower's session", got)
+		}
+		f.send(followerBody(session, finalEpoch, 0, 0))
+		if got := f.Sessions(); len(got) != 0 {
+			t.Fatalf("after the follower's request the sessions are %v, want none", got)
+		}
+	})
+}

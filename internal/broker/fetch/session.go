@@ -94,7 +94,10 @@ func (c *Call) joinSession(body *kmsg.FetchRequest) *kerr.Error {
 	cache := c.service.sessions
 	if body.SessionEpoch == initialEpoch || body.SessionEpoch == finalEpoch {
 		if body.SessionID != 0 {
-			cache.drop(body.SessionID)
+			// A consumer must not close a follower's session, which would delay replication.
+			if old := cache.use(body.SessionID); old != nil && old.followerID == c.followerID() {
+				cache.drop(old.id)
+			}
 		}
 		c.createsSession = body.SessionEpoch == initialEpoch
 		return nil
