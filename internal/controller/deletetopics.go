@@ -38,7 +38,7 @@ func (m *machine) deleteTopics(e env, quota *mutationQuota, req *kmsg.DeleteTopi
 		case t.Topic != nil && !id.IsZero():
 			d.answer(t.Topic, id, refuse(kerr.InvalidRequest, "You may not specify both topic name and topic id."))
 		case t.Topic == nil:
-			d.byID(id, ids)
+			d.byID(&t, ids)
 		default:
 			d.byName(*t.Topic, names)
 		}
@@ -69,13 +69,14 @@ type topicDeletion struct {
 	trash     trashRules
 }
 
-func (d *topicDeletion) byID(id metadata.UUID, times map[metadata.UUID]int) {
+func (d *topicDeletion) byID(t *kmsg.DeleteTopicsRequestTopic, times map[metadata.UUID]int) {
+	id := metadata.UUID(t.TopicID)
 	switch topic := d.hard.image.TopicByID(id); {
 	case times[id] == 0:
 	case times[id] > 1:
 		times[id] = 0 // a duplicated id gets only one result
 		d.answer(nil, id, refuse(kerr.InvalidRequest, "Duplicate topic id."))
-	case topic == nil:
+	case topic == nil || !trash.AllowsName(t, topic.Name):
 		d.answer(nil, id, standardError(kerr.UnknownTopicID))
 	default:
 		d.answer(&topic.Name, topic.ID, d.remove(topic))

@@ -371,3 +371,24 @@ func TestACommitDoesNotCountForAShortLog(t *testing.T) {
 		t.Errorf("the partition has %+v, want a leader and an unknown result", c)
 	}
 }
+
+// A broker that has fallen behind still authorizes the topic's id under the former name.
+func TestARestoredTopicIsNotDeletedWithThePermissionForItsFormerName(t *testing.T) {
+	w := newTrashWorld(t)
+	w.delete("t", nil)
+	if err := trash.Restore(t.Context(), w, trash.Request{ID: trashedID, Name: "evidence"}); err != nil {
+		t.Fatal(err)
+	}
+	deleteAs := func(name string) error {
+		req := &kmsg.DeleteTopicsRequest{Version: 6, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: trashedID}}}
+		trash.RequireName(&req.Topics[0], name)
+		resp, _ := req.RequestWith(t.Context(), w)
+		return kerr.ErrorForCode(resp.Topics[0].ErrorCode)
+	}
+	if err := deleteAs("t"); !errors.Is(err, kerr.UnknownTopicID) {
+		t.Fatalf("the deletion under the former name gives %v, want UNKNOWN_TOPIC_ID", err)
+	}
+	if err := deleteAs("evidence"); err != nil {
+		t.Fatalf("the deletion under the current name gives %v, want no error", err)
+	}
+}

@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/broker/response"
 	"gregor/internal/metadata"
+	"gregor/internal/metadata/trash"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -99,6 +100,8 @@ func onLiveTopics(c *Caller, req *kmsg.DeleteTopicsRequest) (amend func(kmsg.Res
 			return deny(nil, t.TopicID, kerr.UnknownTopicID)
 		}
 		if c.May(toDelete, topics, known.Name) {
+			// The controller may be ahead of this broker, and know the id under another name.
+			trash.RequireName(t, known.Name)
 			return true
 		}
 		if c.Sees(toDescribe, topics, known.Name) {

@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
+	"gregor/internal/metadata/trash"
 	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,11 +14,7 @@ import (
 
 // The controller may know a topic that the image of its own broker still lacks.
 func TestDeletionByAnUnknownIDDoesNotReachTheController(t *testing.T) {
-	delta := metadata.NewDelta(metadata.NewImage("cluster"))
-	image := delta.Image(0, 0)
-	authorizer := acl.New(nil, false)
-	authorizer.Publish(delta, image)
-	c := &Caller{Node: silentNode{image: image}, Authorizer: authorizer, Client: acl.Client{Principal: "User:ann"}}
+	c := annAfter(metadata.NewDelta(metadata.NewImage("cluster")))
 	id := ident.NewUUID()
 	req := &kmsg.DeleteTopicsRequest{Version: 6, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}}
 
@@ -30,4 +27,35 @@ func TestDeletionByAnUnknownIDDoesNotReachTheController(t *testing.T) {
 	if len(resp.Topics) != 1 || resp.Topics[0].TopicID != id || resp.Topics[0].ErrorCode != kerr.UnknownTopicID.Code {
 		t.Errorf("the response has %+v, want UNKNOWN_TOPIC_ID for %v", resp.Topics, id)
 	}
+}
+
+func TestDeletionByIDIsLimitedToTheAuthorizedName(t *testing.T) {
+	id := ident.NewUUID()
+	delta := metadata.NewDelta(metadata.NewImage("cluster"))
+	for _, r := range []metadata.Record{
+		&metadata.TopicRecord{Name: "orders", TopicID: id},
+		&metadata.AccessControlEntryRecord{
+			ID: ident.NewUUID(), ResourceType: int8(topics), ResourceName: "orders", PatternType: int8(kmsg.ACLResourcePatternTypeLiteral),
+			Principal: "User:ann", Host: "*", Operation: int8(toDelete), PermissionType: int8(kmsg.ACLPermissionTypeAllow),
+		},
+	} {
+		if err := delta.Apply(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	req := &kmsg.DeleteTopicsRequest{Version: 6, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}}
+	trash.RequireName(&req.Topics[0], "evidence") // The client must not choose the name.
+
+	OnDeletedTopics(annAfter(delta), req)
+	if len(req.Topics) != 1 || !trash.AllowsName(&req.Topics[0], "orders") || trash.AllowsName(&req.Topics[0], "evidence") {
+		t.Errorf("the controller gets %+v, want a deletion that requires the name orders", req.Topics)
+	}
+}
+
+// annAfter returns the caller User:ann on a node that has applied delta.
+func annAfter(delta *metadata.Delta) *Caller {
+	image := delta.Image(0, 0)
+	authorizer := acl.New(nil, false)
+	authorizer.Publish(delta, image)
+	return &Caller{Node: silentNode{image: image}, Authorizer: authorizer, Client: acl.Client{Principal: "User:ann"}}
 }

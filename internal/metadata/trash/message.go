@@ -17,6 +17,8 @@ const (
 	// These tags encode Request.AcceptLoss and Request.EndWait in a topic of CreateTopics.
 	acceptLossTag = 26521
 	endWaitTag    = 26522
+	// requiredNameTag is a tagged field in a topic of DeleteTopics; see [RequireName].
+	requiredNameTag = 26523
 )
 
 // AsksForList reports whether a request asks for the list of the trash; see [List].
@@ -47,4 +49,17 @@ func EndsWait(t *kmsg.CreateTopicsRequestTopic) bool {
 // [Empty].
 func IsPurge(t *kmsg.DeleteTopicsRequestTopic) bool {
 	return tagged.Has(&t.UnknownTags, trashTag)
+}
+
+// RequireName asks the controller to delete the topic with the id in t only if the topic still has
+// the given name. A topic keeps its id when it is restored under another name, but other ACLs then
+// apply to it.
+func RequireName(t *kmsg.DeleteTopicsRequestTopic, name string) {
+	t.UnknownTags.Set(requiredNameTag, []byte(name))
+}
+
+// AllowsName reports whether t may delete a topic with the given name; see [RequireName].
+func AllowsName(t *kmsg.DeleteTopicsRequestTopic, name string) bool {
+	required, found := tagged.Value(&t.UnknownTags, requiredNameTag)
+	return !found || string(required) == name
 }
