@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"gregor/internal/config"
 )
 
 // ClusterConfig has the settings of a cluster. The zero ClusterConfig is three nodes without TLS
@@ -170,7 +172,7 @@ func (c ClusterConfig) secureClients(p map[string]string, certs *certificates) (
 	const scram = "org.apache.kafka.common.security.scram.ScramLoginModule required"
 	p["sasl.enabled.mechanisms"] = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"
 	for mechanism, module := range map[string]string{"plain": plain, "scram-sha-256": scram, "scram-sha-512": scram} {
-		p[prefixOf(clientListener)+mechanism+".sasl.jaas.config"] = module + ";"
+		p[config.ListenerPrefix(clientListener)+mechanism+".sasl.jaas.config"] = module + ";"
 	}
 	return "SASL_" + protocol
 }
@@ -178,7 +180,7 @@ func (c ClusterConfig) secureClients(p map[string]string, certs *certificates) (
 // secureNodes configures mutual TLS on the listeners between nodes, so that clients cannot use
 // these listeners to bypass logins and ACLs. It returns their security protocol.
 func secureNodes(p map[string]string, certs *certificates) (protocol string) {
-	for _, prefix := range []string{prefixOf(brokerListener), prefixOf(controllerListener)} {
+	for _, prefix := range []string{config.ListenerPrefix(brokerListener), config.ListenerPrefix(controllerListener)} {
 		certs.addTo(p, prefix)
 		p[prefix+"ssl.client.auth"] = "required"
 		p[prefix+"ssl.principal.mapping.rules"] = "DEFAULT"
@@ -188,5 +190,3 @@ func secureNodes(p map[string]string, certs *certificates) (protocol string) {
 	}
 	return "SSL"
 }
-
-func prefixOf(listener string) string { return "listener.name." + strings.ToLower(listener) + "." }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,7 +16,8 @@ import (
 func (b *Broker) describeTransactions(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.DescribeTransactionsRequest)
 	resp := kmsg.NewPtrDescribeTransactionsResponse()
-	req.TransactionalIDs = distinct(req.TransactionalIDs)
+	// A small request must not get the same large description many times.
+	req.TransactionalIDs = lists.Distinct(req.TransactionalIDs)
 	resp.TransactionStates = make([]kmsg.DescribeTransactionsResponseTransactionState, len(req.TransactionalIDs))
 	var mu sync.Mutex
 	waiting := newCountdown(func() { r.Reply(resp) })

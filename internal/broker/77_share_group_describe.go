@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/broker/authorize"
 	"gregor/internal/broker/response"
 	"gregor/internal/coordinator/group"
@@ -32,7 +33,8 @@ func (b *Broker) shareGroupDescribe(_ context.Context, r *server.Request) {
 		return g
 	}
 	b.answerOnWorker(r, func() kmsg.Response {
-		return &kmsg.ShareGroupDescribeResponse{Groups: response.AnswerAll(distinct(req.GroupIDs), describe)}
+		// A small request must not get the same large description many times.
+		return &kmsg.ShareGroupDescribeResponse{Groups: response.AnswerAll(lists.Distinct(req.GroupIDs), describe)}
 	})
 }
 

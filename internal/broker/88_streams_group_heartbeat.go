@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/broker/authorize"
 	"gregor/internal/broker/response"
 	"gregor/internal/controller"
@@ -24,7 +25,7 @@ func (b *Broker) streamsGroupHeartbeat(_ context.Context, r *server.Request) {
 		resp.ErrorMessage = new(controller.ClipText(fmt.Sprintf(format, strings.Join(names, ","))))
 		r.Reply(resp)
 	}
-	names, internal := response.Split(distinct(authorize.SubscribedTopics(r.Body)), func(name *string) bool {
+	names, internal := response.Split(lists.Distinct(authorize.SubscribedTopics(r.Body)), func(name *string) bool {
 		return !ident.IsInternal(*name)
 	})
 	switch _, invalid := response.Split(names, func(name *string) bool { return metadata.ValidateTopicName(*name) == nil }); {

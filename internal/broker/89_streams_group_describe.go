@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/broker/authorize"
 	"gregor/internal/broker/response"
 	"gregor/internal/coordinator/group"
@@ -35,7 +36,8 @@ func (b *Broker) streamsGroupDescribe(_ context.Context, r *server.Request) {
 		return g
 	}
 	b.answerOnWorker(r, func() kmsg.Response {
-		return &kmsg.StreamsGroupDescribeResponse{Groups: response.AnswerAll(distinct(req.Groups), describe)}
+		// A small request must not get the same large description many times.
+		return &kmsg.StreamsGroupDescribeResponse{Groups: response.AnswerAll(lists.Distinct(req.Groups), describe)}
 	})
 }
 

@@ -1,8 +1,6 @@
 package broker
 
 import (
-	"slices"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -66,17 +64,6 @@ func describeGroup[R kmsg.Response](b *Broker, c caller, kind group.Kind, id str
 	answer, err := awaitCallback(func(done func(kmsg.Response, *kerr.Error)) { b.groups.Describe(kind, id, req, done) })
 	resp, _ = answer.(R)
 	return resp, err
-}
-
-// distinct removes duplicates from names in place, and keeps the order. Handlers use it so that a
-// small request cannot ask for the same large description many times.
-func distinct(names []string) []string {
-	seen := map[string]bool{}
-	return slices.DeleteFunc(names, func(name string) bool {
-		repeated := seen[name]
-		seen[name] = true
-		return repeated
-	})
 }
 
 // hiddenTopicsText is Kafka's message for a group that has topics which the client may not

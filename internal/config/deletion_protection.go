@@ -33,7 +33,7 @@ func GivesUpSooner(before, after map[string]string) bool {
 }
 
 // IsProtected reports whether the overrides of a topic turn [DeletionProtectionKey] on.
-func IsProtected(overrides map[string]string) bool { return isTrue(overrides[DeletionProtectionKey]) }
+func IsProtected(overrides map[string]string) bool { return IsTrue(overrides[DeletionProtectionKey]) }
 
 // checkBrokerProtection refuses broker settings that are evidently meant to protect topics from
 // deletion, but that would be ignored as unknown names.
@@ -87,7 +87,7 @@ func Pins(before, after []Cleanup) (pins map[string]string, undecided string) {
 	// A broker never compacts a tiered topic, even if compact is its default policy. So ignore the
 	// entries that combine tiering with compaction.
 	before = slices.DeleteFunc(slices.Clone(before), func(c Cleanup) bool {
-		return isTrue(c.text(TieredKey)) && c.hasPolicy("compact", false)
+		return IsTrue(c.text(TieredKey)) && c.hasPolicy("compact", false)
 	})
 	pins = map[string]string{}
 	// cleanupKeys starts with cleanup.policy, because the policy determines which of the other

@@ -6,6 +6,12 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
+const (
+	offsetsReplicasKey      = "offsets.topic.replication.factor"
+	transactionsReplicasKey = "transaction.state.log.replication.factor"
+	shareStateReplicasKey   = "share.coordinator.state.topic.replication.factor"
+)
+
 // InternalTopic describes how a broker creates the topic in which a coordinator stores its state.
 type InternalTopic struct {
 	PartitionsKey string // the setting with the number of partitions
@@ -17,21 +23,21 @@ type InternalTopic struct {
 //   - ReplicasKey is the broker setting with the topic's replication factor.
 //   - The Stores field names the topic's content in messages, for example "group".
 var CoordinatorTopics = []struct{ Name, ReplicasKey, Stores string }{
-	{ident.OffsetsTopic, "offsets.topic.replication.factor", "group"},
-	{ident.TransactionsTopic, "transaction.state.log.replication.factor", "transaction"},
-	{ident.ShareStateTopic, "share.coordinator.state.topic.replication.factor", "share group"},
+	{ident.OffsetsTopic, offsetsReplicasKey, "group"},
+	{ident.TransactionsTopic, transactionsReplicasKey, "transaction"},
+	{ident.ShareStateTopic, shareStateReplicasKey, "share group"},
 }
 
 // InternalTopics returns the internal topics by name.
 func (v *Values) InternalTopics() map[string]InternalTopic {
 	number := func(key string) string { return strconv.Itoa(v.Int(key)) }
 	return map[string]InternalTopic{
-		ident.OffsetsTopic: {"offsets.topic.num.partitions", "offsets.topic.replication.factor", map[string]string{
+		ident.OffsetsTopic: {"offsets.topic.num.partitions", offsetsReplicasKey, map[string]string{
 			"compression.type": "producer",
 			"cleanup.policy":   "compact",
 			"segment.bytes":    number("offsets.topic.segment.bytes"),
 		}},
-		ident.TransactionsTopic: {"transaction.state.log.num.partitions", "transaction.state.log.replication.factor", map[string]string{
+		ident.TransactionsTopic: {"transaction.state.log.num.partitions", transactionsReplicasKey, map[string]string{
 			"compression.type":               "uncompressed",
 			"cleanup.policy":                 "compact",
 			"min.insync.replicas":            number("transaction.state.log.min.isr"),
@@ -39,7 +45,7 @@ func (v *Values) InternalTopics() map[string]InternalTopic {
 			"unclean.leader.election.enable": "false",
 		}},
 		ident.ShareStateTopic: {
-			"share.coordinator.state.topic.num.partitions", "share.coordinator.state.topic.replication.factor", map[string]string{
+			"share.coordinator.state.topic.num.partitions", shareStateReplicasKey, map[string]string{
 				"compression.type":    "producer",
 				"cleanup.policy":      "delete",
 				"retention.ms":        "-1", // only the coordinator knows what can be deleted
@@ -57,5 +63,5 @@ func (v *Values) SchemasReplicationFactor() int16 {
 	if v.Has("schema.registry.topic.replication.factor") {
 		return int16(v.Int("schema.registry.topic.replication.factor"))
 	}
-	return int16(v.Int("offsets.topic.replication.factor"))
+	return int16(v.Int(offsetsReplicasKey))
 }

@@ -267,7 +267,7 @@ func checkJavaUpdate(props map[string]string) error {
 // the firewall may have no rules for IPv6.
 func Network(props map[string]string, addr string) string {
 	host, _, _ := net.SplitHostPort(addr)
-	if strings.EqualFold(trim(props["java.net.preferIPv4Stack"]), "true") && (host == "" || host == "0.0.0.0") {
+	if IsTrue(props["java.net.preferIPv4Stack"]) && (host == "" || host == "0.0.0.0") {
 		return "tcp4"
 	}
 	return "tcp"

@@ -304,7 +304,7 @@ func ClientUses(props map[string]string) Uses {
 // first.
 func ZooKeeperUses(props map[string]string) Uses {
 	uses := UsesZooKeeper
-	if strings.EqualFold(trim(props["zookeeper.ssl.client.enable"]), "true") ||
+	if IsTrue(props["zookeeper.ssl.client.enable"]) ||
 		strings.EqualFold(props["zookeeper.client.secure"], "true") {
 		uses |= UsesTLS
 	}

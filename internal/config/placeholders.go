@@ -250,7 +250,7 @@ func (v *Values) mechanismsAt(l Listener) []string {
 }
 
 // prefix returns the prefix of the settings that apply only to this listener.
-func (l Listener) prefix() string { return "listener.name." + strings.ToLower(l.Name) + "." }
+func (l Listener) prefix() string { return ListenerPrefix(l.Name) }
 
 // has reports whether the listener's protocol includes the layer that k configures: TLS for ssl.*
 // keys, and SASL otherwise.

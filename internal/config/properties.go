@@ -79,6 +79,15 @@ func ResolveClient(props map[string]string, java jvm.Options) (map[string]string
 // trim works like Java's String.trim.
 func trim(s string) string { return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' }) }
 
+// IsTrue reports whether the text of a boolean setting means true. Like Kafka, it ignores case and
+// surrounding white space.
+func IsTrue(text string) bool { return strings.EqualFold(trim(text), "true") }
+
+// ListenerPrefix returns the prefix of the settings that apply only to the named listener.
+func ListenerPrefix(listener string) string {
+	return "listener.name." + strings.ToLower(listener) + "."
+}
+
 // ErrOverride is returned for a command-line setting that is not key=value.
 var ErrOverride = errors.New("expected key=value")
 

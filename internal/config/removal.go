@@ -135,7 +135,7 @@ func changeRemovesSooner(name string, before, after Cleanup) bool {
 	case "cleanup.policy":
 		return deletes && !before.hasPolicy("delete", false) || compacts && !before.hasPolicy("compact", false)
 	case TieredKey:
-		return isTrue(before.text(name)) && !isTrue(after.text(name))
+		return IsTrue(before.text(name)) && !IsTrue(after.text(name))
 	case "retention.ms", "retention.bytes":
 		return deletes && isLower(name, before, after)
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 )
 
 // TieredKey turns tiered storage on for a topic.
@@ -23,9 +22,7 @@ const sameAsTotal = -2
 var retentionUnits = [...]string{"bytes", "ms"}
 
 // IsTiered reports whether the overrides of a topic turn tiered storage on.
-func IsTiered(overrides map[string]string) bool { return isTrue(overrides[TieredKey]) }
-
-func isTrue(text string) bool { return strings.EqualFold(trim(text), "true") }
+func IsTiered(overrides map[string]string) bool { return IsTrue(overrides[TieredKey]) }
 
 // LocalRetention returns a topic's effective local.retention.ms or local.retention.bytes, for the
 // unit "ms" or "bytes". -1 means no limit.
@@ -136,7 +133,7 @@ func checkCopyDisabled(v *Values) error {
 // checkSwitchingOff refuses to disable tiered storage for a topic unless
 // remote.log.delete.on.disable is true (KIP-950).
 func checkSwitchingOff(old, next map[string]string) error {
-	if !IsTiered(old) || IsTiered(next) || isTrue(next["remote.log.delete.on.disable"]) {
+	if !IsTiered(old) || IsTiered(next) || IsTrue(next["remote.log.delete.on.disable"]) {
 		return nil
 	}
 	return verbatimError(TieredKey, "It is invalid to disable remote storage without deleting remote data. "+

@@ -121,7 +121,7 @@ func (m *machine) checkISR(
 		// view of its log is valid only for the same broker epoch (KIP-903). A fenced broker must
 		// not join either: fencing has just removed it from all ISRs, and nothing would remove it
 		// again.
-		if b == nil || b.Fenced || b.ShuttingDown || !b.IsOnlineDir(p.Dir(member.BrokerID)) ||
+		if !b.IsActive() || !b.IsOnlineDir(p.Dir(member.BrokerID)) ||
 			member.BrokerEpoch != -1 && member.BrokerEpoch != b.Epoch {
 			return nil, standardError(kerr.IneligibleReplica)
 		}

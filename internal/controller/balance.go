@@ -1,6 +1,9 @@
 package controller
 
-import "gregor/internal/metadata"
+import (
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+)
 
 // maxElections is the largest number of automatic leader elections in one batch. The limit lets the
 // controller serve requests between the batches.
@@ -36,7 +39,7 @@ func (m *machine) balance(e env) decision {
 // partitions unavailable for longer.
 func (m *machine) uncleanElectionsNow(e env, changes []metadata.Record) {
 	for _, r := range changes {
-		if c, ok := r.(*metadata.ConfigRecord); ok && c.Name == keyUnclean && c.Value != nil && isTrue(*c.Value) {
+		if c, ok := r.(*metadata.ConfigRecord); ok && c.Name == keyUnclean && c.Value != nil && config.IsTrue(*c.Value) {
 			m.soft.unclean.dueMs = e.nowMs
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"iter"
 	"slices"
 	"strconv"
-	"strings"
 
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 )
 
@@ -65,7 +65,7 @@ const (
 func (m *machine) rules(e env, topic *metadata.Topic) rules {
 	r := rules{unclean: e.config.Bool(keyUnclean), minISR: e.config.Int(keyMinISR)}
 	if v, ok := m.setting(e, topic.Name, keyUnclean); ok {
-		r.unclean = isTrue(v)
+		r.unclean = config.IsTrue(v)
 	}
 	if v, ok := m.setting(e, topic.Name, keyMinISR); ok {
 		if n, err := strconv.Atoi(v); err == nil {
@@ -88,6 +88,3 @@ func (m *machine) setting(e env, topic, key string) (string, bool) {
 	v, ok := image.Config(metadata.BrokerConfig, "")[key]
 	return v, ok
 }
-
-// isTrue reads the value of a boolean setting as Kafka does.
-func isTrue(value string) bool { return strings.EqualFold(strings.TrimSpace(value), "true") }

@@ -110,6 +110,6 @@ func validatesMore(next, old *metadata.Validation) bool {
 
 func isWrittenByBrokers(broker *config.Values, topic string, overrides map[string]string) bool {
 	_, hasCoordinator := broker.InternalTopics()[topic]
-	hasDeadLetters := isTrue(overrides["errors.deadletterqueue.group.enable"])
+	hasDeadLetters := config.IsTrue(overrides["errors.deadletterqueue.group.enable"])
 	return hasCoordinator || hasDeadLetters || topic == ident.RemoteLogTopic
 }

@@ -154,7 +154,7 @@ type settings struct {
 
 // prefix returns the most specific key prefix, such as "listener.name.external.plain.".
 func (s settings) prefix() string {
-	prefix := "listener.name." + strings.ToLower(s.listener) + "."
+	prefix := config.ListenerPrefix(s.listener)
 	if s.mechanism != "" {
 		prefix += strings.ToLower(s.mechanism) + "."
 	}

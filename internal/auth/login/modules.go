@@ -29,7 +29,7 @@ func (s settings) modules() ([]sasl.LoginModule, error) {
 func (s settings) findModules(props map[string]string) (modules []sasl.LoginModule, where string, err error) {
 	name := s.prefix() + "sasl.jaas.config"
 	if text, ok := s.v.Text(name); ok {
-		if strings.TrimSpace(text) == "" && isScram(s.mechanism) {
+		if strings.TrimSpace(text) == "" && sasl.IsScram(s.mechanism) {
 			return nil, name, nil
 		}
 		m, err := sasl.ParseJAAS(text)
@@ -44,10 +44,6 @@ func (s settings) findModules(props map[string]string) (modules []sasl.LoginModu
 			name, errNoModules, sasl.LoginConfigKey, s.mechanism)
 	}
 	return modules, where, err
-}
-
-func isScram(mechanism string) bool {
-	return mechanism == sasl.ScramSHA256 || mechanism == sasl.ScramSHA512
 }
 
 // isAbsent reports whether an error from settings.modules only means that no module is configured.

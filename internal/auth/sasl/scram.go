@@ -25,6 +25,9 @@ type ScramCredential struct {
 	Iterations                 int32
 }
 
+// IsScram reports whether mechanism is SCRAM-SHA-256 or SCRAM-SHA-512.
+func IsScram(mechanism string) bool { return scramHashes[mechanism] != nil }
+
 // NewScramCredential derives the stored credential from a password.
 func NewScramCredential(mechanism, password string, salt []byte, iterations int32) (ScramCredential, error) {
 	salted, err := SaltPassword(mechanism, password, salt, iterations)

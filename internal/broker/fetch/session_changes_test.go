@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -295,7 +296,7 @@ func (h *history) changeBroker() {
 	case 5:
 		p.DeleteRecords(-1, 0, func(int64, error) {})
 	case 6:
-		_, _ = p.Log().DeleteOldSegments()
+		_, _ = p.Log().DeleteOldSegments(context.Background())
 	case 7:
 		f.publish(&metadata.RegisterBrokerRecord{
 			BrokerID: testFollower, BrokerEpoch: followerEpoch, Rack: new("near"), Fenced: h.oneIn(2),

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"gregor/internal/config"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -39,7 +41,7 @@ func (t *roundRobinTopic) Partition(r *kgo.Record, n int) int {
 // PartitionerFor returns the partitioner that partitioner.class and partitioner.ignore.keys select.
 func PartitionerFor(props map[string]string) (kgo.Partitioner, error) {
 	class, set := props["partitioner.class"]
-	ignoreKeys := strings.EqualFold(strings.TrimSpace(props["partitioner.ignore.keys"]), "true")
+	ignoreKeys := config.IsTrue(props["partitioner.ignore.keys"])
 	if !set {
 		return roundRobinPartitioner{ignoreKeys: ignoreKeys}, nil
 	}

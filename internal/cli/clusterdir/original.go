@@ -72,7 +72,7 @@ func (c *Cluster) isUsedByOriginal(former, dir string) bool {
 // same content as the new one.
 func canReplace(dir, old string) bool {
 	was, is := clusterID(old), clusterID(dir)
-	if !exists(old) || tool.SameFile(dir, old) || was != "" && is != "" && was != is {
+	if !tool.MayExist(old) || tool.SameFile(dir, old) || was != "" && is != "" && was != is {
 		return true
 	}
 	// Compare the file sizes first, which finds most differences without reading the files.

@@ -2,8 +2,6 @@ package clusterdir
 
 import (
 	"bytes"
-	"errors"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -47,7 +45,7 @@ func (c *Cluster) FormerDir(n *Node) string {
 	for _, dir := range n.Dirs() {
 		if c.Kind == Plain {
 			candidates = append(candidates, candidate{dir, n.Name, "."})
-		} else if exists(filepath.Join(c.Dir, "..", n.Name)) {
+		} else if tool.MayExist(filepath.Join(c.Dir, "..", n.Name)) {
 			candidates = append(candidates, candidate{dir, n.Name, filepath.Base(c.Dir)})
 		}
 	}
@@ -57,7 +55,7 @@ func (c *Cluster) FormerDir(n *Node) string {
 		case filepath.Base(seen.path) != seen.name || !filepath.IsAbs(seen.path):
 		case tool.SameFile(former, c.Dir):
 			return ""
-		case exists(seen.path) && !exists(filepath.Join(former, n.Name+fileSuffix)):
+		case tool.MayExist(seen.path) && !tool.MayExist(filepath.Join(former, n.Name+fileSuffix)):
 			// The operator moved only this path, not the cluster.
 		default:
 			return former
@@ -100,14 +98,14 @@ func movesOfData(files move, data string, isLocal bool) (moves []move) {
 	}
 	isOfUp := filepath.Dir(data) == whole.from
 	isUsual := isOfUp || filepath.Dir(data) == filepath.Join(files.from, "..", "data")
-	comesAlong := exists(movePath(data, whole)) || isLocal && isUsual && !exists(data)
+	comesAlong := tool.MayExist(movePath(data, whole)) || isLocal && isUsual && !tool.MayExist(data)
 	if !comesAlong || isOfAnotherCluster(data, files, whole) {
 		return nil
 	}
 	entries, _ := os.ReadDir(whole.from) // After a rename the old directory is gone.
 	for _, entry := range entries {
 		path := filepath.Join(whole.from, entry.Name())
-		if !exists(movePath(path, whole)) {
+		if !tool.MayExist(movePath(path, whole)) {
 			moves = append(moves, move{path, path})
 		}
 	}
@@ -211,10 +209,4 @@ func movePath(path string, moves ...move) string {
 func isBelow(path, dir string) bool {
 	rest, err := filepath.Rel(dir, path)
 	return err == nil && filepath.IsLocal(rest)
-}
-
-// exists is like vfs.Exists, but also returns true for a path that this user may not access.
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return !errors.Is(err, fs.ErrNotExist)
 }

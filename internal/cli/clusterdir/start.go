@@ -38,7 +38,7 @@ func Follow(file string, overrides []string, say io.Writer) error {
 	switch {
 	case err == nil:
 		fmt.Fprintln(say, n.RelocationText(former))
-	case before.isOfEarlierRelease() && (exists(former) || slices.ContainsFunc(before.Dirs(), exists)):
+	case before.isOfEarlierRelease() && (tool.MayExist(former) || slices.ContainsFunc(before.Dirs(), tool.MayExist)):
 		// The cluster's directory was copied here, but the node's properties file still names the
 		// old paths. Only warn: the file is from an earlier release and the old paths still exist,
 		// so the node may have been using them ever since the copy.
@@ -51,7 +51,7 @@ func Follow(file string, overrides []string, say io.Writer) error {
 
 func (c *Cluster) saveRelocated(n *Node, former string) error {
 	store, _ := config.PathOfURL(n.Get(config.StoreURLKey))
-	if data, isOfUp := strings.CutSuffix(store, StoreSuffix); isOfUp && !exists(store) {
+	if data, isOfUp := strings.CutSuffix(store, StoreSuffix); isOfUp && !tool.MayExist(store) {
 		return fmt.Errorf("%s was in %s, and has moved without its store. Start it once with: %s",
 			n.File, former, c.upCommand(data, "--tiered"))
 	}
@@ -73,10 +73,10 @@ func openMoved(file string) (*Cluster, *Node) {
 		if n == nil || n.read() != nil || c.FormerDir(n) == "" {
 			continue
 		}
-		isWhole := exists(filepath.Join(c.Dir, authorityFile)) && strings.Contains(n.text, "`gregor secure`") &&
+		isWhole := tool.MayExist(filepath.Join(c.Dir, authorityFile)) && strings.Contains(n.text, "`gregor secure`") &&
 			!tool.SameFile(filepath.Dir(n.Get(TrustStoreKey)), c.Dir)
 		if kind == Plain {
-			isWhole = exists(filepath.Join(c.Dir, n.Name)) && strings.Contains(n.text, "gregor up")
+			isWhole = tool.MayExist(filepath.Join(c.Dir, n.Name)) && strings.Contains(n.text, "gregor up")
 		}
 		if isWhole {
 			return c, n
@@ -91,7 +91,7 @@ func (n *Node) hasKeys() bool {
 	paths := []string{n.Get(KeyStoreKey), n.Get(TrustStoreKey)}
 	return !slices.ContainsFunc(paths, func(path string) bool {
 		isReference := hasReference(path) && n.Get("config.providers") != ""
-		return filepath.IsAbs(path) && !isReference && !exists(path)
+		return filepath.IsAbs(path) && !isReference && !tool.MayExist(path)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gregor/internal/cli/tool"
+	"gregor/internal/config"
 	"gregor/internal/tiered/catalog"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -93,7 +94,7 @@ func newDefaultFormatter(props map[string]string) (*defaultFormatter, error) {
 		if !ok {
 			return fallback
 		}
-		return strings.EqualFold(strings.TrimSpace(v), "true")
+		return config.IsTrue(v)
 	}
 	text := func(key, fallback string) string {
 		if v, ok := props[key]; ok {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gregor/internal/base/javaregex"
+	"gregor/internal/config"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -38,7 +39,7 @@ func newLineReader(in io.Reader, topic string, props map[string]string, prompt f
 		}
 		return fallback
 	}
-	isTrue := func(key string) bool { return strings.EqualFold(strings.TrimSpace(props[key]), "true") }
+	isTrue := func(key string) bool { return config.IsTrue(props[key]) }
 	r := &lineReader{
 		in: bufio.NewReaderSize(in, 64<<10), topic: topic, prompt: prompt,
 		parseKey: isTrue("parse.key"), parseHeaders: isTrue("parse.headers"), ignoreError: isTrue("ignore.error"),

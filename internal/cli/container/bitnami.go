@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 	"gregor/internal/storage/log/logfile"
 )
@@ -108,7 +109,7 @@ func (s *Settings) readBitnami(env map[string]string) (*bitnami, error) {
 // find searches the configuration directories for a file, and returns its path or "".
 func (b *bitnami) find(name string) string {
 	for _, dir := range b.dirs {
-		if path := filepath.Join(dir, name); exists(path) {
+		if path := filepath.Join(dir, name); tool.MayExist(path) {
 			return path
 		}
 	}

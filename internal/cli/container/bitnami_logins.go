@@ -146,7 +146,7 @@ func (b *bitnami) addListenerLogins(l listener, users logins, hasJAASFile bool) 
 	for _, mechanism := range splitList(cmp.Or(b.Properties[l.prefix()+"sasl.enabled.mechanisms"],
 		b.Properties["sasl.enabled.mechanisms"])) {
 		key := l.prefix() + strings.ToLower(mechanism) + ".sasl.jaas.config"
-		if b.Properties[key] != "" || mechanism != sasl.Plain && !isScram(mechanism) {
+		if b.Properties[key] != "" || mechanism != sasl.Plain && !sasl.IsScram(mechanism) {
 			continue
 		}
 		if mechanism == ownMechanism && own.password == "" {
@@ -162,14 +162,10 @@ func (b *bitnami) addListenerLogins(l listener, users logins, hasJAASFile bool) 
 	return nil
 }
 
-func isScram(mechanism string) bool {
-	return mechanism == sasl.ScramSHA256 || mechanism == sasl.ScramSHA512
-}
-
 // addScramUsers records SCRAM credentials for users, replacing earlier credentials of the same
 // name. It ignores other mechanisms.
 func (b *bitnami) addScramUsers(mechanism string, users ...user) {
-	if !isScram(mechanism) {
+	if !sasl.IsScram(mechanism) {
 		return
 	}
 	for _, u := range users {

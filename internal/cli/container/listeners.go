@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"gregor/internal/config"
 )
 
 // listener is a listener's name and security protocol, in upper case. Package config validates them
@@ -15,7 +17,7 @@ type listener struct{ name, protocol string }
 
 func (l listener) usesTLS() bool  { return strings.HasSuffix(l.protocol, "SSL") }
 func (l listener) usesSASL() bool { return strings.HasPrefix(l.protocol, "SASL_") }
-func (l listener) prefix() string { return "listener.name." + strings.ToLower(l.name) + "." }
+func (l listener) prefix() string { return config.ListenerPrefix(l.name) }
 
 // splitList is like properties.List, but also splits at semicolons and white space.
 func splitList(text string) []string {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 	"gregor/internal/config/jvm"
 	"gregor/internal/storage/log/logfile"
@@ -165,7 +166,7 @@ func (s *Settings) Explain(err error) error {
 //   - volumeDir.
 func dataDir(root string, dirs []string) string {
 	for _, dir := range dirs {
-		if exists(filepath.Join(root, dir, logfile.MetaPropertiesFile)) {
+		if tool.MayExist(filepath.Join(root, dir, logfile.MetaPropertiesFile)) {
 			return filepath.Join(root, dir)
 		}
 	}
@@ -174,13 +175,6 @@ func dataDir(root string, dirs []string) string {
 		return filepath.Join(root, volumeDir)
 	}
 	return first
-}
-
-// exists is like vfs.Exists, but also returns true for an inaccessible file. The later attempt to
-// read the file then reports the error.
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return !errors.Is(err, fs.ErrNotExist)
 }
 
 func logLevel(log4j string) string {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/cli/tool"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -147,7 +148,7 @@ func ListAll(ctx context.Context, cl *kgo.Client, states, types []string) ([]Lis
 			if listed.Type == "" {
 				listed.Type = "Classic"
 			}
-			if len(states) > 0 && !containsFold(states, listed.State) || len(types) > 0 && !containsFold(types, listed.Type) {
+			if len(states) > 0 && !lists.ContainsFold(states, listed.State) || len(types) > 0 && !lists.ContainsFold(types, listed.Type) {
 				continue
 			}
 			groups = append(groups, listed)
@@ -155,10 +156,6 @@ func ListAll(ctx context.Context, cl *kgo.Client, states, types []string) ([]Lis
 	}
 	slices.SortFunc(groups, func(a, b Listing) int { return strings.Compare(a.Group, b.Group) })
 	return groups, nil
-}
-
-func containsFold(list []string, word string) bool {
-	return slices.ContainsFunc(list, func(v string) bool { return strings.EqualFold(v, word) })
 }
 
 // capital returns the form in which Kafka prints a group's type: Classic, Consumer, Share.

@@ -52,7 +52,7 @@ func (g goal) judgeTiering(c *cluster, node resource) []finding {
 	m := c.node(node.node)
 	isController := m.Voter && !m.Registered // A dedicated controller needs no object store.
 	switch {
-	case !strings.EqualFold(node.value(config.TieringKey), "true") || m.Program == g.to || isController:
+	case !config.IsTrue(node.value(config.TieringKey)) || m.Program == g.to || isController:
 		return nil
 	case g.to == gregor:
 		return tieringForGregor(node)

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"gregor/internal/cli/tool"
+	"gregor/internal/config"
 )
 
 // ProducerCommand returns the command kafka-verifiable-producer.
@@ -53,7 +54,7 @@ func (f *producerFlags) properties(io tool.IO) (map[string]string, error) {
 	}
 	props := tool.Merge(defaults, file)
 	if strings.TrimSpace(props["retries"]) == "0" {
-		if strings.EqualFold(strings.TrimSpace(props["enable.idempotence"]), "true") {
+		if config.IsTrue(props["enable.idempotence"]) {
 			return nil, tool.Usagef(
 				"Must set retries to non-zero when using the idempotent producer. Add retries to the file of --command-config.")
 		}

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 
 	"gregor/internal/auth/tls"
@@ -39,7 +38,7 @@ type Security struct {
 // listener.name.NAME. overrides the general setting. As in Kafka, a SASL listener ignores the
 // general ssl.client.auth.
 func TLSSettings(values func() *config.Values, l config.Listener) tls.Settings {
-	prefix := "listener.name." + strings.ToLower(l.Name) + "."
+	prefix := config.ListenerPrefix(l.Name)
 	return func(key string) (string, bool) {
 		v := values()
 		if text, ok := v.Text(prefix + key); ok {

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"strings"
 	"time"
 
 	"gregor/internal/config"
@@ -36,7 +35,7 @@ func newConnLimits(v *config.Values, maximum func() int) connLimits {
 		all: all, perIP: v.Int("max.connections.per.ip"), perIPOverrides: perIPOverrides(v), interBroker: v.InterBrokerListener(),
 		window: quota.Window{Samples: v.Int("quota.window.num"), Width: time.Duration(v.Int("quota.window.size.seconds")) * time.Second},
 		of: func(listener string) listenerLimits {
-			prefix := "listener.name." + strings.ToLower(listener) + "."
+			prefix := config.ListenerPrefix(listener)
 			return listenerLimits{
 				listenerInt(v, prefix, "max.connections", all.connections),
 				listenerInt(v, prefix, "max.connection.creation.rate", all.rate),
@@ -149,7 +148,7 @@ func (q *connQuotas) full(listener string) string {
 	switch l := q.listeners[listener]; {
 	case l.count >= l.limits.connections:
 		if l.limits.connections != q.limits.all.connections {
-			return "listener.name." + strings.ToLower(listener) + ".max.connections"
+			return config.ListenerPrefix(listener) + "max.connections"
 		}
 		return "max.connections"
 	case !q.isProtected(listener) && q.total >= q.limits.all.connections:

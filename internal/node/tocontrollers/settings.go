@@ -76,8 +76,8 @@ func (n *node) changes(quorum voters) (map[string]string, error) {
 		}
 	}
 	for key, value := range n.written {
-		if rest, ok := strings.CutPrefix(key, prefixOf(model.Name)); ok {
-			set[prefixOf(name)+rest] = value
+		if rest, ok := strings.CutPrefix(key, config.ListenerPrefix(model.Name)); ok {
+			set[config.ListenerPrefix(name)+rest] = value
 		}
 	}
 	if listeners.UsesSASL(model) {
@@ -105,13 +105,10 @@ func (n *node) freeListenerName() string {
 	keys := slices.Collect(maps.Keys(n.written))
 	name := "CONTROLLER"
 	for i := 2; ; i++ {
-		hasSettings := slices.ContainsFunc(keys, func(key string) bool { return strings.HasPrefix(key, prefixOf(name)) })
+		hasSettings := slices.ContainsFunc(keys, func(key string) bool { return strings.HasPrefix(key, config.ListenerPrefix(name)) })
 		if !hasSettings && !slices.Contains(mapped, name) {
 			return name
 		}
 		name = fmt.Sprint("CONTROLLER", i)
 	}
 }
-
-// prefixOf returns the prefix of a listener's own settings.
-func prefixOf(listener string) string { return "listener.name." + strings.ToLower(listener) + "." }

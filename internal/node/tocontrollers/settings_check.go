@@ -83,7 +83,7 @@ func dynamicSettings(image *metadata.Image, id int32) map[string]string {
 // override the file's values, the copy could trust more clients than the broker listener does.
 func (n *node) checkDynamicSettings(image *metadata.Image) error {
 	dynamic := dynamicSettings(image, n.id)
-	prefix, static := prefixOf(n.settings.ControllerListener().Name), n.settings.Static()
+	prefix, static := config.ListenerPrefix(n.settings.ControllerListener().Name), n.settings.Static()
 	var differing []string
 	for _, key := range slices.Sorted(maps.Keys(dynamic)) {
 		general, isOfListener := strings.CutPrefix(key, prefix)
@@ -181,7 +181,7 @@ func differences(old, edited map[string]string) (keys []string) {
 func isOnlyForControllers(key string, listeners []string) bool {
 	prefixes := []string{"node.id", "process.roles", "controller.", "metadata.", "sasl.mechanism.controller.protocol"}
 	for _, name := range listeners {
-		prefixes = append(prefixes, prefixOf(name))
+		prefixes = append(prefixes, config.ListenerPrefix(name))
 	}
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/registry/jsontree"
 	"gregor/internal/registry/schema"
 )
@@ -121,7 +121,7 @@ func (p *parser) aliases(v *jsontree.Value) ([]string, error) {
 	if err != nil && !p.stored {
 		return nil, err
 	}
-	return distinct(aliases), nil
+	return lists.Distinct(aliases), nil
 }
 
 // reserves reports whether key is a standard attribute, and thus not a custom property of a type. A
@@ -184,14 +184,4 @@ func optionalString(object *jsontree.Value, key string) *jsontree.Value {
 		return v
 	}
 	return nil
-}
-
-// distinct removes duplicates from texts in place, and keeps the order.
-func distinct(texts []string) []string {
-	seen := map[string]bool{}
-	return slices.DeleteFunc(texts, func(text string) bool {
-		repeated := seen[text]
-		seen[text] = true
-		return repeated
-	})
 }

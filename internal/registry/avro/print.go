@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/registry/jsontree"
 	"gregor/internal/registry/schema"
 )
@@ -79,7 +80,7 @@ func (p *printer) anyType(n *node, space string, depth int) *jsontree.Value {
 	for _, alias := range n.aliases {
 		aliases = append(aliases, alias.relativeTo(n.name.space))
 	}
-	setAliases(object, distinct(aliases))
+	setAliases(object, lists.Distinct(aliases))
 	return object
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/registry/jsontree"
 	"gregor/internal/registry/schema"
 )
@@ -116,7 +117,7 @@ func (index recordIndex) find(entity schema.Tagged) *annotations {
 // retag returns a copy of properties with the given tags added and removed.
 func retag(properties *jsontree.Value, add, remove []string) *jsontree.Value {
 	removed := setOf(remove)
-	tags := distinct(append(properties.Tags(), add...))
+	tags := lists.Distinct(append(properties.Tags(), add...))
 	tags = slices.DeleteFunc(tags, func(tag string) bool { return removed[tag] })
 	changed := newObject()
 	setAll(changed, properties)

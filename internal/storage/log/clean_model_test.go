@@ -109,7 +109,7 @@ func TestCompactedLogAgreesWithItsModel(t *testing.T) {
 				if _, err := l.DeleteRecordsBefore(min(to, l.HighWatermark())); err != nil {
 					rt.Fatal(err)
 				}
-				_, err := l.DeleteOldSegments()
+				_, err := l.DeleteOldSegments(context.Background())
 				kit.Must(rt, err)
 				m.Start = l.StartOffset()
 			},

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -47,7 +48,7 @@ func TestFullDiskRefusesOnlyAppends(t *testing.T) {
 	if _, err := l.DeleteRecordsBefore(7); err != nil {
 		t.Fatal(err)
 	}
-	if n, err := l.DeleteOldSegments(); err != nil || n != 1 {
+	if n, err := l.DeleteOldSegments(context.Background()); err != nil || n != 1 {
 		t.Fatal(n, err)
 	}
 	for i := range 3 { // there is room for as many as were deleted

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -26,7 +27,7 @@ func TestSegmentIsUsedWhileItsIndexIsSynced(t *testing.T) {
 			return nil
 		}
 		first.mu.Unlock()
-		deleted, err = l.DeleteOldSegments()
+		deleted, err = l.DeleteOldSegments(context.Background())
 		return err
 	}}
 	l = f.open()

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"context"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -30,7 +31,7 @@ func TestFlushDoesNotPassASegmentThatRetentionIsRemoving(t *testing.T) {
 			return nil
 		}
 		go func() {
-			if n, err := l.DeleteOldSegments(); n != 1 {
+			if n, err := l.DeleteOldSegments(context.Background()); n != 1 {
 				t.Errorf("retention has deleted %d segments with the error %v, want 1", n, err)
 			}
 		}()

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"context"
 	"testing"
 
 	"gregor/internal/storage/log/logtest"
@@ -19,7 +20,7 @@ func TestFlushOfADeletedSegmentLeavesLaterOnes(t *testing.T) {
 	if err := l.SetStartOffset(1); err != nil {
 		t.Fatal(err)
 	}
-	if n, err := l.DeleteOldSegments(); n != 1 || err != nil {
+	if n, err := l.DeleteOldSegments(context.Background()); n != 1 || err != nil {
 		t.Fatalf("%d segments were deleted: %v", n, err)
 	}
 	if err := l.Flush(1); err != nil || l.RecoveryPoint() != 1 {

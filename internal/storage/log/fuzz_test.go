@@ -2,42 +2,17 @@ package log
 
 import (
 	"bytes"
-	"os"
-	"path/filepath"
-	"slices"
 	"testing"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/log/logtest"
 	"gregor/internal/storage/log/producer"
+	"gregor/test/kit"
 )
 
-// seedFiles adds the files that Apache Kafka wrote, and broken ones.
-func seedFiles(f *testing.F, pattern string) {
-	names, err := filepath.Glob(filepath.Join("testdata", "kafka-4.3.0", pattern))
-	if err != nil || len(names) == 0 {
-		f.Fatalf("no seeds for %s: %v", pattern, err)
-	}
-	for _, name := range names {
-		b, err := os.ReadFile(name)
-		if err != nil {
-			f.Fatal(err)
-		}
-		f.Add(b)
-		if len(b) > 3 {
-			f.Add(b[:len(b)-3])
-			bad := slices.Clone(b)
-			bad[len(bad)/2] ^= 0x80
-			f.Add(bad)
-		}
-	}
-	f.Add([]byte{})
-	f.Add(make([]byte, 24))
-}
-
 func FuzzSnapshot(f *testing.F) {
-	seedFiles(f, "*/*.snapshot")
+	kit.SeedFiles(f, "testdata/kafka-4.3.0/*/*.snapshot")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		entries, err := logfile.DecodeSnapshot("x", b)
 		if err != nil {
@@ -54,7 +29,7 @@ func FuzzSnapshot(f *testing.F) {
 
 // FuzzSegment opens a log whose segment holds any bytes. It is refused, or cut to intact batches.
 func FuzzSegment(f *testing.F) {
-	seedFiles(f, "*/*.log")
+	kit.SeedFiles(f, "testdata/kafka-4.3.0/*/*.log")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if len(b) > 1<<20 {
 			return

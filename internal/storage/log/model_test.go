@@ -1,6 +1,7 @@
 package log
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
@@ -65,7 +66,7 @@ func TestLogAgreesWithItsModel(t *testing.T) {
 					rt.Fatal(err)
 				}
 				m.start = max(m.start, min(to, l.HighWatermark()))
-				if _, err := l.DeleteOldSegments(); err != nil {
+				if _, err := l.DeleteOldSegments(context.Background()); err != nil {
 					rt.Fatal(err)
 				}
 			},

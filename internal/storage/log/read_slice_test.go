@@ -2,6 +2,7 @@ package log
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"net"
@@ -142,7 +143,7 @@ func TestFilesAreReleased(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.SetHighWatermark(6)
-	if _, err := l.DeleteOldSegments(); err != nil {
+	if _, err := l.DeleteOldSegments(context.Background()); err != nil {
 		t.Fatal(err)
 	}
 	if n := open["/data/t-0/00000000000000000000.log"]; n != 1 {

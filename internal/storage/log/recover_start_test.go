@@ -1,6 +1,7 @@
 package log
 
 import (
+	"context"
 	"errors"
 	"math/rand/v2"
 	"testing"
@@ -29,7 +30,7 @@ func TestDeletingUnflushedRecordsDoesNotRaiseTheRecoveryPoint(t *testing.T) {
 		}
 		l.SetHighWatermark(2)
 		_, errStart := l.DeleteRecordsBefore(2)
-		_, errDelete := l.DeleteOldSegments()
+		_, errDelete := l.DeleteOldSegments(context.Background())
 		reopen(true)
 		if seed%4 < 2 {
 			f.append(l, logtest.Batch("kept"))

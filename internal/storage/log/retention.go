@@ -134,6 +134,11 @@ func (l *Log) moveStart(offset int64) bool {
 	return true
 }
 
+// deletionStep is the number of segments that are deleted before Log.structure is released. Each
+// segment costs a sync, so a shortened retention can keep a slow disk busy for minutes.
+// Truncations, topic deletions and shutdown must not wait that long.
+const deletionStep = 16
+
 // DeleteOldSegments deletes the leading segments that exceed retention.ms or retention.bytes, or
 // that lie below the log start offset. It returns how many it deleted. It never deletes a record at
 // or above the high watermark. It deletes nothing until the topic's settings are known for certain.
@@ -141,17 +146,9 @@ func (l *Log) moveStart(offset int64) bool {
 //
 // With tiered storage, local retention applies instead, and the log start offset does not change;
 // see DeleteSeen.
-func (l *Log) DeleteOldSegments() (int, error) {
-	return l.Maintenance().DeleteInSteps(context.Background())
-}
-
-// deletionStep is the number of segments that are deleted before Log.structure is released. Each
-// segment costs a sync, so a shortened retention can keep a slow disk busy for minutes.
-// Truncations, topic deletions and shutdown must not wait that long.
-const deletionStep = 16
-
-// DeleteInSteps is like DeleteOldSegments, but stops early when ctx ends.
-func (l Maintenance) DeleteInSteps(ctx context.Context) (deleted int, err error) {
+//
+// DeleteOldSegments stops early when ctx ends.
+func (l *Log) DeleteOldSegments(ctx context.Context) (deleted int, err error) {
 	for {
 		n, err := l.deleteOld(SeenCopies{})
 		deleted += n
@@ -161,10 +158,11 @@ func (l Maintenance) DeleteInSteps(ctx context.Context) (deleted int, err error)
 	}
 }
 
-// CheckRetention is like DeleteInSteps, but also records for ReportProblems whether the deletion
-// failed or is blocked by a timestamp in the future. A closed or offline log is not an error.
+// CheckRetention is like DeleteOldSegments, but also records for ReportProblems whether the
+// deletion failed or is blocked by a timestamp in the future. A closed or offline log is not an
+// error.
 func (l Maintenance) CheckRetention(ctx context.Context) error {
-	_, err := l.DeleteInSteps(ctx)
+	_, err := l.DeleteOldSegments(ctx)
 	if !strings.HasSuffix(l.Dir(), logfile.FutureDirSuffix) {
 		l.reviewTimestamps()
 	}

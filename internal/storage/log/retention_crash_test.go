@@ -1,6 +1,7 @@
 package log
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -39,7 +40,7 @@ func TestPowerFailureDuringADeletionLeavesNoHole(t *testing.T) {
 		crashed = append(crashed, mem.Crash(random))
 		return nil
 	}
-	if n, err := l.DeleteOldSegments(); n != 4 {
+	if n, err := l.DeleteOldSegments(context.Background()); n != 4 {
 		t.Fatalf("%d segments were deleted with the error %v, want 4", n, err)
 	}
 	f.opts.RecoveryPoint = 10
@@ -94,7 +95,7 @@ func TestFlushDoesNotWaitForTheDeletionOfSyncedSegments(t *testing.T) {
 			}
 			return nil
 		}
-		go l.DeleteOldSegments()
+		go l.DeleteOldSegments(context.Background())
 		synctest.Wait()
 		go l.Flush(10)
 		synctest.Wait()
@@ -120,7 +121,7 @@ func TestDeletionWithoutDescriptorsLeavesNoSegmentBehind(t *testing.T) {
 			}
 			return nil
 		}
-		_, err := l.DeleteOldSegments()
+		_, err := l.DeleteOldSegments(context.Background())
 		f.opts.FS = disk.FS
 		if left := f.open().Segments(); left != 1 {
 			t.Errorf("%d segments are left after the error %v, want 1", left, err)

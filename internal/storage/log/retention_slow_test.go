@@ -22,10 +22,10 @@ func TestALongDeletionCanBeInterrupted(t *testing.T) {
 		interrupt()
 		return nil
 	}
-	if n, err := l.Maintenance().DeleteInSteps(ctx); n != deletionStep || err != nil {
+	if n, err := l.DeleteOldSegments(ctx); n != deletionStep || err != nil {
 		t.Errorf("%d segments were deleted with the error %v, want only the %d of one step", n, err, deletionStep)
 	}
-	if _, err := l.DeleteOldSegments(); l.Segments() != 1 || err != nil {
+	if _, err := l.DeleteOldSegments(context.Background()); l.Segments() != 1 || err != nil {
 		t.Errorf("%d segments are left after the error %v, want 1", l.Segments(), err)
 	}
 }

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -30,7 +31,7 @@ func TestAppendsDoNotWaitForRetention(t *testing.T) {
 		}
 		deleted := make(chan error, 1)
 		go func() {
-			n, err := l.DeleteOldSegments()
+			n, err := l.DeleteOldSegments(context.Background())
 			if n != 3 {
 				t.Errorf("%d segments deleted", n)
 			}

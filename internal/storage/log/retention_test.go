@@ -1,6 +1,7 @@
 package log
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
@@ -55,7 +56,7 @@ func TestRetentionDeletesOldSegments(t *testing.T) {
 				t.Fatal(l.Segments(), l.Size())
 			}
 			l.SetHighWatermark(c.hw)
-			n, err := l.DeleteOldSegments()
+			n, err := l.DeleteOldSegments(context.Background())
 			want := c.deleted
 			if c.name == "size" {
 				want, c.start = 2, 4
@@ -99,7 +100,7 @@ func TestDeletingRecordsRaisesTheLogStart(t *testing.T) {
 	if offset, _, _, err := l.OffsetForTimestamp(0); err != nil || offset != 5 {
 		t.Fatal(offset, err)
 	}
-	if n, err := l.DeleteOldSegments(); err != nil || n != 2 || l.StartOffset() != 5 {
+	if n, err := l.DeleteOldSegments(context.Background()); err != nil || n != 2 || l.StartOffset() != 5 {
 		t.Fatal(n, err, l.StartOffset())
 	}
 	if start, err := l.DeleteRecordsBefore(-1); err != nil || start != 9 {
@@ -137,7 +138,7 @@ func TestReadersKeepDeletedFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := l.DeleteOldSegments(); err != nil {
+	if _, err := l.DeleteOldSegments(context.Background()); err != nil {
 		t.Fatal(err)
 	}
 	if b, err := s.Bytes(); err != nil || len(b) != 2*len(logtest.Batch("0")) {

@@ -62,7 +62,7 @@ func inRack(b *metadata.Broker, rack string) bool { return b.Rack != nil && *b.R
 // isNear reports whether a broker is in the client's rack and has the listener that the client
 // uses.
 func isNear(b *metadata.Broker, c *ClientRead) bool {
-	if b == nil || !inRack(b, c.Rack) || b.Fenced || b.ShuttingDown {
+	if !b.IsActive() || !inRack(b, c.Rack) {
 		return false
 	}
 	_, ok := b.Endpoint(c.Listener)

@@ -173,7 +173,7 @@ func (ld *leader) fetched(f *ReplicaRead, epoch int32, offset, end int64) (moved
 //   - It has not lost its log since that fetch.
 func (ld *leader) eligible(id int32, r *remoteReplica) bool {
 	b := ld.p.manager.broker(id)
-	return b != nil && !b.Fenced && !b.ShuttingDown && ld.hasLog(b, r) && (r.brokerEpoch == unknownBrokerEpoch || r.brokerEpoch == b.Epoch)
+	return b.IsActive() && ld.hasLog(b, r) && (r.brokerEpoch == unknownBrokerEpoch || r.brokerEpoch == b.Epoch)
 }
 
 // assign updates ld.remote to match the partition's replica list. It adds the new followers, and

@@ -41,7 +41,7 @@ func (m *Manager) noteForReport(p *Partition, mp *metadata.Partition) {
 //   - The metadata lists the replica in the ISR, in the ELR, or as the last leader.
 func (m *Manager) leadsWhenUnfenced(mp *metadata.Partition) bool {
 	self := m.broker(m.o.NodeID)
-	inactive := self != nil && (self.Fenced || self.ShuttingDown)
+	inactive := self != nil && !self.IsActive()
 	return inactive && len(mp.Replicas) == 1 && len(mp.ISR)+len(mp.ELR)+len(mp.LastKnownELR) > 0
 }
 

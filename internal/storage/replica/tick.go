@@ -179,7 +179,7 @@ func (m *Manager) reviewWatched() {
 // hasActiveBroker reports whether a change of the metadata allows a broker to join ISRs.
 func hasActiveBroker(delta *metadata.Delta) bool {
 	for _, b := range delta.Brokers() {
-		if b.New != nil && !b.New.Fenced && !b.New.ShuttingDown {
+		if b.New.IsActive() {
 			return true
 		}
 	}

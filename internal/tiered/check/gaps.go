@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"gregor/internal/config"
@@ -49,7 +48,7 @@ func (c *Check) readLogs(ctx context.Context) error {
 	c.logs.doubt = map[tiered.Partition]string{}
 	c.logs.names = map[metadata.UUID]string{}
 	for _, name := range names {
-		if !strings.EqualFold(settings[name][config.TieredKey], "true") {
+		if !config.IsTiered(settings[name]) {
 			continue
 		}
 		isRestoring := settings[name][metadata.RestoreKey] != ""

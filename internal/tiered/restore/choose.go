@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/inventory"
@@ -105,8 +106,8 @@ func choose(all []*candidate, b *backup.Backup, o Options) (chosen []*candidate,
 			// Prefer a tiered topic to a newer local topic with the same name, which a client may
 			// have auto-created in the new cluster.
 			return cmp.Or(
-				compareBools(!x.wasDeleted(b), !y.wasDeleted(b)),
-				compareBools(!x.isLocal(), !y.isLocal()),
+				lists.FalseFirst(!x.wasDeleted(b), !y.wasDeleted(b)),
+				lists.FalseFirst(!x.isLocal(), !y.isLocal()),
 				x.lastSeen().Compare(y.lastSeen()),
 			)
 		})
@@ -135,14 +136,4 @@ func reasonToSkip(c, newest *candidate, b *backup.Backup, o Options) string {
 		return SkippedOlder
 	}
 	return ""
-}
-
-func compareBools(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case a:
-		return 1
-	}
-	return -1
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/base/words"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
@@ -65,7 +66,7 @@ func (r *restorer) planContinuation(plan *Plan, t *Topic, id metadata.UUID) {
 func (t *Topic) fitStarts() (lacking int) {
 	room := startsBytes
 	hidingFirst := slices.Clone(t.Partitions)
-	slices.SortStableFunc(hidingFirst, func(a, b *Partition) int { return compareBools(a.Segments == 0, b.Segments == 0) })
+	slices.SortStableFunc(hidingFirst, func(a, b *Partition) int { return lists.FalseFirst(a.Segments == 0, b.Segments == 0) })
 	for _, p := range hidingFirst {
 		if p.Start == p.naturalStart {
 			continue

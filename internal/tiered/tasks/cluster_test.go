@@ -414,7 +414,7 @@ func produce(epoch int32, segments int, replicas ...*testReplica) {
 
 // trim applies the local retention.
 func (r *testReplica) trim() {
-	_, err := r.log.DeleteOldSegments()
+	_, err := r.log.DeleteOldSegments(context.Background())
 	r.check(err)
 	r.b.c.wake()
 	synctest.Wait()

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 
@@ -103,7 +104,7 @@ func (a *application) run(ctx context.Context) {
 }
 
 func (a *application) rest(ctx context.Context) bool {
-	return sleep(ctx, time.Duration(a.client.random.Int64N(int64(600*time.Millisecond))))
+	return clock.Sleep(ctx, time.Duration(a.client.random.Int64N(int64(600*time.Millisecond))))
 }
 
 // transact runs one transaction. It stays open for a while, so that faults meet open transactions.

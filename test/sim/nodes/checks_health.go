@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"gregor/internal/base/clock"
 )
 
 // damageReports are the phrases with which a node logs damaged records.
@@ -23,7 +25,7 @@ func (w *world) checkLogLine(p *process, text string) {
 func (w *world) forbidFencing(brokers []*machine) (allow func()) {
 	ctx, allow := context.WithCancel(w.failed)
 	w.goroutines.Go(func() {
-		for sleep(ctx, 20*time.Millisecond) {
+		for clock.Sleep(ctx, 20*time.Millisecond) {
 			for _, m := range brokers {
 				if w.isFenced(m) {
 					w.violate("a healthy broker is fenced: %v", m)

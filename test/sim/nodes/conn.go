@@ -1,7 +1,6 @@
 package nodes
 
 import (
-	"context"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -266,15 +265,3 @@ func earliest(a, b time.Time) time.Time {
 
 // isDue reports whether a time has come. The zero time means never.
 func isDue(t time.Time) bool { return !t.IsZero() && !time.Now().Before(t) }
-
-// sleep returns false if ctx ended first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/clock"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -97,7 +99,7 @@ func (m *member) run() {
 	defer m.port.close(false)
 	b := m.newBehaviour()
 	for m.running.Err() == nil {
-		sleep(m.running, b.step())
+		clock.Sleep(m.running, b.step())
 	}
 	m.disown()
 	if m.world.failed.Err() == nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 )
@@ -129,7 +130,7 @@ func (r *topicRegistry) endOffsets() map[task]int64 {
 // keepProducing writes a small batch to one partition after the other, until ctx ends.
 func (w *groupWorld) keepProducing(ctx context.Context, random *rand.Rand) {
 	c := w.newGroupClient(w.clientPort, random)
-	for turn := 0; sleep(ctx, 150*time.Millisecond); turn++ {
+	for turn := 0; clock.Sleep(ctx, 150*time.Millisecond); turn++ {
 		var partitions []task
 		for _, t := range w.topics.all() {
 			partitions = append(partitions, t.tasks()...)

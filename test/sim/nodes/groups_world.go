@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/base/clock"
 )
 
 // The intervals and timeouts of groups are short, because each simulated second costs processor
@@ -192,7 +194,7 @@ func (w *groupWorld) playRound() {
 // including isolated brokers with stale metadata.
 func (w *groupWorld) keepFetchingMetadata(ctx context.Context, random *rand.Rand) {
 	c := w.newGroupClient(w.clientPort, random)
-	for sleep(ctx, 250*time.Millisecond) {
+	for clock.Sleep(ctx, 250*time.Millisecond) {
 		if v, err := c.client.describe(c.anyBroker()); err == nil {
 			w.metadata.Store(&v)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"gregor/internal/admin/balance/leave"
 	"gregor/internal/admin/balance/plan"
+	"gregor/internal/base/clock"
 )
 
 // maxBrokers limits the cost of a world.
@@ -170,7 +171,7 @@ func (w *lastCopyWorld) dropAddedReplica(refusal error) (hasDropped bool) {
 }
 
 func (w *lastCopyWorld) awaitCommand(t *tool) error {
-	for deadline := time.Now().Add(commandLimit); sleep(t.ended, obstaclePatience); {
+	for deadline := time.Now().Add(commandLimit); clock.Sleep(t.ended, obstaclePatience); {
 		if w.removeObstacle(nil) {
 			deadline = time.Now().Add(commandLimit)
 		} else if isDue(deadline) {

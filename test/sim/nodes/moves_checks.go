@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/metadata"
 )
 
@@ -35,7 +36,7 @@ func (w *world) watchMoves() *moveWatch {
 	watch := &moveWatch{world: w, stop: stop, factors: map[metadata.UUID]int{}, newFactors: map[string]int{}, excused: map[int32]bool{}}
 	watch.look()
 	w.goroutines.Go(func() {
-		for sleep(ctx, watchInterval) {
+		for clock.Sleep(ctx, watchInterval) {
 			watch.look()
 		}
 	})

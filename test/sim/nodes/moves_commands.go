@@ -10,6 +10,7 @@ import (
 	"gregor/internal/admin/balance/leave"
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/admin/balance/run"
+	"gregor/internal/base/clock"
 	"gregor/internal/network/peer"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -129,7 +130,7 @@ func (w *moveWorld) startCommand(c command) *tool {
 
 // awaitTool waits for a tool to end, and returns its error.
 func (w *world) awaitTool(t *tool) error {
-	if sleep(t.ended, commandLimit) {
+	if clock.Sleep(t.ended, commandLimit) {
 		w.fail("a command does not end")
 	}
 	w.pause(time.Millisecond)

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"gregor/internal/base/clock"
 )
 
 const (
@@ -184,7 +186,7 @@ func (p *port) dial(ctx context.Context, addr string) (net.Conn, error) {
 		if c != nil {
 			return c, nil
 		}
-		if err == nil && !sleep(ctx, redialAfter) {
+		if err == nil && !clock.Sleep(ctx, redialAfter) {
 			err = ctx.Err()
 		}
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/base/neterr"
 	"gregor/test/kit"
 )
@@ -88,7 +89,7 @@ func TestConnectionOutlivesOnlyAShortCut(t *testing.T) {
 			t.Errorf("a read after a short cut got %v, want the byte", err)
 		}
 		p.network.setCut("127.0.1.2")
-		sleep(t.Context(), silenceLimit)
+		clock.Sleep(t.Context(), silenceLimit)
 		p.network.setCut()
 		if _, err := p.client.Read(make([]byte, 1)); !errors.Is(err, syscall.ETIMEDOUT) {
 			t.Errorf("a read after a long cut got %v, want a broken connection", err)

@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/base/clock"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
@@ -37,7 +39,7 @@ func (w *world) startOne(m *machine, killsFirstTry bool) {
 func (w *world) startToBeKilled(m *machine) {
 	w.logf("start %v, to be killed soon", m)
 	w.launchUntil(m, 1+w.random.Int64N(100))
-	sleep(m.process.killed, time.Second)
+	clock.Sleep(m.process.killed, time.Second)
 }
 
 // startInAnyOrder starts all servers that do not run, at once or with pauses between them.
@@ -68,7 +70,7 @@ func (w *world) terminate(machines ...*machine) {
 func (w *world) stop(machines ...*machine) {
 	w.terminate(machines...)
 	for _, m := range machines {
-		if m.isRunning() && sleep(m.process.killed, 2*stopLimit) {
+		if m.isRunning() && clock.Sleep(m.process.killed, 2*stopLimit) {
 			w.fail("%v does not stop", m)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -134,7 +135,7 @@ func (p *producer) writeToAll(v view) error {
 
 // keepWriting writes to any partition through any broker, a few times a second, until ctx ends.
 func (p *producer) keepWriting(ctx context.Context, random *rand.Rand) {
-	for sleep(ctx, time.Duration(random.Int64N(int64(time.Second)))) {
+	for clock.Sleep(ctx, time.Duration(random.Int64N(int64(time.Second)))) {
 		// Draw the same number of random values in each round, so that the cluster's behavior does
 		// not affect later rounds.
 		server, partition, restarts := random.Uint32(), random.Uint32(), random.Uint32()%3 == 0

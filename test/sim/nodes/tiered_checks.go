@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/protocol/record"
 	"gregor/internal/tiered"
 	objects "gregor/internal/tiered/layout"
@@ -190,7 +191,7 @@ func (r leaderReader) search(wanted *ackedRecord) error {
 // ends.
 func (w *tierWorld) keepReading(ctx context.Context, random *rand.Rand) {
 	c := w.newClient()
-	for sleep(ctx, time.Duration(random.Int64N(int64(time.Second)))) {
+	for clock.Sleep(ctx, time.Duration(random.Int64N(int64(time.Second)))) {
 		// Draw the same number of random values in each round, so that the cluster's behavior does
 		// not affect later rounds.
 		server := random.Uint32()

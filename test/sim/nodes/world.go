@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"gregor/internal/base/clock"
 )
 
 // patience is how long the operator waits for anything that must happen.
@@ -226,7 +228,7 @@ func (w *world) fail(format string, args ...any) {
 
 // pause lets the cluster run. It does not return if a check fails meanwhile.
 func (w *world) pause(d time.Duration) {
-	if !sleep(w.failed, d) {
+	if !clock.Sleep(w.failed, d) {
 		panic(aborted{})
 	}
 }

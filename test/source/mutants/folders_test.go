@@ -19,7 +19,7 @@ var folders = []mutation{{
 }, {
 	name: "a disk that has stayed behind is looked for at the new place",
 	file: "cli/clusterdir/relocate.go",
-	old:  "!exists(movePath(path, whole))",
+	old:  "!tool.MayExist(movePath(path, whole))",
 	new:  "false",
 	pkg:  "internal/cli/secure",
 	test: "TestADiskThatStaysBehindStaysInUse",

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"gregor/internal/admin/balance/auto/policy"
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/admin/balance/run"
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/request"
 
@@ -119,7 +119,7 @@ func (w *worker) isEnabledAt(ctx context.Context, id int32) (bool, error) {
 		case setting.Source == kmsg.ConfigSourceDefaultConfig:
 			return w.o.Live.Load().BalancingOfController(EnableKey) == true, nil
 		default:
-			return strings.EqualFold(strings.TrimSpace(*setting.Value), "true"), nil
+			return config.IsTrue(*setting.Value), nil
 		}
 	}
 	return false, errOtherProgram

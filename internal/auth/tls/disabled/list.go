@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/base/properties"
 )
 
@@ -108,7 +109,7 @@ func parseCondition(words []string) (func(Use) bool, error) {
 		return func(Use) bool { return !time.Now().Before(day) }, nil
 	case len(words) > 1 && words[0] == "usage":
 		return func(u Use) bool {
-			return slices.ContainsFunc(words[1:], func(usage string) bool { return containsFold(u.Usages, usage) })
+			return slices.ContainsFunc(words[1:], func(usage string) bool { return lists.ContainsFold(u.Usages, usage) })
 		}, nil
 	}
 	return nil, errors.New(
@@ -161,8 +162,4 @@ func (e entry) names(name string) bool {
 	}
 	matches, _ := path.Match(e.name, name) // parseEntry allows no other special character
 	return matches
-}
-
-func containsFold(list []string, text string) bool {
-	return slices.ContainsFunc(list, func(item string) bool { return strings.EqualFold(item, text) })
 }

@@ -478,12 +478,5 @@ func (e *Engine) do(ctx context.Context, f func(*eventLoop) error) error {
 	if e.isStepped() {
 		e.stepLoop()
 	}
-	select {
-	case err := <-ran:
-		return err
-	case <-e.done:
-		return journal.ErrClosed
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return journal.Await(ctx, ran, e.done)
 }

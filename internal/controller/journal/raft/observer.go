@@ -373,14 +373,7 @@ func (e *Observer) do(ctx context.Context, f func() error) error {
 	if !e.enqueue(func() error { ran <- f(); return nil }) {
 		return journal.ErrClosed
 	}
-	select {
-	case err := <-ran:
-		return err
-	case <-e.done:
-		return journal.ErrClosed
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return journal.Await(ctx, ran, e.done)
 }
 
 func (e *Observer) peerOptions(addr string) peer.Options {

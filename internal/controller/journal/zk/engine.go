@@ -251,14 +251,7 @@ func (e *Engine) perform(ctx context.Context, f func(ctx context.Context) error)
 	if !e.enqueue(func(ctx context.Context) { ran <- f(ctx) }) {
 		return journal.ErrClosed
 	}
-	select {
-	case err := <-ran:
-		return err
-	case <-e.done:
-		return journal.ErrClosed
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return journal.Await(ctx, ran, e.done)
 }
 
 func (e *Engine) signal() { wake.Up(e.wake) }

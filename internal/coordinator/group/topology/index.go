@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/coordinator/records"
 )
 
@@ -40,7 +41,7 @@ type Index struct {
 func NewIndex(subs []records.Subtopology) *Index {
 	x := &Index{Inputs: map[string][]string{}, Changelogs: map[string][]string{}, Reader: map[string]string{}}
 	for _, s := range slices.Backward(subs) {
-		x.Inputs[s.ID] = distinct(Inputs(&s))
+		x.Inputs[s.ID] = lists.Distinct(Inputs(&s))
 		for _, name := range x.Inputs[s.ID] {
 			x.Reader[name] = s.ID
 		}
@@ -49,18 +50,8 @@ func NewIndex(subs []records.Subtopology) *Index {
 			changelogs = append(changelogs, t.Name)
 		}
 		if changelogs != nil {
-			x.Changelogs[s.ID] = distinct(changelogs)
+			x.Changelogs[s.ID] = lists.Distinct(changelogs)
 		}
 	}
 	return x
-}
-
-// distinct removes repeated names in place, and keeps the order.
-func distinct(names []string) []string {
-	seen := make(map[string]bool, len(names))
-	return slices.DeleteFunc(names, func(name string) bool {
-		repeated := seen[name]
-		seen[name] = true
-		return repeated
-	})
 }

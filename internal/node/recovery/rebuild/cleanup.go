@@ -81,7 +81,7 @@ func (b *builder) stopRetention(t *topic) bool {
 	}
 	// With remote.log.copy.disable, the local retention must equal the total retention. Set it to
 	// -2, which means "the same as the total retention".
-	if isTrue(t.config[copyDisabledKey]) {
+	if config.IsTrue(t.config[copyDisabledKey]) {
 		b.override(t, []string{"local.retention.ms", "local.retention.bytes"}, "-2")
 	}
 	return true

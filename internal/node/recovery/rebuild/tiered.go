@@ -3,8 +3,8 @@ package rebuild
 import (
 	"maps"
 	"slices"
-	"strings"
 
+	"gregor/internal/config"
 	"gregor/internal/protocol/ident"
 )
 
@@ -21,7 +21,7 @@ const (
 func (b *builder) keepRemoteParts() {
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		t := b.topics[name]
-		if isTrue(t.config[tieredKey]) || !slices.ContainsFunc(t.logs, b.isTieredUnknown) {
+		if config.IsTrue(t.config[tieredKey]) || !slices.ContainsFunc(t.logs, b.isTieredUnknown) {
 			continue
 		}
 		b.Differs = true
@@ -49,5 +49,3 @@ func (b *builder) isTieredUnknown(l located) bool {
 	isKnown := b.base.TopicByID(l.TopicID) != nil && b.Chosen.relationTo(l.dir) == confirmed
 	return (l.Tiered || ofKafka) && !isKnown
 }
-
-func isTrue(text string) bool { return strings.EqualFold(strings.TrimSpace(text), "true") }

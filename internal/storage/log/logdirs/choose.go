@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 )
@@ -82,9 +83,9 @@ func (d *Dirs) choose(id [16]byte) (*logDir, error) {
 // broker's directories are cordoned. mu is held.
 func (d *Dirs) isBetter(a, b *logDir) bool {
 	return cmp.Or(
-		compareBool(d.isCordoned(a), d.isCordoned(b)),
-		compareBool(a.watchdog.Hung(), b.watchdog.Hung()),
-		compareBool(a.noSpace.Load() != nil, b.noSpace.Load() != nil),
+		lists.FalseFirst(d.isCordoned(a), d.isCordoned(b)),
+		lists.FalseFirst(a.watchdog.Hung(), b.watchdog.Hung()),
+		lists.FalseFirst(a.noSpace.Load() != nil, b.noSpace.Load() != nil),
 		cmp.Compare(a.logs+a.planned, b.logs+b.planned),
 	) < 0
 }

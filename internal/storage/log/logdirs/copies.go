@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/internal/base/lists"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log/logfile"
 )
@@ -157,18 +158,8 @@ func (p Placement) compare(a, b candidate) int {
 	if p.Sole {
 		epoch = 0
 	}
-	return cmp.Or(compareBool(a.ofTopic, b.ofTopic), epoch, cmp.Compare(a.End, b.End),
-		compareBool(a.dir.id == p.Dir, b.dir.id == p.Dir), cmp.Compare(b.path, a.path))
-}
-
-func compareBool(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case a:
-		return 1
-	}
-	return -1
+	return cmp.Or(lists.FalseFirst(a.ofTopic, b.ofTopic), epoch, cmp.Compare(a.End, b.End),
+		lists.FalseFirst(a.dir.id == p.Dir, b.dir.id == p.Dir), cmp.Compare(b.path, a.path))
 }
 
 // setCopyAside retires log b, which is one of several logs that a partition has in different log

@@ -1,6 +1,7 @@
 package logdirs
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -130,7 +131,7 @@ func (c *crashRun) run() error {
 	retain := func() error {
 		l.SetHighWatermark(l.EndOffset())
 		c.deleted = true
-		_, err := l.DeleteOldSegments()
+		_, err := l.DeleteOldSegments(context.Background())
 		c.start = l.StartOffset()
 		return err
 	}

@@ -1,6 +1,7 @@
 package logdirs
 
 import (
+	"context"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -26,13 +27,13 @@ func TestRetentionOnAFullDiskLeavesNoFalseHole(t *testing.T) {
 			return nil
 		}
 		f.must(l.FollowStart(2))
-		if n, err := l.DeleteOldSegments(); n != 1 || err != nil {
+		if n, err := l.DeleteOldSegments(context.Background()); n != 1 || err != nil {
 			t.Fatalf("deleted %d segments with %v, want 1", n, err)
 		}
 		full = false
 		var want log.Hole
 		if spaceReturns { // then a real hole is noticed again
-			_, err := l.DeleteOldSegments()
+			_, err := l.DeleteOldSegments(context.Background())
 			f.must(err)
 			f.moveSegments("/a/t-0", "/away", 2)
 			want = log.Hole{From: 2, To: 4}

@@ -1,6 +1,7 @@
 package logdirs
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -156,7 +157,7 @@ func (h *passingLife) run() {
 		if _, err := l.DeleteRecordsBefore(3); err != nil {
 			return err
 		}
-		_, err := l.DeleteOldSegments()
+		_, err := l.DeleteOldSegments(context.Background())
 		return err
 	})
 	if err := h.d.Dirs()[0].Err; err != nil {

@@ -1,6 +1,7 @@
 package logdirs
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -155,7 +156,7 @@ func TestStopIsNotCleanWithoutTheFirstSegment(t *testing.T) {
 	_, err := l.DeleteRecordsBefore(4)
 	f.must(err)
 	l.SetConfig(log.DefaultConfig())
-	if n, err := l.DeleteOldSegments(); n != 1 {
+	if n, err := l.DeleteOldSegments(context.Background()); n != 1 {
 		t.Fatalf("retention has deleted %d segments, %v; want 1", n, err)
 	}
 	f.close(d)

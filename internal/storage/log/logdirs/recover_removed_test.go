@@ -1,6 +1,7 @@
 package logdirs
 
 import (
+	"context"
 	"testing"
 
 	"gregor/internal/base/vfs"
@@ -96,7 +97,7 @@ func TestOtherChangesAreNoHole(t *testing.T) {
 		c := log.DefaultConfig()
 		c.RetentionBytes = 1
 		d.Get("t", 0).SetConfig(c)
-		if n, err := d.Get("t", 0).DeleteOldSegments(); n == 0 {
+		if n, err := d.Get("t", 0).DeleteOldSegments(context.Background()); n == 0 {
 			f.t.Fatalf("retention has deleted nothing: %v", err)
 		}
 		return d

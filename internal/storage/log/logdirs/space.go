@@ -251,6 +251,6 @@ func (b *background) retentionIfFull(dir *logDir) {
 		return
 	}
 	b.eachLog(dir, func(l *log.Log) {
-		_, _ = l.Maintenance().DeleteInSteps(b.ctx) // The regular retention check reports failures.
+		_, _ = l.DeleteOldSegments(b.ctx) // The regular retention check reports failures.
 	})
 }

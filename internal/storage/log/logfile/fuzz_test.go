@@ -2,15 +2,15 @@ package logfile
 
 import (
 	"bytes"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
+
+	"gregor/test/kit"
 )
 
 func FuzzOffsetIndex(f *testing.F) {
-	seedFiles(f, "*/*.index")
+	kit.SeedFiles(f, "../testdata/kafka-4.3.0/*/*.index")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		x, err := DecodeOffsetIndex("x", b, 1<<30)
 		if err != nil {
@@ -30,7 +30,7 @@ func FuzzOffsetIndex(f *testing.F) {
 }
 
 func FuzzTimeIndex(f *testing.F) {
-	seedFiles(f, "*/*.timeindex")
+	kit.SeedFiles(f, "../testdata/kafka-4.3.0/*/*.timeindex")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		x, err := DecodeTimeIndex("x", b)
 		if err != nil {
@@ -44,7 +44,7 @@ func FuzzTimeIndex(f *testing.F) {
 }
 
 func FuzzTxnIndex(f *testing.F) {
-	seedFiles(f, "*/*.txnindex")
+	kit.SeedFiles(f, "../testdata/kafka-4.3.0/*/*.txnindex")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		list, err := DecodeTxnIndex("x", b, 0)
 		if err != nil {
@@ -61,7 +61,7 @@ func FuzzTxnIndex(f *testing.F) {
 }
 
 func FuzzOffsetCheckpoint(f *testing.F) {
-	seedFiles(f, "*checkpoint")
+	kit.SeedFiles(f, "../testdata/kafka-4.3.0/*checkpoint")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c, err := DecodeOffsetCheckpoint("x", b)
 		if err != nil {
@@ -80,7 +80,7 @@ func FuzzOffsetCheckpoint(f *testing.F) {
 }
 
 func FuzzEpochCheckpoint(f *testing.F) {
-	seedFiles(f, "*/leader-epoch-checkpoint")
+	kit.SeedFiles(f, "../testdata/kafka-4.3.0/*/leader-epoch-checkpoint")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		list, err := DecodeEpochCheckpoint("x", b)
 		if err != nil {
@@ -94,7 +94,7 @@ func FuzzEpochCheckpoint(f *testing.F) {
 }
 
 func FuzzMetaProperties(f *testing.F) {
-	seedFiles(f, "meta.properties")
+	kit.SeedFiles(f, "../testdata/kafka-4.3.0/meta.properties")
 	f.Add([]byte("#\nversion=0\nbroker.id=3\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		m, err := DecodeMetaProperties("x", b)
@@ -109,7 +109,7 @@ func FuzzMetaProperties(f *testing.F) {
 }
 
 func FuzzPartitionMetadata(f *testing.F) {
-	seedFiles(f, "*/partition.metadata")
+	kit.SeedFiles(f, "../testdata/kafka-4.3.0/*/partition.metadata")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		id, err := DecodePartitionMetadata("x", b)
 		if err != nil {
@@ -122,34 +122,11 @@ func FuzzPartitionMetadata(f *testing.F) {
 }
 
 func FuzzCleanShutdown(f *testing.F) {
-	seedFiles(f, ".kafka_cleanshutdown")
+	kit.SeedFiles(f, "../testdata/kafka-4.3.0/.kafka_cleanshutdown")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c := decodeCleanShutdown(b)
 		if again := decodeCleanShutdown(c.Encode()); again != c {
 			t.Fatalf("%+v, %+v", c, again)
 		}
 	})
-}
-
-// seedFiles adds the files that Apache Kafka wrote, and broken ones.
-func seedFiles(f *testing.F, pattern string) {
-	names, err := filepath.Glob(filepath.Join("../testdata", "kafka-4.3.0", pattern))
-	if err != nil || len(names) == 0 {
-		f.Fatalf("no seeds for %s: %v", pattern, err)
-	}
-	for _, name := range names {
-		b, err := os.ReadFile(name)
-		if err != nil {
-			f.Fatal(err)
-		}
-		f.Add(b)
-		if len(b) > 3 {
-			f.Add(b[:len(b)-3])
-			bad := slices.Clone(b)
-			bad[len(bad)/2] ^= 0x80
-			f.Add(bad)
-		}
-	}
-	f.Add([]byte{})
-	f.Add(make([]byte, 24))
 }
