@@ -22,8 +22,8 @@ export AWS_EC2_METADATA_DISABLED := true
 # Property tests make the same choices in every run, unless the soak gives them a new seed. test/kit does the same for the others.
 export RAPID_SEED ?= 1
 
-# These packages test whole processes or clusters, and take minutes. `make e2e` runs them, and `make test` runs all other packages.
-E2E := gregor/test/(e2e|features|failures|docs|interop|release|sim/nodes)(/.*)?
+# These packages test whole processes, simulated clusters and the benchmarks. `make e2e` runs them, and `make test` all others.
+E2E := gregor/(bench|test/(e2e|features|failures|docs|interop|release|sim))(/.*)?
 
 # These packages mostly wait for real timeouts, so `make test` starts them first.
 WAITING := ./internal/controller/journal/... ./internal/node ./internal/storage/replica ./internal/tiered/backup ./internal/zookeeper
@@ -142,7 +142,7 @@ test: build ## runs the unit, scenario and protocol tests; needs only Go
 	@$(GO) run ./test/kit/progress $(GO) test -json $(GOTEST) $(WAITING) $$($(GO) list ./... | grep -vxE '$(E2E)')
 
 # The simulation starts first, because it computes while the other tests wait.
-e2e: build ## runs the slow tests of whole processes and simulated nodes, and the commands of the manual
+e2e: build ## runs the slow tests of whole processes, simulations and benchmarks, and the commands of the manual
 	@$(GO) run ./test/kit/progress $(GO) test -json $(GOTEST) ./test/sim/nodes $$($(GO) list ./... | grep -xE '$(E2E)')
 
 race: build ## runs the tests with the race detector; needs a C compiler
@@ -275,14 +275,23 @@ vet: ## runs go vet for Linux, macOS and Windows
 	GOOS=windows $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...
 	$(GO) -C packaging vet ./...
 
+# `go run` would ask the network at each call. The path has the versions, because a linter cannot read packages of a newer Go.
+LINTERS := build/linters/$(firstword $(shell $(GO) env GOVERSION 2>/dev/null))-$(notdir $(STATICCHECK))-$(notdir $(ERRCHECK))
+
+linters: $(LINTERS)/errcheck ## downloads and builds staticcheck and errcheck
+
+$(LINTERS)/errcheck:
+	GOBIN='$(CURDIR)/$(LINTERS)' $(GO) install $(STATICCHECK)
+	GOBIN='$(CURDIR)/$(LINTERS)' $(GO) install $(ERRCHECK)
+
 # packaging is a module of its own.
-staticcheck: ## runs staticcheck
-	$(GO) run $(STATICCHECK) ./...
-	$(GO) -C packaging run $(STATICCHECK) ./...
+staticcheck: linters ## runs staticcheck
+	$(LINTERS)/staticcheck ./...
+	cd packaging && ../$(LINTERS)/staticcheck ./...
 
 # In these folders an ignored error can lose data. Code that ignores an error on purpose assigns it to _.
-errcheck: ## looks for ignored errors in the code that stores data
-	$(GO) run $(ERRCHECK) -ignoretests ./internal/storage/... ./internal/controller/... ./internal/zookeeper/... ./internal/base/vfs
+errcheck: linters ## looks for ignored errors in the code that stores data
+	$(LINTERS)/errcheck -ignoretests ./internal/storage/... ./internal/controller/... ./internal/zookeeper/... ./internal/base/vfs
 
 imports: ## checks the order of imports, and the style
 	$(GO) test -count=1 ./test/source/imports ./test/source/style
