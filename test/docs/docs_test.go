@@ -68,30 +68,28 @@ func TestMentions(t *testing.T) {
 func TestSources(t *testing.T) {
 	var files []string
 	each(t, []string{".go"}, func(path, _ string) { files = append(files, path) })
-	named := 0
-	check := func(path, text string, is func(file, name string) bool) {
-		for _, name := range source.FindAllString(text, -1) {
-			named++
-			if strings.HasSuffix(name, "NN_name.go") { // stands for all of them
-				continue
+	check := func(suffix string, is func(path, file, name string) bool) {
+		named := 0
+		each(t, []string{suffix}, func(path, text string) {
+			for _, name := range source.FindAllString(text, -1) {
+				named++
+				if strings.HasSuffix(name, "NN_name.go") { // stands for all files of the broker's APIs
+					continue
+				}
+				if !slices.ContainsFunc(files, func(file string) bool { return is(path, file, name) }) {
+					t.Errorf("%s names %s, which does not exist", path, name)
+				}
 			}
-			if !slices.ContainsFunc(files, func(file string) bool { return is(file, name) }) {
-				t.Errorf("%s names %s, which does not exist", path, name)
-			}
+		})
+		if named < 20 {
+			t.Errorf("the files that end in %s name only %d Go files: the test does not read them", suffix, named)
 		}
 	}
-	each(t, []string{".md"}, func(path, text string) {
-		check(path, text, func(file, name string) bool { return strings.HasSuffix(file, "/"+name) })
+	check(".md", func(_, file, name string) bool { return strings.HasSuffix(file, "/"+name) })
+	check("/doc.go", func(path, file, name string) bool {
+		return strings.HasPrefix(file, filepath.Dir(path)+"/") && strings.HasSuffix(file, "/"+name) ||
+			file == filepath.Join(root, "internal", name)
 	})
-	each(t, []string{"/doc.go"}, func(path, text string) {
-		check(path, text, func(file, name string) bool {
-			return strings.HasPrefix(file, filepath.Dir(path)+"/") && strings.HasSuffix(file, "/"+name) ||
-				file == filepath.Join(root, "internal", name)
-		})
-	})
-	if named < 50 {
-		t.Errorf("only %d files are named: the test does not read the pages", named)
-	}
 }
 
 // TestMessages: each log message or error that a page explains is one of the program's. It stands

@@ -16,6 +16,7 @@ func TestEmbeddingPage(t *testing.T) {
 	}
 	t.Parallel()
 	p := page.Open(t, "docs/embedding.md", "git", "go")
+	p.Timeout = 5 * kit.Patience // The commands clone this repository, and may download modules.
 	p.Env = append(p.Env, goEnvironment(t)...)
 	p.Env = append(p.Env, "GREGOR_URL="+kit.Root())
 	p.Sh("git config --global protocol.file.allow always && git config --global safe.directory '*' && go telemetry off")
@@ -42,7 +43,7 @@ func start(ctx context.Context) error {`, p.Block("gregor.Start("), "return nil"
 	p.Sh("go list -test -deps .", "gregor/internal/node")
 
 	// The examples are built in this repository's module, most of whose packages are compiled
-	// already. On a busy machine that still takes longer than a command of a page may.
+	// already.
 	build := exec.CommandContext(t.Context(), "go", "test", "-C", kit.Root(),
 		"-c", "-vet=off", "-ldflags=-s", "-o", p.Path("shop/shop.test"),
 		p.Path("shop/cluster_test.go"), p.Path("shop/broker_test.go"))

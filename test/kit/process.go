@@ -101,10 +101,16 @@ func (p *Process) Done() <-chan struct{} { return p.done }
 // Wait waits until the process has ended, and returns its exit code: -1 if a signal has ended it.
 func (p *Process) Wait(t testing.TB) int {
 	t.Helper()
+	return p.WaitAtMost(t, Patience)
+}
+
+// WaitAtMost is like Wait, but with another timeout than [Patience].
+func (p *Process) WaitAtMost(t testing.TB, timeout time.Duration) int {
+	t.Helper()
 	select {
 	case <-p.done:
-	case <-time.After(Patience):
-		t.Fatalf("%s has not ended within %v:\n%s", p.Cmd, Patience, tail(p.Out.String(), 60))
+	case <-time.After(timeout):
+		t.Fatalf("%s has not ended within %v:\n%s", p.Cmd, timeout, tail(p.Out.String(), 60))
 	}
 	return p.Cmd.ProcessState.ExitCode()
 }

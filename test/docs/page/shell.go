@@ -108,7 +108,7 @@ func (j *Job) Type(lines ...string) *Job {
 func (j *Job) Wait() int {
 	j.site.t.Helper()
 	j.input.Close()
-	return j.process.Wait(j.site.t)
+	return j.process.WaitAtMost(j.site.t, j.site.Timeout)
 }
 
 // Exits is like Wait, but fails the test unless the exit code is want.

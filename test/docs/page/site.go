@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/internal/cli/process"
 	"gregor/test/kit"
@@ -19,6 +20,8 @@ import (
 type Site struct {
 	Dir string   // where commands run; it has bin/ and config/
 	Env []string // the whole environment of the commands
+	// Timeout is how long the test waits for a command to end. The default is kit.Patience.
+	Timeout time.Duration
 
 	t            *testing.T
 	portOffset   int
@@ -32,7 +35,7 @@ func NewSite(t *testing.T) *Site {
 		t.Skip("the commands of the manual run only on Linux, where kafka-server-stop.sh can always tell installations apart")
 	}
 	need(t, "bash")
-	s := &Site{t: t, Dir: t.TempDir(), portOffset: claimPorts(t)}
+	s := &Site{t: t, Dir: t.TempDir(), Timeout: kit.Patience, portOffset: claimPorts(t)}
 	s.Env = []string{
 		"PATH=" + s.Path("bin") + ":" + os.Getenv("PATH"),
 		"HOME=" + s.Path("/home/reader"),

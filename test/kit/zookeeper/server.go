@@ -26,7 +26,6 @@ type Options struct {
 	Extra  []string // key=value lines of the configuration
 	Java   []string // JVM system properties for Apache ZooKeeper, as key=value
 	Binary string   // the gregor program to run; defaults to the current version
-	Before []string // a wrapper command that precedes gregor's command line
 	Heap   string   // the heap size of Apache ZooKeeper; defaults to 256m
 	Fast   bool     // use the JVM options of Kafka's scripts, for benchmarks
 }
@@ -110,8 +109,7 @@ func (s *Server) startOurs(t testing.TB) error {
 		os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644)); err != nil {
 		return err
 	}
-	line := append(append([]string{}, s.options.Before...), cmp.Or(s.options.Binary, kit.Binary(t)), "zookeeper-server-start", file)
-	cmd := exec.Command(line[0], line[1:]...)
+	cmd := exec.Command(cmp.Or(s.options.Binary, kit.Binary(t)), "zookeeper-server-start", file)
 	cmd.Stdout, cmd.Stderr = &s.log, &s.log
 	// Do not tie the process to t: the test that restarts the server may end before the test that
 	// first started it.
@@ -120,9 +118,6 @@ func (s *Server) startOurs(t testing.TB) error {
 		return err
 	}
 	s.process = process
-	if s.options.Before != nil {
-		return nil // the wrapper may run the server where the test cannot reach it
-	}
 	return s.ready()
 }
 
