@@ -128,8 +128,8 @@ func TestARestoredLeaderEndsOnlyTransactionsFromBeforeTheDeletion(t *testing.T) 
 	w.deleteIntoTrash()
 	w.restoreAs("u") // no marker can follow them there
 	w.electFirst()
-	if doubts := w.doubts("u"); len(doubts) != 2 || doubts[1].WrittenAs != "t" {
-		t.Errorf("the doubts are %+v, want both transactions under the former name", doubts)
+	if doubts := w.doubts("u"); len(doubts) != 2 || doubts[1].WrittenAs != "t" || !doubts[2].FromTrash || !doubts[1].FromTrash {
+		t.Errorf("the doubts are %+v, want both transactions, from the trash and under the former name", doubts)
 	}
 }
 

@@ -199,6 +199,24 @@ func TestCopyThatReplacesALostOneIsNotTakenForNeedless(t *testing.T) {
 	})
 }
 
+func TestUnfinishedUploadIsKeptWhileTheFinishedOneIsLost(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, _ := newCopiedPair(t)
+		c.emptyStore()
+		release := leader.b.holdAt("after Add")
+		defer release()
+		leader.trim()
+		pass(soon)
+		// A broker always keeps its own latest upload. Make the upload look like another leader's.
+		leader.b.tasks.partition(orders).newestCopy.Store(nil)
+		view := c.view(orders)
+		due, err := leader.b.tasks.unneededSegments(t.Context(), orders, view)
+		if view.Len() != 4 || len(due) > 0 || err != nil {
+			t.Errorf("of %d copies, %v are to be deleted, with the error %v; want 4 copies and no deletion", view.Len(), due, err)
+		}
+	})
+}
+
 func TestCatalogThatIsAlwaysSlowKeepsNoLocalSegment(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		_, _, follower := newCopiedPair(t)

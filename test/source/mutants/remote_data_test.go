@@ -147,7 +147,7 @@ var remoteData = []mutation{{
 	old:  "t.probeOthers(ctx, f, s)",
 	new:  "ctx.Err()",
 	pkg:  "internal/tiered/tasks",
-	test: "TestCopyThatReplacesALostOneIsNotTakenForNeedless",
+	test: "TestUnfinishedUploadIsKeptWhileTheFinishedOneIsLost",
 }, {
 	name: "a replica counts on the copies of another owner",
 	file: "tiered/tasks/offload.go",
