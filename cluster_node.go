@@ -60,8 +60,8 @@ func (n *Node) start(ctx context.Context) error {
 	}
 	impatient := ctx.Done()
 	if own {
-		// This call has launched the node, so the launch itself fails when ctx ends, with an error
-		// that describes what the node was waiting for. Wait for that error instead of returning
+		// This call launched the node with ctx. If ctx ends, the launch fails with an error that
+		// says what the node was waiting for. Wait for that error, which is more useful than
 		// ctx.Err().
 		impatient = nil
 	}
@@ -149,8 +149,8 @@ func (n *Node) open(ctx context.Context, r *run) (*node.Node, error) {
 		}
 		return p.Intercept(l)
 	}}
-	// The ports were free a moment ago, so do not wait for nodes of an earlier cluster to connect
-	// to them.
+	// A new node normally waits briefly, in case members of an existing cluster contact it. Skip
+	// that wait, because the ports were free a moment ago.
 	o.NoOlderCluster = true
 	started, err := node.Start(ctx, o)
 	if err != nil && r.wanted.Err() != nil {

@@ -71,7 +71,9 @@ func manyGroups(ctx context.Context, t *harness.Target) (harness.Figures, error)
 func shareGroup(ctx context.Context, t *harness.Target) (harness.Figures, error) {
 	batches, least := 10_000, t.Warmup+t.Time
 	if t.Case.Paired {
-		batches, least = 1000, 0 // each run fills its topic; both servers get two groups, however long the logins take
+		// Use fewer batches, because every run fills its own topic. Set no minimum duration, so
+		// that both servers run exactly two groups, however long authentication takes.
+		batches, least = 1000, 0
 	}
 	w := t.Case.Workload
 	q := load.Queue{Addr: t.Addrs()[0], Topic: t.Topic, Partitions: w.Partitions, Consumers: w.Readers, Records: int64(batches * w.Records)}

@@ -46,7 +46,8 @@ func TestConsumerFigures(t *testing.T) {
 	}
 }
 
-// Names are what -cases chooses by, and every case can be shown.
+// Every benchmark case needs a unique name, because the -cases flag selects by name. It also needs
+// the fields that the report prints.
 func TestAllCases(t *testing.T) {
 	seen := map[string]bool{}
 	for _, c := range All() {

@@ -24,7 +24,8 @@ type command struct {
 	json        string
 	document    string
 	expect      string
-	main        string // name of the build of gregor that goals and expectations are about
+	// main names the gregor build whose results are checked against the goals and expectations.
+	main string
 }
 
 func parse(args []string) (*command, error) {

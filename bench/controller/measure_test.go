@@ -24,8 +24,9 @@ var (
 // shape is the size of a cluster.
 type shape struct {
 	brokers, racks, topics, partitions int
-	snapshotBytes                      int  // of the log between two snapshots
-	timed                              bool // the goals count, and sessions expire
+	snapshotBytes                      int // the bytes of metadata log between two snapshots
+	// timed enforces the time and memory goals, and keeps the normal broker session timeout.
+	timed bool
 }
 
 func TestMain(m *testing.M) { kit.Main(m) }
@@ -44,8 +45,8 @@ func TestMeasure(t *testing.T) {
 	c.roundOfHeartbeats()
 	c.applyOneChange()
 
-	// A thousand copies of a million records would only measure the loopback device, so the other
-	// steps do without these fetches.
+	// The brokers fetch the metadata log only during the following steps. Sending a million records
+	// to a thousand brokers in the other steps would only measure the loopback device.
 	stopFetching := c.startFetching()
 	c.idle()
 	c.createOne()

@@ -22,11 +22,11 @@ import (
 
 // The topics that every broker has.
 const (
-	wide    = "wide"    // gets the partitions
-	long    = "long"    // gets the segments
-	remote  = "remote"  // gets the remote segments
-	busy    = "busy"    // gets the producers
-	checked = "checked" // validates the schemas of its records
+	wide    = "wide"    // the topic with many partitions
+	long    = "long"    // the topic with many segments
+	remote  = "remote"  // the topic with many remote segments
+	busy    = "busy"    // the topic with many producers
+	checked = "checked" // the topic with schema validation
 	small   = "small"
 )
 
@@ -40,7 +40,7 @@ type broker struct {
 	t        *testing.T
 	node     *node.Node
 	conn     *kit.Conn
-	versions map[int16]int16 // the highest of each API that is offered
+	versions map[int16]int16 // the highest supported version, by API key
 	asked    map[int16]bool
 	received int // bytes of all answers
 	names    int
@@ -58,15 +58,16 @@ func properties(t *testing.T) map[string]string {
 		"delegation.token.secret.key":          "secret",
 		"web.listener":                         "http://127.0.0.1:0",
 		"schema.registry.listener":             "http://127.0.0.1:0",
-		"remote.log.storage.url":               t.TempDir(), // the store in memory takes its place
+		"remote.log.storage.url":               t.TempDir(), // replaced by an in-memory store
 		"log.retention.check.interval.ms":      "1000",
 		"group.initial.rebalance.delay.ms":     "0",
 
-		// Members stay without heartbeats.
+		// The long session timeout keeps members in their groups although they send no heartbeats.
 		"group.consumer.session.timeout.ms":     "1800000",
 		"group.consumer.max.session.timeout.ms": "1800000",
 
-		// One shard holds everything, so that a walk over a shard shows.
+		// Each internal topic has one partition, which holds all the state. A request that scans a
+		// whole partition's state then stands out in the measurements.
 		"offsets.topic.num.partitions":                         "1",
 		"transaction.state.log.num.partitions":                 "1",
 		"share.coordinator.state.topic.num.partitions":         "1",
@@ -138,7 +139,8 @@ func (b *broker) login(user string) *kit.Conn {
 	return c
 }
 
-// ask sends a request, in the highest version unless it has one. No part of it may fail.
+// ask sends a request, and fails the test if the response contains an error. If the request's
+// version is 0, ask uses the highest supported version.
 func (b *broker) ask(req kmsg.Request) kmsg.Response { return b.askOn(b.conn, req) }
 
 func (b *broker) askOn(c *kit.Conn, req kmsg.Request) (resp kmsg.Response) {
@@ -161,7 +163,7 @@ func (b *broker) askOn(c *kit.Conn, req kmsg.Request) (resp kmsg.Response) {
 	return resp
 }
 
-// firstErrorCode searches a response or a part of it.
+// firstErrorCode returns the first nonzero error code anywhere in a response, or 0.
 func firstErrorCode(v reflect.Value) (code int16) {
 	switch {
 	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Struct:

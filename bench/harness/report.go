@@ -63,7 +63,7 @@ const (
 	LimitName  = "limit"
 )
 
-// Table writes the case: a line for each server.
+// Table formats the results of the benchmark case as a Markdown table, with a row for each server.
 func (o Outcome) Table() string {
 	var b strings.Builder
 	main := describe(o.Main)

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// preferHugePages makes b take the large free blocks of memory, which the page cache uses too.
-// Without them it takes small pages.
+// preferHugePages asks the kernel to back b with huge pages. These come from the same large blocks
+// of free memory that the page cache uses. If there are none, the kernel uses normal pages.
 func preferHugePages(b []byte) { _ = unix.Madvise(b, unix.MADV_HUGEPAGE) }
 
 // CPU returns the processor time that a process has used, or 0 if it is unavailable. It reads the

@@ -31,7 +31,8 @@ func DialTCP(ctx context.Context, addr string) (Descriptor, error) {
 	return c.(*net.TCPConn), nil
 }
 
-// DialLogin returns a Dialer whose connections log in with SASL. The load is the same afterwards.
+// DialLogin returns a Dialer that authenticates each connection with SASL. After that, the
+// connection works like a plain one.
 func DialLogin(mechanism string, as sasl.Credentials) Dialer {
 	return func(ctx context.Context, addr string) (Descriptor, error) {
 		conn, err := DialTCP(ctx, addr)

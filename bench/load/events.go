@@ -19,9 +19,9 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// Events are the records of one batch: JSON of about 200 bytes each, in the frames that the Java
-// client writes. They are not compressed by package record, so that a change of the broker does not
-// change its load.
+// Events holds the records of one batch. Each is about 200 bytes of JSON, and they are compressed
+// in the same framing as by the Java client. The broker's own compression code is not used, so that
+// changes to the broker cannot change the benchmark's load.
 type Events struct {
 	Count   int
 	Bytes   int // the size before compression

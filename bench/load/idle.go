@@ -32,7 +32,7 @@ func Idle(ctx context.Context, addr string, count int) (conns Conns, err error) 
 // Conns are connections that are closed together.
 type Conns []*Conn
 
-// Close closes all of them.
+// Close closes all the connections.
 func (cs Conns) Close() (err error) {
 	for _, c := range cs {
 		err = errors.Join(err, c.Close())

@@ -17,7 +17,8 @@ type Partition struct {
 	Leader string
 }
 
-// ByTopic cuts a list of partitions into its topics.
+// ByTopic splits a list of partitions into one slice per topic. The partitions of a topic must be
+// adjacent in the list.
 func ByTopic(all []Partition) (topics [][]Partition) {
 	first := 0
 	for i, p := range all {
@@ -37,9 +38,9 @@ func byLeader(all []Partition) map[string][]Partition {
 	return led
 }
 
-// Serving returns the topics' partitions when all are in sync and their preferred leaders serve. It
-// waits for one topic after the other, so that its questions do not slow down a server that is
-// opening thousands of partitions.
+// Serving waits until all partitions of the topics have a full ISR and their preferred leader, and
+// returns them. It polls one topic at a time, to avoid slowing down a server that is opening
+// thousands of partitions.
 func (t Topics) Serving(ctx context.Context, addr string) (all []Partition, err error) {
 	for _, name := range t.Names() {
 		leaders, err := awaitPreferred(ctx, addr, name, t.Partitions, t.Replicas)
@@ -53,7 +54,7 @@ func (t Topics) Serving(ctx context.Context, addr string) (all []Partition, err 
 	return all, nil
 }
 
-// AwaitLeaders waits until partitions are again as Serving has returned them.
+// AwaitLeaders waits until all the partitions have a full ISR and their preferred leader.
 func AwaitLeaders(ctx context.Context, addr string, all []Partition, replicas int) error {
 	for _, topic := range ByTopic(all) {
 		if _, err := awaitPreferred(ctx, addr, topic[0].Topic, len(topic), replicas); err != nil {
@@ -65,8 +66,8 @@ func AwaitLeaders(ctx context.Context, addr string, all []Partition, replicas in
 
 var errNotPreferred = errors.New("the leader is not the preferred one")
 
-// awaitPreferred returns the leaders of a topic when they are the preferred ones. It asks for
-// elections until then.
+// awaitPreferred requests elections until every partition of the topic has its preferred leader. It
+// returns the leaders' addresses.
 func awaitPreferred(ctx context.Context, addr, topic string, partitions, replicas int) ([]string, error) {
 	var leaders map[string][]string
 	err := Await(ctx, func() (err error) {
@@ -82,7 +83,8 @@ func awaitPreferred(ctx context.Context, addr, topic string, partitions, replica
 	return leaders[topic], err
 }
 
-// preferredLeaders wants each partition of a topic to be led by its first replica.
+// preferredLeaders returns a query that fails unless every partition of the topic is led by its
+// first replica.
 func preferredLeaders(topic string) Query {
 	req := &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
 	return NewQuery(req, func(resp *kmsg.MetadataResponse) error {

@@ -42,8 +42,8 @@ func Write(batch []byte, partitions ...Partition) Query {
 	})
 }
 
-// Read fetches from an offset, and wants an undamaged batch that has this offset. It hands the
-// batch to got, if that is not nil.
+// Read fetches from an offset, and expects a valid batch that contains this offset. If the got
+// callback is not nil, it is called with the batch.
 func Read(p Partition, offset int64, maxBytes int32, isolation Isolation, got func(record.Batch)) Query {
 	req := newFetch()
 	req.IsolationLevel = int8(isolation)

@@ -40,7 +40,8 @@ func (t *Traffic) startConsumer(group, member int) error {
 		c.partitions = append(c.partitions, t.Partitions[i])
 		c.positions[t.Partitions[i]] = &position{}
 	}
-	// The consumers' commits are spread over the interval, so that each round has its share.
+	// Stagger the consumers' commits over the commit interval, so that every measurement period
+	// includes about as many commits.
 	first := commitInterval * time.Duration(member*t.Groups+group+1) / time.Duration(t.Groups*t.Members)
 	if err := t.startCommits(c, first); err != nil {
 		return err

@@ -9,8 +9,8 @@ import (
 	"gregor/bench/harness"
 )
 
-// The cases that each system has, by name: a case that is named here and is not there any more is
-// not measured, silently.
+// TestCases checks which benchmark cases run on NATS and RabbitMQ. These systems select cases by
+// name, so a renamed case would otherwise be skipped silently.
 func TestCases(t *testing.T) {
 	all := cases.All()
 	for name := range work {

@@ -69,7 +69,7 @@ func (g goal) isMissedBy(figure float64) bool {
 	return g.atLeast > 0 && figure < g.atLeast || g.below > 0 && figure >= g.below
 }
 
-// onlyIf returns the goal, or none.
+// onlyIf returns g if the condition holds. Otherwise it returns the zero goal, which sets no bound.
 func (g goal) onlyIf(applies bool) goal {
 	if applies {
 		return g
@@ -107,7 +107,7 @@ func median(values []float64) float64 {
 	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }
 
-// ratios divides the measurements of the same rounds.
+// ratios divides two series of measurements element by element.
 func ratios(dividends, divisors []float64) []float64 {
 	out := make([]float64, len(dividends))
 	for i := range out {

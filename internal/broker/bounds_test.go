@@ -60,7 +60,8 @@ func TestRepeatedNamesAreAnsweredOnce(t *testing.T) {
 	}
 }
 
-// Errors quote names that are as long as the response allows. The response must still be readable.
+// An error message quotes a name that already has the maximum string length. The message must be
+// shortened, so that the response can still be decoded.
 func TestLongErrorMessagesFitIntoTheResponse(t *testing.T) {
 	c := startBroker(t, nil).dial()
 	name := strings.Repeat("n", 1<<15-1)
@@ -84,7 +85,7 @@ func TestLongErrorMessagesFitIntoTheResponse(t *testing.T) {
 func TestManyNamesTakeLinearTime(t *testing.T) {
 	tb := startBroker(t, nil)
 	c := tb.dial()
-	before, _ := cpuTime() // the clock would also count other processes
+	before, _ := cpuTime() // wall time would depend on the load from other processes
 	meta := kmsg.NewPtrMetadataRequest()
 	meta.Version = 9
 	alter := kmsg.NewPtrIncrementalAlterConfigsRequest()

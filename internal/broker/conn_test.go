@@ -72,7 +72,8 @@ func TestApiVersionsListsAPIsAndFeatures(t *testing.T) {
 	c := tb.dial()
 	for v := int16(0); v <= 4; v++ {
 		r := kit.Do[*kmsg.ApiVersionsResponse](c.Conn, apiVersions(v))
-		if r.ErrorCode != 0 || len(r.ApiKeys) != len(tb.b.table.Public())-2 { // without those of telemetry
+		// The two client telemetry APIs are not advertised.
+		if r.ErrorCode != 0 || len(r.ApiKeys) != len(tb.b.table.Public())-2 {
 			t.Fatalf("version %d: error %d, %d APIs", v, r.ErrorCode, len(r.ApiKeys))
 		}
 		if v < 3 {
@@ -81,7 +82,7 @@ func TestApiVersionsListsAPIsAndFeatures(t *testing.T) {
 		if len(r.FinalizedFeatures) != 1 || r.FinalizedFeatures[0].MaxVersionLevel != 25 || r.FinalizedFeaturesEpoch != tb.image.Offset() {
 			t.Errorf("version %d: finalized %+v epoch %d", v, r.FinalizedFeatures, r.FinalizedFeaturesEpoch)
 		}
-		// Clients below version 4 do not get ranges that start at 0 (KIP-1022).
+		// Below version 4, the response omits features whose minimum version is 0 (KIP-1022).
 		if want := int(v - 2); len(r.SupportedFeatures) != want {
 			t.Errorf("version %d: supported %+v, want %d", v, r.SupportedFeatures, want)
 		}
@@ -117,7 +118,8 @@ func TestPipelinedRequestsAreAnsweredInOrder(t *testing.T) {
 	for i := range 20 {
 		reqs = append(reqs, apiVersions(int16(i%5)))
 	}
-	reqs = append(reqs, produceRequest(9, "t", 0, -1, batch("a"))) // ends the poll before it
+	// This record completes the long poll at the front of the pipeline.
+	reqs = append(reqs, produceRequest(9, "t", 0, -1, batch("a")))
 	began := time.Now()
 	c.Send(reqs...)
 	for i, req := range reqs {
@@ -178,7 +180,8 @@ func TestSlowReaderIsDisconnected(t *testing.T) {
 	slow := tb.dial()
 	_ = slow.Net.(*net.TCPConn).SetReadBuffer(8192)
 	done := make(chan struct{})
-	go func() { // until the broker stops reading, and then until it closes the connection
+	// Send fetches without reading the responses, until the broker closes the connection.
+	go func() {
 		defer close(done)
 		b := slow.Encode(fetchRequest(12, "t", 0))
 		for {
@@ -221,7 +224,9 @@ func TestLongPollsDoNotSpin(t *testing.T) {
 	for range 100 {
 		c := tb.dial()
 		c.Send(apiVersions(3), poll)
-		c.Receive(apiVersions(3), 1) // sent before the reader waits, so both requests have been handled
+		// The broker flushes this response only when it has no more input to read. So by now it has
+		// handled the fetch too.
+		c.Receive(apiVersions(3), 1)
 		clients = append(clients, c)
 	}
 	before, ok := cpuTime()
@@ -252,7 +257,9 @@ func TestCloseLeavesNothing(t *testing.T) {
 	for range 20 {
 		c := tb.dial()
 		c.Send(apiVersions(3), poll)
-		c.Receive(apiVersions(3), 1) // sent before the reader waits, so both requests have been handled
+		// The broker flushes this response only when it has no more input to read. So by now it has
+		// handled the fetch too.
+		c.Receive(apiVersions(3), 1)
 		clients = append(clients, c)
 	}
 	half := tb.dial() // a client that stops in the middle of a frame

@@ -22,7 +22,7 @@ func (c *client) produce(version int16, topic string, partition int32, acks int1
 	return resp.Topics[0].Partitions[0]
 }
 
-// fetch reads the partitions from 0 on, starting at these offsets.
+// fetch fetches several partitions of a topic. It reads partition i from offsets[i].
 func (c *client) fetch(version int16, topic string, offsets ...int64) []kmsg.FetchResponseTopicPartition {
 	c.T.Helper()
 	resp := kit.Do[*kmsg.FetchResponse](c.Conn, fetchRequest(version, topic, offsets...))
@@ -237,7 +237,7 @@ func TestFetchRespectsSizeLimits(t *testing.T) {
 	for _, tc := range []struct {
 		name                   string
 		maxBytes, partitionMax int
-		want                   []int // batches of each partition
+		want                   []int // the number of batches from each partition
 	}{
 		{"all", 1 << 20, 1 << 20, []int{4, 4, 4}},
 		{"two of each partition", 1 << 20, 2*size + 10, []int{2, 2, 2}},
@@ -317,7 +317,7 @@ func TestInvalidFetchesAreRefused(t *testing.T) {
 			t.Errorf("other leader: %+v", p.CurrentLeader)
 		}
 	}
-	// KIP-595: this log does not know epoch 1, so its records end where the log starts.
+	// The last fetched epoch matches the log, so the response has no diverging epoch (KIP-595).
 	req := fetchRequest(12, "t", 2)
 	req.Topics[0].Partitions[0].LastFetchedEpoch = 3
 	if p := kit.Do[*kmsg.FetchResponse](c.Conn, req).Topics[0].Partitions[0]; p.ErrorCode != 0 || p.DivergingEpoch.Epoch != -1 {
@@ -342,7 +342,7 @@ func TestLongPollEndsWithEnoughBytesOrAtItsDeadline(t *testing.T) {
 	}
 	kit.AtMost(t, "the long poll", time.Since(began), 10*time.Second)
 
-	// The minimum needs two batches, on two partitions.
+	// MinBytes is reached only by two batches together, which go to different partitions.
 	size := len(batch("a"))
 	req = fetchRequest(12, "t", 0, 1)
 	req.MaxWaitMillis, req.MinBytes = 3_600_000, int32(2*size)
@@ -384,7 +384,9 @@ func TestLongPollsLeaveNoWaiters(t *testing.T) {
 	tb.createTopic("t", 1)
 	c := tb.dial()
 	req := fetchRequest(12, "t", 0)
-	for range 20_000 { // always the same partition, to make this likely
+	// List the same partition many times, so that the timeout is likely to fire while the waiters
+	// are still being added.
+	for range 20_000 {
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, req.Topics[0].Partitions[0])
 	}
 	req.MaxWaitMillis = 1

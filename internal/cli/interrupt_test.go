@@ -10,8 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A tool ends although it ignores its context and nobody reads its output. A server gets the time
-// that it needs.
+// After an interrupt, a tool must exit within seconds, even if it ignores its context and is
+// blocked writing its output. A server may take as long as it needs to shut down.
 func TestBlockedToolEnds(t *testing.T) {
 	for name, want := range map[string]struct {
 		code   int

@@ -106,8 +106,8 @@ func TestTheControlPlaneListenerFollowsTheSettings(t *testing.T) {
 	}
 }
 
-// TestTheTutorialsFilesDescribeOneCluster: the three properties files of the tutorial differ in
-// three lines and share the fourth.
+// The tutorial's three properties files must each have their own broker.id, listeners and log.dirs,
+// and the same zookeeper.connect.
 func TestTheTutorialsFilesDescribeOneCluster(t *testing.T) {
 	for n := range 3 {
 		props, err := ReadProperties(filepath.Join("..", "..", "config", fmt.Sprintf("server%d.properties", n)))

@@ -18,7 +18,8 @@ import (
 func at[R kmsg.Response](t *testing.T, c *kgo.Client, version int16, req kmsg.Request) R {
 	t.Helper()
 	req.SetVersion(version)
-	// The client allows only this version, so it sends this one.
+	// The client overrides this version, unless the caller has limited the client to exactly this
+	// version.
 	resp, err := c.Broker(1).Request(kit.Context(t), req)
 	if err != nil {
 		t.Fatalf("%s version %d: %v", kmsg.NameForKey(req.Key()), version, err)

@@ -194,7 +194,8 @@ func TestDedicatedBrokersSurviveTheStopOfEachController(t *testing.T) {
 	if _, err := adm.CreateTopic(ctx, 3, 3, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
-	kit.Eventually(t, func() error { // the broker that is asked may not know yet that the last one has started
+	// Retry, because the answering broker may not know yet that all brokers have started.
+	kit.Eventually(t, func() error {
 		brokers, err := adm.ListBrokers(ctx)
 		if err != nil || !slices.Equal(brokers.NodeIDs(), []int32{4, 5, 6}) {
 			return fmt.Errorf("brokers %v, %v", brokers.NodeIDs(), err)

@@ -49,7 +49,8 @@ func TestCordonedDirectoriesGetNoNewReplicas(t *testing.T) {
 	if err := cordon(b); err != nil {
 		t.Fatal(err)
 	}
-	kit.Eventually(t, func() error { // with the next heartbeat
+	// The controller learns of the cordon from the broker's next heartbeat.
+	kit.Eventually(t, func() error {
 		if known := n.Image().Broker(1).CordonedDirs; len(known) != 1 || known[0] != n.storage.dirs.Cordoned()[0] {
 			return fmt.Errorf("the controller knows the cordoned directories %v", known)
 		}
@@ -79,7 +80,8 @@ func TestCordonedDirectoriesGetNoNewReplicas(t *testing.T) {
 	if err := cordon("*"); err != nil {
 		t.Fatal(err)
 	}
-	for { // the controller learns about it from the next heartbeat, which is sent at once
+	// Retry until the broker's next heartbeat has told the controller about the cordon.
+	for {
 		_, err := adm.ValidateCreateTopics(ctx, 1, 1, nil, "third")
 		if ctx.Err() != nil {
 			t.Fatal("the controller still places replicas on this broker")

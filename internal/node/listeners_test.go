@@ -59,7 +59,8 @@ func TestListenersOpenAndCloseAtRunTime(t *testing.T) {
 		}
 	}
 
-	// A port that is in use is a problem until the listener is taken out again.
+	// A listener is added on a port that is in use. The node reports a problem until that listener
+	// is removed.
 	busy, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -76,7 +77,7 @@ func TestListenersOpenAndCloseAtRunTime(t *testing.T) {
 	}
 	kit.AwaitProblems(t, n.problems.ReportTo)
 
-	// It is open again after a restart.
+	// The listener that was added at run time is open again after a restart.
 	stop(t, n)
 	n = run(t, dir, "node.id=1", "listeners=PLAINTEXT://"+first)
 	kit.Until(t, "the listener is open after a start", func() bool { return produce(second) == nil })
@@ -93,7 +94,8 @@ func TestListenersOpenAndCloseAtRunTime(t *testing.T) {
 	if err := produce(first); err != nil {
 		t.Error(err)
 	}
-	kit.Until(t, "the listener is no longer advertised", func() bool { // after its last connection has ended
+	// The listener stays advertised until its last connection has closed.
+	kit.Until(t, "the listener is no longer advertised", func() bool {
 		return !strings.Contains(fmt.Sprint(n.listeners.Advertised()), "EXTRA")
 	})
 }

@@ -88,8 +88,7 @@ func TestKillLosesNoAcknowledgedWrite(t *testing.T) {
 	}
 }
 
-// TestFullDiskStopsTheServer ends the server with a clear message, and nothing that was
-// acknowledged is lost.
+// When its disk is full, the server must stop with a clear message, and lose no acknowledged write.
 func TestFullDiskStopsTheServer(t *testing.T) {
 	ts := newServer(t)
 	p := ts.session(60000)
@@ -144,7 +143,9 @@ func TestNothingLeavesBeforeTheDisk(t *testing.T) {
 	<-entered
 	reader.send(&proto.GetDataRequest{Path: "/a"})
 	kit.Until(t, "the reader's request is there", func() bool { return ts.limiter.waiting() == 2 })
-	if n := ts.counters.sent.Load(); n != 4 { // two sessions, two answers
+	// Only four replies may have been sent: two for the connects, and two for the reader's first
+	// requests.
+	if n := ts.counters.sent.Load(); n != 4 {
 		t.Errorf("%d answers have left", n)
 	}
 	hold.Store(false)
@@ -160,8 +161,8 @@ func TestNothingLeavesBeforeTheDisk(t *testing.T) {
 	}
 }
 
-// A register is one node, written and read by several clients; each operation has a beginning and
-// an end.
+// registerInput is one read or write in the linearizability check. The check treats each znode as a
+// register that several clients use concurrently.
 type registerInput struct {
 	node    int
 	write   bool
@@ -173,7 +174,7 @@ type registerOutput struct {
 	value   string
 	version int32
 	code    proto.Code
-	unknown bool // the connection broke: it was done or not
+	unknown bool // the connection broke, so the operation may or may not have been applied
 }
 
 type registerState struct {
@@ -200,7 +201,9 @@ var register = porcupine.Model{
 		switch {
 		case !in.write:
 			return out.unknown || out.value == s.value && out.version == s.version, s
-		case out.unknown: // it was done: what was not done is left out of the history by an end that never comes
+		// Treat a write with an unknown outcome as applied. Its end time is far in the future, so
+		// if it never took effect, the checker can order it after all other operations.
+		case out.unknown:
 			if in.version != -1 && in.version != s.version {
 				return true, s
 			}
@@ -252,7 +255,9 @@ func TestHistoryWithCrashesIsLinearizable(t *testing.T) {
 					op.Return = int64(time.Since(began))
 					if err != nil {
 						out.unknown = true
-						op.Return = int64(1<<62) + int64(round) // it may take effect at any time, or never: see below
+						// The operation may take effect at any later time, or never. So give it an
+						// end time far in the future.
+						op.Return = int64(1<<62) + int64(round)
 					} else {
 						d := proto.NewDecoder(b)
 						out.code = d.ReplyHeader().Err

@@ -26,7 +26,9 @@ func TestPowerFailureAtAnyPointLosesNothing(t *testing.T) {
 	if total < 70 {
 		t.Fatalf("only %d changes", total)
 	}
-	for n := 0; n < total; n += 1 + n/40 { // the first ones are the start, one by one
+	// Try each of the first 40 disk operations, which cover the startup, and then take growing
+	// steps.
+	for n := 0; n < total; n += 1 + n/40 {
 		crashAt(t, n, nil)
 		crashAt(t, n, rand.New(rand.NewPCG(uint64(n), 7+kit.Seed())))
 	}
@@ -35,8 +37,9 @@ func TestPowerFailureAtAnyPointLosesNothing(t *testing.T) {
 	}
 }
 
-// killAt kills the server at a disk operation, starts a second server on its files, and then cuts
-// the power. A third server must have all data that clients read from the second.
+// killAt kills the server after n disk writes, and restarts it. Clients read from the restarted
+// server, and then the power fails. After another restart, the server must still have all the data
+// that the clients read.
 func killAt(t *testing.T, n int) {
 	t.Helper()
 	ts := &testServer{t: t, cfg: testConfig(), logs: &kit.Buffer{}}
@@ -56,7 +59,9 @@ func killAt(t *testing.T, n int) {
 		_ = ts.stop()
 	}
 	ts.disk.Kill()
-	ts.fs, ts.cfg.SnapCount = whole, 10_000 // no snapshot that makes it durable by chance
+	// Stop injecting faults. Also prevent snapshots, which could make unsynced data durable by
+	// chance.
+	ts.fs, ts.cfg.SnapCount = whole, 10_000
 	ts.start()
 	defer func() { ts.stop() }()
 	children := func() string {
@@ -71,7 +76,8 @@ func killAt(t *testing.T, n int) {
 	}
 }
 
-// crashAt lets every change of the disk from the nth on fail, and gives how many there were.
+// crashAt simulates a power failure after n disk writes, or none if n is negative, and checks the
+// recovery. It returns the number of writes that the server attempted.
 func crashAt(t *testing.T, n int, rnd *rand.Rand) int {
 	t.Helper()
 	disk := vfstest.NewMem(nil)
@@ -129,8 +135,9 @@ func crashAt(t *testing.T, n int, rnd *rand.Rand) int {
 	return total
 }
 
-// churn writes until it is done or the server is. acked holds what was acknowledged last of each
-// node, "" for deleted; what came after and was not acknowledged has the same first letter.
+// churn creates, changes and deletes znodes, and returns early if the server fails. In acked it
+// records the acknowledged data of each path, or "" for an acknowledged deletion. A znode may hold
+// newer data than recorded, but that data starts with the same letter.
 func churn(s *Server, acked map[string]string) {
 	nc, err := net.Dial("tcp", s.Addr().String())
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A stop does not save the tree, which takes seconds for a large one. The log has it.
+// The server must not write a snapshot at shutdown, because that takes seconds for a large tree.
+// The transaction log already has all changes.
 func TestStopIsShort(t *testing.T) {
 	ts := newServer(t)
 	p := ts.session(60000)

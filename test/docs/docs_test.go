@@ -63,8 +63,9 @@ func TestMentions(t *testing.T) {
 	})
 }
 
-// TestSources: each Go file that a page or a package's doc.go names exists. Pages give the end of
-// its path, a doc.go means files beside or below it, or gives the path from internal on.
+// TestSources checks that every Go file named in the documentation exists. A Markdown page may give
+// any suffix of the file's path. A doc.go may name a file in or below its own directory, or give a
+// path relative to internal.
 func TestSources(t *testing.T) {
 	var files []string
 	each(t, []string{".go"}, func(path, _ string) { files = append(files, path) })
@@ -92,9 +93,9 @@ func TestSources(t *testing.T) {
 	})
 }
 
-// TestMessages: each log message or error that a page explains is one of the program's. It stands
-// in a column that is called "message" or "what the node says"; … stands for what the program fills
-// in, and *or* separates two messages.
+// TestMessages checks that each log message or error quoted in the documentation occurs in the
+// source code. It reads the table columns titled "message" or "what the node says". In a cell, "…"
+// stands for variable text, and "*or*" separates two messages.
 func TestMessages(t *testing.T) {
 	var program strings.Builder
 	each(t, []string{".go"}, func(path, text string) {
@@ -129,8 +130,8 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// each gives the files whose names end with one of the suffixes. Built files and data directories
-// are left out.
+// each calls do for every file in the repository whose name ends with one of the suffixes. It skips
+// build output and data directories.
 func each(t *testing.T, suffixes []string, do func(path, text string)) {
 	t.Helper()
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {

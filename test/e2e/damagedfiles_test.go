@@ -16,7 +16,8 @@ import (
 	"gregor/test/kit"
 )
 
-// seen is what clients see of a broker: the committed records of two topics, and where a group is.
+// seenOf returns, as text, what clients can read from a broker: the committed records of two
+// topics, and the committed offsets of a group.
 func seenOf(t *testing.T, s *kit.Server) string {
 	t.Helper()
 	var text strings.Builder
@@ -50,8 +51,8 @@ func seenOf(t *testing.T, s *kit.Server) string {
 	return text.String()
 }
 
-// TestDamagedFiles: of a broker that does not run, each kind of file beside the segments is lost,
-// cut, or full of garbage. After the start clients see what they saw before.
+// While a broker is stopped, its auxiliary files, such as indexes and checkpoints, are deleted,
+// truncated or filled with garbage. After the restart, clients must see the same data as before.
 func TestDamagedFiles(t *testing.T) {
 	parallelInGate(t)
 	if kit.Apache() {
@@ -100,7 +101,8 @@ func TestDamagedFiles(t *testing.T) {
 		if err := s.Stop(); err != nil {
 			t.Fatal(err)
 		}
-		// One file of each kind: in the log of t, or in the directory itself.
+		// Pick one file of each kind to damage, from the log of topic t or from the top of the data
+		// directory.
 		files := map[string]string{}
 		err := filepath.WalkDir(s.Dir, func(path string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() {
@@ -112,7 +114,8 @@ func TestDamagedFiles(t *testing.T) {
 			}
 			switch dir := filepath.Base(filepath.Dir(path)); {
 			case kind == ".log", kind == ".lock", kind == "meta.properties", kind == "partition.metadata" && harm != "missing":
-				// refused: see the tests of the log
+				// Skip these files. The broker does not repair them, and the tests of the log cover
+				// that.
 			case dir == "t-0", strings.HasSuffix(kind, "-checkpoint") && !strings.HasPrefix(dir, "__"):
 				files[kind] = path
 			}

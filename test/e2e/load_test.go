@@ -14,13 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// writeInterval is the least time between two records of a client that writes beside a test.
-// Without one, such a client takes all the processor time that there is for as long as the test
-// waits.
+// writeInterval is the minimum time between two records of a background producer. Without this
+// pause, the producer would use all available CPU while the test waits.
 var writeInterval = kit.Size(10*time.Millisecond, time.Microsecond)
 
-// load writes numbers to every partition of a topic while a test does harm, and knows which of them
-// were acknowledged.
+// load writes consecutive numbers to every partition of a topic while a test injects failures. It
+// tracks which numbers were acknowledged.
 type load struct {
 	t          *testing.T
 	c          *kit.Cluster
@@ -32,8 +31,8 @@ type load struct {
 
 	mu    sync.Mutex
 	acked []int         // by partition: numbers below it are acknowledged
-	last  time.Time     // of the newest acknowledgement
-	gap   time.Duration // the longest time without one
+	last  time.Time     // the time of the latest acknowledgement
+	gap   time.Duration // the longest time without an acknowledgement
 	err   error
 }
 
@@ -43,7 +42,8 @@ func startLoad(t *testing.T, c *kit.Cluster, topic string, partitions int32) *lo
 	l := &load{t: t, c: c, topic: topic, partitions: partitions, acked: make([]int, partitions)}
 	l.client = clusterClient(t, c, kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProduceRequestTimeout(2*time.Second), kgo.RequestTimeoutOverhead(time.Second)) // a broker that stands still answers nothing
+		// Use short timeouts, because a paused broker never answers.
+		kgo.ProduceRequestTimeout(2*time.Second), kgo.RequestTimeoutOverhead(time.Second))
 	adm := kadm.NewClient(clusterClient(t, c)) // without the short timeouts
 	two := "2"
 	if _, err := adm.CreateTopic(kit.Context(t), partitions, 3, map[string]*string{"min.insync.replicas": &two}, topic); err != nil {
@@ -60,7 +60,7 @@ func startLoad(t *testing.T, c *kit.Cluster, topic string, partitions int32) *lo
 	return l
 }
 
-// write has one number after the other acknowledged.
+// write produces consecutive numbers to a partition, and waits for each to be acknowledged.
 func (l *load) write(ctx context.Context, partition int32) {
 	tick := time.NewTicker(writeInterval)
 	defer tick.Stop()
@@ -81,7 +81,7 @@ func (l *load) write(ctx context.Context, partition int32) {
 	}
 }
 
-// more waits until every partition has so many more acknowledgements.
+// more waits until n more records are acknowledged in every partition.
 func (l *load) more(n int) {
 	l.t.Helper()
 	l.mu.Lock()
@@ -121,8 +121,8 @@ func (l *load) awaitWhole() {
 	kit.Eventually(l.t, func() error { return kit.Whole(ctx, kadm.NewClient(l.client), len(l.c.Nodes)) })
 }
 
-// check ends the load and reads everything: what was acknowledged is there, once and in order, on
-// every replica alike.
+// check stops the producers and reads all partitions. Every acknowledged record must be there
+// exactly once and in order.
 func (l *load) check() {
 	l.t.Helper()
 	l.more(5)

@@ -10,7 +10,7 @@ import (
 	"gregor/test/kit"
 )
 
-// pause has a broker's process stand still, until wake.
+// pause suspends a broker's process until wake is called.
 func pause(t *testing.T, s *kit.Server) { signal(t, s, syscall.SIGSTOP) }
 
 func wake(t *testing.T, s *kit.Server) { signal(t, s, syscall.SIGCONT) }

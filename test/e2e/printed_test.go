@@ -20,7 +20,7 @@ import (
 type terminal struct {
 	t   *testing.T
 	dir string
-	bin string // has only the program, and is not in PATH
+	bin string // a directory outside PATH that contains only the gregor binary
 }
 
 func newTerminal(t *testing.T) terminal {
@@ -59,7 +59,8 @@ func (u terminal) start(command, ready string) *kit.Process {
 	return p
 }
 
-// follow runs the indented commands of an output.
+// follow runs the commands that a tool has suggested in its output, which are the indented lines.
+// The want argument is the expected number of commands.
 func (u terminal) follow(output string, want int) {
 	u.t.Helper()
 	commands := regexp.MustCompile(`(?m)^  \S.*`).FindAllString(output, -1)

@@ -45,8 +45,8 @@ func TestStaysSmall(t *testing.T) {
 		t.Skip("of our broker, on a system that tells the memory of a process")
 	}
 	const limit = 35_000_000
-	// It runs a copy, as an installation does. Of the file that the linker has just written, Linux
-	// may map 5 MB more than of a copy, or of a file that it reads from the disk.
+	// Run a copy of the binary, as an installation would. If the file comes straight from the
+	// linker, Linux may map up to 5 MB more of it into the process.
 	installed := filepath.Join(t.TempDir(), "gregor")
 	if out, err := exec.Command("cp", kit.Binary(t), installed).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -80,8 +80,8 @@ func TestEndsOnSIGTERM(t *testing.T) {
 	}
 }
 
-// TestEndsWhileStarting ends a broker at moments of its start. It ends as told, and the next start
-// finds nothing amiss.
+// TestEndsWhileStarting sends SIGTERM to a broker at various moments during startup. The broker
+// must exit without an error, and the next start must succeed.
 func TestEndsWhileStarting(t *testing.T) {
 	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("of our start, by a signal")
@@ -99,7 +99,8 @@ func TestEndsWhileStarting(t *testing.T) {
 		p := kit.StartProcess(t, exec.Command(kit.Binary(t), args...))
 		<-time.After(time.Duration(delay) * 2 * time.Millisecond)
 		p.Cmd.Process.Signal(syscall.SIGTERM)
-		// In its very first moment a process has not asked to be told of signals yet.
+		// If SIGTERM arrives before the process has installed its handler, the signal kills it.
+		// That is acceptable.
 		if code := p.Wait(t); code != 0 && p.Cmd.ProcessState.String() != "signal: terminated" {
 			t.Errorf("told to end after %d ms, it ended with %v\n%s", delay*2, p.Cmd.ProcessState, p.Out.String())
 		}
@@ -110,8 +111,8 @@ func TestEndsWhileStarting(t *testing.T) {
 	}
 }
 
-// TestSecondStartIsRefused checks that a second broker on the same directory, or the same port,
-// says who is there.
+// A second broker starts on the directory or the port of a running broker. It must fail with an
+// error that names the running broker's process id.
 func TestSecondStartIsRefused(t *testing.T) {
 	if kit.Apache() {
 		t.Skip("the message is ours")
@@ -129,7 +130,7 @@ func TestSecondStartIsRefused(t *testing.T) {
 			t.Errorf("a second start on the same %s: exit code %d, and no word of process %d:\n%s", what, result.Code, s.Pid(), text)
 		}
 	}
-	// The first one does not mind.
+	// The first broker still works.
 	kit.CreateTopic(t, s.Addr, "still-there", 1)
 }
 
@@ -151,8 +152,8 @@ func TestForeignDirectoryIsRefused(t *testing.T) {
 	}
 }
 
-// TestScripts is the first hour with the project: up, a topic, records, a group, all by the scripts
-// of bin/.
+// TestScripts takes a new user's first steps with the scripts in bin/. It runs `gregor up`, creates
+// a topic, produces records, and consumes them in a group.
 func TestScripts(t *testing.T) {
 	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("bin/ is for our broker, and needs a shell")

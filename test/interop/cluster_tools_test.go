@@ -29,8 +29,9 @@ func TestClusterTools(t *testing.T) {
 	}
 }
 
-// prepareCluster writes the files that scenarios name below TMP, one for each tool:
-// TMP/NAME-move.json.
+// prepareCluster writes the JSON files that the scenarios pass to the tools, such as
+// TMP/NAME-move.json. There are two sets: NAME is "ours" for gregor's tool and "them" for Apache
+// Kafka's.
 func prepareCluster(t *testing.T, p *pair, c *kit.Cluster) {
 	t.Helper()
 	for _, name := range []string{"ours", "them"} {

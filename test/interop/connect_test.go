@@ -33,9 +33,10 @@ func TestConnectPage(t *testing.T) {
 		"second order")
 }
 
-// installConnect lays Apache's jars out as its archive has them. Maven does not have the scripts,
-// so these only start the same classes. Like Apache's, they keep the file connectors off the class
-// path, so the page's plugin.path must be right.
+// installConnect installs Kafka Connect from Maven, in the layout of Apache Kafka's release
+// archive. Maven lacks the start scripts, so it writes minimal ones that run the same classes. Like
+// Apache's scripts, they leave the file connectors off the class path. The test therefore fails if
+// the plugin.path in the documentation is wrong.
 func installConnect(t *testing.T, p *page.Page) {
 	k, err := reference.Fetch(t.Context(), reference.VersionConnect, "connect-runtime", "connect-mirror", "connect-file")
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 // each with a keytab. Mallory's is out of date. Alice has run kinit.
 type realm struct {
 	dir string
-	env []string // for programs that use it
+	env []string // the environment variables for programs that use the realm
 }
 
 func startRealm(t *testing.T) *realm {
@@ -59,8 +59,8 @@ func (r *realm) login(name string) string {
 		kerberosLogin, r.file(path.Base(name)+".keytab"), name)
 }
 
-// TestKerberosBetweenNodes has our broker and Apache Kafka's node log in at each other with
-// Kerberos, again every two seconds.
+// TestKerberosBetweenNodes runs a gregor node and an Apache Kafka broker in one cluster. They
+// authenticate to each other with Kerberos, and re-authenticate every two seconds.
 func TestKerberosBetweenNodes(t *testing.T) {
 	r := startRealm(t)
 	t.Setenv("JAVA_TOOL_OPTIONS", "-D"+r.config())
@@ -81,7 +81,7 @@ func TestKerberosBetweenNodes(t *testing.T) {
 	mixed(t, ours.Addr, theirs.Kill, func() { theirs.Restart(t) })
 }
 
-// formatted returns a new log directory of a node.
+// formatted returns a new log directory that is formatted for the given node id.
 func formatted(t *testing.T, id int) string {
 	dir, file := t.TempDir(), filepath.Join(t.TempDir(), "server.properties")
 	writeLines(t, file, fmt.Sprint("node.id=", id), "log.dirs="+dir)

@@ -20,7 +20,8 @@ import (
 
 const migratedClusterID = "MigratedKafkaCluster0A"
 
-// machine is a properties file and its directories, on which either program can run.
+// machine is a node's properties file and data directories. Either gregor or Apache Kafka can run
+// on them.
 type machine struct {
 	t        *testing.T
 	kafka    *reference.Kafka
@@ -28,7 +29,7 @@ type machine struct {
 	dir      string
 	program  string // "gregor" or "apache", as in --to
 	process  *kit.Process
-	log      kit.Buffer // of all its starts
+	log      kit.Buffer // the node's output, across all restarts
 }
 
 func newMachine(t *testing.T, k *reference.Kafka, id int) *machine {
@@ -56,7 +57,8 @@ func (m *machine) configure(roles string, more ...string) {
 		"log.dirs=" + filepath.Join(m.dir, "disk1") + "," + filepath.Join(m.dir, "disk2"),
 		"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3",
 		"group.initial.rebalance.delay.ms=0", "broker.heartbeat.interval.ms=500", "log.cleaner.dedupe.buffer.size=2000000",
-		// Many snapshots, at other offsets on each node, as in a cluster that has run for long.
+		// Make each node write many snapshots, at different offsets from the other nodes, as in a
+		// long-running cluster.
 		fmt.Sprint("metadata.log.max.record.bytes.between.snapshots=", 2000+m.id%10*700),
 	}, more...)...)
 }
@@ -89,8 +91,8 @@ func (m *machine) stop(signal syscall.Signal) {
 	}
 }
 
-// migrate runs gregor migrate run, and calls do for each step. If do returns false, the user
-// presses Ctrl-C.
+// migrate runs `gregor migrate run`, and calls the do callback for each step that the command
+// prints. If the callback returns false, migrate interrupts the command as Ctrl-C would.
 func migrate(t *testing.T, do func(action string, node int) bool, args ...string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)

@@ -50,7 +50,9 @@ func TestLogins(t *testing.T) {
 	}
 	type login struct {
 		mechanism, jaas, librdkafka string
-		refused                     string // part of our tool's error; "": the login works
+		// refused is text that the error of gregor's tool must contain. It is empty if the login
+		// must succeed.
+		refused string
 	}
 	logins := []login{
 		{"OAUTHBEARER", oauthLogin + ` unsecuredLoginStringClaim_sub="alice";`, "sasl.oauthbearer.config=principal=alice", ""},

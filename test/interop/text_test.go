@@ -34,8 +34,8 @@ func both(ours, theirs reference.Result) string {
 	return indent("ours: ", ours.Stdout+ours.Stderr) + indent("theirs: ", theirs.Stdout+theirs.Stderr)
 }
 
-// lineDiff shows which lines of a are not in b (-) and the other way round (+), by the longest
-// common subsequence, for outputs of some hundred lines; of longer ones it shows where they part.
+// lineDiff returns a diff that marks lines only in a with "-", and lines only in b with "+". If a
+// text has more than 600 lines, it shows only a few lines from the first difference on.
 func lineDiff(a, b string) string {
 	x, y := strings.Split(a, "\n"), strings.Split(b, "\n")
 	const most = 600

@@ -7,11 +7,12 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// TestZooKeeperExpires compares what goes by itself: containers that are empty again and nodes
-// whose time to live is over.
+// TestZooKeeperExpires checks that gregor and Apache ZooKeeper automatically delete the same
+// znodes: containers that have become empty, and znodes whose TTL has expired.
 func TestZooKeeperExpires(t *testing.T) {
 	t.Parallel()
-	// Apache's takes the interval from a system property, ours from the file, too.
+	// Apache ZooKeeper reads the check interval only from a system property. gregor also reads it
+	// from the configuration file.
 	ours, apache := zkPair(t, zk.Options{
 		Extra: []string{"extendedTypesEnabled=true", "znode.container.checkIntervalMs=300"},
 		Java:  []string{"znode.container.checkIntervalMs=300"},
@@ -20,7 +21,8 @@ func TestZooKeeperExpires(t *testing.T) {
 		s.connect("a", 10_000)
 		s.connect("b", 10_000)
 		s.do("a", create("/expires"))
-		s.do("a", zk.Create(zk.OpCreateContainer, "/expires/unused", nil, zk.Open, zk.Container, 0)) // stays
+		// This container never gets a child, so the server must not delete it.
+		s.do("a", zk.Create(zk.OpCreateContainer, "/expires/unused", nil, zk.Open, zk.Container, 0))
 		s.do("a", zk.Create(zk.OpCreateContainer, "/expires/c", nil, zk.Open, zk.Container, 0))
 		s.do("a", create("/expires/c/x"))
 		s.do("b", zk.Read(zk.OpExists, "/expires/c", true))

@@ -100,8 +100,8 @@ func (z *secureZK) tlsLines(commonName string) []string {
 // zkACL is what getAcl prints.
 var zkACL = regexp.MustCompile(`'(?:x509|sasl|digest|world|ip),.*\n: \w+`)
 
-// TestZooKeeperSecure lets Apache's shell and ours use Apache's server and ours, with a certificate
-// and with a login.
+// TestZooKeeperSecure runs Apache's ZooKeeper shell and gregor's against both Apache's server and
+// gregor's. The shells authenticate once with a TLS certificate and once with SASL.
 func TestZooKeeperSecure(t *testing.T) {
 	t.Parallel()
 	k, err := reference.Fetch(t.Context(), reference.VersionZooKeeper)
@@ -129,7 +129,9 @@ func TestZooKeeperSecure(t *testing.T) {
 			},
 		} {
 			if apache && shell == "Apache's shell" && !kit.Soak() {
-				continue // Apache's shell on Apache's server checks only this test
+				// Apache's shell against Apache's server involves no gregor code. It only validates
+				// the test itself.
+				continue
 			}
 			name := strings.Fields(shell)[0]
 			for _, c := range []struct{ what, options, server, id string }{
@@ -168,9 +170,9 @@ func output(t *testing.T, run func(context.Context) ([]byte, error)) string {
 	return string(out)
 }
 
-// TestZooKeeperSecureBrokers starts a broker of ours and one of Apache Kafka 3.9 with
-// zookeeper.set.acl on Apache's server and on ours, and compares the ACLs of their znodes. The gate
-// uses only our server.
+// TestZooKeeperSecureBrokers starts a gregor broker and an Apache Kafka 3.9 broker with
+// zookeeper.set.acl, and compares the ACLs of the znodes that they create. It uses gregor's
+// ZooKeeper server. The soak run also uses Apache ZooKeeper.
 func TestZooKeeperSecureBrokers(t *testing.T) {
 	t.Parallel()
 	k, err := reference.Fetch(t.Context(), reference.VersionZooKeeper)
@@ -224,7 +226,9 @@ func TestZooKeeperSecureBrokers(t *testing.T) {
 			}
 			want := acl("/apache")
 			login := strings.ReplaceAll(want, "x509 CN=kafka,O=Example", "sasl alice")
-			if login != want && !strings.Contains(login, "world") { // another user may not even see who may read it
+			// This client is not alice, so it can read the ACLs of her znodes only if they are
+			// world-readable.
+			if login != want && !strings.Contains(login, "world") {
 				login = proto.NoAuth.Error()
 			}
 			if acl("/ours") != want || acl("/login") != login {

@@ -14,19 +14,20 @@ import (
 	"gregor/test/kit/zookeeper"
 )
 
-// side is one of two servers that are given the same operations, with all that it says written
-// down.
+// side is one of the two ZooKeeper servers in a comparison, gregor's or Apache's. It holds the
+// client connections, and a transcript of the server's responses.
 type side struct {
 	t      *testing.T
 	server *zookeeper.Server
 	names  zookeeper.Names
 	conns  map[string]*zkConn
-	order  []string // of conns
+	order  []string // the keys of conns, in the order of connecting
 	lines  []string
-	opened []zookeeper.Hello // every session, as it is resumed
+	opened []zookeeper.Hello // for each session, the connect request that resumes it
 }
 
-// zkConn is a client's connection; nil Conn when it has ended.
+// zkConn is a client's connection to ZooKeeper. Its Conn field is nil after the connection has
+// closed.
 type zkConn struct {
 	*zookeeper.Conn
 	asked   map[int32][]int32 // xid -> op codes, in the order of the requests
@@ -34,12 +35,13 @@ type zkConn struct {
 	pass    []byte
 }
 
-// barrier is the xid of a read that is sent to hear all that comes before its answer.
+// barrier is the xid of a dummy read request. When its reply arrives, all earlier messages on the
+// connection have arrived too.
 const barrier = 1 << 29
 
-// zkTimeless returns the options of a server with all types of nodes that deletes none by itself
-// during a test. By default it looks for empty containers and expired nodes each minute, and a
-// deletion takes a zxid.
+// zkTimeless returns options for a ZooKeeper server that supports container and TTL znodes, but
+// does not delete them during a test. By default the server checks for them every minute, and each
+// deletion would use up a zxid at an unpredictable moment.
 func zkTimeless(extra ...string) zookeeper.Options {
 	const interval = "znode.container.checkIntervalMs=3600000"
 	return zookeeper.Options{Extra: append(extra, "extendedTypesEnabled=true", interval), Java: []string{interval}}
@@ -54,7 +56,8 @@ func zkPair(t *testing.T, o zookeeper.Options) (ours, apache *zookeeper.Server) 
 	return ours, zookeeper.Start(t, o)
 }
 
-// compare plays a script on both and compares what they say.
+// compare runs a script against gregor's ZooKeeper server and Apache's, and compares their
+// responses.
 func compare(t *testing.T, ours, apache *zookeeper.Server, script func(*side)) {
 	t.Helper()
 	a, b := play(t, ours, script), play(t, apache, script)
@@ -95,7 +98,8 @@ func (s *side) closeAbandoned() {
 	}
 }
 
-// differ reports the first lines that are not the same, with what led to them.
+// differ compares the transcripts of gregor and Apache ZooKeeper. It reports the first few
+// differing lines, each with the lines before it.
 func differ(t *testing.T, ours, apache []string) {
 	t.Helper()
 	const shown = 6
@@ -146,7 +150,7 @@ func (s *side) connect(name string, timeoutMs int32) {
 	s.settle()
 }
 
-// drop closes the connection and leaves the session.
+// drop closes the connection without closing its session.
 func (s *side) drop(name string) {
 	s.say("> %s drops its connection", name)
 	if c := s.conns[name]; c.Conn != nil {
@@ -155,7 +159,7 @@ func (s *side) drop(name string) {
 	}
 }
 
-// resume takes up the session on a new connection. The old one may still be there.
+// resume reconnects to an existing session. The session's old connection may still be open.
 func (s *side) resume(name string, password []byte) {
 	c := s.conns[name]
 	if password == nil {
@@ -186,7 +190,8 @@ func (s *side) resume(name string, password []byte) {
 	s.settle()
 }
 
-// do sends an operation and waits for its reply; then every connection tells what came.
+// do sends a request and waits for its reply. It then reads the pending watch events of every
+// connection.
 func (s *side) do(name string, r zookeeper.Request) { s.burst(name, r) }
 
 // burst sends operations at once and waits for all their replies.
@@ -203,7 +208,7 @@ func (s *side) burst(name string, all ...zookeeper.Request) {
 	s.settle()
 }
 
-// last does an operation that ends the connection.
+// last sends a request after which the server closes the connection, and reads until it does.
 func (s *side) last(name string, r zookeeper.Request) {
 	s.say("> %s, for the last time, %s", name, r.Text)
 	s.send(name, r)
@@ -227,15 +232,16 @@ func (s *side) send(name string, r zookeeper.Request) {
 	c.asked[xid] = append(c.asked[xid], r.Op)
 }
 
-// What hear heard.
+// These are the kinds of message that the hear method returns.
 const (
 	reply = iota
 	event
-	passed // the barrier's answer
+	passed // the reply to the barrier read, so all earlier messages have arrived
 	ended
 )
 
-// hear reads one message and writes it down.
+// hear reads one message from the named connection and returns its kind. It adds replies and watch
+// events to the transcript.
 func (s *side) hear(name string) int {
 	c := s.conns[name]
 	m, err := c.Receive()
@@ -269,7 +275,7 @@ func (s *side) end(name string, err error) {
 	c.Conn = nil
 }
 
-// settle hears what each connection was sent until now.
+// settle reads all messages that the server has sent so far, on every connection.
 func (s *side) settle() {
 	for _, name := range s.order {
 		if c := s.conns[name]; c.Conn != nil {
@@ -285,7 +291,8 @@ func (s *side) settle() {
 	}
 }
 
-// await hears one event that comes by itself, as at the end of another's session.
+// await reads one watch event that no request has caused, for example when another client's session
+// expires.
 func (s *side) await(name string) {
 	s.say("> %s waits", name)
 	defer s.sortEvents(len(s.lines))
@@ -295,8 +302,8 @@ func (s *side) await(name string) {
 	s.settle()
 }
 
-// cause does an operation, and hears so many events of another connection, however soon or late
-// they come.
+// cause sends a request on one connection, and then waits for the given number of watch events on
+// the watcher's connection.
 func (s *side) cause(name string, r zookeeper.Request, watcher string, events int) {
 	s.say("> %s %s, and %s waits", name, r.Text, watcher)
 	s.send(name, r)
@@ -310,8 +317,9 @@ func (s *side) cause(name string, r zookeeper.Request, watcher string, events in
 	s.settle()
 }
 
-// sortEvents sorts what one connection was told in a row, from a line on: Apache's server deletes
-// the nodes of a session that ends in the order of a hash table.
+// sortEvents sorts each run of watch events for one connection, starting at the given line of the
+// transcript. Their order is arbitrary, because Apache ZooKeeper deletes a session's ephemeral
+// znodes in hash table order.
 func (s *side) sortEvents(from int) {
 	kind := func(line string) string {
 		name, rest, _ := strings.Cut(line, ": ")

@@ -139,7 +139,8 @@ func (p *process) produce(topic string, index int32, batch []byte, acks int16, r
 			reply(err)
 		})
 	}
-	// The goroutine of a request may stand still between the append and the wait.
+	// Simulate a request goroutine that stalls after the append, before it starts to wait for the
+	// commit.
 	if p.n.c.w.chance(p.n.c.o.SlowAwait) {
 		p.after(p.n.c.w.between(0, 6*time.Second), "await commit", await)
 	} else {
@@ -196,7 +197,8 @@ func (r *consumer) poll() {
 	})
 }
 
-// request returns a Fetch without a session. Some wait for records.
+// request returns a Fetch request without a session. Its maximum wait is 0, 100 or 200 ms, at
+// random.
 func (r *consumer) request() *kmsg.FetchRequest {
 	p := kmsg.NewFetchRequestTopicPartition()
 	p.Partition = r.index

@@ -12,24 +12,28 @@ import (
 
 var mutantWorlds = flag.Int("sim.mutants", 0, "in how many worlds each mutation of the program has to be found; 0: leave them out")
 
-// mutation is a mistake that somebody could make. The checkers have to find it, in worlds that ask
-// for it.
+// mutation is a deliberate, plausible bug. The simulation's checks must find it when the simulation
+// runs with faults that trigger it.
 type mutation struct {
 	name     string
 	file     string // below internal
-	old, new string // old is there exactly once
-	args     string // of the simulation, besides the number of worlds; separated by "; ". A rare mistake names a test that finds it.
+	old, new string // the text to replace, which must occur exactly once, and its replacement
+	// args holds extra flags for the simulation, separated by "; ". For a bug that random runs
+	// rarely expose, the flags select a specific test.
+	args string
 }
 
-// Three mistakes were tried and not found in a thousand worlds. A voter that lost its disk and does
-// not join above a leader of its own epoch (raft.eventLoop.tickJoining) was found by another mix of
-// faults than today's; that takes an election in the very moment in which it joins. A voter that
-// forgets its vote in a restart does no harm but when two voters ask for votes in the same epoch,
-// which pre-votes and their order all but rule out. A follower that is taken into the ISR without
-// the end of the last leader's epoch is kept out by the high watermark as well, unless the leader
-// has just been elected. The entry of a term that ended in the same turn is held back twice, by
-// raft.eventLoop.fillEmpty and by offsetsOf, so no single mistake shows;
-// TestElectedAndDeposedInOneTurn fails without both.
+// mutations lists the deliberate bugs that the simulation must find. The following bugs are left
+// out, because even a thousand runs are unlikely to expose them:
+//   - A voter that has lost its disk does not force a new epoch when it rejoins
+//     (raft.eventLoop.tickJoining). This matters only if an election happens just as it rejoins.
+//   - A voter forgets its vote in a restart. This matters only if two candidates ask for votes in
+//     the same epoch, which pre-votes and their order make very rare.
+//   - A follower joins the ISR before it has reached the end of the previous leader's epoch. The
+//     high watermark check keeps it out too, except just after an election.
+//   - A leader that is elected and deposed in one iteration of the event loop still sends the first
+//     entry of its term. Both raft.eventLoop.fillEmpty and offsetsOf prevent this, so a bug in only
+//     one has no effect. TestElectedAndDeposedInOneTurn fails if both are broken.
 var mutations = []mutation{
 	{"acknowledge before the ISR has it", "storage/replica/leader.go",
 		"if ld.inMaximal(id) ||", "if false &&", ""},
@@ -63,7 +67,7 @@ var mutations = []mutation{
 	{"a follower's session does not report new positions", "broker/fetch/session_read.go",
 		"added.options.Replica.Again = !p.newPosition", "added.options.Replica.Again = true", ""},
 
-	// What the simulation found, undone.
+	// Each of the following mutants reintroduces a real bug that the simulation found.
 	{"found: leave what a crash left in memory there", "storage/log/flush.go",
 		"if end := l.EndOffset(); n != math.MaxInt64", "if end := l.EndOffset(); false",
 		"-sim.nodes=1; -sim.power=1; -sim.faults=fuse,power"},
@@ -92,8 +96,8 @@ func TestMutationsFit(t *testing.T) {
 	}
 }
 
-// TestMutants runs the simulation with one mistake at a time and looks whether it is found. It
-// takes minutes.
+// TestMutants builds one deliberate bug at a time into the broker, and checks that the simulation
+// finds it. It takes minutes.
 func TestMutants(t *testing.T) {
 	if *mutantWorlds == 0 {
 		t.Skip("needs -sim.mutants=N")

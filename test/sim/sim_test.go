@@ -55,7 +55,7 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// focus narrows a world down to what the flags say.
+// focus overrides the options of a simulation with those given as command-line flags.
 func focus(t *testing.T, o Options) Options {
 	if *nodes > 0 {
 		o.Nodes = *nodes

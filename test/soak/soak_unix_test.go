@@ -72,8 +72,10 @@ func TestNothingRunIsNoPass(t *testing.T) {
 	}
 }
 
-// Quick jobs of one kind do not wait behind the slow jobs of another, each job runs before any runs
-// again, and a job that no seed changes is not repeated.
+// TestSchedule checks three rules for the order of jobs:
+//   - Quick jobs do not wait for all the slow jobs of another kind.
+//   - Every job runs once before any job is repeated.
+//   - A job that does not depend on the seed is never repeated.
 func TestSchedule(t *testing.T) {
 	jobs := []job{{name: "S", kind: "slow"}, {name: "T", kind: "slow", once: true}, {name: "a", kind: "quick"}, {name: "b", kind: "quick"}}
 	if got, want := pass(t, jobs, historyIn(t, t.TempDir(), "abc"), 10), "SabTSabSab"; got != want {
@@ -81,7 +83,8 @@ func TestSchedule(t *testing.T) {
 	}
 }
 
-// pass lets the next n jobs pass, and returns their names.
+// pass records the next n scheduled jobs as passed, without running them. It returns their names,
+// concatenated.
 func pass(t *testing.T, jobs []job, h *history, n int) (names string) {
 	s := newSchedule(jobs, h)
 	for range n {
@@ -94,8 +97,8 @@ func pass(t *testing.T, jobs []job, h *history, n int) (names string) {
 	return names
 }
 
-// Each soak goes on where the last one has ended, also on another commit. A job counts as passed
-// only for its commit.
+// Each soak run has time for only two of three jobs. The next run must continue with the next job,
+// even on another Git commit. A job counts as passed only for the commit on which it ran.
 func TestShortSoaksCoverAllJobs(t *testing.T) {
 	jobs := []job{{name: "a"}, {name: "b", once: true}, {name: "c"}}
 	dir := t.TempDir()
@@ -109,7 +112,8 @@ func TestShortSoaksCoverAllJobs(t *testing.T) {
 	}
 }
 
-// A soak does not pass by having no time for a job that has failed before.
+// A job has failed in one soak run, and the next run does not get to that job. The second run must
+// still be reported as failed.
 func TestEarlierFailureIsNoPass(t *testing.T) {
 	jobs := []job{{name: "bad", once: true, command: "false"}, {name: "good", once: true, command: "true"}}
 	r := testRunner(t)

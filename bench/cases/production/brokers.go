@@ -25,7 +25,7 @@ func idleBrokers(ctx context.Context, t *harness.Target) error {
 	if _, err := createWritten(ctx, t, "idle", len(t.Addrs())); err != nil {
 		return err
 	}
-	// A round includes one long poll of each of gregor's idle followers.
+	// Measure for long enough to include one long poll of each idle gregor follower.
 	round := max(t.Time, time.Duration(t.Size(10, 0))*time.Second)
 	if err := t.Settle(oneRound(ctx, t)); err != nil {
 		return err

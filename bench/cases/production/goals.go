@@ -6,7 +6,8 @@ import h "gregor/bench/harness"
 // between rounds.
 const independent = 1.3
 
-// Goals are what gregor wants to reach in these cases, and in the case idle.
+// Goals lists gregor's performance targets for the benchmark cases of this package, and for the
+// case named "idle".
 var Goals = []h.Goal{
 	{Text: "first read_committed fetch after a start: MB from the disk",
 		Case: "prod-committed", Figure: diskMB, Server: "gregor", EveryRound: true, Ratio: 16},

@@ -5,15 +5,15 @@ import (
 	"net"
 )
 
-// Conn is a connection that buffers requests until there is nothing more to read. So all requests
-// that a batch of acknowledgements makes room for are sent in one write.
+// Conn is a connection that buffers outgoing requests until it has no more input to read. When many
+// acknowledgements arrive together, the requests that they trigger thus go out in a single write.
 type Conn struct {
 	net.Conn
 	queued  []byte
 	queuing bool
 }
 
-// Dial connects.
+// Dial opens a TCP connection to addr.
 func Dial(ctx context.Context, addr string) (*Conn, error) {
 	c, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
 	if err != nil {
@@ -22,8 +22,8 @@ func Dial(ctx context.Context, addr string) (*Conn, error) {
 	return &Conn{Conn: c}, nil
 }
 
-// Queue lets requests be buffered until the next read, which the sending goroutine must then
-// perform. If the load has a fixed rate, requests are sent at once instead.
+// Queue turns on buffering, unless the load has a fixed rate. Buffered requests are sent by the
+// next read, so the same goroutine must both send and read.
 func (c *Conn) Queue(l Load) { c.queuing = l.PerSecond == 0 }
 
 // Direct is the size from which a request is written directly instead of being buffered.

@@ -23,8 +23,8 @@ func (h Hooks) Began() {
 	}
 }
 
-// Read runs readers beside each other until each has returned, and adds up what they have read. The
-// first error ends all.
+// Read runs the given number of readers concurrently, and returns the sum of their results. The
+// first error cancels all readers.
 func Read(ctx context.Context, readers int, read func(ctx context.Context, reader int) (load.Result, error)) (load.Result, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -7,8 +7,9 @@ import (
 	"testing"
 )
 
-// fuzzStore reads any content as both kinds of store. Without a password no MAC keeps the fuzzer
-// from the entries.
+// fuzzStore parses arbitrary bytes as both a key store and a trust store. Each seed is also added
+// with an empty password. That skips the MAC check, so mutated input reaches the parser of the
+// entries.
 func fuzzStore(f *testing.F, seeds ...string) {
 	for _, name := range seeds {
 		f.Add(corpusFile(f, name), "secret")

@@ -76,8 +76,9 @@ func TestUnknownNamesLookLikeAllKindsOfUsers(t *testing.T) {
 	}
 }
 
-// If an answer depended on a password, a stranger could compute it for each guess, and so find the
-// password without any further login.
+// For an unknown user, the server makes up a SCRAM salt and an iteration count. They must not
+// depend on any real password. Otherwise an attacker could compute them for each guessed password,
+// and so find the right one offline.
 func TestAnswersToStrangersDependOnNoPassword(t *testing.T) {
 	answers := func(cluster, password string) (users, ids string) {
 		image := withUser(t, metadata.NewImage(cluster), "admin", password, 4096)

@@ -62,7 +62,7 @@ func get(t *testing.T, url string, props, options map[string]string) error {
 	return err
 }
 
-// redirecting leads to the address in the query, if there is one.
+// redirecting is an HTTP handler that redirects to the URL in the query string, if there is one.
 func redirecting(w http.ResponseWriter, r *http.Request) {
 	if to := r.URL.RawQuery; to != "" {
 		http.Redirect(w, r, to, http.StatusFound)
@@ -110,8 +110,9 @@ func TestRedirectsStayInTheListAndInTLS(t *testing.T) {
 	}
 }
 
-// Kafka takes only stores and protocols from the options, and Java's HTTP client always compares
-// the host.
+// An empty ssl.endpoint.identification.algorithm must not turn off host name verification for the
+// identity provider. Kafka ignores that option here too, because Java's HTTP client always verifies
+// the host name.
 func TestNoOptionAcceptsTheCertificateOfAnotherHost(t *testing.T) {
 	url, authority := secureServer(t, "other.example")
 	options := map[string]string{

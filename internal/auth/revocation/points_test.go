@@ -137,7 +137,8 @@ func TestAnUnchangedListIsNotSentAgain(t *testing.T) {
 			http.ServeContent(w, req, "", written, bytes.NewReader(list))
 		})
 		r.expect(ann, good)
-		list = ca.list(revoking(ann)) // in the same second
+		// The list changes within the same second, so its Last-Modified time stays the same.
+		list = ca.list(revoking(ann))
 		for range 2 {
 			time.Sleep(time.Minute)
 			r.expect(ann, revoked)
@@ -172,7 +173,7 @@ func TestASlowServerDelaysOnlyThoseWhoNeedIt(t *testing.T) {
 		time.Sleep(time.Minute)
 		checks.Go(func() { r.expect(ann, good) })
 		synctest.Wait()
-		r.expect(ann, good) // with the list from before
+		r.expect(ann, good) // uses the cached revocation list during the download
 		release <- struct{}{}
 		checks.Wait()
 		r.expectRequests(3)

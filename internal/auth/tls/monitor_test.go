@@ -18,7 +18,8 @@ func lasting(days int) change {
 	return func(c *x509.Certificate) { c.NotAfter = time.Now().AddDate(0, 0, days) }
 }
 
-// withoutSerials leaves the random part out of the subjects.
+// withoutSerials reports the monitor's problems without the certificates' serial numbers, which are
+// random.
 func withoutSerials(m *Monitor) func(health.Report) {
 	return func(report health.Report) {
 		m.ReportProblems(func(p health.Problem) {
@@ -92,7 +93,8 @@ func TestWhichCertificatesAreAProblem(t *testing.T) {
 	})
 }
 
-// The log warns once a day, and the problems follow the files, although no client connects.
+// A certificate is about to expire, and no client connects. The monitor must still log a warning
+// once a day, and update the problems that it reports when the key store file changes.
 func TestMonitorFollowsTheStores(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		root := newAuthority(nil, "root", lasting(1000))
@@ -112,7 +114,8 @@ func TestMonitorFollowsTheStores(t *testing.T) {
 		m.Start()
 		defer m.Stop()
 		<-time.After(time.Minute)
-		m.Stop() // a day of looks at the files would take seconds
+		// Pause the monitor, because polling the files for a simulated day would take real seconds.
+		m.Stop()
 		<-time.After(remindEvery)
 		m.Start()
 		<-time.After(time.Minute)

@@ -54,7 +54,8 @@ func (a *revokingAuthority) revoke(certs ...*x509.Certificate) {
 	}
 }
 
-// member returns the settings of a server or client that checks the list, and its certificate.
+// member issues a certificate for a server or client. It returns that certificate, and TLS settings
+// that use it and check the authority's revocation list.
 func (a *revokingAuthority) member(name string) (tls.Settings, *issue.Pair) {
 	pair, err := issue.Host(a.pair, pkix.Name{CommonName: name}, []string{"localhost"}, time.Now(), time.Now().Add(time.Hour))
 	if err != nil {
@@ -74,7 +75,8 @@ func (a *revokingAuthority) member(name string) (tls.Settings, *issue.Pair) {
 // acceptInMemory returns the client's end of a connection to the server, and the result of the
 // server's handshake.
 func acceptInMemory(t *testing.T, server *tls.Server) (net.Conn, <-chan error) {
-	// A relay holds what both ends write at the same time, as a socket does.
+	// net.Pipe has no buffer, so it blocks if both ends write at once. A relay between two pipes
+	// buffers the data, as a socket does.
 	near, relayNear := net.Pipe()
 	relayFar, far := net.Pipe()
 	relay := func(to, from net.Conn) {
@@ -132,8 +134,9 @@ func TestAnOpenConnectionEndsWhenEitherSideIsRevoked(t *testing.T) {
 	}
 }
 
-// The server takes connections over that were authenticated while the broker started. It learns of
-// a revocation before or after that.
+// A connection that authenticates during the broker's startup is handed to the network server
+// later. That server must be notified if the client's certificate is revoked, whether the
+// revocation is detected before or after the handover.
 func TestALateOwnerOfAConnectionLearnsOfItsRevocation(t *testing.T) {
 	for _, takenOverAfter := range []time.Duration{0, time.Minute} {
 		kit.Bubble(t, func(t *testing.T) {
@@ -188,7 +191,8 @@ func TestAResumedSessionIsCheckedForRevocation(t *testing.T) {
 			enter := func() error {
 				near, accepted := acceptInMemory(t, server)
 				_ = near.SetDeadline(time.Now().Add(2 * time.Second))
-				_, _ = gotls.Client(near, config).Read(make([]byte, 1)) // takes the ticket
+				// Reading makes the client receive the TLS session ticket.
+				_, _ = gotls.Client(near, config).Read(make([]byte, 1))
 				_ = near.Close()
 				return <-accepted
 			}
@@ -203,8 +207,9 @@ func TestAResumedSessionIsCheckedForRevocation(t *testing.T) {
 	}
 }
 
-// A request must not make nodes refuse each other, because the change could not be undone. Settings
-// that are already stored apply anyway.
+// A configuration change must be refused if it would make the nodes reject each other's
+// certificates, because the broken cluster could not undo it. Settings that are already stored take
+// effect even so.
 func TestARequestCannotMakeNodesRefuseEachOther(t *testing.T) {
 	ca := newRevokingAuthority(t)
 	member, own := ca.member("node")
@@ -231,21 +236,25 @@ func TestARequestCannotMakeNodesRefuseEachOther(t *testing.T) {
 		}
 	}
 	expect("ssl.crl.location", ca.file, "")
-	expect("ssl.ocsp.responder.url", "http://127.0.0.1:1", "") // it is not asked
+	// The OCSP responder is not contacted, so an unreachable one is accepted.
+	expect("ssl.ocsp.responder.url", "http://127.0.0.1:1", "")
 	expect("ssl.crl.location", newRevokingAuthority(t).file, "no valid signature")
 	expect("ssl.revocation.fetch", "ocsp,crl", "names no distribution point")
 	ca.revoke(own.Cert)
 	expect("ssl.crl.location", ca.file, "was revoked")
 
 	current = member
-	expect("ssl.revocation.fetch", "crl", "") // no worse than now
+	// The current settings already reject the revoked certificate, so this change breaks nothing
+	// and is accepted.
+	expect("ssl.revocation.fetch", "crl", "")
 	near, _ := acceptInMemory(t, server)
 	if _, err := server.Client().Connect(t.Context(), near, "localhost"); err == nil || !strings.Contains(err.Error(), "was revoked") {
 		t.Errorf("with the stored settings: got %v, want a revocation", err)
 	}
 }
 
-// No client has to connect for a list to be found outdated, or renewed.
+// The monitor must report an outdated certificate revocation list, and notice its renewal, even if
+// no client connects.
 func TestOutdatedListIsAProblem(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		a := newRevokingAuthority(t)
@@ -269,7 +278,9 @@ func TestOutdatedListIsAProblem(t *testing.T) {
 		kit.ExpectProblems(t, ofLists)
 		<-time.After(58 * time.Minute)
 		kit.ExpectProblems(t, ofLists, "revocation_check_failing listener A")
-		a.revoke(a.pair.Cert) // changes the size of the file, whose time may not change
+		// Renew the list with one more entry. The new file size reveals the change, even if the
+		// modification time stays the same.
+		a.revoke(a.pair.Cert)
 		<-time.After(time.Minute)
 		kit.ExpectProblems(t, ofLists)
 	})

@@ -40,12 +40,13 @@ func TestProblemKeepsItsAgeUntilItEnds(t *testing.T) {
 	}
 }
 
-// Prometheus refuses a page with two series of the same labels.
+// Two problems with the same kind and subject must be reported as one, because Prometheus rejects a
+// scrape in which two series have the same labels.
 func TestTwinsAreOneProblem(t *testing.T) {
 	var b Board
 	b.Set("k", "s", "newer")
 	stop := b.Watch(func(report Report) {
-		b.Clear("other", "") // a watcher may use the board
+		b.Clear("other", "") // calling the Board from a watcher must not deadlock
 		report(Problem{Kind: "k", Subject: "s", Detail: "older", Since: time.Now().Add(-time.Hour)})
 	})
 	if got := b.Problems(); len(got) != 1 || got[0].Detail != "older" {

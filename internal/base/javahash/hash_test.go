@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// TestSortYieldsTheOrderOfAHashMap: the order in which Apache Kafka 4.3.0 printed these settings of
-// a topic, among all 33. Two that share a bucket stay in the order in which the broker sent them.
+// The expected order is the one in which Apache Kafka 4.3.0 printed these topic settings, from a
+// HashMap with all 33 settings. Keys in the same hash bucket keep the order in which the broker
+// sent them.
 func TestSortYieldsTheOrderOfAHashMap(t *testing.T) {
 	names := strings.Fields(`cleanup.policy compression.gzip.level compression.lz4.level compression.type compression.zstd.level
 		delete.retention.ms file.delete.delay.ms flush.messages flush.ms follower.replication.throttled.replicas index.interval.bytes

@@ -18,14 +18,14 @@ type failer interface {
 	Fatalf(format string, args ...any)
 }
 
-// must panics, and so fails the test with the place of the call, if a step fails that only prepares
-// what is tested.
+// must returns the result of a setup step, or panics if the step has failed. The stack trace shows
+// which step it was.
 func must[T any](value T, err error) T {
 	check(err)
 	return value
 }
 
-// check is must for a step without a result.
+// check panics if a setup step has failed.
 func check(err error) {
 	if err != nil {
 		panic(err)

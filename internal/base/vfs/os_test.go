@@ -26,7 +26,6 @@ func TestOpenFileOutlastsItsName(t *testing.T) {
 	})
 }
 
-// TestFreeSpaceIsPartOfTheTotal checks that the free space is a part of the whole.
 func TestFreeSpaceIsPartOfTheTotal(t *testing.T) {
 	onBoth(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		if free, total, err := fsys.FreeBytes(dir); err != nil || free <= 0 || free > total {
@@ -35,8 +34,8 @@ func TestFreeSpaceIsPartOfTheTotal(t *testing.T) {
 	})
 }
 
-// TestMemIsStricter checks the two refusals that the package comment lists, and that nobody gets a
-// descriptor for sendfile.
+// TestMemIsStricter checks that the in-memory file system rejects Open on a directory and SyncDir
+// on a file, and that its files have no descriptor for sendfile.
 func TestMemIsStricter(t *testing.T) {
 	m, f := memWith("f", "")
 	check(m.MkdirAll("d"))

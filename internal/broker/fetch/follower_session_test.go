@@ -9,8 +9,9 @@ import (
 	"gregor/test/kit"
 )
 
-// A request of a connection that the follower has given up arrives late, with an old position. The
-// follower's current session corrects that with its next request, although it names no partition.
+// A delayed fetch from a follower's abandoned connection reports an outdated offset. The next fetch
+// in the follower's current session must restore the right offset, even though it lists no
+// partition.
 func TestLateRequestDoesNotKeepAnOldPosition(t *testing.T) {
 	const otherFollower = 3
 	for _, late := range []string{"in the old session", "for a new session", "without a session"} {
@@ -62,8 +63,9 @@ func TestSessionThatAFollowerHasLeftEnds(t *testing.T) {
 	})
 }
 
-// An Apache Kafka follower resends a partition only if an earlier request has omitted it. That does
-// not happen if the follower's backoff after an error ends before it builds its next request.
+// After a partition returns an error, an Apache Kafka follower may keep it in the fetch session
+// without sending its offset again. This happens if the follower's backoff ends before it builds
+// its next request. The leader must then use the offset from the failed request.
 func TestFollowerNeedNotRepeatItsPositionAfterAnError(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		replicas := []int32{1, testFollower}
@@ -87,7 +89,9 @@ func TestFollowerNeedNotRepeatItsPositionAfterAnError(t *testing.T) {
 	})
 }
 
-// The follower has had two records, has removed one, and has said so on a new connection.
+// A follower fetches at offset 2, truncates its log, and fetches at offset 1 on a new connection.
+// Then a delayed fetch arrives on the old connection. The leader must not conclude that the
+// follower is at offset 2 again.
 func TestLateRequestDoesNotRaiseAPosition(t *testing.T) {
 	for _, late := range []string{"in the old session", "that names no partition", "for a new session", "without a session"} {
 		kit.Bubble(t, func(t *testing.T) {

@@ -20,11 +20,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// consumer is a client with a session on all partitions. Each batch has one record, and it takes
-// one from each answer.
+// consumer is a client with a fetch session for all partitions. It consumes one record per
+// partition from each response. Every batch in these tests has one record.
 type consumer struct {
 	f     *fixture
-	full  *kmsg.FetchRequest // what it would ask for without a session
+	full  *kmsg.FetchRequest // the equivalent request without a session
 	id    int32
 	epoch int32
 	moved []kmsg.FetchRequestTopicPartition
@@ -74,7 +74,7 @@ func (c *consumer) take(r *testRequest) *testRequest {
 
 func (c *consumer) poll() *testRequest { return c.take(c.f.send(c.next(0))) }
 
-// visits returns how many partitions were read for the responses of do.
+// visits calls the given function, and returns the number of partition reads that it causes.
 func (f *fixture) visits(do func()) int64 {
 	count := &f.replica(0).Traffic().Fetches
 	before := count.Load()
@@ -143,8 +143,9 @@ func TestUnusedSessionsGiveUpTheirWatches(t *testing.T) {
 	})
 }
 
-// Two appends between a read and its long poll make the partition give up its watch. The poll
-// counts them, and learns of the third.
+// Two batches are appended after a fetch has read a partition, but before the fetch starts to wait.
+// This makes the partition stop notifying the session. The long poll must still count both batches
+// toward MinBytes, and wake up at the third.
 func TestLongPollWatchesWhatHasChangedBeforeIt(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t, 1, []int32{1}, replica.Options{})
@@ -170,7 +171,8 @@ func TestPermissionThatEndsDuringALongPollYieldsNoRecords(t *testing.T) {
 	})
 }
 
-// The clock of the bubble moves only if a long poll sleeps although there are records.
+// A long poll must notice records that are appended concurrently. The test uses synctest's fake
+// clock, so time passes only if a long poll misses an append and sleeps.
 func TestSessionMissesNoConcurrentAppend(t *testing.T) {
 	const partitions, records = 3, 200
 	kit.Bubble(t, func(t *testing.T) {
@@ -213,7 +215,7 @@ func TestIdlePartitionsAllocateNothingWithoutASession(t *testing.T) {
 
 const historyPartitions = 4
 
-// history changes a broker and a consumer at random.
+// history generates a random sequence of changes to a broker and a consumer.
 type history struct {
 	*consumer
 	rnd    *rand.Rand
@@ -221,7 +223,8 @@ type history struct {
 	txn    [historyPartitions]int64 // the producer of the last transaction
 }
 
-// After any events, a session knows what a full fetch says.
+// After each random event, the state that a consumer has built from incremental fetches must equal
+// the response to a full fetch.
 func TestSessionAgreesWithFullFetches(t *testing.T) {
 	for seed := range kit.Seeds(12) {
 		kit.Bubble(t, func(t *testing.T) {
@@ -246,8 +249,8 @@ func TestSessionAgreesWithFullFetches(t *testing.T) {
 
 func (h *history) oneIn(n int) bool { return h.rnd.IntN(n) == 0 }
 
-// step makes some changes, at times during a request that has little room, exceeds its quota or
-// loses its connection.
+// step makes random changes to the consumer and the broker. Half of the time, the broker changes
+// during a fetch. That fetch has a small MaxBytes, and may exceed its quota or lose its connection.
 func (h *history) step() {
 	h.changeConsumer()
 	if h.oneIn(2) {
@@ -279,7 +282,8 @@ func (h *history) changeConsumer() {
 	}
 }
 
-// changeBroker ignores errors: what a follower refuses is no change.
+// changeBroker makes a random change on the broker. It ignores errors: if the broker is currently a
+// follower, it refuses some changes, which is harmless.
 func (h *history) changeBroker() {
 	f := h.f
 	p := f.replica(h.rnd.Int32N(historyPartitions))
@@ -342,7 +346,9 @@ func (h *history) createTopicAgain() {
 func (h *history) compare() error {
 	synctest.Wait() // retention may be due at this very moment, and must not run between the two fetches
 	full := h.f.sendOn(&testRequest{denied: h.denied}, h.full)
-	for partition, p := range h.told { // all but the offsets must be told every time
+	// Keep only the offsets from earlier responses. An incremental response must repeat errors,
+	// records and the preferred read replica every time.
+	for partition, p := range h.told {
 		p.ErrorCode = 0
 		p.Records = nil
 		p.PreferredReadReplica = -1

@@ -17,7 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// jobs is a batch of three records. The second is no value for ShortDeserializer.
+// jobs returns a batch of three records. The second value has only one byte, so ShortDeserializer
+// rejects it.
 func jobs() []byte {
 	batch := kmsg.RecordBatch{Magic: 2, LastOffsetDelta: 2, NumRecords: 3, ProducerID: -1}
 	for i, value := range []string{"aa", "b", "cc"} {
@@ -30,7 +31,8 @@ func jobs() []byte {
 	return batch.AppendTo(nil)
 }
 
-// answerShare delivers jobs at the start of a session, and notes the acknowledgements.
+// answerShare is a fake broker for share consumers. It delivers the records of the topic "jobs" in
+// the first fetch of a session, and passes each acknowledgement to note.
 func answerShare(req kmsg.Request, resp kmsg.Response, note func(string, ...any)) {
 	id := tooltest.TopicID("jobs")
 	acknowledged := func(first, last int64, types []int8) {
@@ -130,7 +132,8 @@ func (o *slowOutput) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// The client library may start one more fetch while the poll returns, but none after that.
+// The console share consumer must not prefetch while it prints records. One extra fetch is allowed,
+// because the client library may start it just as the poll returns.
 func TestShareConsumerDoesNotFetchWhileItWrites(t *testing.T) {
 	out := new(slowOutput)
 	counting := func(req kmsg.Request, resp kmsg.Response, note func(string, ...any)) {

@@ -100,8 +100,8 @@ func sameLines(t *testing.T, got, want string) {
 	}
 }
 
-// writeSegment makes a log of three batches with right indexes in a new directory and returns the
-// files' common stem.
+// writeSegment writes a segment of three batches, with valid indexes, to a new directory. It
+// returns the path of the files without their extension.
 func writeSegment(t *testing.T) string {
 	t.Helper()
 	stem := filepath.Join(t.TempDir(), segmentZero)
@@ -159,8 +159,10 @@ func TestDumpLogChecksIndexes(t *testing.T) {
 		!strings.Contains(errs, "Corrupt time index found") {
 		t.Error("padded, sanity:", code, errs)
 	}
-	changeFile(t, stem+".index", func(b []byte) []byte { b[11] = 4; return b }) // second entry: offset 4 for 3
-	// second: another timestamp; third: far in the future
+	// Change the offset of the second index entry from 3 to 4.
+	changeFile(t, stem+".index", func(b []byte) []byte { b[11] = 4; return b })
+	// Change the timestamp of the second time index entry, and move that of the third far into the
+	// future.
 	changeFile(t, stem+".timeindex", func(b []byte) []byte { b[19] = 7; b[24] = 9; return b })
 	changeFile(t, stem+".timeindex", func(b []byte) []byte { b[16] = 1; return b })
 	_, errs, _ := runDumpLog(t, "--files", files)

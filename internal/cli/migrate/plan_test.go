@@ -8,7 +8,8 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// example has three nodes of Apache Kafka with both roles, of which 1 leads, and the broker 4.
+// example returns an Apache Kafka cluster. Nodes 1 to 3 are both brokers and controllers, node 4 is
+// only a broker, and node 1 is the active controller.
 func example() *cluster {
 	c := &cluster{id: "c", leader: 1, features: map[string]int16{"metadata.version": 33}}
 	for id := int32(1); id <= 4; id++ {

@@ -27,8 +27,9 @@ func succeeds(t *testing.T, args ...string) string {
 	return out
 }
 
-// edited makes a cluster in a new working directory, and appends to its files as an editor on
-// Windows does. § stands for the id.
+// edited runs `gregor secure` in a new working directory, and appends lines to the properties file
+// of each node. It saves the files as a Windows editor does, with a BOM and CRLF. In lines, §
+// stands for the node id.
 func edited(t *testing.T, hosts string, lines ...string) {
 	t.Chdir(t.TempDir())
 	succeeds(t, "--hosts", hosts, "--names", "balancer")

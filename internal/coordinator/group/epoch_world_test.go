@@ -56,14 +56,15 @@ func testCluster() *Cluster {
 }
 
 func (w *world) setTopic(name string, partitions int) {
-	topics := maps.Clone(w.config.Cluster.Topics.(topicSizes)) // jobs still read the old ones
+	// Copy the map, because background jobs may still be reading it.
+	topics := maps.Clone(w.config.Cluster.Topics.(topicSizes))
 	put(topics, name, partitions, partitions == 0)
 	w.config.Cluster.Topics = topics
 	w.config.Cluster.NoteTopicChanges(w.config.Cluster.TopicsVersion+1, []string{name})
 }
 
-// heartbeatOf returns a heartbeat with all fields. A streams group has one subtopology with state,
-// which has the name of its topic.
+// heartbeatOf returns a full heartbeat request for the given kind of group. For a streams group,
+// the topology is one stateful subtopology, named after its source topic.
 func heartbeatOf(kind Kind, group, member string, epoch int32, topics []string, owned assign.Tasks) kmsg.Request {
 	switch kind {
 	case Share:
@@ -156,7 +157,8 @@ func describeEpochRecord(r records.Record, deleted bool) string {
 	return text
 }
 
-// takeWork returns a reply without its work.
+// takeWork unwraps a reply and returns the plain Kafka response. The wrapper may list requests for
+// the broker to send, such as to create topics. takeWork stores those in w.work.
 func (w *world) takeWork(r kmsg.Response) kmsg.Response {
 	var all []Work
 	switch reply := r.(type) {
@@ -166,7 +168,9 @@ func (w *world) takeWork(r kmsg.Response) kmsg.Response {
 		r, all = reply.DeleteGroupsResponse, reply.work
 	}
 	for _, work := range all {
-		if !work.IsEmpty() && work.Check == nil { // in this world no state is lost
+		// Skip the requests that verify share partition state, because these tests never lose that
+		// state.
+		if !work.IsEmpty() && work.Check == nil {
 			w.work = work
 			fmt.Fprintf(&w.story, "work    initialize %s, delete %s, create %v\n",
 				showTasks(convert(work.Initialize, SharePartition.task)), showTasks(convert(work.Delete, SharePartition.task)), work.Create)
@@ -195,7 +199,7 @@ func (g *epochGroup) hardState() string {
 	return text
 }
 
-// runEpoch runs the commands of scenarios that are about epoch groups.
+// runEpoch runs a scenario command for a consumer (KIP-848), share or streams group.
 func (s *scenario) runEpoch(a args, c Caller, group string) {
 	w, cluster := s.world, s.world.config.Cluster
 	switch a.d.Cmd {

@@ -253,8 +253,10 @@ func TestServiceAnswersRepeatedItemsOnce(t *testing.T) {
 	})
 }
 
-// TestServiceRefusesOversizedJoins joins with a name that leaves no room for a member id, and with
-// so many protocols that the shard would be blocked for minutes if the cost were not linear.
+// TestServiceRefusesOversizedJoins sends two kinds of oversized JoinGroup request:
+//   - The client id or instance id is too long to build a member id from.
+//   - There are so many protocols that a quadratic algorithm would block the coordinator for
+//     minutes.
 func TestServiceRefusesOversizedJoins(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := NewService(Options{})

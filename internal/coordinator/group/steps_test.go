@@ -14,7 +14,8 @@ import (
 	"gregor/test/kit"
 )
 
-// manyGroups is more than fit into two steps.
+// manyGroups is so many groups that an operation on all of them takes at least three steps of the
+// coordinator's event loop.
 const manyGroups = 2*stepWork + 500
 
 // worldOfManyGroups has groups with one offset of each of the topics t and u.
@@ -29,8 +30,8 @@ func worldOfManyGroups() (w *world, ids []string) {
 	return w, ids
 }
 
-// runSteps runs the timers that are due. It returns their number, and the most records that one has
-// written.
+// runSteps ticks the state machine until no timer is due. It returns the number of ticks, and the
+// largest number of records that a single tick wrote.
 func (w *world) runSteps() (steps, mostRecords int) {
 	for {
 		if at, _ := w.m.Deadline(); at > w.time().MonotonicMs {
@@ -127,7 +128,9 @@ func TestTopicIsCreatedAgainWhileItsOldOffsetsAreDeleted(t *testing.T) {
 	want(unmanagedCommit(last, "t/0=1"), "commit: t-0 ok")
 	want(fetchOfT, "fetch: "+last+"( t-0=1 )")
 	want(inTransaction, "txn-offset-commit: t-0 COORDINATOR_LOAD_IN_PROGRESS")
-	deleteTopic("u") // the round has already passed the first groups
+	// Delete a second topic when the cleanup of the offsets for t has already processed the first
+	// groups.
+	deleteTopic("u")
 	if _, records := w.runSteps(); records > stepWork {
 		t.Errorf("a step wrote %d records", records)
 	}
@@ -176,7 +179,9 @@ func TestPartitionThatIsNamedOftenCausesFewRecords(t *testing.T) {
 	}
 }
 
-// A record that the log refuses makes the shard load again, which interrupts all its groups.
+// The coordinator must count the group id when it checks the size of a group's record. If the log
+// rejected the record instead, the coordinator would reload the whole partition, which interrupts
+// all its groups.
 func TestLongGroupIDCountsTowardsTheSizeOfItsRecord(t *testing.T) {
 	w, group := newWorld(), strings.Repeat("g", 30_000)
 	w.config.OffsetsTopicMaxBatchSize = 50_000
@@ -222,7 +227,8 @@ func TestMemberMayOfferOnlySoManyProtocols(t *testing.T) {
 	})
 }
 
-// The winners are those of a java.util.HashMap, as Kafka's ClassicGroup.selectProtocol uses it.
+// When the members' vote on the protocol is tied, Kafka's ClassicGroup.selectProtocol decides by
+// the iteration order of a java.util.HashMap. gregor must choose the same protocol.
 func TestTiedVoteEndsAsInKafka(t *testing.T) {
 	for _, c := range []struct{ winner, loser string }{
 		{"range", "roundrobin"}, {"range", "cooperative-sticky"}, {"roundrobin", "cooperative-sticky"},

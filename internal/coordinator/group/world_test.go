@@ -15,8 +15,8 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// world runs one machine with a log in memory and its own clock. It does the work of a shard, one
-// step at a time.
+// world runs the group coordinator's state machine with an in-memory log and a fake clock. It
+// stands in for the runtime of one __consumer_offsets partition, and advances one step at a time.
 type world struct {
 	config  Config
 	m       *Machine
@@ -32,11 +32,13 @@ type world struct {
 	holdJobs bool // jobs wait for runJob; otherwise they run right after the decision that started them
 	jobs     []coordinator.Job
 
-	token    coordinator.Token
-	ids      int
-	work     Work // the last work that the machine has handed out
+	token coordinator.Token
+	ids   int
+	// work holds the requests that the state machine last asked the broker to send, such as to
+	// create topics.
+	work     Work
 	answered map[coordinator.Token]kmsg.Response
-	story    strings.Builder // what has happened since the last take
+	story    strings.Builder // a transcript of the events since the last call of take
 }
 
 func newWorld() *world {
@@ -58,7 +60,7 @@ func (w *world) stepClock(ms int64) {
 	w.aheadMs -= ms
 }
 
-// elect replays the log into a new machine.
+// elect simulates a coordinator failover by replaying the log into a new state machine.
 func (w *world) elect() {
 	w.m = replayed(func() Config { return w.config }, w.log, w.markers)
 	w.m.Committed(int64(w.committed))
@@ -117,7 +119,7 @@ func (w *world) carryOut(out *coordinator.Effects[kmsg.Response]) {
 	}
 }
 
-// runJob runs one of the waiting jobs and passes its result to the machine.
+// runJob runs one of the pending background jobs and passes its result to the state machine.
 func (w *world) runJob(index int) {
 	job := w.jobs[index]
 	w.jobs = slices.Delete(w.jobs, index, index+1)
@@ -377,7 +379,8 @@ func describeReply(r kmsg.Response) string {
 	return b.String()
 }
 
-// hardState formats the state that a machine must have again after a replay of its log.
+// hardState formats the durable state of the coordinator: the part that a replay of its log must
+// restore.
 func hardState(m *Machine) string {
 	var b strings.Builder
 	for _, id := range slices.Sorted(maps.Keys(m.groups)) {

@@ -57,14 +57,16 @@ const (
 	tooOftenSent = "Offset delivery count exceeded the threshold."
 )
 
-// letterLine is the line of a record of t0 that was delivered once.
+// letterLine returns the expected dead-letter record, as text, for a record of partition t-0 that
+// was delivered once.
 func letterLine(keyAndValue string, offset int64, why string) string {
 	return strings.ReplaceAll(fmt.Sprintf("%s @topic=t @partition=0 @offset=%d @group=g @delivery.count=1 @message=%s\n",
 		keyAndValue, offset, why), "@", "__dlq.errors.")
 }
 
-// TestEachDeadRecordGetsOneLetter checks that a rejected record and one at the delivery limit each
-// get one letter, with a copy only if that is asked for and the record still exists.
+// A record that is rejected, or reaches the delivery limit, gets exactly one entry in the
+// dead-letter queue. The entry includes the record's key and value only if copying is enabled and
+// the record still exists.
 func TestEachDeadRecordGetsOneLetter(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		f.useQueue()
@@ -80,8 +82,10 @@ func TestEachDeadRecordGetsOneLetter(t *testing.T) {
 	})
 }
 
-// TestRecordIsArchivedAfterItsLetterIsCommitted checks the order: the rejection is stored, the
-// letter is committed, the record is archived.
+// A rejected record must go through these steps in order:
+//  1. The share coordinator stores the rejection.
+//  2. The record's entry in the dead-letter queue is committed.
+//  3. The record is archived.
 func TestRecordIsArchivedAfterItsLetterIsCommitted(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		f.useQueue()
@@ -99,8 +103,8 @@ func TestRecordIsArchivedAfterItsLetterIsCommitted(t *testing.T) {
 	})
 }
 
-// TestLetterOutlastsFailures checks that a letter to another broker is sent until it is taken, also
-// by the next leader.
+// The dead-letter topic is on another broker, which rejects writes for a while. The write must be
+// retried until it succeeds, even if the leader of the share partition changes.
 func TestLetterOutlastsFailures(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		f.useQueue()
@@ -134,7 +138,7 @@ func TestLetterOutlastsFailures(t *testing.T) {
 	})
 }
 
-// TestLettersFitTheQueue checks that many letters are split into batches within max.message.bytes.
+// Records for the dead-letter queue must be split into batches that fit its max.message.bytes.
 func TestLettersFitTheQueue(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		f.useQueue()

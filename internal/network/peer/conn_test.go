@@ -92,7 +92,8 @@ func (r *remote) write(correlation int32, resp kmsg.Response) {
 	_, _ = r.conn.Write(wire.AppendResponse(nil, correlation, resp))
 }
 
-// heartbeat answers a heartbeat for the broker that is in it.
+// heartbeat answers one BrokerHeartbeat request. It echoes the broker id in ThrottleMillis, so that
+// a test can match responses to requests.
 func (r *remote) heartbeat() bool {
 	req := kmsg.NewPtrBrokerHeartbeatRequest()
 	ok, correlation := r.read(req)
@@ -229,7 +230,8 @@ func TestEndOfConnectionTellsEveryRequest(t *testing.T) {
 	}
 }
 
-// A peer that answers slowly but does answer is no reason to give up; one that stops is.
+// The timeout restarts with each response. So the connection stays open while the peer answers
+// slowly, and fails only when the peer stops answering.
 func TestTimeoutCountsFromTheLastResponse(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{Timeout: 10 * time.Second})
@@ -318,8 +320,8 @@ func TestPartialWritesKeepRequestsInOrder(t *testing.T) {
 		r.write(correlation, versions())
 		accepted <- r
 	}()
-	// DialTCP would end the connection when nobody has read for four seconds, and a busy machine
-	// needs longer to queue the requests.
+	// Use a plain dialer. The default dialer, DialTCP, drops the connection if the peer reads
+	// nothing for four seconds, and a busy machine needs longer than that to queue the requests.
 	dial := func(ctx context.Context, addr string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", addr)
 	}
@@ -353,7 +355,7 @@ func TestPartialWritesKeepRequestsInOrder(t *testing.T) {
 			}
 		})
 	}
-	senders.Wait() // though nobody reads
+	senders.Wait() // the senders finish although the peer has read nothing yet
 	_ = r.conn.SetDeadline(time.Now().Add(kit.Patience))
 	for range 2 * n {
 		var size [4]byte
@@ -527,7 +529,8 @@ func fetch(c *peer.Conn) (*peer.Fetched, error) {
 	return fetched, err
 }
 
-// FuzzResponse: whatever a peer answers, the request is told of it once, without a panic.
+// FuzzResponse answers a request with arbitrary bytes. The caller must get either a response or an
+// error, and nothing may panic.
 func FuzzResponse(f *testing.F) {
 	f.Add(uint8(0), []byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0})
 	f.Add(uint8(1), []byte{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0})

@@ -18,8 +18,8 @@ func TestHelloSurvivesARoundTrip(t *testing.T) {
 	}
 }
 
-// TestHelloOfAnOlderVersionIsRead: a message that ends after the clock is read, and says nothing of
-// voters.
+// A Hello message from an older version ends after the ClockMs field. It must still decode, with
+// the later fields left empty.
 func TestHelloOfAnOlderVersionIsRead(t *testing.T) {
 	id := Identity{ClusterID: "c", NodeID: 2, HasLog: true, ClockMs: 5}
 	old := (&HelloResponse{Identity: id}).AppendTo(nil)[:2+1+4+16+16+1+8]
@@ -29,7 +29,8 @@ func TestHelloOfAnOlderVersionIsRead(t *testing.T) {
 	}
 }
 
-// FuzzHello: bytes from outside never panic, and what is read is written as it was.
+// FuzzHello checks that decoding arbitrary bytes never panics, and that a decoded request survives
+// a round trip unchanged.
 func FuzzHello(f *testing.F) {
 	f.Add((&HelloRequest{From: Identity{ClusterID: "cluster", HasLog: true}}).AppendTo(nil))
 	f.Add([]byte{0xff, 0xff})

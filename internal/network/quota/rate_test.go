@@ -12,8 +12,8 @@ var (
 	kafkas = Window{11, time.Second} // the default
 )
 
-// A burst may use what the whole window allows. After it, each value waits until the rate is back
-// at the limit.
+// A burst may use the quota of the whole window without being throttled. Anything beyond that is
+// delayed until the average rate is back at the limit.
 func TestRateAllowsBursts(t *testing.T) {
 	r := NewRate(kafkas)
 	for i := range 100 {
@@ -35,8 +35,9 @@ func TestRateAllowsBursts(t *testing.T) {
 	}
 }
 
-// A client that waits each time for as long as it must uses about its limit, whatever the window
-// and the size of its requests. Large requests get more, because a sample expires at once.
+// A client that always waits out its throttle time must achieve roughly its quota, for any window
+// and request size. With large requests it gets somewhat more, because a whole sample leaves the
+// window at a time.
 func TestRateIsKept(t *testing.T) {
 	for _, w := range []Window{kafkas, {1, time.Second}, {2, time.Second}, {3, 200 * time.Millisecond}, {5, time.Minute}} {
 		for _, size := range []float64{1, 30, 5000} {
@@ -44,7 +45,8 @@ func TestRateIsKept(t *testing.T) {
 			const limit = 100.0
 			duration := 2000 * time.Second
 			if size == 1 && w.whole() < time.Minute {
-				duration = kit.Size(duration/10, duration) // these are the most requests
+				// These cases need the most requests, so shorten them outside the soak run.
+				duration = kit.Size(duration/10, duration)
 			}
 			for now.Sub(begin) < duration {
 				r.Add(size, now)

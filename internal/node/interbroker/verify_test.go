@@ -51,8 +51,8 @@ func (answer answerer) serve(conn net.Conn) {
 	}
 }
 
-// verifyAt returns a function that starts to add a partition to a transaction which another broker
-// coordinates.
+// verifyAt sets up a broker whose transaction coordinator is another, fake broker that replies with
+// answer. The returned function adds a partition to a transaction asynchronously.
 func verifyAt(t *testing.T, answer answerer) func(id string) <-chan error {
 	values, _, err := config.ParseBroker(map[string]string{"zookeeper.connect": "localhost:2181"})
 	if err != nil {

@@ -12,7 +12,8 @@ type ignoringHandler struct{ journal.Handler }
 func (ignoringHandler) Load(journal.Snapshot) error  { return nil }
 func (ignoringHandler) Commit([]journal.Batch) error { return nil }
 
-// A node remembers only batches that continue the one that it has seen.
+// A node remembers the newest committed metadata batch that it has seen. It may replace that batch
+// with a later one only if the log that it replays is consistent with the remembered batch.
 func TestHistoryAdvancesOnlyFromTheSeenBatch(t *testing.T) {
 	batch := func(offset, lastOffset, timestampMs int64) journal.Batch {
 		return journal.Batch{Offset: offset, LastOffset: lastOffset, Epoch: 3, TimestampMs: timestampMs, Values: [][]byte{nil}}

@@ -17,7 +17,7 @@ import (
 	"gregor/test/kit"
 )
 
-// imageOf returns the metadata that records make, as of an offset.
+// imageOf builds a metadata image at the given offset from the records.
 func imageOf(offset int64, records ...metadata.Record) *metadata.Image {
 	delta := metadata.NewDelta(metadata.NewImage("ours"))
 	version := &metadata.FeatureLevelRecord{Name: metadata.MetadataVersionFeature, FeatureLevel: metadata.MaxMetadataVersion}

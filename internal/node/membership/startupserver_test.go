@@ -28,8 +28,8 @@ func listenAtStartup(t *testing.T, who func() peer.Identity) (*startupServer, in
 	return g, l.Addr().(*net.TCPAddr).Port
 }
 
-// The startup server leaves the listener open: a client that it refused is served by the next
-// server.
+// A temporary server answers connections while the node starts. When it stops, it must leave the
+// listener open for the real server.
 func TestStartupServerLeavesTheListenerOpen(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -44,7 +44,9 @@ func TestStartupServerLeavesTheListenerOpen(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer idle.Close()
-	kit.Until(t, "the startup server has accepted the connection", func() bool { // otherwise it is left for the next server
+	// A connection that is not accepted yet would stay in the listener's backlog, and stop would
+	// not close it.
+	kit.Until(t, "the startup server has accepted the connection", func() bool {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		return len(g.conns) == 1
@@ -104,7 +106,8 @@ func TestStartupServerDoesNotAnswerApacheNodes(t *testing.T) {
 	}
 }
 
-// The startup server tells which requests come from a node that already has a cluster.
+// While a node starts, it must record which other nodes contact it, and whether they already belong
+// to a cluster.
 func TestStartupServerRecordsCallers(t *testing.T) {
 	for _, c := range []struct {
 		clientID string

@@ -13,7 +13,7 @@ import (
 	"gregor/internal/metadata"
 )
 
-// groupsFixture publishes records to the settings of groups.
+// groupsFixture feeds metadata records to the Groups under test.
 type groupsFixture struct {
 	*Groups
 	t     *testing.T
@@ -132,8 +132,8 @@ func TestGroupsLearnWhichTopicsHaveChanged(t *testing.T) {
 	}
 }
 
-// The first delta of a publisher begins with an empty image, so it does not name what has been
-// deleted since the last one.
+// When metadata publishing starts over, the first delta is relative to an empty image, so it lists
+// no deletions. Group settings that are absent from that delta must still be dropped.
 func TestGroupsForgetWhatAFirstDeltaDoesNotHave(t *testing.T) {
 	f := newGroupsFixture(t)
 	f.publish(&metadata.TopicRecord{Name: "a", TopicID: metadata.UUID{1}}, groupSetting("g", "share.auto.offset.reset", new("earliest")))

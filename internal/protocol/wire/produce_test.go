@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// someProduce makes a request with everything in it that a version has.
+// someProduce returns a Produce request that sets all fields of the given version.
 func someProduce(version int16, topics, partitions int) *kmsg.ProduceRequest {
 	req := kmsg.NewPtrProduceRequest()
 	req.Version, req.Acks, req.TimeoutMillis = version, -1, 30_000
@@ -26,7 +26,7 @@ func someProduce(version int16, topics, partitions int) *kmsg.ProduceRequest {
 		for j := range partitions {
 			p := kmsg.NewProduceRequestTopicPartition()
 			p.Partition = int32(j)
-			if j != 1 { // null
+			if j != 1 { // partition 1 has null records
 				p.Records = bytes.Repeat([]byte{byte(j)}, 10*j)
 			}
 			t.Partitions = append(t.Partitions, p)
@@ -36,7 +36,7 @@ func someProduce(version int16, topics, partitions int) *kmsg.ProduceRequest {
 	return req
 }
 
-// sameProduce compares what a handler looks at; tags are nobody's.
+// sameProduce compares the fields that the Produce handler uses. It ignores tagged fields.
 func sameProduce(a, b *kmsg.ProduceRequest) bool {
 	if a.Acks != b.Acks || a.TimeoutMillis != b.TimeoutMillis ||
 		!reflect.DeepEqual(a.TransactionID, b.TransactionID) || len(a.Topics) != len(b.Topics) {
@@ -57,7 +57,8 @@ func sameProduce(a, b *kmsg.ProduceRequest) bool {
 	return true
 }
 
-// One request's memory serves the next: larger ones, smaller ones, all versions.
+// Requests of all versions and of varying sizes are decoded into the same struct. Nothing may carry
+// over from one to the next.
 func TestDecodeProduceCanReuseARequest(t *testing.T) {
 	var got kmsg.ProduceRequest
 	for version := int16(3); version <= 13; version++ {
@@ -81,7 +82,9 @@ func TestDecodeProduceCanReuseARequest(t *testing.T) {
 	}
 }
 
-// FuzzDecodeProduce compares with the walk of the shape and kmsg, in the memory of another request.
+// FuzzDecodeProduce checks that DecodeProduce agrees with the generic path, which validates the
+// request and then decodes it with kmsg. DecodeProduce reuses a struct that holds another request,
+// to expose stale fields.
 func FuzzDecodeProduce(f *testing.F) {
 	for version := int16(3); version <= 13; version++ {
 		f.Add(uint8(version), someProduce(version, 2, 3).AppendTo(nil))
@@ -109,7 +112,7 @@ func FuzzDecodeProduce(f *testing.F) {
 	})
 }
 
-// The response is what kmsg makes of it, with any of its fields set and unset.
+// Produce responses with random fields must encode to the same bytes as with kmsg.
 func TestProduceResponsesAreEncodedAsByKmsg(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	maybe := func() *string {
@@ -143,7 +146,8 @@ func TestProduceResponsesAreEncodedAsByKmsg(t *testing.T) {
 			resp.Topics = append(resp.Topics, out)
 		}
 		if resp.Version >= 10 {
-			for i := range rng.IntN(5) * 20 { // long enough for a size of two bytes
+			// Add enough brokers that the size of their tagged field needs a two-byte varint.
+			for i := range rng.IntN(5) * 20 {
 				resp.Brokers = append(resp.Brokers, kmsg.ProduceResponseBroker{NodeID: int32(i), Host: "host", Port: 9092, Rack: maybe()})
 			}
 		}

@@ -80,7 +80,8 @@ func FuzzEncode(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text, document string) {
 		s, err := Parse(sourceOf(text))
-		// Decode adds the wrappers of unions, which may take a deep document beyond the limit.
+		// Skip documents that may be deeply nested. Decoding wraps each union value in an object,
+		// which could exceed the depth limit.
 		if err != nil || len(document) > 2*schema.MaxDepth {
 			return
 		}

@@ -54,9 +54,13 @@ func judgeOf(t fataler, s object) *judge.Schema {
 	return compiler.MustCompile("test:///schema")
 }
 
-// withExceptions rewrites a reader by Confluent's two deliberate rules: a property with a default
-// need not be present, and a document may fit several branches of a oneOf. Neither holds where a
-// match can make a document invalid.
+// withExceptions returns a copy of the reader schema that is relaxed by two deliberate rules of
+// Confluent's compatibility check:
+//   - A required property may be absent if it has a default.
+//   - A document may match several branches of a oneOf.
+//
+// The rules are not applied inside keywords such as "not" and "if", where a looser subschema can
+// make the whole schema stricter.
 func withExceptions(reader object) object {
 	relaxed := clone(reader)
 	isPositive := func(s object, keyword string) bool {

@@ -10,7 +10,7 @@ import (
 	"gregor/test/kit"
 )
 
-// counting is a format that counts its work.
+// counting is a fake schema format that counts its parses and comparisons.
 type counting struct {
 	schema.Parsed
 	parses, comparisons int
@@ -80,7 +80,8 @@ func TestBusyProcessorsRefuseNewWorkButNotKnownAnswers(t *testing.T) {
 	})
 }
 
-// heavy makes each schema larger than the cache, and fails for the text "bad".
+// heavy is a fake parser that reports each schema as larger than the cache. It fails for the text
+// "bad".
 func (c *counting) heavy(_ schema.Type, source schema.Source) (schema.Parsed, error) {
 	c.parses++
 	source.Meter.Add(2 * schema.MaxParts)

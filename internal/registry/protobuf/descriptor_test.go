@@ -29,7 +29,7 @@ message M {
 
 const withGroup = `package p; message M { repeated group G = 1 { optional int32 a = 2; } }`
 
-// compile asks a real compiler, which shares no code with this package.
+// compile compiles the schema with protocompile, which shares no code with this package.
 func compile(t failer, source schema.Source) protoreflect.FileDescriptor {
 	t.Helper()
 	meta := sourceOf(builtinText).Imports[0]
@@ -107,7 +107,9 @@ func TestADescriptorNamesWhatAClientNeedsToLinkIt(t *testing.T) {
 	wantEqual(t, "the imports", strings.Join(d.Dependency, " "), "a google/type/date.proto")
 }
 
-// Confluent's Python client registers these files, and other clients rely on the built-in ones.
+// Confluent's Python client registers Google's well-known .proto files as schemas, while other
+// clients rely on the registry's built-in copies. The registry must accept Google's files, and find
+// them compatible with its own.
 func TestGooglesDescriptorsAreAcceptedAndFitTheBuiltinFiles(t *testing.T) {
 	for _, name := range strings.Fields("any api descriptor duration empty field_mask source_context struct timestamp type wrappers") {
 		path := "google/protobuf/" + name + ".proto"

@@ -14,7 +14,8 @@ import (
 
 var errDenied = errors.New("denied")
 
-// user is a guard that admits every request as itself.
+// user is a fake for the registry's access control. It accepts every request, and also acts as the
+// authenticated caller.
 type user struct {
 	may     func(registry.Operation, string) bool
 	denials int

@@ -85,7 +85,8 @@ func TestARegistryInAnotherGroupStopsWritesOnceItHasWritten(t *testing.T) {
 		}
 		c.locked(func() { c.groups[0].GroupState = "Empty" })
 		b.mustRegister("b", 2)
-		// The migration has ended, also for a broker that starts later.
+		// The migration from the other registry is now complete. Its group no longer blocks writes,
+		// even if it becomes active again, and even on a broker that starts later.
 		c.locked(func() { c.groups[0].GroupState = "Stable" })
 		c.broker(2).mustRegister("c", 3)
 	})

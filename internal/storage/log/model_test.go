@@ -13,22 +13,22 @@ import (
 	"pgregory.net/rapid"
 )
 
-// modelRecord is what the naive log keeps.
+// modelRecord is a record in the reference implementation of the log.
 type modelRecord struct {
 	offset, ts int64
 	value      string
 	epoch      int32
 }
 
-// model is a log as a slice.
+// model is the reference implementation of a log. It keeps the records in a slice.
 type model struct {
 	records    []modelRecord
 	start, end int64
 	epoch      int32
 }
 
-// The test runs the same operations on a log and on a slice. Segment size, index density and
-// restarts, by which the log's files differ, must not be seen in what it answers.
+// The same random operations run on a real log and on a slice of records. The results must agree,
+// regardless of segment size, index density and restarts.
 func TestLogAgreesWithItsModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		f := newFixture(t)
@@ -73,7 +73,8 @@ func TestLogAgreesWithItsModel(t *testing.T) {
 			"truncate": func(rt *rapid.T) {
 				to := rapid.Int64Range(m.start, m.end).Draw(rt, "to")
 				kit.Must(rt, l.TruncateTo(to))
-				// The batch that holds the offset goes as a whole.
+				// Truncation removes the whole batch that contains the offset, so the log may end
+				// before that offset.
 				m.end = l.EndOffset()
 				if m.end > to || m.end < to-4 {
 					rt.Fatalf("truncated to %d instead of %d", m.end, to)
@@ -119,7 +120,8 @@ func compare(rt *rapid.T, l *Log, m *model) {
 	if err != nil {
 		rt.Fatal(err)
 	}
-	// A limit inside a batch leaves the batch out.
+	// If the limit falls inside a batch, the read omits that whole batch. So the result may be
+	// shorter than the range.
 	i := 0
 	for _, r := range m.records {
 		if r.offset < from || i == len(got) {

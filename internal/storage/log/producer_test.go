@@ -29,7 +29,8 @@ func TestRetriesAreDeduplicatedAndSequenceGapsRefused(t *testing.T) {
 	for i := range int32(7) {
 		ok(0, 2*i, fmt.Sprint(2*i), fmt.Sprint(2*i+1))
 	}
-	// The last five come again: the same offsets, nothing written.
+	// The producer retries its last five batches. They get their original offsets, and nothing is
+	// appended.
 	for i := int32(2); i < 7; i++ {
 		info := ok(0, 2*i, "x", "y")
 		if !info.Duplicate || info.FirstOffset != int64(2*i) || info.LastOffset != int64(2*i+1) {
@@ -39,7 +40,9 @@ func TestRetriesAreDeduplicatedAndSequenceGapsRefused(t *testing.T) {
 	if l.EndOffset() != 14 {
 		t.Fatal(l.EndOffset())
 	}
-	for _, sequence := range []int32{0, 2, 12, 13, 15, 16} { // too old, or a gap, or one half of a batch
+	// Sequences 0 and 2 are too old, 12 and 13 repeat only half of a batch, and 15 and 16 leave a
+	// gap.
+	for _, sequence := range []int32{0, 2, 12, 13, 15, 16} {
 		_, err := try(0, sequence, "x")
 		logtest.ExpectError(t, err, ErrOutOfOrderSequence)
 	}
@@ -71,8 +74,8 @@ func TestSequenceWrapsAround(t *testing.T) {
 	}
 }
 
-// TestProducerStateSurvivesRestarts restarts: from a snapshot, from the segments alone, with a
-// damaged snapshot.
+// The producer state must be the same after a clean shutdown, after a crash, and after a crash that
+// leaves a damaged producer snapshot.
 func TestProducerStateSurvivesRestarts(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -150,30 +153,30 @@ func TestMarkersEndTransactionsAndMoveTheStableOffset(t *testing.T) {
 			t.Fatalf("LSO %d, want %d", got, want)
 		}
 	}
-	f.append(l, logtest.Batch("plain"))         // 0
-	f.append(l, logtest.TxnBatch(1, 0, 0, "a")) // 1
-	f.append(l, logtest.TxnBatch(2, 0, 0, "b")) // 2
-	f.append(l, logtest.TxnBatch(1, 0, 1, "c")) // 3
+	f.append(l, logtest.Batch("plain"))         // offset 0
+	f.append(l, logtest.TxnBatch(1, 0, 0, "a")) // offset 1
+	f.append(l, logtest.TxnBatch(2, 0, 0, "b")) // offset 2
+	f.append(l, logtest.TxnBatch(1, 0, 1, "c")) // offset 3
 	l.SetHighWatermark(4)
 	expectLSO(1)
 	_, err := l.AppendLeader(logtest.ProducerBatch(1, 0, 2, "outside"), 0, Client)
 	logtest.ExpectError(t, err, ErrInvalidTxnState)
-	if err := end(1, false, 3); err != nil { // 4
+	if err := end(1, false, 3); err != nil { // offset 4
 		t.Fatal(err)
 	}
 	l.SetHighWatermark(4)
 	expectLSO(1) // the marker is not replicated
 	l.SetHighWatermark(5)
 	expectLSO(2)
-	if err := end(2, true, 3); err != nil { // 5
+	if err := end(2, true, 3); err != nil { // offset 5
 		t.Fatal(err)
 	}
 	l.SetHighWatermark(6)
 	expectLSO(6)
 	logtest.ExpectError(t, end(2, true, 2), ErrCoordinatorFenced)
 
-	f.append(l, logtest.TxnBatch(2, 0, 1, "d")) // 6
-	if err := end(2, false, 3); err != nil {    // 7
+	f.append(l, logtest.TxnBatch(2, 0, 1, "d")) // offset 6
+	if err := end(2, false, 3); err != nil {    // offset 7
 		t.Fatal(err)
 	}
 	l.SetHighWatermark(8)
@@ -216,8 +219,9 @@ func TestMarkersEndTransactionsAndMoveTheStableOffset(t *testing.T) {
 	expectLSO(6)
 }
 
-// A leader moves the high watermark in work for all disks, while an append may hold the log's
-// mutex.
+// Advancing the high watermark must not need the log's mutex. An append may hold that mutex while
+// it waits for its disk, and the goroutine that advances the high watermark also serves other
+// disks.
 func TestHighWatermarkAndLastStableOffsetMoveWhileTheLogIsLocked(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()

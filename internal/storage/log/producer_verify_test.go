@@ -45,7 +45,7 @@ func TestFirstAppendOfATransactionNeedsItsGuard(t *testing.T) {
 	logtest.ExpectError(t, try(0, 0, 0), ErrInvalidTxnState)
 	ok(try(g, 0, 0))
 
-	// Open: no guard is needed, nor given.
+	// Once the transaction is open, appends need no verification guard, and the log issues none.
 	if g := f.guard(l, 1, 0, 1); g != 0 {
 		t.Fatalf("guard %d of an open transaction", g)
 	}
@@ -62,7 +62,8 @@ func TestFirstAppendOfATransactionNeedsItsGuard(t *testing.T) {
 	}
 	logtest.ExpectError(t, try(g, 0, 2), ErrInvalidTxnState)
 
-	// An abort invalidates the guard even if nothing was written, so a late append is refused.
+	// An abort invalidates the verification guard even if the transaction wrote nothing, so a late
+	// append is refused.
 	_, err = f.marker(l, Marker{ProducerID: 1})
 	ok(err)
 	logtest.ExpectError(t, try(again, 0, 2), ErrInvalidTxnState)
@@ -70,8 +71,8 @@ func TestFirstAppendOfATransactionNeedsItsGuard(t *testing.T) {
 		t.Fatalf("a transaction hangs: %+v", l.Producers())
 	}
 
-	// A new epoch is another transaction, even while one of the old is open; an old epoch is
-	// refused.
+	// A new producer epoch needs a new verification, even while a transaction of the old epoch is
+	// open. After that, the old epoch is refused.
 	ok(try(f.guard(l, 1, 0, 2), 0, 2))
 	g = f.guard(l, 1, 1, 0)
 	if g == 0 {
@@ -100,7 +101,7 @@ func TestHeldBatchesAreNotOvertaken(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// In transaction version 2 a producer that nothing is known of starts at 0.
+	// With transaction version 2, an unknown producer must start at sequence 0.
 	g, err = l.StartVerification(2, 0, 1, true)
 	if err != nil {
 		t.Fatal(err)
@@ -131,7 +132,8 @@ func TestVerificationExpires(t *testing.T) {
 	logtest.ExpectError(t, err, ErrInvalidTxnState)
 }
 
-// TestMarkerOfVersion2NeedsAHigherEpoch end a transaction with an epoch above its own.
+// With transaction version 2, a marker must have a higher producer epoch than the transaction that
+// it ends.
 func TestMarkerOfVersion2NeedsAHigherEpoch(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
@@ -142,7 +144,9 @@ func TestMarkerOfVersion2NeedsAHigherEpoch(t *testing.T) {
 		return err
 	}
 	f.append(l, logtest.TxnBatch(1, 4, 0, "x"))
-	logtest.ExpectError(t, mark(4, 2, 0), ErrInvalidProducerEpoch) // a late one of the transaction before
+	// With transaction version 2, a marker that does not bump the epoch is a late one from the
+	// previous transaction.
+	logtest.ExpectError(t, mark(4, 2, 0), ErrInvalidProducerEpoch)
 	logtest.ExpectError(t, mark(3, 2, 0), ErrInvalidProducerEpoch)
 	logtest.ExpectError(t, mark(3, 1, 0), ErrInvalidProducerEpoch)
 	if err := mark(5, 2, 7); err != nil {
@@ -150,12 +154,14 @@ func TestMarkerOfVersion2NeedsAHigherEpoch(t *testing.T) {
 	}
 	_, err := l.AppendLeader(logtest.TxnBatch(1, 4, 1, "late"), 0, Client)
 	logtest.ExpectError(t, err, ErrInvalidProducerEpoch)
-	if err := mark(5, 2, 7); err != nil { // again: the first answer was lost
+	// The coordinator may send the same marker again if the first response was lost.
+	if err := mark(5, 2, 7); err != nil {
 		t.Fatal(err)
 	}
 	logtest.ExpectError(t, mark(5, 2, 6), ErrCoordinatorFenced)
-	f.append(l, logtest.TxnBatch(1, 5, 0, "next")) // the epoch that the marker brought, from sequence 0
-	if err := mark(5, 1, 7); err != nil {          // version 1 keeps the epoch
+	// The next transaction uses the marker's producer epoch, and starts at sequence 0.
+	f.append(l, logtest.TxnBatch(1, 5, 0, "next"))
+	if err := mark(5, 1, 7); err != nil { // version 1 keeps the epoch
 		t.Fatal(err)
 	}
 	f.append(l, logtest.TxnBatch(1, math.MaxInt16, 0, "last epoch"))
@@ -167,7 +173,8 @@ func TestMarkerOfVersion2NeedsAHigherEpoch(t *testing.T) {
 	}
 }
 
-// A reader that is far behind is not told of every abort up to the end.
+// A read_committed fetch of old records must list only the aborted transactions for the range that
+// it returns, not all of them up to the log end.
 func TestReadCommittedListsTheRange(t *testing.T) {
 	f := newFixture(t)
 	c := *DefaultConfig()
@@ -189,7 +196,7 @@ func TestReadCommittedListsTheRange(t *testing.T) {
 	for _, c := range []struct {
 		from     int64
 		maxBytes int
-		least    int // aborted transactions in the first two batches from there
+		least    int // the minimum number of aborted transactions that the read must list
 	}{{0, 150, 0}, {2, 150, 1}, {3, 1, 1}, {50, 150, 0}, {98, 1, 1}} {
 		slice, txns, err := l.ReadCommitted(c.from, l.LastStableOffset(), c.maxBytes, true)
 		if err != nil || slice.Len() == 0 {
@@ -201,13 +208,15 @@ func TestReadCommittedListsTheRange(t *testing.T) {
 		}
 	}
 	slice, txns, err := l.ReadCommitted(0, l.LastStableOffset(), 1<<20, true)
-	if err != nil || len(txns) != 12 { // of the first segment, to whose end the slice reaches
+	// The read stops at the end of the first segment, which has 12 aborted transactions.
+	if err != nil || len(txns) != 12 {
 		t.Fatal(len(txns), err)
 	}
 	slice.Close()
 }
 
-// Records of an open transaction may be deleted.
+// DeleteRecords may remove the first record of an open transaction. The last stable offset must
+// then advance to the log start offset.
 func TestStableOffsetIsNeverBelowTheLogStart(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
@@ -225,9 +234,9 @@ func TestStableOffsetIsNeverBelowTheLogStart(t *testing.T) {
 	}
 }
 
-// With transaction version 2 a producer writes for its next transaction while the marker of the one
-// before is on its way. That marker has the epoch of the next transaction already, and must not
-// take its guard away.
+// With transaction version 2, a producer may start a new transaction before the marker of its
+// previous transaction reaches the partition. That marker already has the new transaction's epoch.
+// It must not invalidate the new transaction's verification guard.
 func TestMarkerOfTheTransactionBeforeLeavesTheGuard(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
@@ -251,7 +260,7 @@ func TestMarkerOfTheTransactionBeforeLeavesTheGuard(t *testing.T) {
 	}
 	end(2)
 	late := f.guard(l, 1, 2, 0)
-	end(3) // that transaction was aborted, without a record here
+	end(3) // the transaction ends before it has written to this partition
 	if err := write(2, late); err == nil {
 		t.Fatal("a batch was taken after its transaction had ended")
 	}

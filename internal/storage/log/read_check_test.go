@@ -15,7 +15,7 @@ type orderFS struct {
 	vfs.FS
 	bytes   int64
 	reached int64 // the end of the furthest read
-	jump    int64 // the most that a read has skipped beyond reached
+	jump    int64 // the longest forward skip from the end of the furthest read
 }
 
 type orderFile struct {
@@ -39,7 +39,8 @@ func (f orderFile) ReadAt(p []byte, at int64) (int, error) {
 	return n, err
 }
 
-// uncheckedLog returns a log of equal batches with one record each, as a start finds it.
+// uncheckedLog returns a log of identical one-record batches. The log was reopened after a clean
+// shutdown, so none of its batches has been verified yet.
 func uncheckedLog(t *testing.T, batches, valueBytes int) (*Log, *orderFS) {
 	f := newFixture(t)
 	f.opts.Config.SegmentIndexBytes = 64 << 10
@@ -60,8 +61,8 @@ func uncheckedLog(t *testing.T, batches, valueBytes int) (*Log, *orderFS) {
 	return l, disk
 }
 
-// A consumer of old records makes the log read each byte about once for the check, and never far
-// ahead of the last read.
+// The log verifies old batches when a consumer first reads them. For that, it must read each byte
+// from disk only about once, and nearly sequentially.
 func TestOldRecordsAreCheckedOnceAndInOrder(t *testing.T) {
 	for _, valueBytes := range []int{1000, 35_000, 500_000} {
 		l, disk := uncheckedLog(t, 4_000_000/valueBytes, valueBytes)
@@ -91,8 +92,9 @@ func TestOldRecordsAreCheckedOnceAndInOrder(t *testing.T) {
 	}
 }
 
-// A read that begins in checked batches finds damage in the first unchecked one, also in the fields
-// that have no checksum.
+// A read starts in a batch that is already verified, and the next batch is damaged. The read must
+// stop before that batch, even if the damage is in the offset or the leader epoch, which the CRC
+// does not cover.
 func TestDamageRightAfterCheckedBatchesIsFound(t *testing.T) {
 	for field, at := range map[string]int64{"offset": 7, "epoch": 15, "value": 70_000} {
 		l, disk := uncheckedLog(t, 4, 80_000)

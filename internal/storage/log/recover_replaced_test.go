@@ -25,7 +25,9 @@ func (x *txnLog) copyTo(dir string) {
 	}
 }
 
-// At the first copy a segment is half full, so only the merged segment has the records after it.
+// A log is copied twice into the same directory, before and after a compaction. The first copy
+// includes a segment that is only half full. The later records of that segment exist only in the
+// merged segment of the second copy, and recovery must keep them.
 func TestLogCopiedBeforeAndAfterACompactionIsWhole(t *testing.T) {
 	for _, stop := range []string{"clean", "clean, with a list", "killed"} {
 		t.Run(stop, func(t *testing.T) {

@@ -31,7 +31,8 @@ type tieredNode struct {
 	l     *log.Log
 }
 
-// tieredConfig keeps no local record that is copied.
+// tieredConfig returns a log configuration with tiered storage, in which a local segment may be
+// deleted as soon as it is uploaded.
 func tieredConfig(change ...func(*log.Config)) *log.Config {
 	cfg := log.DefaultConfig()
 	cfg.IndexIntervalBytes = 1
@@ -64,7 +65,8 @@ func (n *tieredNode) must(err error) {
 	}
 }
 
-// start opens the directories. The log has a provisional configuration then.
+// start opens the log directories, as a starting broker does. The log does not have its topic's
+// tiered storage settings yet.
 func (n *tieredNode) start() {
 	n.t.Helper()
 	fsys := &vfs.Fault{FS: n.disk, Hook: func(op vfs.Op, name string) error {
@@ -87,7 +89,8 @@ func (n *tieredNode) stop() {
 	n.must(n.d.Close())
 }
 
-// losePower continues with what a disk has kept.
+// losePower simulates a power failure. The disk argument is the state of the disk after the
+// failure, which the next start uses.
 func (n *tieredNode) losePower(disk *vfstest.Mem) {
 	n.disk = disk
 	n.hook = nil
@@ -105,9 +108,11 @@ func (n *tieredNode) becomeKafkas() {
 	n.remove(tieredDir+"/"+logfile.RemoteNoteFile, "/a/"+logfile.SegmentListFile, "/a/"+logfile.RunFileName, logfile.LockPath("/a"))
 }
 
-// fill writes five sealed segments of two offsets, each in the leader epoch of its number, and the
-// offset 10. Producer 7 begins a transaction at 1 that stays open. Producer 8 has one from 3 that
-// is aborted at 7.
+// fill writes the offsets 0 to 10:
+//   - Five sealed segments have two offsets each, and the active segment has offset 10.
+//   - Segment i, counted from 0, has leader epoch i.
+//   - Producer 7 begins a transaction at offset 1, which stays open.
+//   - Producer 8 begins a transaction at offset 3, which is aborted at offset 7.
 func (n *tieredNode) fill() *tieredNode {
 	n.t.Helper()
 	for offset := range 11 {
@@ -143,7 +148,8 @@ func (n *tieredNode) moveToRemote(end int64) *tieredNode {
 	return n
 }
 
-// seenNow returns a look at all copies.
+// seenNow simulates a successful check that the remote store has all the segments that were
+// uploaded.
 func (n *tieredNode) seenNow() log.SeenCopies {
 	end := n.l.Copied()
 	return log.SeenCopies{End: end, LastEpoch: n.l.EpochForOffset(end - 1), Until: time.Now().Add(time.Hour)}

@@ -30,7 +30,8 @@ func TestALongDeletionCanBeInterrupted(t *testing.T) {
 	}
 }
 
-// The fetcher that empties a log has other partitions to serve.
+// The number of syncs for emptying a log must not grow with its number of segments. The replica
+// fetcher waits for those syncs, which delays its other partitions.
 func TestEmptyingALongLogTakesNoMoreSyncs(t *testing.T) {
 	syncsFor := func(segments int) (syncs int) {
 		f := newFixture(t)

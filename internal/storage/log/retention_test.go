@@ -111,13 +111,15 @@ func TestDeletingRecordsRaisesTheLogStart(t *testing.T) {
 	if l.StartOffset() != 9 || l.EndOffset() != 10 {
 		t.Fatal(l.StartOffset(), l.EndOffset())
 	}
-	// A checkpoint that is ahead of the leader epochs is damaged: it hides nothing.
+	// The checkpointed start offset is beyond the log end, and the leader epoch file does not
+	// confirm it. It must be ignored as damaged, so that no records are hidden.
 	f.opts.LogStartOffset = 20
 	l = f.open()
 	if l.StartOffset() != 9 || l.EndOffset() != 10 {
 		t.Fatal(l.StartOffset(), l.EndOffset())
 	}
-	// The segments were removed by hand: the log goes on where it is known to have been.
+	// Now the leader epoch file confirms the start offset of 20, as if someone had removed segments
+	// by hand. The log must continue at that offset.
 	if err := vfs.WriteFile(f.fs, "/data/t-0/"+logfile.EpochCheckpointFile,
 		logfile.EncodeEpochCheckpoint([]logfile.EpochStart{{Epoch: 0, Start: 20}}), vfs.Synced); err != nil {
 		t.Fatal(err)
@@ -128,7 +130,8 @@ func TestDeletingRecordsRaisesTheLogStart(t *testing.T) {
 	}
 }
 
-// TestReadersKeepDeletedFiles holds a slice while retention deletes its segment.
+// Retention deletes a segment while a reader holds a Slice of it. The reader must still get its
+// bytes, and the files must be gone once it closes the Slice.
 func TestReadersKeepDeletedFiles(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.RetentionMs = 0
@@ -162,13 +165,16 @@ func TestOldSegmentIsRolled(t *testing.T) {
 	l := f.open()
 	f.append(l, logtest.BatchAt(f.clock.Ms, "a"))
 	f.append(l, logtest.BatchAt(f.clock.Ms+1000, "b"))
-	f.append(l, logtest.BatchAt(f.clock.Ms+1001, "c")) // by the timestamps, whatever the clock says
+	// The record timestamps now span more than segment.ms, so the segment rolls although the clock
+	// has not moved.
+	f.append(l, logtest.BatchAt(f.clock.Ms+1001, "c"))
 	if l.Segments() != 2 {
 		t.Fatal(l.Segments())
 	}
 	f.append(l, logtest.BatchAt(-1, "d"))
 	f.clock.Ms += 1001
-	f.append(l, logtest.BatchAt(-1, "e")) // without timestamps by the clock
+	// For a batch without a timestamp, the broker's clock decides when the segment rolls.
+	f.append(l, logtest.BatchAt(-1, "e"))
 	if l.Segments() != 3 {
 		t.Fatal(l.Segments())
 	}
@@ -181,8 +187,8 @@ func TestSegmentWithAFullIndexIsRolled(t *testing.T) {
 	for i := range 6 {
 		f.append(l, logtest.BatchAt(f.clock.Ms+int64(i), fmt.Sprint(i)))
 	}
-	// One entry of the time index is kept for the end of the segment, and the first batch has no
-	// entry.
+	// The time index has room for five entries, and one is reserved for sealing the segment. The
+	// first batch needs no entry, so five batches fit.
 	if l.Segments() != 2 || (*l.segments.Load())[1].base != 5 {
 		t.Fatal(l.Segments())
 	}

@@ -106,7 +106,8 @@ func TestFollowerKeepsOffsetsAndRefusesBadBatches(t *testing.T) {
 	bad[len(bad)-1] ^= 1
 	_, err := l.AppendFollower(bad)
 	logtest.ExpectError(t, err, ErrCorrupt)
-	// An offset that does not fit the segment's 32 bits starts another.
+	// An offset that is too far from the segment's base offset to fit in 32 bits starts a new
+	// segment.
 	if err := put(5_000_000_000, 3, "far"); err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +128,8 @@ func TestFollowerKeepsOffsetsAndRefusesBadBatches(t *testing.T) {
 			t.Errorf("epoch %d: %d, %d", c.epoch, found, end)
 		}
 	}
-	f.opts.SameBoot = true // else the gaps would be taken for lost records
+	// Rule out a power failure, after which recovery would treat the offset gaps as lost records.
+	f.opts.SameBoot = true
 	l = f.open()
 	f.expect(l, 0, "5:a", "6:b", "7:c", "10:d", "5000000000:far", "6000000000:o", "20000000000:o")
 	if l.EpochForOffset(4) != -1 || l.EpochForOffset(8) != 1 || l.EpochForOffset(10) != 3 {
@@ -186,7 +188,7 @@ func TestLeaderEpochsFollowTheRecords(t *testing.T) {
 	if err := l.AssignEpoch(9, 4); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.AssignEpoch(10, 4); err != nil { // no record was written in 9
+	if err := l.AssignEpoch(10, 4); err != nil { // replaces epoch 9, which has no records
 		t.Fatal(err)
 	}
 	if got := fmt.Sprint(l.epochs.entries()); got != "[{4 3} {10 4}]" {
@@ -194,9 +196,9 @@ func TestLeaderEpochsFollowTheRecords(t *testing.T) {
 	}
 }
 
-// A kill leaves in the file the entry of an epoch without records, which an older epoch of another
-// leader contradicts, and lacks those that were noted since the last flush. The records tell what
-// is right.
+// After a kill, the leader epoch checkpoint is wrong in two ways. It lists an epoch without
+// records, at an offset that now holds a record of an older epoch. It also lacks the epochs that
+// began after the last flush. Recovery must correct both from the batches in the log.
 func TestRecoveryCorrectsTheEpochsFromTheRecords(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
@@ -252,7 +254,7 @@ func TestRecordsAreFoundByTimestamp(t *testing.T) {
 	for _, ts := range []int64{450, 700, 600} {
 		b.Append(ts, nil, nil)
 	}
-	f.append(l, b.Build()) // 6, 7, 8
+	f.append(l, b.Build()) // offsets 6, 7 and 8
 	check := func(l *Log) {
 		t.Helper()
 		for _, c := range []struct{ ts, offset, found int64 }{
@@ -354,8 +356,9 @@ func TestBatchesGetTheCodecOfTheTopic(t *testing.T) {
 	}
 }
 
-// An epoch in which nothing was written is forgotten when the log is opened. The file may keep it,
-// but not past the next record of an older epoch, which a new leader may still bring.
+// Opening a log drops the last leader epoch if that epoch has no records. The entry may stay in the
+// checkpoint file for a while. But the replica may then fetch records of an older epoch at the same
+// offset, and the entry must not come back after that.
 func TestForgottenEpochStaysForgotten(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()

@@ -9,7 +9,8 @@ import (
 	"gregor/internal/storage/log/producer"
 )
 
-// withWatchedDirs has the topic t with a partition in each of /a, /b and /c.
+// withWatchedDirs runs test on a broker that treats a log directory as hung after one second. Topic
+// t has one partition in each of the directories /a, /b and /c.
 func withWatchedDirs(t *testing.T, test func(*manyDirs)) {
 	withDirs(t, func(d *manyDirs) {
 		d.close()

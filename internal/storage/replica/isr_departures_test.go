@@ -11,9 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A leader whose follower the controller has removed commits nothing until a controller has
-// answered that it knows. If that controller writes no record, the leader goes on, and repeats
-// itself for the next one.
+// The controller removes a follower from the ISR. Before the leader commits further records, it
+// must report its log position in an AlterPartition request and get a response. An older controller
+// responds without storing the position. The leader then continues to commit, and repeats the
+// report later in case the controller has changed.
 func TestLeaderAsksBeforeItCommitsWithoutAFollower(t *testing.T) {
 	for name, records := range map[string]int32{"recorded": 1, "older controller": 0} {
 		t.Run(name, func(t *testing.T) {

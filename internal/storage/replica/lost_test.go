@@ -13,8 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// worldWithDirs has a controller that stores which directories hold the replicas, and does nothing
-// else about them. Broker 1 has two disks, and its replica of t is on /e.
+// worldWithDirs returns a cluster whose fake controller records AssignReplicasToDirs requests, but
+// takes no further action on them. Broker 1 has two log directories, and its replica of topic t is
+// in /e.
 func worldWithDirs(t *testing.T, replicas ...int32) *world {
 	w := newWorld(t)
 	w.change(&metadata.FeatureLevelRecord{Name: "metadata.version", FeatureLevel: 30})
@@ -51,7 +52,7 @@ func (w *world) setDir(topic metadata.UUID, broker int32, dir metadata.UUID) {
 	w.change(r)
 }
 
-// stop ends a broker cleanly, and leaves t to another leader or to none.
+// stop shuts a broker down cleanly and fences it. Topic t then has another leader, or none.
 func (w *world) stop(id int32) *testBroker {
 	b := w.brokers[id]
 	b.manager.Close()
@@ -85,8 +86,8 @@ func (b *testBroker) setAside() (list []logfile.SetAside) {
 	return list
 }
 
-// waysToLose are the ways in which the replica of t goes away from a stopped broker. Each returns
-// how it comes back.
+// waysToLose lists the ways in which a stopped broker can lose its replica of topic t. Each
+// function returns another that undoes the loss.
 var waysToLose = map[string]func(b *testBroker) (undo func()){
 	"the disk is not mounted": func(b *testBroker) func() { return b.moveAway("/e") },
 	"the partition's directory is removed": func(b *testBroker) func() {
@@ -125,7 +126,7 @@ func TestLostSoleReplicaWaitsUntilItIsBack(t *testing.T) {
 		for range 2 {
 			b.start()
 			w.wantLost(1, true)
-			w.publish(elect("t", 1)) // by a controller that does not care
+			w.publish(elect("t", 1)) // the controller elects the replica despite its lost log
 			w.settle()
 			w.wantLost(1, true)
 			if got := w.truth.Partition("t", 0).Dir(1); !metadata.IsLostDir(got) {
@@ -149,7 +150,9 @@ func TestLostReplicaIsFilledWhenItIsOutOfSync(t *testing.T) {
 		w := worldWithDirs(t, 1, 2)
 		b := w.brokers[1]
 		undo := lose(w.stop(1))
-		w.change(elect("t", 2, 2, 1)) // empty and in sync, it could be elected
+		// Broker 1 is still in the ISR. It must not create an empty log yet, because it could be
+		// elected with that log.
+		w.change(elect("t", 2, 2, 1))
 		b.start()
 		w.wantLost(1, true)
 		w.publish(elect("t", 2, 2))
@@ -185,8 +188,9 @@ func TestLostReplicaIsGivenUp(t *testing.T) {
 	})
 }
 
-// With unclean.leader.election.enable, Apache Kafka's controller may be faster than the broker's
-// report.
+// A broker has lost a partition's log. With unclean.leader.election.enable, Apache Kafka's
+// controller may elect that broker before it has reported the loss. The broker must not treat that
+// election as permission to start with an empty log.
 func TestUncleanElectionThatDidNotKnowOfTheLossGivesNothingUp(t *testing.T) {
 	w := worldWithDirs(t, 1)
 	w.stop(1).moveAway("/e/t-0")
@@ -217,7 +221,9 @@ func TestPartitionComesUpAfterAPowerFailureBeforeItsFirstFlush(t *testing.T) {
 	w.wantLost(1, false)
 }
 
-// Released versions created the replica again on the other disk, and told the controller.
+// When a disk was missing, earlier releases created an empty replica on another disk and reported
+// that directory to the controller. If the broker finds both copies, it must serve the one with the
+// records.
 func TestFullerCopyOfASoleReplicaIsServed(t *testing.T) {
 	w := worldWithDirs(t, 1)
 	b := w.stop(1)
@@ -280,8 +286,9 @@ func TestFollowerKeepsCommittedRecordsThatItsLeaderLacks(t *testing.T) {
 	}
 }
 
-// The leader that the metadata names may be dead, and may have lost its log too. The new log must
-// not pass for the partition's.
+// A replica has lost its log, and creates an empty one to follow the leader. But the leader may be
+// dead, and may have lost its log too. Until a leader answers, the replica must report its log as
+// lost rather than as empty.
 func TestNewLogCountsAsLostUntilALeaderAnswers(t *testing.T) {
 	eachLoss(t, func(t *testing.T, lose func(*testBroker) func()) {
 		w := worldWithDirs(t, 1, 2)
@@ -297,8 +304,9 @@ func TestNewLogCountsAsLostUntilALeaderAnswers(t *testing.T) {
 	})
 }
 
-// The empty log that replaces one on a missing disk does not pass for a moved one at the next
-// start, however the process has ended.
+// A disk is missing, so the broker creates an empty log for the replica on another disk. After a
+// restart, it must still report the records as lost, and not assume that the operator moved the log
+// there. This holds after a clean stop, a kill and a power failure.
 func TestReplacementIsNotTakenForAMovedLog(t *testing.T) {
 	for name, end := range map[string]func(*testBroker){
 		"stop":          func(b *testBroker) { b.w.stop(b.id) },

@@ -128,7 +128,7 @@ func batch(values ...string) []byte {
 	return b.Build()
 }
 
-// follow is what a follower's fetch will tell the leader.
+// follow simulates a fetch in which a follower reports its log end offset.
 func (ld *leader) follow(broker int32, endOffset int64) {
 	ld.mu.Lock()
 	r := ld.remote[broker]
@@ -193,7 +193,7 @@ func TestPartitionsFollowTheMetadata(t *testing.T) {
 		t.Error("the log is still there")
 	}
 
-	// The same name again is another topic.
+	// A topic that is recreated with the same name starts with an empty log.
 	again := ident.NewUUID()
 	f.publish(&metadata.TopicRecord{Name: "t", TopicID: again},
 		&metadata.PartitionRecord{TopicID: again, Replicas: []int32{node}, ISR: []int32{node}, Leader: node})
@@ -242,7 +242,8 @@ func TestTopicConfigurationTakesEffectAtOnce(t *testing.T) {
 	if _, err := p.Append(batch(large), AcksLeader, NoEpoch, log.Client); err != nil {
 		t.Fatal(err)
 	}
-	f.publish(config("t", "min.insync.replicas", "nonsense")) // the one before stays
+	// After an invalid change, the previous configuration stays in effect.
+	f.publish(config("t", "min.insync.replicas", "nonsense"))
 	if _, err := p.Append(batch(large), AcksLeader, NoEpoch, log.Client); err != nil {
 		t.Fatal(err)
 	}
@@ -280,13 +281,13 @@ func TestAcksWaitForTheSlowestInSyncReplica(t *testing.T) {
 	if !cancels[2]() || cancels[2]() {
 		t.Fatal("a wait can be taken back once")
 	}
-	// The slow one leaves the ISR.
+	// The slower follower leaves the ISR.
 	f.publish(&metadata.PartitionChangeRecord{
 		TopicID: id("t"), ISR: []int32{1, 2}, Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1,
 	})
 	check("without the slow one", 3, "0 <nil>", "1 <nil>")
-	// The other one as well: below the minimum nothing gets committed (KIP-966), and acks=all is
-	// refused.
+	// The last follower leaves the ISR too. Below min.insync.replicas nothing is committed
+	// (KIP-966), and acks=all is refused.
 	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), ISR: []int32{1}, Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1})
 	_, err := p.Append(batch("a"), AcksAll, NoEpoch, log.Client)
 	wantErr(t, "acks=all below min.insync.replicas", err, ErrNotEnoughReplicas)
@@ -294,14 +295,16 @@ func TestAcksWaitForTheSlowestInSyncReplica(t *testing.T) {
 		t.Fatal(err)
 	}
 	check("below the minimum", 3, "0 <nil>", "1 <nil>")
-	// It comes back, behind the end: the high watermark stays, and moves with it.
+	// A follower rejoins the ISR while it is behind the log end. The high watermark advances only
+	// when that follower catches up.
 	f.publish(&metadata.PartitionChangeRecord{
 		TopicID: id("t"), ISR: []int32{1, 2}, Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1,
 	})
 	check("back, and behind", 3, "0 <nil>", "1 <nil>")
 	ld.follow(2, 5)
 	check("back", 5, "0 <nil>", "1 <nil>", "3 <nil>")
-	// Committed, and by too few by now.
+	// The records are committed, but the ISR then shrinks below min.insync.replicas. A producer
+	// that waits for them gets an error.
 	f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), ISR: []int32{1}, Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1})
 	p.AwaitCommit(4, NoEpoch, func(err error) { wantErr(t, "committed by too few", err, ErrNotEnoughReplicasAfterAppend) })
 	f.publish(&metadata.PartitionChangeRecord{
@@ -354,7 +357,8 @@ func TestRequestsOfAnotherLeaderEpochAreRefused(t *testing.T) {
 	wantErr(t, "offset in an old epoch", err, ErrFencedEpoch)
 }
 
-// A leader that has not heard of its followers does not know yet what was committed (KIP-207).
+// Until its followers have fetched, a new leader does not know the high watermark. It must answer a
+// request for the latest offset with OFFSET_NOT_AVAILABLE (KIP-207).
 func TestNewLeaderHoldsBackOffsets(t *testing.T) {
 	f := newFixture(t)
 	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node, 2))
@@ -413,7 +417,7 @@ func TestDeleteRecordsWaitsForFollowers(t *testing.T) {
 	}
 }
 
-// wakes counts how often it was woken.
+// wakes counts the wake-up calls that it receives.
 type wakes struct {
 	mu sync.Mutex
 	n  int

@@ -8,8 +8,8 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// staleLeaderWorld has elected broker 2, which has two records. The remote tier has six, and broker
-// 1 has nine.
+// staleLeaderWorld returns a cluster in which broker 2 has won an unclean election with only two
+// records. The remote tier has six records, and the previous leader, broker 1, has nine.
 func staleLeaderWorld(t *testing.T) (*world, *Partition) {
 	w := tieredWorld(t)
 	w.addBroker(2, "/d")

@@ -17,8 +17,8 @@ import (
 	"gregor/test/kit"
 )
 
-// save writes one backup for a leader whose logs and committed offset are at offset. All records
-// have the leader epoch given by since.
+// save writes one backup as a leader in the given epoch. The offset argument is used as both the
+// log end offset and the committed offset. The since argument is the leader epoch of all records.
 func save(t *testing.T, w *Writer, at time.Time, epoch, since int32, offset int64) error {
 	f := fileAt(at, epoch, offset)
 	f.Broker = w.o.Broker
@@ -110,7 +110,9 @@ func TestALeaderThatIsCutOffRecordsNoLoss(t *testing.T) {
 	}
 }
 
-// The file from before the loss was written by a release without generations.
+// A leader finds that it lacks records that the previous backup had. The backup must record this
+// loss, even if the broker stops after any one of its requests to the store. The previous backup
+// comes from a release that kept only the latest backup file.
 func TestALossIsRecordedWhereverTheBrokerStops(t *testing.T) {
 	for _, broker := range []int32{0, 1} {
 		for requests, isDone := 0, false; !isDone; requests++ {
@@ -217,7 +219,9 @@ func TestALossOfTheShareStateAloneIsFound(t *testing.T) {
 	}
 }
 
-// The loss must be detected even by a broker that leads no partition.
+// Group settings disappear because the metadata was rebuilt or restored from an older copy. The
+// backup must record that as data loss, even on a broker that leads no partition. It is no loss if
+// a user has removed the settings.
 func TestSettingsThatVanishWithTheMetadataAreALoss(t *testing.T) {
 	for name, c := range map[string]struct {
 		offset   int64

@@ -92,7 +92,9 @@ func TestGoodSchemasAreNotReplaced(t *testing.T) {
 }
 
 func TestTheBackupHasWholeSchemasWhicheverRequestFails(t *testing.T) {
-	const requests = 11 // two segments, the generation, the latest file and three listings
+	// A backup makes 11 requests to the store. They upload two segments, the generation file and
+	// the latest file, and list objects three times.
+	const requests = 11
 	for failing := 1; failing <= requests; failing++ {
 		store := storetest.NewMemory()
 		bucket := layout.New(store, layout.Options{})

@@ -36,8 +36,8 @@ func TestASegmentIsValidAsFarAsItsEpochsAreThoseOfTheLog(t *testing.T) {
 	}
 }
 
-// Local segments are deleted below CopiedEnd, so it must stop at whatever is not in the store for
-// this log.
+// The broker may delete local segments below CopiedEnd. So CopiedEnd must stop at a gap, at an
+// unfinished upload, and at remote records that do not match the log's leader epochs.
 func TestOnlyFinishedSegmentsOfTheLineageCountAsCopied(t *testing.T) {
 	l := Lineage{Epochs: epochs(0, 0, 2, 25), End: 100}
 	state := finished(t, segment(1, 0, 9, 0, 0), segment(2, 5, 7, 0, 5), segment(3, 10, 39, 0, 10), segment(4, 40, 49, 2, 40))
@@ -111,7 +111,8 @@ func TestDeletionsCountForALogWhoseStartIsOlderThanItsEpochs(t *testing.T) {
 			t.Errorf("with the epochs %v: deleted below %d, want 10", first, got)
 		}
 	}
-	// The log has lost its epochs, and the deleted segment was of another lineage.
+	// The log has lost its earlier leader epochs, and the next deleted segment belongs to a
+	// divergent history. That deletion must not make the intact segment below it count as deleted.
 	update(t, state, segment(3, 20, 29, 3, 20), whole...)
 	if got := state.View(orders).DeletedEnd(Lineage{Epochs: epochs(4, 50), End: 100}); got != 10 {
 		t.Errorf("deleted below %d, which would give up a finished segment; want 10", got)

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/tiered/catalog"
 )
 
-// expire appends the three records that finish and delete a segment.
+// expire appends three state changes for remote segment i: CopyFinished, DeleteStarted and
+// DeleteFinished.
 func (l *topicLog) expire(i int) {
 	for state := tiered.CopyFinished; state <= tiered.DeleteFinished; state++ {
 		value, _ := catalog.EncodeUpdate(segment(i, state))
@@ -19,7 +20,8 @@ func (l *topicLog) expire(i int) {
 	}
 }
 
-// addExpired appends four old records for each segment.
+// addExpired appends the whole life cycle of each remote segment in the range [from, to): four
+// metadata records, from CopyStarted to DeleteFinished.
 func (l *topicLog) addExpired(from, to int) {
 	for i := from; i < to; i++ {
 		l.add(i)
@@ -88,7 +90,8 @@ func TestABrokerThatHasMissedTrimmedDeletionsForgetsTheirSegments(t *testing.T) 
 			c.logs[home].addExpired(1, 300)
 			c.logs[home].add(300)
 		})
-		away.save() // all feeds share one disk
+		// The brokers share one disk in this test, so save the stopped broker's snapshot last.
+		away.save()
 		ctx, cancel := context.WithTimeout(t.Context(), firstTrim+time.Minute)
 		defer cancel()
 		leader.KeepTrimmed(ctx, c.trimOptions(tokenElsewhere, true))

@@ -44,7 +44,9 @@ func TestACopyOfARunningClusterNeverWrites(t *testing.T) {
 	}
 }
 
-// The metadata of a copy has the addresses of the original's brokers until it fences them.
+// A cluster is cloned from the disks of another. Until the clone fences the original brokers, its
+// metadata has their addresses, so it may read the original's __remote_log_metadata. It must still
+// never write to the remote store.
 func TestACopyThatReadsTheCatalogOfTheOriginalNeverWrites(t *testing.T) {
 	withOriginal(t, func(t *testing.T, original *site, one broker) {
 		g := original.copyTo("copy").guard(2)
@@ -214,8 +216,8 @@ func TestAChallengeTellsWhetherWritersRunAndLeavesCopiesBehind(t *testing.T) {
 	})
 }
 
-// withoutConditions implements Swap as package s3 does for a server that ignores conditional
-// writes.
+// withoutConditions is a store whose compare-and-swap is not atomic. It behaves like package s3
+// with a server that ignores conditional writes.
 type withoutConditions struct {
 	*storetest.Memory
 	delay time.Duration // additional latency of each write

@@ -32,8 +32,8 @@ const (
 	interval       = 30 * time.Second
 )
 
-// cluster has brokers with real logs and a real bucket in memory. Its catalog is one state that all
-// brokers see at once.
+// cluster is a set of fake brokers with real logs and an in-memory remote store. The brokers share
+// one copy of the remote log metadata, so they all see each change at once.
 type cluster struct {
 	t     *testing.T
 	store *storetest.Memory
@@ -45,8 +45,8 @@ type cluster struct {
 	brokers []*broker
 }
 
-// broker is the Catalog, the Bucket and the Guard of its Tasks, so that a test can step in at each
-// call.
+// broker is a fake broker around the Tasks under test. It implements their Catalog, Bucket and
+// Guard interfaces, so that a test can block or fail any call.
 type broker struct {
 	c      *cluster
 	id     int32
@@ -55,12 +55,12 @@ type broker struct {
 	board  *health.Board
 	fs     vfs.FS
 
-	// The cluster's lock guards the rest.
+	// The cluster's mutex guards the fields below.
 	tasks        *Tasks
 	replicas     []*testReplica
 	leadsCatalog bool
-	// hook is called before and after each call that waits, with a name such as "before Add". Its
-	// error is that of the call.
+	// hook runs before and after each blocking call, with a point name such as "before Add". If it
+	// returns an error, the call fails with that error.
 	hook func(ctx context.Context, point string) error
 }
 
@@ -77,7 +77,7 @@ func newCluster(t *testing.T) *cluster {
 	return &cluster{t: t, store: storetest.NewMemory(), deleted: map[metadata.UUID]bool{}}
 }
 
-// addBroker starts a broker. The first one leads the catalog.
+// addBroker starts a broker. The first broker acts as the leader of __remote_log_metadata.
 func (c *cluster) addBroker(change ...func(*Options)) *broker {
 	return c.addBrokerOn(c.store.Client(), change...)
 }
@@ -157,7 +157,8 @@ func (c *cluster) topicExists(id metadata.UUID) bool {
 	return !c.deleted[id]
 }
 
-// removeTopic takes a topic out of the metadata, and tells no broker why.
+// removeTopic makes a topic disappear from the metadata, without notifying the brokers of a
+// deletion.
 func (c *cluster) removeTopic(id metadata.UUID) {
 	c.locked(func() { c.deleted[id] = true })
 	c.wake()
@@ -178,7 +179,7 @@ func (b *broker) setHook(hook func(ctx context.Context, point string) error) {
 	b.c.locked(func() { b.hook = hook })
 }
 
-// failAt lets each call fail that reaches a point.
+// failAt makes each call fail with err when it reaches the named point, such as "before Add".
 func (b *broker) failAt(point string, err error) {
 	b.setHook(func(_ context.Context, reached string) error {
 		if reached == point {
@@ -188,7 +189,8 @@ func (b *broker) failAt(point string, err error) {
 	})
 }
 
-// holdAt lets each call wait at a point, until release is called or its context ends.
+// holdAt blocks each call that reaches the named point, such as "before Add". The call continues
+// when release is called, or fails when its context ends.
 func (b *broker) holdAt(point string) (release func()) {
 	released := make(chan struct{})
 	b.setHook(func(ctx context.Context, reached string) error {
@@ -312,8 +314,8 @@ func (b *broker) Delete(ctx context.Context, segments ...tiered.Segment) error {
 	})
 }
 
-// tieredConfig copies at once, keeps remote records for ever, and keeps no local segment that is
-// copied.
+// tieredConfig returns a log configuration that uploads segments without delay, deletes the local
+// copies after the upload, and keeps the remote copies forever.
 func tieredConfig() *log.Config {
 	config := log.DefaultConfig()
 	config.RetentionMs = -1
@@ -389,8 +391,8 @@ func (r *testReplica) append(epoch int32, records int) {
 	}
 }
 
-// seal seals the active segment. Only an append can do that, so it makes one that does not fit, and
-// takes it back.
+// seal rolls the active segment. Only an append can cause a roll, so seal appends a record that
+// does not fit into the segment, and then truncates that record.
 func (r *testReplica) seal() {
 	config := r.log.Config()
 	full := *config
@@ -420,7 +422,8 @@ func (r *testReplica) trim() {
 	synctest.Wait()
 }
 
-// segmentBytes is the size of each segment of produce.
+// segmentBytes returns the size of one sealed segment. The produce helper makes them all equally
+// large.
 func (r *testReplica) segmentBytes() int64 {
 	_, sealed, bytes := r.log.SizeFrom(0)
 	return bytes / int64(sealed)
@@ -431,7 +434,7 @@ func pass(d time.Duration) {
 	synctest.Wait()
 }
 
-// soon is enough for all work that needs no retry and no interval.
+// soon is long enough for any background work that does not wait for a retry or a periodic timer.
 const soon = 3 * pollInterval
 
 // segments returns the segments of a partition in the form "0-9", with the state unless it is
@@ -451,7 +454,8 @@ func (c *cluster) wantCatalog(want ...string) {
 	}
 }
 
-// wantSegments also checks that the store has the objects of these segments, and no others.
+// wantSegments checks that the remote log metadata lists exactly these segments, and that the
+// remote store contains exactly their objects.
 func (c *cluster) wantSegments(want ...string) {
 	c.t.Helper()
 	c.wantCatalog(want...)

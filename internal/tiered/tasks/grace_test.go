@@ -10,7 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// restartKnowing restarts a broker so that Options.LateDeletions returns late.
+// restartKnowing restarts a broker with a stub for Options.LateDeletions. The stub returns the
+// given value, which says whether a former leader may still be deleting remote segments.
 func (b *broker) restartKnowing(late LateDeletions) {
 	b.stop()
 	b.start(func(o *Options) { o.LateDeletions = func(tiered.Partition) LateDeletions { return late } })

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// What is decoded encodes to what decodes to the same, and takes memory in proportion to the bytes.
+// These fuzz tests check that a decoded message survives a round trip through encoding and
+// decoding, and that its size is proportional to the input.
 
 func FuzzRequest(f *testing.F) {
 	for _, r := range requests() {

@@ -12,9 +12,9 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// apacheDid are the requests of two sessions that Apache ZooKeeper 3.8.4 wrote
-// testdata/apache-3.8.4.log.1 for, as in the scenarios; the zeros after the last entry are cut off.
-// extendedTypesEnabled was set.
+// apacheDid lists the requests that two sessions sent to Apache ZooKeeper 3.8.4, which ran with
+// extendedTypesEnabled. Each line starts with the number of the session. The resulting transaction
+// log is testdata/apache-3.8.4.log.1, without its trailing zeros.
 const apacheDid = `
 1 connect
 2 connect
@@ -68,7 +68,8 @@ func TestApachesLogIsReproduced(t *testing.T) {
 			t.Errorf("%s: replayed, the digest is %x, not %x", line, got.Tree, digest.Tree)
 		}
 
-		if c, ok := txn.(*proto.CloseSessionTxn); ok { // a hash table's order
+		// Apache ZooKeeper writes the paths in hash table order, so sort them before comparing.
+		if c, ok := txn.(*proto.CloseSessionTxn); ok {
 			slices.Sort(c.Paths)
 			entry = proto.AppendTxn(nil, h, txn, digest)
 		}
@@ -85,7 +86,7 @@ func TestApachesLogIsReproduced(t *testing.T) {
 		gotH, gotTxn := decided.Decide(req, Origin{Session: h.Session, Cxid: h.Cxid, TimeMs: h.TimeMs})
 		decided.Apply(gotH, gotTxn)
 		gotDigest := decided.Digest()
-		if h.Type == proto.OpError { // Apache leaves it out where nothing has changed
+		if h.Type == proto.OpError { // Apache ZooKeeper writes no digest for a failed request
 			gotDigest = nil
 		}
 		if got := proto.AppendTxn(nil, gotH, gotTxn, gotDigest); !bytes.Equal(got, entry) {
@@ -106,7 +107,9 @@ func TestDigestOfLargeDataEqualsThePlainChecksum(t *testing.T) {
 			ctimeMs: 4, mtimeMs: 5, version: 6, cversion: 7, aversion: 8, owner: 9,
 		}
 		s := n.persisted()
-		stat := s.Append(nil) // with the two last fields the other way round
+		// The serialized stat ends with pzxid. The digest has that field in third place, after
+		// mzxid.
+		stat := s.Append(nil)
 		order := append(append(append([]byte{}, stat[:16]...), stat[52:]...), stat[16:52]...)
 		want := crc32.ChecksumIEEE(append(append([]byte("/path"), n.data...), order...))
 		if got := tree.digestOf("/path", n); got != want {

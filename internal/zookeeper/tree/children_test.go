@@ -10,7 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestChildrenBehaveLikeAMap compares a large directory with a map, through growth and decline.
+// TestChildrenBehaveLikeAMap adds and removes many children of a znode, and compares the results
+// with a Go map.
 func TestChildrenBehaveLikeAMap(t *testing.T) {
 	for _, sequential := range []bool{false, true} {
 		t.Logf("seed %d", kit.Seed())

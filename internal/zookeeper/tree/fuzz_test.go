@@ -7,9 +7,11 @@ import (
 	"gregor/internal/zookeeper/proto"
 )
 
-// FuzzTree sends a client's bytes through the whole machine: requests as sessions 1 and 2 send
-// them, each as its type, its length and its body. Nothing panics, every write takes one zxid, and
-// the log makes the same tree.
+// FuzzTree decodes its input as requests from two sessions, and runs them against the tree. Each
+// request is encoded as a type, a length and a body. It checks that:
+//   - Nothing panics.
+//   - Every write uses exactly one zxid.
+//   - Replaying the transaction log builds the same tree.
 func FuzzTree(f *testing.F) {
 	acl := proto.OpenACL()
 	stories := [][]proto.Request{
@@ -92,8 +94,8 @@ func FuzzTree(f *testing.F) {
 	})
 }
 
-// FuzzReplay is a log whose checksums are right and whose transactions are not: they change what
-// they can.
+// FuzzReplay replays arbitrary transactions, as from a log with valid checksums but nonsensical
+// content. The tree must not panic, and its counters must stay consistent.
 func FuzzReplay(f *testing.F) {
 	f.Add([]byte("\x01\x00\x05/a\x00/b"))
 	for _, txn := range []proto.Txn{

@@ -12,7 +12,7 @@ import (
 	"gregor/test/kit"
 )
 
-// modelWatches are watches as a plain set.
+// modelWatches is the reference implementation of the watch table: a plain set.
 type modelWatches map[modelWatch]bool
 
 type modelWatch struct {
@@ -137,8 +137,7 @@ func TestWatchesAreTheModel(t *testing.T) {
 	}
 }
 
-// TestWatcherForgetsWhatFired holds that a connection that lives long does not gather the paths of
-// watches that are gone.
+// A long-lived connection must not accumulate the paths of watches that have already fired.
 func TestWatcherForgetsWhatFired(t *testing.T) {
 	ws := NewWatches()
 	ws.add(1, dataOnce, "/stays")

@@ -31,7 +31,9 @@ func TestTheFirstSignalEndsTheProgram(t *testing.T) {
 	}
 }
 
-// The program timeout sends its signal twice: to the process, and then to its group.
+// A second signal normally aborts a tool's cleanup. But one that follows the first immediately must
+// be ignored, because timeout(1) sends its signal twice: to the process, and then to its process
+// group.
 func TestOnlyALaterSignalCutsTheCleanUpShort(t *testing.T) {
 	kit.SoakOnly(t)
 	silent := startPeer(t, "", fault{})

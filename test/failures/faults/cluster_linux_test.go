@@ -23,7 +23,7 @@ import (
 // brokers is how many nodes a cluster has; each is broker and controller.
 const brokers = 3
 
-// topic is the one under load.
+// These constants describe the topic and the consumer group of the workload.
 const (
 	topic      = "written"
 	partitions = 6
@@ -33,7 +33,8 @@ const (
 // zooKeeperHost is where ZooKeeper runs, if it does.
 const zooKeeperHost = brokers + 1
 
-// cluster is brokers on hosts 1 to 3 of a network, with the ids of their hosts.
+// cluster is three brokers, each on its own host of the test network. A broker's id is the number
+// of its host, from 1 to 3.
 type cluster struct {
 	t         testing.TB
 	net       *network
@@ -41,7 +42,7 @@ type cluster struct {
 	zooKeeper *node              // nil: the brokers are controllers, and keep the metadata
 	extra     []string           // settings of all brokers
 
-	login  []kgo.Opt // of new clients
+	login  []kgo.Opt // the authentication options for new clients
 	client *kgo.Client
 	admin  *kadm.Client
 }
@@ -52,8 +53,8 @@ type node struct {
 	host    *host
 	command string
 	config  string
-	log     kit.Buffer // of all its starts
-	logEnd  int        // where explain has made it print its goroutines
+	log     kit.Buffer // the node's output, across all restarts
+	logEnd  int        // the position in log at which the goroutine dump begins
 	process *kit.Process
 }
 
@@ -112,7 +113,8 @@ func startClusterOnZooKeeper(t testing.TB) *cluster {
 	return c
 }
 
-// configure makes the nodes; lines are what tells them from each other.
+// configure creates the nodes and their properties files. The lines callback returns the settings
+// that are specific to a node.
 func (c *cluster) configure(lines func(id int) []string) {
 	t := c.t
 	t.Helper()
@@ -123,8 +125,8 @@ func (c *cluster) configure(lines func(id int) []string) {
 		}
 		all := append(lines(id),
 			"log.dirs="+filepath.Join(dir, fmt.Sprintf("data%d", id)),
-			// Short, so that a round is: what is paused or cut off must be found out by its
-			// silence.
+			// Only a timeout reveals that a node is paused or cut off. Short timeouts keep the test
+			// fast.
 			"broker.session.timeout.ms=3000",
 			"broker.heartbeat.interval.ms=500",
 			"replica.lag.time.max.ms=3000",
@@ -166,7 +168,7 @@ func (c *cluster) start() {
 	c.awaitWhole()
 }
 
-// options are those that a client needs for this cluster, and more.
+// options returns the client options for connecting to this cluster, followed by the given options.
 func (c *cluster) options(more ...kgo.Opt) []kgo.Opt {
 	return slices.Concat([]kgo.Opt{kgo.SeedBrokers(c.seeds()...)}, c.login, more)
 }
@@ -179,7 +181,7 @@ func (c *cluster) seeds() []string {
 	return all
 }
 
-// leader is who leads a partition, controller the active controller; 0 when nobody does.
+// leader returns the id of the partition's leader, or 0 if there is none or the request fails.
 func (c *cluster) leader(partition int32) int {
 	m, err := c.admin.Metadata(kit.Context(c.t), topic)
 	if err != nil {
@@ -203,7 +205,7 @@ func (c *cluster) controller() int {
 	return max(0, int(resp.Topics[0].Partitions[0].LeaderID))
 }
 
-// controllerByZooKeeper is who the node /controller names.
+// controllerByZooKeeper returns the broker id in the znode /controller, or 0 if it cannot be read.
 func (c *cluster) controllerByZooKeeper() int {
 	conn, err := zookeeper.Dial(address(zooKeeperHost).String()+":2181", zookeeper.Hello{TimeoutMs: 2000})
 	if err != nil {
@@ -238,15 +240,17 @@ func (n *node) start(t testing.TB) {
 	}
 	process := kit.StartProcess(t, cmd)
 	n.process = process
-	t.Cleanup(func() { // before the kit kills it
+	// Cleanups run in reverse order, so this one runs before the process is killed.
+	t.Cleanup(func() {
 		if t.Failed() && n.process == process {
 			t.Logf("node %d %s", n.id, n.explain())
 		}
 	})
 }
 
-// explain says how the process has ended, or else ends it and returns its goroutines. A node that
-// hangs logs nothing.
+// explain describes the node's process for a failure report. If the process has exited, it returns
+// the exit status. Otherwise it sends SIGQUIT and returns the goroutine dump, because the log does
+// not show why a node hangs.
 func (n *node) explain() string {
 	select {
 	case <-n.process.Done():

@@ -9,31 +9,32 @@ import (
 	"gregor/test/kit"
 )
 
-// fault is something that happens to a cluster. It returns when it is over, or, with heal, when it
-// has begun.
+// fault is a failure to inject into a cluster. Its play function causes the failure, and ends it
+// before returning.
 type fault struct {
 	name string
 	play func(*scene)
 }
 
-// scene is one round.
+// scene holds what is needed to inject one fault: the cluster, its workload and a random source.
 type scene struct {
 	*cluster
 	load   workload
 	random *rand.Rand
 }
 
-// workload is what goes on while faults happen, and is checked.
+// workload is client traffic that runs while faults are injected, and verifies its own results.
 type workload interface {
-	done() int64                    // how many of its records are acknowledged
-	progress(n int64) time.Duration // waits for n more
-	groupMoves()                    // waits until its group commits
-	check()                         // what can be checked while it runs
-	finish()                        // ends it, and checks everything
-	stop()                          // ends it
+	done() int64                    // returns the number of acknowledged records
+	progress(n int64) time.Duration // waits for n more acknowledged records
+	groupMoves()                    // waits until the consumer group commits offsets
+	check()                         // runs the checks that are possible under load
+	finish()                        // stops the workload, and runs all checks
+	stop()                          // stops the workload without checks
 }
 
-// A little longer than the session: what is silent for so long is fenced.
+// silence is how long a node stays paused or cut off. It exceeds the broker session timeout, so the
+// node gets fenced.
 const silence = 4 * time.Second
 
 var faults = []fault{
@@ -63,7 +64,8 @@ var faults = []fault{
 	{"cut off a leader", func(s *scene) { s.cutOff(s.leader(s.partition())) }},
 	{"cut off the controller", func(s *scene) { s.cutOff(s.controller()) }},
 	{"cut one direction", func(s *scene) {
-		// It hears everybody and nobody hears it, or the other way round; clients reach it.
+		// Cut each link between one node and the other nodes in one random direction. Clients can
+		// still reach the node.
 		id := s.any()
 		for other := 1; other <= brokers; other++ {
 			if other == id {
@@ -103,7 +105,7 @@ var faults = []fault{
 	}},
 }
 
-// TestFaults plays faults on a cluster whose brokers are controllers, too.
+// TestFaults injects faults into a cluster whose nodes are both brokers and controllers.
 func TestFaults(t *testing.T) {
 	playRounds(t, plan{
 		faults: faults, rounds: *rounds, soakRounds: 26,
@@ -142,7 +144,7 @@ func (s *scene) partition() int32 { return int32(s.random.IntN(partitions)) }
 
 func (s *scene) any() int { return 1 + s.random.IntN(brokers) }
 
-// other is a node, but not the given one.
+// other returns a random node id other than id.
 func (s *scene) other(id int) int {
 	for {
 		if n := s.any(); n != id {
@@ -173,7 +175,8 @@ func (s *scene) paused(id int) {
 	s.nodes[id].signal(syscall.SIGCONT)
 }
 
-// cutOff takes a node away from everybody, or from the others while clients still reach it.
+// cutOff disconnects a node from the other nodes for a while. Half of the time, it disconnects the
+// node from the clients too. An id of 0 picks a random node.
 func (s *scene) cutOff(id int) {
 	if id == 0 {
 		id = s.any()

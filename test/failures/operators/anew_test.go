@@ -9,15 +9,16 @@ import (
 	"gregor/test/kit"
 )
 
-// awaitAdviceToBeginAnew waits until the node says how to begin anew, with a pattern and then its
-// directory.
+// awaitAdviceToBeginAnew waits until the node logs advice on how to start over. The advice must
+// match pattern and name the node's data directory.
 func (n *node) awaitAdviceToBeginAnew(pattern string) {
 	n.t.Helper()
 	n.await(`to begin anew .*` + pattern + `.*\(this node has ` + regexp.QuoteMeta(n.dataDir()) + `\)`)
 }
 
-// After ZooKeeper's directory is deleted, a broker says how to begin anew: while it runs, at its
-// start, and beside a new cluster.
+// ZooKeeper's data directory is deleted. A broker must explain how to start over in three
+// situations: while it is still running, when it restarts, and when another broker has already
+// formed a new cluster.
 func TestBeginAnewWithoutZooKeepersDirectory(t *testing.T) {
 	t.Parallel()
 	zooKeeper, brokers := onZooKeeper(t, 2)
@@ -38,7 +39,8 @@ func TestBeginAnewWithoutZooKeepersDirectory(t *testing.T) {
 	createTopic(t, brokers[0], "orders", "1:2").expect(brokers[1])
 }
 
-// A cluster that cannot go on without what was deleted says how to begin anew, and that works.
+// So much metadata is deleted that the cluster cannot start. The nodes must explain how to start
+// over, and following that advice must work.
 func TestBeginAnewWithControllers(t *testing.T) {
 	t.Parallel()
 	single := func(quorum func(...*node) string) func(*testing.T) []*node {
@@ -52,9 +54,11 @@ func TestBeginAnewWithControllers(t *testing.T) {
 	static := func(t *testing.T) []*node { return threeVoters(t) }
 	const metadataLog = "__cluster_metadata-0"
 	for name, c := range map[string]struct {
-		start   func(*testing.T) []*node
-		nodes   int    // how many lose something, from the first on
-		deleted string // in their directories; "": all
+		start func(*testing.T) []*node
+		nodes int // the number of nodes that lose data, starting with the first node
+		// deleted is the path to delete within each node's data directory. If it is empty, the
+		// whole directory is deleted.
+		deleted string
 		formats bool
 	}{
 		"the log of a static single node":  {single(voters), 1, metadataLog, false},
@@ -88,8 +92,9 @@ func TestBeginAnewWithControllers(t *testing.T) {
 	}
 }
 
-// The emptied controller starts first, and begins a new cluster. It stays up beside its old broker,
-// which says how to join.
+// The only controller loses its data directory, starts before the broker, and creates a new
+// cluster. It must keep running when the old broker contacts it. That broker must refuse to start,
+// and explain how to join the new cluster.
 func TestBeginAnewWithoutTheControllersDirectory(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 1)

@@ -24,8 +24,9 @@ func outliveFollower(t *testing.T, brokers []*node) *topic {
 	return orders
 }
 
-// A last leader whose directory was restored lacks records that the other replica has. Its
-// partition waits, also under a new controller, until the operator decides.
+// A partition's last leader is restored from a backup, so it lacks records that the other, stopped
+// replica has. The partition must stay offline, even across a controller restart, until the
+// operator forces an unclean election.
 func TestRestoredLastLeaderWaitsForTheOperator(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 2)
@@ -70,7 +71,8 @@ func TestAllDisksUnmountedAfterAPowerFailure(t *testing.T) {
 	orders.expectWorking(brokers[0])
 }
 
-// An unclean election gives up a partition whose only disk is gone, and it begins again.
+// The only replica of a partition has lost its disk. After an unclean election, the partition must
+// serve again with an empty log.
 func TestUncleanElectionGivesUpALostPartition(t *testing.T) {
 	t.Parallel()
 	_, brokers := controllerAndBrokers(t, 1)
@@ -85,11 +87,12 @@ func TestUncleanElectionGivesUpALostPartition(t *testing.T) {
 	orders.expectWorking(only)
 }
 
-// shortSessions also shorten the time for which an election waits for brokers that it does not
-// need.
+// shortSessions makes broker sessions expire quickly. This also shortens the time that a leader
+// election waits for an absent broker before it proceeds without that broker.
 var shortSessions = []string{"broker.session.timeout.ms=4000", "broker.heartbeat.interval.ms=500"}
 
-// A leader that may have lost records does not wait for a replica that had fewer when it left.
+// A leader restarts after a crash and may have lost records. The other replica is down, but is
+// known to have fallen behind before the crash. The election must not wait for that replica.
 func TestLeaderDoesNotWaitForAStaleReplica(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"down", "unregistered"} {
@@ -114,8 +117,8 @@ func TestLeaderDoesNotWaitForAStaleReplica(t *testing.T) {
 	}
 }
 
-// The only broker with the latest records starts once without its disk. The other replica does not
-// go on without them.
+// The only broker with the latest records starts once with its disk unmounted. The other replica
+// must not become leader, so that those records are still there when the disk returns.
 func TestOneStartWithoutTheDiskHidesNoRecords(t *testing.T) {
 	t.Parallel()
 	c, brokers := controllerAndBrokers(t, 2)
@@ -130,14 +133,17 @@ func TestOneStartWithoutTheDiskHidesNoRecords(t *testing.T) {
 	orders.expectWorking(last)
 }
 
-// With unclean.leader.election.enable a partition whose only log was deleted begins again, wherever
-// and whenever that is set.
+// The only replica of a partition is deleted. With unclean.leader.election.enable, the partition
+// must restart with an empty log. The setting may be in the properties file, or be set later for
+// the cluster or the topic.
 func TestUncleanSettingServesWithoutTheLogs(t *testing.T) {
 	t.Parallel()
 	const setting = "unclean.leader.election.enable=true"
 	for name, c := range map[string]struct {
-		deleted string   // in the log directory
-		entity  []string // that gets the setting after the start; nil: the properties file has it
+		deleted string // the path to delete, relative to the log directory
+		// entity holds the kafka-configs arguments that select where to apply the setting after the
+		// start. If it is nil, the setting is in the properties file.
+		entity []string
 	}{
 		"in the file":              {"", nil},
 		"one partition is deleted": {"orders-0", nil},
@@ -166,8 +172,8 @@ func TestUncleanSettingServesWithoutTheLogs(t *testing.T) {
 	}
 }
 
-// A learner deletes the log folders of all brokers, and keeps ZooKeeper. The command in the message
-// gives a working cluster.
+// A beginner deletes the log directories of all brokers, but keeps ZooKeeper's data. A broker must
+// log a command that makes the cluster work again.
 func TestMessageSaysHowToBeginAnewWithoutTheLogFolders(t *testing.T) {
 	t.Parallel()
 	_, brokers := onZooKeeper(t, 3)
@@ -239,7 +245,8 @@ func electUncleanly(t *testing.T, via *node) {
 	kit.Must(t, kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode))
 }
 
-// localEnd asks a broker where its replica ends, as a tool that may ask followers.
+// localEnd asks a broker for the log end offset of its replica of orders-0. It uses the debugging
+// replica id -2, so that the broker answers even if it is not the leader.
 func localEnd(t *testing.T, n *node) kmsg.ListOffsetsResponseTopicPartition {
 	t.Helper()
 	req := &kmsg.ListOffsetsRequest{ReplicaID: -2, Topics: []kmsg.ListOffsetsRequestTopic{{

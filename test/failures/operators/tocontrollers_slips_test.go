@@ -9,7 +9,7 @@ import (
 	"gregor/test/kit"
 )
 
-// appendTo adds lines to the file that the move has written.
+// appendTo adds lines to the properties file that the migration to KRaft has written for the node.
 func appendTo(n *node, lines ...string) {
 	n.t.Helper()
 	text, err := os.ReadFile(n.path(movedFile))
@@ -17,8 +17,8 @@ func appendTo(n *node, lines ...string) {
 	kit.Must(n.t, os.WriteFile(n.path(movedFile), append(text, strings.Join(lines, "\n")+"\n"...), 0o600))
 }
 
-// TestMoveChecksBeforeItClosesZooKeeper: the first machine finds what would stop the move after
-// ZooKeeper is closed.
+// A migration to KRaft locks the brokers out of ZooKeeper. Before that, the dry run on the first
+// node must report each problem that would block the migration later.
 func TestMoveChecksBeforeItClosesZooKeeper(t *testing.T) {
 	t.Parallel()
 	zooKeeper, nodes := onZooKeeper(t, 2)
@@ -36,8 +36,8 @@ func TestMoveChecksBeforeItClosesZooKeeper(t *testing.T) {
 	migrate(first, quorum, 1, "reassign_partitions")
 }
 
-// TestRollbackChecksFirst: a rollback drops no protection, and its check tells of each disk that is
-// missing.
+// Before a rollback from KRaft to ZooKeeper, the dry run must report each missing disk. It must
+// also refuse a rollback that would drop a security setting.
 func TestRollbackChecksFirst(t *testing.T) {
 	t.Parallel()
 	_, nodes := onZooKeeper(t, 1)
@@ -69,8 +69,9 @@ func TestRollbackChecksFirst(t *testing.T) {
 	migrate(nodes, "--rollback --execute", 0, "ZooKeeper is open")
 }
 
-// TestRollbackWithRestoredVoter: a voter from a backup opens ZooKeeper with old metadata. The last
-// voter says how to bring the rest back.
+// A migration to KRaft is rolled back. One voter was restored from an old backup, so ZooKeeper
+// receives stale metadata. On the voter with the newest metadata, the rollback must refuse to run
+// and explain how to recover the missing changes.
 func TestRollbackWithRestoredVoter(t *testing.T) {
 	t.Parallel()
 	_, nodes := onZooKeeper(t, 3, fastElections)
@@ -91,8 +92,9 @@ func TestRollbackWithRestoredVoter(t *testing.T) {
 	orders.expectWorking(nodes[0])
 }
 
-// TestBrokerMissesRollbackAndNextMove: a broker whose file has the voters of an earlier move is
-// told how to join the new ones.
+// A broker is down while a migration to KRaft is rolled back and then repeated with different
+// voters. Its properties file still lists the old voters, so the migration tool must explain how to
+// join the new ones.
 func TestBrokerMissesRollbackAndNextMove(t *testing.T) {
 	t.Parallel()
 	_, nodes := onZooKeeper(t, 2, fastElections)

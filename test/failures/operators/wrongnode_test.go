@@ -25,8 +25,8 @@ func TestCloneOfRunningBroker(t *testing.T) {
 	orders.expectWorking(live)
 }
 
-// Voters go on, also after their restarts, when the address of the third belongs to another
-// cluster.
+// One of three voters is replaced by a node of another cluster at the same address. The other two
+// voters must keep working, even after they restart.
 func TestOneVoterBelongsToAnotherCluster(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)
@@ -64,8 +64,9 @@ func TestOneVoterNamesOnlyItself(t *testing.T) {
 	orders.expect(wrong)
 }
 
-// The first controller of a quorum that has grown names only itself in
-// controller.quorum.bootstrap.servers. When it loses its disk, it does not found a second cluster.
+// A quorum has grown from one controller, which still lists only itself in
+// controller.quorum.bootstrap.servers. When that controller loses its disk, it must not create a
+// second cluster.
 func TestFirstControllerLosesItsDisk(t *testing.T) {
 	t.Parallel()
 	nodes := grownQuorum(t, combined)

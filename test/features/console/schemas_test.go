@@ -22,7 +22,7 @@ func orderSchema(moreFields string) string {
 	return `{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},{"name":"state","type":"State"}` + moreFields + `]}`
 }
 
-// post sends a form without the browser, which takes longer.
+// post submits a form directly over HTTP, which is faster than using the browser.
 func post(t *testing.T, address string, fields ...string) {
 	t.Helper()
 	form := url.Values{}
@@ -139,7 +139,9 @@ func TestEachUserHasTheirOwnPermissionsAtTheRegistry(t *testing.T) {
 		`listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="secret" user_ann="secret";`,
 	)})
 	kit.CreateTopic(t, s.Addr, "orders", 1)
-	kit.CreateTopic(t, s.Addr, "salaries", 1, "min.insync.replicas", "2") // a finding
+	// min.insync.replicas exceeds the replication factor, which the console lists under its
+	// findings.
+	kit.CreateTopic(t, s.Addr, "salaries", 1, "min.insync.replicas", "2")
 	kit.MustTool(t, "acls", "--bootstrap-server", s.Addr,
 		"--add", "--allow-principal", "User:ann", "--operation", "Read", "--topic", "orders")
 	b.base = consoleURL(t, s)

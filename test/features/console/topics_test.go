@@ -13,7 +13,8 @@ import (
 
 func TestTopics(t *testing.T) {
 	b, _ := start(t)
-	// With the keyboard alone: skip the menu, and pass the tabs, Pause and the filter.
+	// Use only the keyboard. Follow the link that skips the menu, and then press Tab to get past
+	// the page's tabs, the Pause control and the filter.
 	b.open("/topics")
 	kit.Must(t, chromedp.Do(b.ctx, chromedp.KeyEvent("\t\r")))
 	b.count("main:focus", 1)

@@ -8,8 +8,9 @@ import (
 	"gregor/test/kit/zookeeper"
 )
 
-// Each request goes to the next broker, so it must see what the one before has acknowledged. The
-// other clusters of this package have controllers, and this one has ZooKeeper.
+// The requests rotate among three brokers, so each broker must see the writes that the previous
+// broker has acknowledged. This cluster uses ZooKeeper, because the other tests in this package
+// cover KRaft.
 func TestConfluentsAnswersHoldAcrossThreeBrokers(t *testing.T) {
 	t.Parallel()
 	c := startRegistries(t, kit.ClusterOptions{ZooKeeper: zookeeper.StartAny(t).Connect})

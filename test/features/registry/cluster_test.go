@@ -37,7 +37,7 @@ func startRegistries(t *testing.T, o kit.ClusterOptions) *registries {
 	return c
 }
 
-// leader waits until all replicas are in sync, and returns the leader of the schemas.
+// leader waits until all replicas of _schemas are in sync, and returns the id of their leader.
 func (c *registries) leader() (id int32) {
 	kit.Eventually(c.t, func() error {
 		topics, err := c.admin.ListTopics(kit.Context(c.t), "_schemas")
@@ -63,7 +63,8 @@ type version struct {
 	Message   string `json:"message"`
 }
 
-// ask sends a schema, unless it is empty. Of an answer that is no object it returns nothing.
+// ask sends an HTTP request to the registry, with the schema as its body if the schema is not
+// empty. It decodes the response only if that is a JSON object.
 func (e endpoint) ask(method, path, schema string) (got version, err error) {
 	var body io.Reader
 	if schema != "" {

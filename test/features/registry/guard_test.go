@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The scenarios of the controller have all guards. These tests are about nodes that know of the
-// registry only from the metadata.
+// These tests check that _schemas is protected even on nodes that do not run the registry, and know
+// of it only from the metadata. The controller's scenario tests cover the individual rules.
 
 func (c *unequalBrokers) deleteSchemasAt(addr string) error {
 	req := &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: int32(kit.Patience.Milliseconds()), TopicNames: []string{"_schemas"}}

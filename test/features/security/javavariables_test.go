@@ -14,8 +14,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestEachCommandJudgesJavaOptions: an option that asks for a missing protection stops servers and
-// tools, whichever variable has it.
+// A Java option may ask for a security feature that gregor lacks, such as a security manager.
+// Servers and tools must then refuse to start, whichever environment variable contains the option.
 func TestEachCommandJudgesJavaOptions(t *testing.T) {
 	t.Parallel()
 	b := setup{}.configure(t)
@@ -46,8 +46,8 @@ func TestEachCommandJudgesJavaOptions(t *testing.T) {
 	}
 }
 
-// TestJavaOptionsWithNothingToDecide: options of the whole machine about TLS stop neither a broker
-// nor a tool without TLS.
+// JAVA_TOOL_OPTIONS may set unusable TLS options for the whole machine. A broker or a tool that
+// does not use TLS must still run, and must not print the passwords in those options.
 func TestJavaOptionsWithNothingToDecide(t *testing.T) {
 	t.Parallel()
 	b := setup{env: []string{
@@ -59,8 +59,8 @@ func TestJavaOptionsWithNothingToDecide(t *testing.T) {
 	}
 }
 
-// TestJavaOptionsReachTheListeners: a trust store and revocation checks count, whichever variables
-// and files set them.
+// A trust store and revocation checks that are set through Java options must apply to the
+// listeners, whichever environment variables or files contain the options.
 func TestJavaOptionsReachTheListeners(t *testing.T) {
 	t.Parallel()
 	company, public := issue(t, nil, "company"), issue(t, nil, "an authority of the system")
@@ -98,8 +98,8 @@ func TestJavaOptionsReachTheListeners(t *testing.T) {
 	staysOut(t, "a certificate of an authority of the system", b.enter("TLS", issue(t, public, "stranger", listed).client(), nil))
 }
 
-// TestOnlyIPv4: a listener for all addresses is not open to IPv6, for which the firewall may have
-// no rules.
+// With -Djava.net.preferIPv4Stack=true, a listener on the wildcard address must not accept IPv6
+// connections, because the firewall may have no rules for IPv6.
 func TestOnlyIPv4(t *testing.T) {
 	t.Parallel()
 	b := setup{env: []string{"KAFKA_OPTS=-Djava.net.preferIPv4Stack=true"}}.configure(t)

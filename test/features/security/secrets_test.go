@@ -15,7 +15,8 @@ func adminWith(password string) string {
 	return plainModule + ` required user_ann="ann-secret" user_admin="` + password + `";`
 }
 
-// withProvider is a setup whose listener CLIENTS has PLAIN, and the provider file.
+// withProvider returns broker settings with SASL/PLAIN on the listener CLIENTS, and with a
+// FileConfigProvider named "file".
 func withProvider(adminPassword string) setup {
 	return setup{listeners: []listener{{"CLIENTS", "SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=PLAIN"}}}}.with(
 		clientsLogin+adminWith(adminPassword),

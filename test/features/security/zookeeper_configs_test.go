@@ -36,8 +36,8 @@ func bothMechanisms(password string) string {
 	return "SCRAM-SHA-256=[password=" + password + "],SCRAM-SHA-512=[iterations=4097,password=" + password + "]"
 }
 
-// TestScramUsersInZooKeeper: users that are written into ZooKeeper count before the first start,
-// while brokers run, and between starts.
+// SCRAM users are written directly to ZooKeeper. They must take effect whether they are written
+// before the brokers first start, while the brokers run, or while they are stopped.
 func TestScramUsersInZooKeeper(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t, "/kafka", saslProvider)
@@ -87,8 +87,9 @@ func TestScramUsersInZooKeeper(t *testing.T) {
 	getsIn(t, "a user that was not changed", with256("late", "late"))
 }
 
-// TestOtherChangesInZooKeeper: settings of a broker that does not run are applied, and so is what
-// Apache Kafka's tool writes. The rest is refused by the tool, or reported by the controller.
+// Configuration changes are written directly to ZooKeeper. The cluster must apply the settings of a
+// stopped broker, and those that Apache Kafka's tool writes. Any other change must be refused by
+// gregor's tool or reported by the controller.
 func TestOtherChangesInZooKeeper(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t, "", saslProvider)
@@ -225,8 +226,8 @@ func TestTwoMechanisms(t *testing.T) {
 	}
 }
 
-// TestScramUsersInZooKeeperWithCertificate: the keys of a user belong to the certificate of the
-// tool.
+// The tool writes SCRAM credentials to ZooKeeper while authenticated with a TLS certificate. A
+// client with another certificate must not be able to read them.
 func TestScramUsersInZooKeeperWithCertificate(t *testing.T) {
 	t.Parallel()
 	ca, port, until := kit.NewAuthority(t), kit.FreePort(t), time.Now().Add(time.Hour)

@@ -46,7 +46,8 @@ func usedCatalogPartitions(t *testing.T, broker *kit.Server) int {
 	return len(used)
 }
 
-// recoverPartitions runs gregor recover when its plan has a number of lost logs and a text.
+// recoverPartitions waits until a dry run of `gregor recover` lists at least the given number of
+// lost logs and prints the text want. Then it runs the command with --execute.
 func (c *cluster) recoverPartitions(t *testing.T, lost int, want string) (stdout string) {
 	t.Helper()
 	kit.Eventually(t, func() error {
@@ -72,8 +73,8 @@ func (p *topic) deleteBefore(offset int64) {
 	kit.Must(p.t, errors.Join(err, deleted.Error()))
 }
 
-// cutTransaction leaves a transaction open at the end of the only copied segment. It returns the
-// records that consumers of committed ones must get from that segment.
+// cutTransaction writes a transaction that begins in the only uploaded segment and ends after it.
+// It returns the records that a read_committed consumer must get from that segment.
 func (p *topic) cutTransaction(end kgo.TransactionEndTry) []*kgo.Record {
 	p.fill(perSegment - 2)
 	producer := p.c.client(p.t, append(smallBatches(p.name), kgo.TransactionalID(p.name))...)
@@ -146,9 +147,10 @@ func TestLostLogsContinueAfterTheStore(t *testing.T) {
 	})
 }
 
-// TestTheStoreTellsWhereALogStarts gives logs the files that other brokers leave. A version without
-// tiered storage knows nothing of the remote records. Apache Kafka deletes them without updating
-// our note.
+// The broker must derive a log's start offset from the remote store when its local files are
+// misleading. The test simulates the files left by two other programs:
+//   - A gregor version without tiered storage, which ignores the remote records.
+//   - Apache Kafka, which deletes remote records without updating the file gregor-remote-part.
 func TestTheStoreTellsWhereALogStarts(t *testing.T) {
 	onlyOurs(t)
 	c := startSingle(t, store{dir: t.TempDir()})
@@ -178,8 +180,9 @@ func TestTheStoreTellsWhereALogStarts(t *testing.T) {
 	emptied.wantRecordsFrom(2 * copiedEnd)
 }
 
-// TestLeaderEpochPassesThoseOfTheStore loses a log when the metadata and the catalog are older than
-// its remote records.
+// A broker is restored from an old backup, without a partition's log. The remote store has newer
+// records, with leader epochs that the restored metadata does not know. After recovery, new records
+// must get a higher leader epoch and producer id than those records.
 func TestLeaderEpochPassesThoseOfTheStore(t *testing.T) {
 	onlyOurs(t)
 	c := startSingle(t, store{dir: t.TempDir()})
@@ -213,8 +216,8 @@ func TestLeaderEpochPassesThoseOfTheStore(t *testing.T) {
 	}
 }
 
-// TestSoleReplicaGetsItsTailBackFromTheStore takes the last segments of a log after a crash, as a
-// power failure does.
+// The only replica crashes and loses its last segments, as in a power failure. It must still serve
+// the lost records that it had uploaded, and append new records after them.
 func TestSoleReplicaGetsItsTailBackFromTheStore(t *testing.T) {
 	onlyOurs(t)
 	run := func(t *testing.T, hasELR bool) {
@@ -240,8 +243,10 @@ func TestSoleReplicaGetsItsTailBackFromTheStore(t *testing.T) {
 	})
 }
 
-// TestOlderDiskContinuesAfterTheStore puts back a log together with a catalog that ends where the
-// log does. The last manifest is damaged until the broker has restarted once more.
+// A broker is restored from an old backup, so neither its log nor its __remote_log_metadata knows
+// the newest segments in the remote store. It must find those segments and append after them. That
+// must also work if the last segment's manifest is damaged at the first start, and repaired before
+// the second.
 func TestOlderDiskContinuesAfterTheStore(t *testing.T) {
 	onlyOurs(t)
 	c := startBrokerAndController(t, store{dir: t.TempDir()})
@@ -304,13 +309,13 @@ func TestLostSettingsNeedTheUsersChoice(t *testing.T) {
 	c.tiered(t, 0, "restore --output json "+regexp.MustCompile(`--at \d\S+`).FindString(refusal), "77777")
 }
 
-// TestTheStoreWinsAgainstATailThatWasGivenUp lets two replicas lead in turn, each while the other
-// is down. The first copies its records only when it leads again, so they have an earlier epoch
-// than the tail of the second.
+// Two replicas diverge, because each leads while the other is down. Broker 1 writes first, but
+// uploads its records only after broker 2 has written different ones in a later epoch. When broker
+// 2 leads again, the uploaded records must replace its own, despite their earlier epoch.
 func TestTheStoreWinsAgainstATailThatWasGivenUp(t *testing.T) {
 	onlyOurs(t)
 	c := startWithOwnController(t, store{dir: t.TempDir()})
-	c.newTopic(t, "first", onlyFirst).offload() // creates the catalog
+	c.newTopic(t, "first", onlyFirst).offload() // creates __remote_log_metadata
 	p := c.newTopic(t, "orders", firstTwo, "unclean.leader.election.enable=true",
 		"remote.log.copy.disable=true", "local.retention.bytes=-2")
 	p.fill(2)

@@ -18,14 +18,14 @@ func TestMain(m *testing.M) { kit.Main(m) }
 
 const keepADay = "deleted.topic.retention.ms=86400000"
 
-// cluster has brokers of which the first one is never away for long.
+// cluster is a set of broker processes. Tests never stop the first broker for long.
 type cluster struct {
 	t          *testing.T
 	controller *kit.Server
 	brokers    []*kit.Server
 }
 
-// start starts brokers beside a controller of their own.
+// start starts a dedicated controller and the given number of brokers.
 func start(t *testing.T, brokers int, ofController []string, ofBrokers ...string) *cluster {
 	port := kit.FreePort(t)
 	quorum := []string{"controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=9@localhost:", port)}
@@ -69,7 +69,7 @@ func (c *cluster) awaitWhole() {
 	kit.Eventually(c.t, func() error { return kit.Whole(kit.Context(c.t), admin, len(c.brokers)) })
 }
 
-// run runs a tool that must succeed, and print the texts.
+// run runs a tool, and checks that it succeeds and that its output contains each string in want.
 func (c *cluster) run(line string, want ...string) {
 	c.t.Helper()
 	c.ends(0, line, want...)

@@ -33,9 +33,11 @@ type Server struct {
 	ports []int
 }
 
-// Start starts a server with an empty bucket, and ends it with the test. It returns when the server
-// takes writes without a delay. The test runs only in `make s3`, which chooses it by "OnS3" in its
-// name, because `make test` needs nothing but Go.
+// Start starts a server with an empty bucket, and stops it when the test ends. It returns once the
+// server accepts writes without a delay.
+//
+// Start skips the test outside `make s3`, so that `make test` needs nothing but Go. The test must
+// have "OnS3" in its name, because that is how `make s3` selects it.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	if os.Getenv("GREGOR_S3") == "" {

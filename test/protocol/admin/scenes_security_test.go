@@ -112,8 +112,8 @@ func scram(s *script) {
 	s.say("nobody left", 0, describe())
 }
 
-// settleUsers waits until the broker knows of so many users: Kafka's hear of them a moment after
-// its controller has answered.
+// settleUsers waits until the broker lists n SCRAM users. An Apache Kafka broker learns of a change
+// slightly after the controller has confirmed it.
 func (s *script) settleUsers(n int) {
 	s.t.Helper()
 	kit.Until(s.t, fmt.Sprintf("there are %d users", n), func() bool {
@@ -121,7 +121,7 @@ func (s *script) settleUsers(n int) {
 	})
 }
 
-// sasl wants to authenticate where nobody does.
+// sasl sends SASL requests to a listener that does not use SASL.
 func sasl(s *script) {
 	for v := int16(0); v <= 1; v++ {
 		handshake := kmsg.NewPtrSASLHandshakeRequest()

@@ -22,8 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// tokenBroker are the settings of a broker whose clients log in, and which has delegation tokens if
-// it has a secret.
+// tokenBroker returns the settings of a broker with a SASL listener. Delegation tokens are enabled
+// unless secret is empty.
 func tokenBroker(port, secured int, secret string) []string {
 	extra := []string{
 		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,SASL_PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", port, secured, port+1),
@@ -96,7 +96,9 @@ func TestTokenRecordings(t *testing.T) {
 	compare(t, string(want), got)
 }
 
-// playTokens asks for delegation tokens as several users, first where there are none.
+// playTokens sends delegation token requests, and returns the transcript. It first uses a broker
+// without a secret key, where tokens are disabled. Then it acts as several users on a broker with a
+// key.
 func playTokens(t *testing.T, start func(port, secured int, secret string) string) string {
 	secured := kit.FreePort(t)
 	start(kit.FreePort(t), secured, "")

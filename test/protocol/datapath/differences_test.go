@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// difference is an answer in which our broker means to differ from Kafka, in one version and step a
-// line.
+// difference is an intended deviation from Apache Kafka's response. The transcript has one line per
+// request and version. Where Kafka's line matches the kafka pattern, gregor's line must have the
+// replacement in ours.
 type difference struct {
 	kafka *regexp.Regexp
 	ours  string
@@ -15,7 +16,7 @@ type difference struct {
 
 type differences []difference
 
-// ofOne are the differences of one broker, ofCluster those of a cluster.
+// ofOne lists the intended differences from Apache Kafka's responses on a single broker.
 var ofOne = differences{
 	{re(`^(v[56] Produce an unknown codec.*) UNKNOWN_SERVER_ERROR start -1$`), "$1 UNSUPPORTED_COMPRESSION_TYPE start 0",
 		"the error says what is wrong"},
@@ -60,8 +61,9 @@ var ofCluster = differences{
 
 func re(s string) *regexp.Regexp { return regexp.MustCompile(s) }
 
-// use returns what our broker answers where Kafka answers line, and a function that fails for
-// differences that there are no more.
+// use returns two functions:
+//   - expected translates a line of Kafka's responses into the line that gregor must return.
+//   - allUsed fails the test for each listed difference that never occurred.
 func (all differences) use() (expected func(line string) string, allUsed func(t *testing.T)) {
 	used := make([]bool, len(all))
 	expected = func(line string) string {

@@ -12,10 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// stamps are the present times in Kafka's messages.
+// stamps matches the timestamps in Kafka's error messages, which depend on the current time.
 var stamps = regexp.MustCompile(`-?\b[0-9]{13,}\b`)
 
-// made is when the records of most scenes were made: the answers say so.
+// made is the timestamp of the records in most scenarios. It is fixed because it appears in the
+// responses that are compared.
 const made = 1_700_000_000_000
 
 // records is a batch of n records.
@@ -30,7 +31,7 @@ func records(n int, o record.BuilderOptions) record.Batch {
 // plain is a batch of n records without a codec or producer.
 func plain(n int) record.Batch { return records(n, record.BuilderOptions{}) }
 
-// changed is a batch after a change of its header, with the checksum that fits.
+// changed applies change to the batch, updates the checksum, and returns the batch.
 func changed(b record.Batch, change func(record.Batch)) record.Batch {
 	change(b)
 	binary.BigEndian.PutUint32(b[17:], b.ComputeCRC())
@@ -61,8 +62,7 @@ func (s *script) produceRequest(version, acks int16, parts ...to) *kmsg.ProduceR
 	return req
 }
 
-// produce asks for the answer to records. They are copied: the request goes out in several
-// versions.
+// produce sends a Produce request with the given records, and returns the response as text.
 func (s *script) produce(version, acks int16, parts ...to) string {
 	s.t.Helper()
 	return s.produceAs(version, s.produceRequest(version, acks, parts...))
@@ -71,7 +71,9 @@ func (s *script) produce(version, acks int16, parts ...to) string {
 func (s *script) produceAs(version int16, req *kmsg.ProduceRequest) string {
 	s.t.Helper()
 	s.send(version, req)
-	if req.Acks == 0 { // an error closes the connection, else the next request is answered
+	// With acks=0 there is no response, and the broker closes the connection on an error. Send
+	// another request to find out whether it did.
+	if req.Acks == 0 {
 		next := kmsg.NewPtrApiVersionsRequest()
 		s.send(0, next)
 		if _, err := s.receive(next); err != nil {
@@ -106,7 +108,7 @@ type from struct {
 	more      func(*kmsg.FetchRequestTopicPartition)
 }
 
-// fetchRequest asks for what is there now.
+// fetchRequest returns a Fetch request that uses no session and does not wait for new records.
 func (s *script) fetchRequest(parts ...from) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
 	req.MinBytes, req.MaxBytes, req.SessionEpoch = 1, 50<<20, -1
@@ -145,7 +147,8 @@ func (s *script) fetchAs(version int16, req *kmsg.FetchRequest) string {
 	return s.fetched(resp.(*kmsg.FetchResponse))
 }
 
-// waits tells how an answer came that may take as long as wait: at once, or after that time.
+// waits sends a fetch with the given maximum wait. It returns the response as text, prefixed with
+// "at once" or "after the wait".
 func (s *script) waits(version int16, wait time.Duration, req *kmsg.FetchRequest) string {
 	s.t.Helper()
 	req.MaxWaitMillis = int32(wait.Milliseconds())

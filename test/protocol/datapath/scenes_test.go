@@ -1,6 +1,7 @@
 package datapath
 
-// scene is a sequence of requests. Topics that it makes have its name in theirs.
+// scene is a named sequence of requests. The name is included in the names of the topics that the
+// scene creates.
 type scene struct {
 	name string
 	play func(*script)

@@ -9,8 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestGroupOutlivesTheBroker kills the broker under a stable group. The member goes on in its
-// generation, without a rebalance, and finds what it committed.
+// The broker is killed and restarted while a group is stable. The member must keep its generation
+// without a rebalance, and its committed offsets must survive.
 func TestGroupOutlivesTheBroker(t *testing.T) {
 	b := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=5"}})
 	s := &script{open: func() *conn { return dial(t, b.Addr, quick) }, group: "survivors", topic: "group-scenes", calls: map[string]*conn{}}
@@ -38,7 +38,7 @@ func TestGroupOutlivesTheBroker(t *testing.T) {
 		b.Restart(t)
 		clear(s.calls)
 		prepare(t, s, s.topic)
-		// The partition is read back after the broker has begun to answer.
+		// Retry, because the broker answers requests before it has loaded __consumer_offsets.
 		var fetched kmsg.OffsetFetchResponseGroup
 		kit.Eventually(t, func() error {
 			fetched = s.do("a", "fetch", 9, s.fetch(9, s.topic, noID, 0, 1)).(*kmsg.OffsetFetchResponse).Groups[0]

@@ -10,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A reset and a deletion of its group both wait for the share coordinator. A later group of that
-// name must not find the reset's position.
+// An offset reset of a share group, and then a deletion of that group, both wait for the share
+// coordinator. They must be applied in that order. Otherwise a new group with the same name would
+// start at the offset from the reset.
 func TestDeletionDoesNotOvertakeAReset(t *testing.T) {
 	playOurs(t, []string{"share.coordinator.state.topic.replication.factor=2"}, func(s *script, _ *kit.Server) {
 		s.ownTopic(1)
@@ -22,7 +23,8 @@ func TestDeletionDoesNotOvertakeAReset(t *testing.T) {
 			GroupID: s.group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{topic},
 		})
 		s.until("the group", func() bool { return listGroups(s)[s.group] != "" })
-		for range 5 { // the pauses between the attempts of the reset grow meanwhile
+		// Wait while the broker retries the offset reset, so that its backoff grows.
+		for range 5 {
 			s.settle()
 		}
 		deletion := s.as("deletion").send(2, s.deleteGroups(s.group))

@@ -14,14 +14,15 @@ import (
 	"gregor/test/kit"
 )
 
-// quick is how long a reply is waited for that should not come yet. A late reply is taken for none,
-// so only the scenes of the soak may depend on the outcome. slow is for their second try.
+// quick is how long a test waits to confirm that the broker is holding back a reply. A reply that
+// is merely late looks the same, so only scenarios of the soak test may depend on the outcome. If
+// such a scenario fails, it is repeated with the longer wait, slow.
 const (
 	quick = 150 * time.Millisecond
 	slow  = 10 * quick
 )
 
-// conn is the connection of an actor.
+// conn is the connection of one client in a scenario.
 type conn struct {
 	*kit.Conn
 	quick time.Duration
@@ -49,7 +50,7 @@ func (c *conn) send(version int16, req kmsg.Request) call {
 	return call{c, req, c.Corr}
 }
 
-// waits tells whether there is no reply yet.
+// waits reports whether the request is still unanswered after a short wait.
 func (p call) waits() bool { return p.c.Silent(p.c.quick) }
 
 // reply reads the reply.
@@ -64,7 +65,8 @@ var uuid = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-
 type transcript struct {
 	text  strings.Builder
 	uuids map[string]string
-	hide  *strings.Replacer // the broker's own names
+	// hide replaces names and ids that differ between runs, such as topic ids, with fixed text.
+	hide *strings.Replacer
 }
 
 func (t *transcript) note(format string, args ...any) {
@@ -89,7 +91,8 @@ func (t *transcript) reply(what string, r kmsg.Response) {
 	t.note("%s v%d -> %s", what, r.GetVersion(), t.hide.Replace(s))
 }
 
-// order sorts what a broker may answer in any order, and drops what it may word as it likes.
+// order normalizes a response for comparison. It sorts the lists whose order is unspecified, and
+// removes the error messages.
 func (t *transcript) order(r kmsg.Response) {
 	switch r := r.(type) {
 	case *kmsg.JoinGroupResponse:
@@ -108,7 +111,7 @@ func (t *transcript) order(r kmsg.Response) {
 			slices.SortFunc(t.Partitions, func(a, b kmsg.OffsetCommitResponseTopicPartition) int { return int(a.Partition - b.Partition) })
 		}
 	case *kmsg.FindCoordinatorResponse:
-		// The texts of errors are everybody's own.
+		// Error messages differ between implementations, so do not compare them.
 		if r.ErrorCode != 0 {
 			r.ErrorMessage = nil
 		}
@@ -122,7 +125,8 @@ func (t *transcript) order(r kmsg.Response) {
 	}
 }
 
-// name replaces a UUID that was seen before by the number it got, or by the last.
+// name replaces each UUID in id with its placeholder in the transcript. A UUID that has no
+// placeholder yet becomes "~", which sorts last.
 func (t *transcript) name(id string) string {
 	return uuid.ReplaceAllStringFunc(id, func(u string) string {
 		if n := t.uuids[u]; n != "" {

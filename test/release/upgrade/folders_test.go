@@ -12,7 +12,9 @@ import (
 	"gregor/test/kit"
 )
 
-// A folder of a released gregor up starts, its copy leaves it alone, and the release takes it back.
+// An earlier release creates a data folder with `gregor up`. The current build must start on both
+// the folder and a copy of it, and deleting a topic in the copy must not affect the original.
+// Afterwards the earlier release must still start on the original.
 func TestFoldersOfUp(t *testing.T) {
 	fromReleases(t, func(t *testing.T, old release) {
 		if !old.hasTiering {

@@ -100,8 +100,8 @@ func (l *load) consume(ctx context.Context, member *kgo.Client) {
 	}
 }
 
-// awaitProgress waits until the consumer has read, in each partition, records that are not sent
-// yet.
+// awaitProgress waits until the consumer has read, from every partition, some records that were
+// produced after this call.
 func (l *load) awaitProgress() {
 	l.t.Helper()
 	l.awaitConsumer(3)

@@ -42,7 +42,8 @@ func (w *world) isFenced(m *machine) bool {
 	return image != nil && image.Broker(m.id) != nil && image.Broker(m.id).Fenced
 }
 
-// ready is the answer of a node to /ready, or to /ready?restart.
+// ready returns the result of the node's readiness probe: /ready, or /ready?restart if restart is
+// true.
 func (m *machine) ready(restart bool) error {
 	if !m.hasStarted() {
 		return fmt.Errorf("%v has not started", m)

@@ -19,8 +19,8 @@ import (
 // requestTimeout is how long a broker may take for a request. The client waits a little longer.
 const requestTimeout = 2 * time.Second
 
-// bootstrapServers are the addresses that clients begin with: those of all brokers that serve,
-// whether they should or not.
+// bootstrapServers holds the bootstrap addresses for clients. It lists every broker that serves
+// requests, including any that should have refused to start.
 type bootstrapServers struct {
 	mu        sync.Mutex
 	addresses []string

@@ -12,7 +12,8 @@ import (
 // administer stops an application, does something to its empty group, and starts it again.
 func (w *groupWorld) administer(g *group) {
 	choice := w.random.IntN(7)
-	// A delayed request of a former member would restore the group's old type.
+	// Let the cluster settle first. Otherwise a delayed request of a former member could change the
+	// group back to its previous type.
 	if choice >= 4 {
 		w.settle()
 	}
@@ -36,7 +37,9 @@ func (w *groupWorld) administer(g *group) {
 		w.checkRefusals(g)
 	}
 	if listed == classicKind && w.oneIn(2) {
-		w.checkRefusals(g) // this is the one type of group that a member of another type can take over
+		// Check more often that refused requests leave an empty classic group unchanged. It is the
+		// only type of group that a member with another protocol can take over.
+		w.checkRefusals(g)
 	}
 	for _, m := range g.members {
 		w.logf("%v returns", m)

@@ -125,15 +125,17 @@ func (m *shareMember) leave() {
 	m.leaveGroup()
 }
 
-// endSession gives up the records before the broker can notice that the connection is closed, which
-// takes at least minDelay.
+// endSession ends a share session by closing its connection. The member gives up its acquired
+// records at once. The broker releases them only later, because the close takes at least minDelay
+// to reach it.
 func (m *shareMember) endSession(s *shareSession) {
 	m.group.deliveries.drop(s.held)
 	m.fetcher.client.disconnect(s.broker)
 	delete(m.sessions, s.broker)
 }
 
-// fetch acknowledges what is due and acquires more, in one request or two.
+// fetch acquires more records with a ShareFetch request. The acknowledgements that are due go into
+// the same request, or at random into a ShareAcknowledge request before it.
 func (m *shareMember) fetch(s *shareSession, partitions []task) {
 	if m.oneIn(2) && !m.acknowledge(s) {
 		return
@@ -215,7 +217,8 @@ func (m *shareMember) receive(s *shareSession, partition task, p *kmsg.ShareFetc
 	}
 }
 
-// drawVerdict returns 0 for a record that the member will forget.
+// drawVerdict picks a random acknowledgement type for a record. It returns 0 if the member is never
+// to acknowledge the record.
 func (m *shareMember) drawVerdict() int8 {
 	switch choice := m.random.IntN(40); {
 	case choice == 0:
@@ -241,7 +244,8 @@ func (m *shareMember) takeDue(s *shareSession) map[task][]*delivery {
 		}
 	}
 	s.held = kept
-	// A finished record must not keep the others in its acknowledgement from being accepted.
+	// Sometimes acknowledge an already accepted record a second time. The broker must still apply
+	// the other acknowledgements in the request.
 	if again := s.accepted; again != nil && len(due[again.partition]) > 0 && m.oneIn(3) {
 		due[again.partition] = append(due[again.partition], again)
 	}
@@ -268,7 +272,8 @@ func acknowledgementBatches(records []*delivery) (batches []kmsg.ShareAcknowledg
 	return batches
 }
 
-// acknowledge sends what is due in a request of its own, and reports whether the session goes on.
+// acknowledge sends the acknowledgements that are due in a ShareAcknowledge request. It reports
+// whether the share session is still valid.
 func (m *shareMember) acknowledge(s *shareSession) bool {
 	due := m.takeDue(s)
 	if len(due) == 0 {

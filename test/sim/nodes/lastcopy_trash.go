@@ -24,13 +24,14 @@ const (
 // trashedTopic is a deleted topic whose records the cluster must still keep.
 type trashedTopic struct {
 	*topic
-	records   [][]*ackedRecord // by partition
-	firstLine int              // the position in the history before its deletion
+	records [][]*ackedRecord // by partition
+	// firstLine is the length of the event history just before the topic was deleted.
+	firstLine int
 	gaveWay   bool
 }
 
-// deleteAndRestore deletes a topic, often while one of its brokers is away, and mostly brings it
-// back. Its name may be in use by then.
+// deleteAndRestore deletes a topic, often while one of its brokers is unavailable. In most runs it
+// then restores the topic from the trash. A new topic may have taken the name by then.
 func (w *lastCopyWorld) deleteAndRestore(meanwhile func()) {
 	t, release := w.pickTopic(w.protected)
 	defer release()
@@ -68,7 +69,7 @@ func deletionRequest(t *topic) kmsg.Request {
 	return &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: milliseconds(requestTimeout), TopicNames: []string{t.name}}
 }
 
-// moveToTrash deletes a topic. Its producers write to the last moment.
+// moveToTrash deletes a topic while producers are still writing to it.
 func (w *lastCopyWorld) moveToTrash(t *topic) *trashedTopic {
 	deleted := &trashedTopic{topic: t, firstLine: w.history.end()}
 	w.trash = append(w.trash, deleted)
@@ -151,8 +152,9 @@ func (w *lastCopyWorld) emptyTrash(topics ...*trashedTopic) {
 	}
 }
 
-// letTrashExpire shortens the retention of the trash, and ends some servers, which come back before
-// or after the expiry. The records must stay to the last moment.
+// letTrashExpire shortens the time for which deleted topics stay in the trash, and waits for it to
+// pass. Some servers go down, and return before or after the expiry. The records must still exist
+// just before the expiry.
 func (w *lastCopyWorld) letTrashExpire(firstDeletion time.Time) {
 	retention := (time.Since(firstDeletion) + 3*sessionTimeout).Round(time.Second)
 	w.trashExpires = firstDeletion.Add(retention - time.Millisecond)
@@ -170,8 +172,9 @@ func (w *lastCopyWorld) letTrashExpire(firstDeletion time.Time) {
 	}
 }
 
-// excuseTrashThatGaveWay releases the records that a broker with a full disk has removed from the
-// trash, if its log says so.
+// excuseTrashThatGaveWay handles deleted topics that a broker has purged from the trash early,
+// according to its log output. That is allowed only if the broker's disk was full. The simulation
+// then stops requiring the purged records.
 func (w *lastCopyWorld) excuseTrashThatGaveWay(h holdings) {
 	for _, t := range w.trash {
 		warning := regexp.MustCompile(`removing a deleted topic from the trash.*` + regexp.QuoteMeta(metadata.UUID(t.id).String()))

@@ -29,7 +29,9 @@ var lastCopyLayouts = []string{
 	"zookeeper-and-brokers", "zookeeper-and-broker",
 }
 
-// lastCopyWorld is a world in which all that can remove a record happens at once.
+// lastCopyWorld is a simulation that checks that the last copy of a record is never deleted by
+// accident. It overlaps everything that removes data, such as reassignments, tiered storage, topic
+// deletion and disk faults.
 type lastCopyWorld struct {
 	*tierWorld
 	*looks
@@ -47,15 +49,18 @@ type lastCopyWorld struct {
 	reserved  map[*topic]bool // the topics that no story may pick
 	differing []*machine      // brokers whose settings would lose records
 	squeezed  []*machine      // brokers whose disks have been full
-	discarded []int32         // brokers of which the operator has thrown a disk away
+	discarded []int32         // brokers that have had a disk discarded by the operator
 
 	repairsBucket bool // the operator is recovering from the loss of objects
-	lastClaim     int  // the position in the history after the last gregor tiered claim
+	// lastClaim is the length of the event history just after the last `gregor tiered claim`
+	// command.
+	lastClaim int
 }
 
-// story is a sequence of operator actions or events. Whenever a story calls meanwhile, other
-// stories advance, and faults begin and end. A story can rely only on await to end the faults that
-// block it.
+// story is a sequence of operator actions or events, such as deleting and restoring a topic.
+// Several stories run interleaved: whenever one calls its meanwhile argument, the others advance,
+// and faults may begin or end. If a fault blocks a story, only a call of the await method is sure
+// to end that fault.
 type story struct {
 	name string
 	kind string // stories of the same nonempty kind never overlap
@@ -78,7 +83,8 @@ var stories = []story{
 	{"lost-metadata", "", (*lastCopyWorld).loseMetadata},
 }
 
-// StoryNames returns what Options.Mistakes may name together with Options.LastCopy.
+// StoryNames returns the scenario names that are valid in Options.Mistakes when Options.LastCopy is
+// set.
 func StoryNames() (names []string) {
 	for _, s := range stories {
 		names = append(names, s.name)
@@ -86,7 +92,8 @@ func StoryNames() (names []string) {
 	return slices.Compact(names)
 }
 
-// playLastCopy plays the stories, reads all records, and deletes all topics.
+// playLastCopy starts a cluster and runs overlapping operator actions and faults while clients
+// produce and consume. At the end it reads all records and deletes all topics.
 func (w *world) playLastCopy(seed uint64, result *Result) {
 	l := &lastCopyWorld{tierWorld: &tierWorld{world: w}, moves: &moveWorld{world: w}, census: newCensus(), reserved: map[*topic]bool{}}
 	l.looks = newLooks()
@@ -116,7 +123,9 @@ func (w *lastCopyWorld) buildCluster(seed uint64) {
 	}
 	settings := w.buildTiered(names[seed%uint64(len(names))])
 	maps.Copy(settings, map[string]string{
-		"rsm.config.compression.enabled": "false", // the census reads the objects by itself
+		// The check for lost records reads the remote objects directly, so they must be
+		// uncompressed.
+		"rsm.config.compression.enabled": "false",
 		"log.retention.ms":               usualRetention,
 		"log.dirs.reserved.bytes":        strconv.Itoa(reservedBytes),
 		"min.insync.replicas":            strconv.Itoa(min(2, len(w.brokers()))),
@@ -179,7 +188,8 @@ func (w *lastCopyWorld) create(t *topic) {
 	w.logf("topic %s has %s", t.name, describeSettings(t.settings, nil))
 }
 
-// pickTopic reserves a topic until release is called. There are more topics than stories at a time.
+// pickTopic reserves a random topic until release is called. One is always free, because there are
+// more topics than concurrent callers.
 func (w *lastCopyWorld) pickTopic(except ...*topic) (t *topic, release func()) {
 	free := slices.DeleteFunc(w.ledger.allTopics(), func(t *topic) bool { return w.reserved[t] || slices.Contains(except, t) })
 	t = pick(w.world, free)
@@ -192,13 +202,15 @@ func (w *lastCopyWorld) pickPartition() (name partitionName, release func()) {
 	return pick(w.world, t.partitions()), release
 }
 
-// runningStory is a story that has begun. step plays it up to its next call of meanwhile.
+// runningStory is a sequence of operator actions that is in progress. Calling step runs the
+// sequence until it next yields to the other sequences.
 type runningStory struct {
 	story
 	step func() (_ struct{}, goesOn bool)
 }
 
-// playStories takes turns between a few stories. The census follows each step.
+// playStories interleaves a few sequences of operator actions, one step at a time. After each step
+// it checks that no record has lost its last copy.
 func (w *lastCopyWorld) playStories(result *Result) {
 	var running []runningStory
 	for len(result.Mistakes) < storiesInAWorld || len(running) > 0 {
@@ -236,8 +248,8 @@ func (w *lastCopyWorld) storiesBeside(running []runningStory) []story {
 	})
 }
 
-// stepsOf makes a story a coroutine of the operator. If a check fails in it, it ends, and the
-// operator's next pause notices that.
+// stepsOf turns a sequence of operator actions into an iterator that yields after each step. If a
+// check fails, the iterator just ends. The main loop notices the failure at its next call of pause.
 func (w *lastCopyWorld) stepsOf(s story) iter.Seq[struct{}] {
 	return func(yield func(struct{}) bool) {
 		defer recoverAbort()
@@ -262,8 +274,8 @@ func (w *lastCopyWorld) checkService() {
 	}
 }
 
-// checkDisksAreFreed checks that the tiered records leave the disks, and that nothing stays of
-// topics that have left the trash.
+// checkDisksAreFreed checks that uploaded records are removed from the local disks. It then deletes
+// all topics, and checks that none of their data remains once they are purged from the trash.
 func (w *lastCopyWorld) checkDisksAreFreed() {
 	ends := map[partitionName]int64{}
 	names := slices.DeleteFunc(w.ledger.partitions(), func(name partitionName) bool { return !w.topicOf(name).isTiered() })
@@ -293,17 +305,23 @@ func (w *lastCopyWorld) checkDisksAreFreed() {
 	}
 }
 
-// alter is like setSettings, but uses any broker that serves.
+// alter changes the dynamic configuration of a resource through any broker that is serving. It
+// retries until it succeeds.
 func (w *lastCopyWorld) alter(kind metadata.ConfigKind, name string, values map[string]string) {
 	w.logf("set %s for the %v %q", describeSettings(values, nil), kind, name)
 	w.await("the cluster changes no setting", func() error { return w.send(alterRequest(kind, name, values)) })
 }
 
-// send returns when a request can no longer take effect. A fenced broker closes the connections of
-// its clients, and as in Kafka it may still forward their requests after that. A deletion that has
-// timed out may be on its way to the controller, and hit the restored topic.
+// send sends an admin request. If the outcome is unknown, it waits until the request can no longer
+// take effect. There are two such cases:
+//   - The connection was closed. A fenced broker closes its client connections but, as in Kafka,
+//     may still forward their requests.
+//   - DeleteTopics timed out. It may still reach the controller, and would delete the topic again
+//     after a restore.
 func (w *lastCopyWorld) send(req kmsg.Request) error {
-	const roundTrip = 10 * time.Millisecond // a connection that ends sooner was closed before the request
+	// An EOF that arrives within this time means that the connection was already closed when the
+	// request was sent.
+	const roundTrip = 10 * time.Millisecond
 	began := time.Now()
 	err := w.admin.send(req)
 	isLateDeletion := req.Key() == kmsg.DeleteTopics.Int16() && errors.Is(err, kerr.RequestTimedOut)

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// losses are mistakes that take data from a node, after which the cluster must need little or no
-// help.
+// losses lists the operator mistakes that destroy data on a node. The cluster must recover from
+// them with little or no help.
 var losses = []mistake{
 	{"removed-segments", hasSeveralBrokers, func(w *world) { removedSegments(w, false) }},
 	{"removed-segments-and-killed-start", hasSeveralBrokers, func(w *world) { removedSegments(w, true) }},
@@ -19,8 +19,8 @@ var losses = []mistake{
 
 func hasThreeDynamicVoters(w *world) bool { return hasThreeVoters(w) && w.dynamic }
 
-// removedSegments removes an old segment of one replica. The replica must get those records again,
-// and keep no second copy of the rest.
+// removedSegments deletes an old segment file of one replica. The replica must fetch the missing
+// records again, and must not be left with duplicates of its other segments on disk.
 func removedSegments(w *world, killsStart bool) {
 	t := w.newTopicWith(len(w.brokers()))
 	t.settings = map[string]string{"segment.ms": "100"}
@@ -48,8 +48,8 @@ func removedSegments(w *world, killsStart bool) {
 	w.checkNothingSetAside(t)
 }
 
-// removedAllReplicas removes all logs of a partition whose topic allows unclean elections. It must
-// take records again by itself.
+// removedAllReplicas deletes the directories of all replicas of a partition whose topic allows
+// unclean elections. The partition must accept writes again without the operator's help.
 func removedAllReplicas(w *world) {
 	t := w.newTopic()
 	t.replicas = t.replicas[:1]
@@ -65,12 +65,13 @@ func removedAllReplicas(w *world) {
 	w.expectWrites([]partitionName{{t.name, 0}}, w.brokers())
 	w.awaitService()
 	w.checkRecords()
-	w.deleteTopic(t) // with that setting, any later fault may lose records
+	// Delete the topic, because with unclean elections any later fault could lose its records.
+	w.deleteTopic(t)
 }
 
-// uncleanElection leaves only a stale replica of a topic that allows unclean elections. It must
-// lead. The records that the other replica sets aside when it returns must not stay longer than
-// their topic keeps records.
+// uncleanElection leaves only an out-of-sync replica running, for a topic that allows unclean
+// elections. That replica must become the leader. When the old leader returns, it saves a copy of
+// the records that it truncates. It must delete that copy within the topic's retention time.
 func uncleanElection(w *world) {
 	pair := shuffled(w, w.brokers())[:2]
 	ahead, stale := pair[0], pair[1]
@@ -92,8 +93,9 @@ func uncleanElection(w *world) {
 	w.deleteTopic(t)
 }
 
-// emptiedVoter restarts a voter of a dynamic quorum at once with empty disks. It joins by itself if
-// its file says so. Otherwise it must allow no further restart until the operator has made it a
+// emptiedVoter wipes the disks of a voter in a dynamic quorum, and restarts it at once. With
+// controller.quorum.auto.join.enable, the node becomes a voter again by itself. Otherwise its
+// readiness probe must not allow a rolling restart to continue until the operator has added it as a
 // voter.
 func emptiedVoter(w *world) {
 	m := pick(w, w.controllers())

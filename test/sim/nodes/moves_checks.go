@@ -67,7 +67,8 @@ func wanted(p *metadata.Partition) []int32 {
 	return slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(p.Removing, id) })
 }
 
-// checkInSync checks that moves cost a partition no replica, and no in-sync replica.
+// checkInSync checks that reassignments have neither changed a partition's replication factor
+// unintentionally nor shrunk its ISR.
 func (v *moveWatch) checkInSync(topic metadata.UUID, name partitionName, p *metadata.Partition) {
 	if v.factors[topic] == 0 {
 		v.factors[topic] = len(wanted(p))
@@ -125,7 +126,8 @@ func (v *moveWatch) excuse(m *machine, all bool) {
 	v.allExcused = v.allExcused || all
 }
 
-// endExcuses undoes excuse, once the cluster is in full service again.
+// endExcuses requires all replicas to stay in sync again. Call it once the cluster has recovered
+// from a fault.
 func (v *moveWatch) endExcuses() {
 	v.look()
 	v.mu.Lock()
@@ -134,8 +136,8 @@ func (v *moveWatch) endExcuses() {
 	v.allExcused = false
 }
 
-// withoutMoves runs steps during which no reassignment may begin. when says why, such as "in a
-// settled cluster".
+// withoutMoves calls steps, and fails if a reassignment begins during the call. The when argument
+// describes the situation for the failure message, such as "in a settled cluster".
 func (w *moveWorld) withoutMoves(when string, steps func()) {
 	forbid := func(when string) {
 		w.watch.look()
@@ -148,7 +150,8 @@ func (w *moveWorld) withoutMoves(when string, steps func()) {
 	forbid("")
 }
 
-// awaitRest waits until the cluster serves, nothing moves, and no run has left a setting behind.
+// awaitRest waits until the cluster serves, no reassignment is in progress, and all temporary
+// settings of the balancing commands are removed.
 func (w *moveWorld) awaitRest() {
 	w.awaitService()
 	w.await("a run has left something behind", w.nothingIsLeft)
@@ -183,12 +186,14 @@ func (w *moveWorld) wantedSettings(resource metadata.ConfigResource) map[string]
 	return w.settings[resource]
 }
 
-// endMoves checks the cluster at rest, and stops watching it.
+// endMoves waits until the cluster has settled after the reassignments, and stops monitoring them.
+// It then checks that they lost no synced record.
 func (w *moveWorld) endMoves() {
 	w.awaitRest()
 	w.watch.stop()
-	// The ledger tolerates losses from a power failure, so check separately that a move syncs the
-	// new copy before it deletes the original.
+	// The general check for lost records tolerates losses from a power failure. But a record that
+	// was synced before a reassignment must survive one, so the new replica must be synced before
+	// the old one is deleted.
 	for _, r := range w.synced {
 		if r.destroyed {
 			w.fail("a move has cost a record that was on a disk: %s", r.value)

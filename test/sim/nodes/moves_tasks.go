@@ -38,7 +38,8 @@ func (w *moveWorld) checkEven() {
 	}
 }
 
-// changeReplicationFactor adds a broker, and gives the bulk topic more or fewer replicas.
+// changeReplicationFactor adds a broker, and then raises or lowers a topic's replication factor
+// with `gregor balance`.
 func changeReplicationFactor(world *world) {
 	w := world.beginMoves()
 	w.addBroker()
@@ -136,7 +137,7 @@ func decommission(world *world) {
 	w.checkGone(leaving)
 }
 
-// moveBulkTo gives an empty broker a replica of each partition of the bulk topic.
+// moveBulkTo moves the first replica of each partition of the topic w.bulk to the empty broker m.
 func (w *moveWorld) moveBulkTo(m *machine) {
 	for i, replicas := range w.bulk.replicas {
 		w.await("the cluster reassigns no partition", func() error {
@@ -168,9 +169,9 @@ func (w *moveWorld) awaitDown(machines ...*machine) {
 	})
 }
 
-// awaitOthers waits for the conditions that no command brings about: all brokers are unfenced, all
-// partitions have a leader, and any manual reassignment has ended. The broker passed as one, which
-// may be nil, is exempt.
+// awaitOthers waits until all brokers are unfenced, all partitions have a leader, and any manual
+// reassignment has ended. These things happen without a command from the operator. If the argument
+// is not nil, that broker may stay down.
 func (w *moveWorld) awaitOthers(one *machine) {
 	w.await("the cluster does not serve", func() error {
 		for _, m := range without(w.brokers(), one) {

@@ -28,8 +28,8 @@ func hasTwoBrokers(w *world) bool         { return len(w.brokers()) == 2 }
 func hasThreeBrokers(w *world) bool       { return len(w.brokers()) == 3 }
 func hasBrokersOnZooKeeper(w *world) bool { return hasSeveralBrokers(w) && w.onZooKeeper() }
 
-// liveWithOutage checks that the cluster comes to serve, and still does when all timeouts have
-// passed.
+// liveWithOutage checks that the cluster becomes available while an outage lasts. In most runs it
+// checks again after all failover timeouts have expired.
 func (w *world) liveWithOutage() {
 	settled := time.Now().Add(failoverLimit)
 	w.checkAvailability()
@@ -87,9 +87,9 @@ func hungDisk(w *world) {
 
 func fullDisk(w *world) { w.liveWithDisk(&diskFault{full: true}) }
 
-// liveWithDisk gives any disk of a node a fault for a while. That must harm only what is on this
-// disk, and the node must come back by itself. Meanwhile the node may get many new replicas, or
-// SIGTERM.
+// liveWithDisk injects a temporary fault into a random disk of a node. Only the data on that disk
+// may be affected, and the node must recover without help. During the fault, the node may be
+// assigned many new replicas or receive SIGTERM.
 func (w *world) liveWithDisk(f *diskFault) {
 	w.awaitReadiness()
 	m := w.pickVictim()
@@ -153,14 +153,16 @@ func silentMachine(w *world) {
 	w.start(m)
 }
 
-// allKilled kills all brokers or all servers at once. The machine of one broker stays silent, and
-// the others start again.
+// allKilled kills all brokers, or all servers, at once. One broker stays down, and the cluster must
+// serve without it after the others restart.
 func allKilled(w *world, killsStart bool) {
 	silent := pick(w, w.brokers())
 	killed := pick(w, [][]*machine{w.brokers(), w.machines})
 	w.cutPower(silent)
 	w.kill(without(killed, silent)...)
-	w.known.notAhead = []*machine{silent} // it has never served without the others
+	// The silent broker went down together with the others, so it has no acknowledged record that
+	// they did not receive.
+	w.known.notAhead = []*machine{silent}
 	w.pause(w.upTo(2 * sessionTimeout))
 	for _, m := range shuffled(w, without(killed, silent)) {
 		w.startOne(m, killsStart)
@@ -176,8 +178,9 @@ func staleReplica(w *world) {
 	w.cutPower(stale)
 	w.checkAvailability()
 	w.checkApplicationWorks()
-	// Each partition that can serve without that broker has now acknowledged a record without it.
-	// If the others lost that record again, the stale replica might be the most complete one.
+	// Each available partition now has an acknowledged record that the stale broker lacks. Sync
+	// those records. If the coming power failure lost them, the stale replica could be the most
+	// complete one.
 	w.syncDisks()
 	w.known.notAhead = []*machine{stale}
 	w.pause(w.upTo(sessionTimeout))
@@ -193,7 +196,8 @@ func staleReplica(w *world) {
 func oneWayLink(w *world) {
 	m := w.pickVictim()
 	links := []oneWay{{}, {inbound: true}, {byConnection: true}}
-	if !m.isBroker() { // unreachableBroker covers brokers
+	// For brokers, blocked incoming connections have their own scenario, unreachableBroker.
+	if !m.isBroker() {
 		links = append(links, oneWay{inbound: true, byConnection: true})
 	}
 	w.liveWithLink(m, pick(w, links))
@@ -206,7 +210,8 @@ var firewall = oneWay{inbound: true, byConnection: true}
 // from it.
 func unreachableBroker(w *world) {
 	brokers := w.brokers()
-	if w.onZooKeeper() { // unreachableController covers the active controller
+	// Skip the active controller, which has its own scenario, unreachableController.
+	if w.onZooKeeper() {
 		brokers = without(brokers, w.activeControllers()...)
 	}
 	w.known.leaderStays = hasTwoBrokers(w)
@@ -236,8 +241,9 @@ func (w *world) liveWithLink(m *machine, link oneWay) {
 	w.isolate()
 }
 
-// crashedLeader kills a leader that has records which no follower has. It truncates them on a slow
-// disk, while the scrub reads them. They were never committed, so nothing of them may stay.
+// crashedLeader kills a leader that has unreplicated records. After its restart, the broker
+// truncates those records on a slow disk, while the background check for corruption is reading
+// them. They were never committed, so the broker must keep no copy of them.
 func crashedLeader(w *world) {
 	brokers := shuffled(w, w.brokers())
 	m := brokers[0]

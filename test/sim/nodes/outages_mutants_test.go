@@ -2,8 +2,8 @@ package nodes
 
 import "slices"
 
-// outageMutations lose no record. They make a cluster wait, waste its disks, or say what is not
-// true.
+// outageMutations lists deliberate bugs that lose no records. Instead they make a cluster
+// unavailable, waste disk space, or report a wrong status.
 var outageMutations = []mutation{
 	{"the controller waits for the disks of its broker", "hung-disk,slow-disk", "combined,zookeeper-and-brokers", slices.Concat(
 		change("controller/publishing.go", "if p.stepped {", "if true || p.stepped {"),

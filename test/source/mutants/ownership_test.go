@@ -1,7 +1,7 @@
 package mutants
 
-// ownership has mistakes with which a copy of a cluster would write to the store, or the catalog
-// would lose what a reader needs.
+// ownership lists deliberate bugs that would let a clone of a cluster write to the original's
+// remote store, or drop records from __remote_log_metadata that a reader still needs.
 var ownership = []mutation{
 	{"admit a process of a copy", "tiered/owner/claim.go",
 		"if registered(p) {", "if true {",

@@ -46,8 +46,8 @@ func (p *Program) Test(t *testing.T, mutant, pkg string, flags ...string) (outpu
 	binary := p.build(t, pkg, "test", "-c", "-vet=off")
 	cmd := exec.CommandContext(t.Context(), binary, append([]string{"-test.failfast", "-test.timeout=10m"}, flags...)...)
 	cmd.Dir = filepath.Join(p.root, pkg)
-	// A test that starts the program as a process must get the mutant too. The process inherits the
-	// switch.
+	// Some tests start gregor as a child process, so give them a binary that contains the mutants.
+	// The child inherits the environment variable that selects the mutant.
 	cmd.Env = append(cmd.Environ(), switchVariable+"="+mutant, "GREGOR_BINARY="+p.build(t, "cmd/gregor", "build"))
 	// Some mutants are caught only with certain seeds, so always use the default seeds and sizes,
 	// even in the soak.

@@ -1,6 +1,7 @@
 package mutants
 
-// schemas has mistakes with which the registry would give an id twice, or answer from an old state.
+// schemas lists deliberate bugs that would make the schema registry assign an id twice, or answer
+// from stale state.
 var schemas = []mutation{{
 	name: "a decision about schemas is appended at another offset",
 	file: "storage/log/append.go",

@@ -7,8 +7,8 @@ import (
 	"gregor/test/kit"
 )
 
-// drawUnevenCluster returns a cluster of up to four brokers whose replicas are anywhere, except
-// perhaps on the last broker.
+// drawUnevenCluster returns a cluster of three or four brokers with randomly placed replicas. Half
+// of the time, the last broker is empty.
 func drawUnevenCluster(random *rand.Rand) *Cluster {
 	c := newCluster([][]string{{"", "", ""}, {"", "", "", ""}, {"a", "a", "b", "b"}}[random.IntN(3)]...)
 	used := len(c.Brokers) - random.IntN(2)
@@ -29,9 +29,10 @@ func drawUnevenCluster(random *rand.Rand) *Cluster {
 	return c
 }
 
-// Large clusters get only the local search, and only small ones can be searched exhaustively. So
-// here the local search alone plans for small ones. One replica is a large part of such a plan, so
-// it is the sum of the plans that must be within a tenth.
+// Plans for large clusters come from the local search alone, but the optimum can be computed only
+// for small clusters. So this test runs the local search on small clusters, where it may copy at
+// most 10% more bytes than the optimum. The limit applies to the total of all plans, because a
+// single replica is a large part of one small plan.
 func TestTheLocalSearchAloneCopiesLittleMoreThanAnExhaustiveSearch(t *testing.T) {
 	var copied, needed int64
 	var compared, dear, balanceable, missed int

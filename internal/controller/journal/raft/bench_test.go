@@ -32,7 +32,7 @@ func BenchmarkAppend(b *testing.B) {
 	}
 	e.Campaign()
 	next := <-c.lead
-	<-c.done // LeaderChange
+	<-c.done // wait for the commit of the LeaderChange record
 	value := [][]byte{make([]byte, 100)}
 	b.ReportAllocs()
 	inFlight := 0

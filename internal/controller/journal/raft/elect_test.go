@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// A node that the voters in its log do not name stays an engine until a candidate has asked for its
-// vote again, which takes up to two election timeouts. Only then does it go back to observing.
+// A newly added voter may not find itself in the voter set of its own log yet. It must stay ready
+// to vote for more than two election timeouts, so that a candidate can repeat its vote request.
+// Only then may it become an observer again.
 func TestNewVoterOutwaitsACandidate(t *testing.T) {
 	removed := false
 	e, err := OpenStepped(Options{

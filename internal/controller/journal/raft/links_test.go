@@ -24,14 +24,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// server is a controller listener as far as the quorum needs one.
+// server is a minimal controller listener that handles only the quorum's requests.
 type server struct {
 	t  *testing.T
 	l  net.Listener
 	wg sync.WaitGroup
 
 	mu     sync.Mutex
-	e      process // nil: it listens and does not answer
+	e      process // if nil, the server accepts connections but does not answer
 	conns  map[net.Conn]bool
 	closed bool
 
@@ -179,7 +179,8 @@ func (s *server) decode(req kmsg.Request, h wire.RequestHeader, body []byte) boo
 	return err == nil
 }
 
-// updateVoter has one code for all failures, because a voter tries again after each of them.
+// updateVoter handles an UpdateRaftVoter request. It returns the same error code for every failure,
+// because the voter retries in any case.
 func (s *server) updateVoter(e process, req *kmsg.UpdateRaftVoterRequest) kmsg.Response {
 	voter := journal.Voter{ID: req.VoterID, DirectoryID: req.VoterDirectoryID}
 	for _, at := range req.Listeners {
@@ -301,7 +302,8 @@ func write(t *testing.T, nodes []*voterProcess, value string) (int64, *voterProc
 		p.change(func() {
 			at, epoch = p.next, p.epoch
 			if epoch > 0 {
-				// other values have other timestamps
+				// Derive the timestamp from the value, so that different batches have different
+				// timestamps.
 				err = p.e.Append(epoch, at, int64(crc32.ChecksumIEEE([]byte(value))), [][]byte{[]byte(value)})
 				p.next++
 			} else {
@@ -421,7 +423,8 @@ func TestThreeVotersSurviveTheLossOfTheirLeader(t *testing.T) {
 		p.await(t, at)
 	}
 
-	// The leader's process ends: the others know at once. An election timeout is a second at least.
+	// Kill the leader. The other voters must notice at once, and elect a new leader sooner than the
+	// minimum election timeout of one second.
 	rest := without(nodes, leader)
 	leader.kill()
 	began = time.Now()

@@ -26,7 +26,7 @@ import (
 // and reorders messages and is cut, one way or both, and with disks that lose what was not synced.
 // All chance comes from the seed.
 
-// world is one run.
+// world is the state of one simulation run: the nodes, the network and the committed batches.
 type world struct {
 	t     *testing.T
 	rnd   *rand.Rand
@@ -37,15 +37,17 @@ type world struct {
 	loss  float64
 	delay int
 
-	committed map[int64]string // by offset of the batch: what every node must have there
-	bytes     map[int64][]byte // the same batch on disk
-	highest   int64            // end of what was committed anywhere
+	committed map[int64]string // the committed batches by offset; all nodes must agree
+	bytes     map[int64][]byte // the on-disk bytes of each batch, by offset
+	highest   int64            // the highest committed end offset on any node
 	leaders   map[int32]int32  // leaders maps each epoch to its leader.
 	proposals int
 	wipes     int
 	changes   bool // changes enables changes of the voter set.
-	kills     bool // a process that ends was killed: no power fails beside the test's own
-	trace     []string
+	// kills makes a failed node keep its unsynced writes, as after kill -9. Power then fails only
+	// when the test asks for it.
+	kills bool
+	trace []string
 
 	migration *migration // nil: all voters run gregor
 }
@@ -61,21 +63,21 @@ type simNode struct {
 	id     int32
 	o      Options
 	disk   *vfstest.Mem
-	e      *Stepped // nil: it does not run
-	drift  int      // units between its ticks
-	joined bool     // its disk is the first, or it was brought up to date since
+	e      *Stepped // nil while the node is stopped
+	drift  int      // the interval between the node's ticks, in units of 10 ms
+	joined bool     // the node has its original disk, or has caught up on a new one
 
-	apache  bool // it uses Apache Kafka's requests and snapshots
-	format1 bool // it sends no offsets, and ignores those of others
+	apache  bool // the node uses Apache Kafka's requests and snapshots
+	format1 bool // the node neither sends nor reads log offsets in Raft messages
 
-	left   int  // left counts the disk changes until a failure; negative means never.
-	lose   bool // it fails with a sync that loses what was written
+	left   int  // disk writes remaining until an injected failure; negative means never
+	lose   bool // the injected disk failure is a sync that loses the written data
 	tear   bool // power fails before the next sync of the log ends
 	failed error
 
 	epoch int32 // epoch is the epoch in which the node may append, or 0.
 	next  int64
-	end   int64 // end is the offset after the handler's last batch.
+	end   int64 // the offset after the last committed batch that the node has applied
 	state []string
 	last  journal.Batch
 }
@@ -176,12 +178,12 @@ func (n *simNode) open() (*Stepped, error) {
 			n.lose = false
 			return &vfs.LostSync{Err: vfs.ErrFault}
 		}
-		return nil // until the next sync
+		return nil // the failure is postponed until the next sync
 	}}
 	return OpenStepped(o)
 }
 
-// startAndEnd is a start that ends while the log is opened, or just after it.
+// startAndEnd starts the node, and crashes it while it opens its log or just afterwards.
 func (n *simNode) startAndEnd() {
 	n.left, n.lose = 1+n.w.rnd.IntN(25), n.w.rnd.IntN(3) == 0
 	e, err := n.open()
@@ -237,7 +239,8 @@ func (n *simNode) post() {
 	}
 }
 
-// stop ends the process, and the power of its machine, too.
+// stop kills the node's process. If power is true, the machine also loses power, so writes that
+// were not synced may be lost.
 func (n *simNode) stop(power bool) {
 	if n.e == nil {
 		return
@@ -308,7 +311,10 @@ func (n *simNode) Commit(batches []journal.Batch) error {
 		}
 		n.end, n.last = b.LastOffset+1, b
 		if len(b.Values) > 0 && b.LastOffset > n.o.Seen.Offset && b.LastOffset%3 != 0 && n.id != 1 {
-			n.o.Seen = b.Mark() // a node remembers it with a delay, and one has an old directory without it
+			// A real node saves its newest committed batch in gregor-node.json only after a delay,
+			// so some batches are skipped here. Node 1 saves none, like a node with an old data
+			// directory.
+			n.o.Seen = b.Mark()
 		}
 	}
 	return nil
@@ -323,8 +329,8 @@ func (n *simNode) Lead(epoch int32, next int64) {
 		n.w.fatal("node %d leads from %d, was handed up to %d", n.id, next, n.end)
 	}
 	for at, b := range n.w.committed {
-		// Who leads a later epoch may have committed more. Nobody of this one or an earlier epoch
-		// may.
+		// The new leader must have every batch that was committed in its own epoch or an earlier
+		// one. It may lack only batches from a later epoch.
 		var end int64
 		var of int32
 		if _, err := fmt.Sscanf(b, "%d e%d", &end, &of); err != nil || at >= next && of <= epoch {
@@ -421,12 +427,14 @@ func (w *world) deliver(l letter) {
 	if err := n.e.Receive(&r); err != nil && !errors.Is(err, kerr.InconsistentVoterSet) {
 		w.fatal("node %d: %v", n.id, err)
 	}
-	if w.migration == nil || w.rnd.IntN(3) > 0 { // otherwise it shares a turn with the next one
+	// During a migration, sometimes leave the message queued, so that the node handles it together
+	// with the next one.
+	if w.migration == nil || w.rnd.IntN(3) > 0 {
 		n.run(func() {})
 	}
 }
 
-// ship carries a part of a snapshot.
+// ship transfers the next chunk of the leader's snapshot to n, if n is fetching one.
 func (w *world) ship(n *simNode) {
 	leader, id, pos, ok := n.e.WantedPart()
 	if !ok {
@@ -516,8 +524,8 @@ func (w *world) fault() {
 	}
 }
 
-// wipe replaces a disk, if no more were replaced and not brought up to date than may be lost at
-// once.
+// wipe gives a node an empty disk. It does nothing if that would leave the quorum without a
+// majority of voters that have their data.
 func (w *world) wipe(n *simNode) {
 	away, voters, inLog := 0, len(w.nodes), false
 	for _, o := range w.nodes {
@@ -545,7 +553,8 @@ func (w *world) wipe(n *simNode) {
 	n.disk, n.joined, n.o.Seen = w.newDisk(), inLog, journal.Mark{}
 	n.o.Joining, n.o.DirectoryID = !inLog, [16]byte{byte(n.id), byte(2 + w.wipes)}
 	if inLog {
-		n.o.Voters, n.o.Follow = nil, true // as a Member does
+		// The node starts without a voter set, and learns it from the leader's log.
+		n.o.Voters, n.o.Follow = nil, true
 	}
 	n.start()
 }
@@ -560,7 +569,7 @@ func (w *world) leader() (newest *simNode) {
 	return newest
 }
 
-// gone counts the voters whose disks were replaced, or that join still.
+// gone counts the voters whose disks were replaced, or that are still catching up.
 func (w *world) gone(leader *simNode) (count int) {
 	set := leader.e.voters
 	for _, v := range set.Voters {
@@ -571,7 +580,7 @@ func (w *world) gone(leader *simNode) (count int) {
 	return count
 }
 
-// heal ends all faults and waits until everybody has everything.
+// heal ends all faults, and waits until every voter has all committed batches.
 func (w *world) heal() {
 	clear(w.cut)
 	w.loss, w.delay = 0, 3
@@ -623,7 +632,8 @@ func (w *world) operate(leader *simNode) {
 	i := slices.IndexFunc(current, func(v journal.Voter) bool { return v.ID == n.id })
 	switch {
 	case i >= 0 && current[i].DirectoryID == n.o.DirectoryID && w.gone(leader) > 0:
-		return // The quorum needs all running voters.
+		// Another voter has lost its disk, so the quorum cannot spare this healthy voter.
+		return
 	case i >= 0 && len(current) > 1:
 		key := journal.VoterKey{ID: n.id, DirectoryID: current[i].DirectoryID}
 		if key.DirectoryID == (journal.DirectoryID{}) {
@@ -667,7 +677,8 @@ func (w *world) change(leader *simNode, c journal.VoterChange) {
 	})
 }
 
-// compare looks at the bytes on disk: they are the same everywhere.
+// compare checks that the batch at each offset has the same bytes on the disks of all running
+// nodes.
 func (w *world) compare() {
 	for _, n := range w.nodes {
 		if n.e == nil {
@@ -702,9 +713,9 @@ func (w *world) close() {
 	}
 }
 
-// seeds are those of n worlds in the soak, and of a quarter of them in the gate. A world is one
-// goroutine's, so the race detector, which makes it slow, sees only one: the gate runs this package
-// without it too.
+// seeds returns n simulation seeds in the soak run, and a quarter as many otherwise. Under the race
+// detector it returns only one, because the simulation is slow there and uses only one goroutine.
+// The regular tests also run this package without the race detector.
 func seeds(n int) []uint64 {
 	if kit.Race {
 		return slices.Collect(kit.Seeds(1))
@@ -715,7 +726,9 @@ func seeds(n int) []uint64 {
 // Committed batches are the same on all nodes, in order, and none is ever lost. To repeat a world,
 // set GREGOR_SEED=7 and run TestSimulation/seed=7$. RAFT_TRACE prints what happens.
 func TestSimulation(t *testing.T) {
-	for _, seed := range append(seeds(80), 1023) { // a voter without offsets hears of a commit at an index that is replaced
+	// Seed 1023 covers a rare case. A voter whose Raft messages have no log offsets learns of a
+	// commit at an index whose entry is being replaced.
+	for _, seed := range append(seeds(80), 1023) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			w := newWorld(t, seed, 3+2*int(seed%2))
 			w.nodes[0].format1 = seed%3 == 0

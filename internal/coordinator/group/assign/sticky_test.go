@@ -9,7 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// bestByScan is the simple version of loadTree.best.
+// bestByScan chooses the thread for another replica of a task by scanning all threads. It is the
+// reference against which loadTree.best is tested.
 func bestByScan(threads []Thread, loads []int, holders []holder) candidate {
 	tasks, sizes := map[string]int{}, map[string]int{}
 	for i, th := range threads {

@@ -7,7 +7,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The test covers offsets below the map, within its bitmap, and beyond the bitmap.
+// The test covers three ranges of offsets: those before the first offset added to the map, those
+// that the map tracks in its bitmap, and those beyond the bitmap's end.
 func TestRecordIsSupersededOnlyByALaterOffsetOfItsKey(t *testing.T) {
 	t.Logf("seed %d", kit.Seed())
 	random := rand.New(rand.NewPCG(kit.Seed(), 2))

@@ -10,8 +10,9 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// A copy in another directory has a key's value. Then the key is deleted. Whatever compaction does
-// to the log meanwhile, the key must be gone after the move.
+// A replica is moving to another log directory, and the future log already has a key's value. Then
+// a tombstone deletes the key. The key must be gone after the move, even if the current log is
+// compacted in the meantime.
 func TestDeletedKeyStaysDeletedAfterAMove(t *testing.T) {
 	for name, compact := range map[string]func(d *Dirs, l *log.Log, week func()){
 		"the move takes weeks": func(_ *Dirs, _ *log.Log, week func()) {

@@ -141,11 +141,11 @@ func TestDirectoriesOfAnotherProcessNodeOrClusterAreRefused(t *testing.T) {
 	})
 }
 
-// What is synced for a deletion does not grow with the number of logs, of a topic or of all.
+// Deleting many logs at once must take no more syncs than deleting a few.
 func TestDeletingMoreLogsTakesNoMoreSyncs(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
-		var syncs atomic.Int64 // what runs in the background syncs too
+		var syncs atomic.Int64 // atomic, because background goroutines sync too
 		f.o.FS = &vfs.Fault{FS: f.disk, Hook: func(op vfs.Op, _ string) error {
 			if op == vfs.OpSync || op == vfs.OpSyncDir {
 				syncs.Add(1)
@@ -199,7 +199,8 @@ func TestDeletedLogLeavesNothingToItsSuccessor(t *testing.T) {
 		if err := d.Delete(ident.TopicPartition{Topic: "t", Partition: 0}); err != nil {
 			t.Fatal(err)
 		}
-		if err := d.Delete(ident.TopicPartition{Topic: "t", Partition: 0}); err != nil { // again
+		// Deleting the partition a second time is not an error.
+		if err := d.Delete(ident.TopicPartition{Topic: "t", Partition: 0}); err != nil {
 			t.Fatal(err)
 		}
 		_, err := appendLeader(l, logtest.BatchAt(0, "y"), 0, log.Client)
@@ -240,7 +241,8 @@ func TestDeletedLogLeavesNothingToItsSuccessor(t *testing.T) {
 	})
 }
 
-// The test removes what was to be deleted when the node ended.
+// A node stops before it has removed the directory of a deleted partition. The next start must
+// remove it.
 func TestStartFinishesPendingDeletions(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
@@ -266,7 +268,8 @@ func TestStartFinishesPendingDeletions(t *testing.T) {
 	})
 }
 
-// The test keeps a damaged log out of use, and only that one.
+// One of two logs in a directory is damaged. After a restart, that log must stay closed, and the
+// other must work.
 func TestOnlyTheDamagedLogStaysClosed(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
@@ -287,7 +290,8 @@ func TestOnlyTheDamagedLogStaysClosed(t *testing.T) {
 		}
 		_, err := d.Create("t", [16]byte{1}, 1, [16]byte{}, nil)
 		logtest.ExpectError(t, err, log.ErrCorrupt)
-		f.close(d) // without a marker: the next start looks again
+		// Closing writes no clean shutdown marker, so the next start checks the damaged log again.
+		f.close(d)
 		d = f.open()
 		logtest.ExpectError(t, d.Broken("t", 1), log.ErrCorrupt)
 		if err := d.Delete(ident.TopicPartition{Topic: "t", Partition: 1}); err != nil {
@@ -360,7 +364,8 @@ func TestUnreadableDirectoryStartsOffline(t *testing.T) {
 	})
 }
 
-// The test lets time pass: checkpoints, flush.ms, retention.
+// As simulated time passes, the background tasks must write the checkpoint files, flush the log
+// after flush.ms, and apply retention.
 func TestCheckpointsFlushesAndRetentionRunPeriodically(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newDirsFixture(t)
@@ -417,7 +422,9 @@ func TestFullDiskIsLoggedOnceAMinute(t *testing.T) {
 		put(t, l, "fits")
 		f.disk.SetLimit(f.disk.Used() + 10)
 		for round := range 3 {
-			if round > 0 { // not after the last round, or a checkpoint may find the disk full in a fourth minute
+			// Advance the time only between rounds. After the last round, a checkpoint could hit
+			// the full disk and log a fourth error.
+			if round > 0 {
 				pass(fullInterval)
 			}
 			for range 5 {

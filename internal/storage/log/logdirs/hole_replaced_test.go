@@ -14,8 +14,9 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// compactedWithHole returns a log that lacks the segment at 0 and has compacted those at 2 and 4,
-// and all batches that it had.
+// compactedWithHole returns a log whose segment at offset 0 is missing, and whose segments at
+// offsets 2 and 4 are marked as compacted. It also returns all batches that the log had before the
+// loss.
 func compactedWithHole(f *dirsFixture) (*Dirs, *log.Log, []record.Batch) {
 	d := f.open()
 	d.SetBrokerEpoch(3)

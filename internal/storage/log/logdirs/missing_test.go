@@ -118,8 +118,9 @@ func TestMissingDirIsRememberedUntilItIsForgotten(t *testing.T) {
 	want(true, "at the start after that", OpenOptions{})
 }
 
-// After a power failure, damage above the recovery point is a lost write, and all behind it is
-// removed.
+// Recovery treats damage above the recovery point as a write lost in a power failure, and truncates
+// the log there. It must not do so for a damaged log that was copied into a new log directory. That
+// log must be reported as corrupt and keep its records.
 func TestLogCopiedIntoANewDirectoryIsNotCutAtItsDamage(t *testing.T) {
 	f := newSteppedFixture(t)
 	d := f.open()

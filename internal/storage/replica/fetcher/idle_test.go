@@ -37,8 +37,9 @@ func nextFetch(t *testing.T, pool *Pool) *kmsg.FetchRequest {
 	return decoded
 }
 
-// An idle follower allows a longer wait only within its configuration, and asks other leaders for
-// the usual one.
+// An idle follower offers the leader a longer fetch wait, but only if its fetch settings and socket
+// timeout permit that. MaxWaitMillis keeps its usual value, for leaders that do not support the
+// offer.
 func TestIdleWaitFollowsTheConfiguration(t *testing.T) {
 	for name, c := range map[string]struct {
 		configure func(*Config)

@@ -88,7 +88,8 @@ func (s *story) acts(ms int64, action Action, brokers ...int32) Decision {
 	return d
 }
 
-// waits checks that there is no action. An empty reason means that there must be no work.
+// waits advances the time by ms, and checks that the policy takes no action for the given reason.
+// An empty reason means that the policy must have nothing to do.
 func (s *story) waits(ms int64, reason string) Decision {
 	s.Helper()
 	d := s.after(ms)
@@ -295,7 +296,8 @@ func TestFailureIsAProblemAndDoesNotHoldUpOtherWork(t *testing.T) {
 	}
 	s.finish(d, Failed)
 	s.add()
-	s.finish(s.acts(interval, Replace, 3), Failed) // the new broker ends the pause
+	// Adding a broker cancels the backoff after the failures, so the replacement is tried again.
+	s.finish(s.acts(interval, Replace, 3), Failed)
 	s.finish(s.acts(interval, Fill, 4), Done)
 	s.start(3)
 	if got := s.after(0); len(got.Blocked) > 0 {
@@ -320,13 +322,16 @@ func TestRelievedDiskIsNeitherRelievedAgainAtOnceNorRefilled(t *testing.T) {
 func TestReliefWaitsUntilOldCopiesAreDeleted(t *testing.T) {
 	s := newStory(t, 60, 60, 60)
 	s.settings.DeleteDelayMs = 2 * interval
-	s.move(10, 3, 1) // by gregor balance, or by the broker that was responsible before
+	// Something else moves replicas: `gregor balance`, or the broker that ran the automatic
+	// balancing before.
+	s.move(10, 3, 1)
 	s.survey = Survey{FullDirs: []string{"/a of broker 3"}}
 	s.waits(3*interval-1, "must first be deleted")
 	d := s.acts(1, Relieve)
 	s.settings.DeleteDelayMs = 20 * interval
 	s.nowMs += 100 * interval
-	s.finish(d, Done) // The relief moved replicas within a broker.
+	// This run freed space by moving replicas between the disks of one broker.
+	s.finish(d, Done)
 	s.waits(21*interval-1, "must first be deleted")
 	s.acts(1, Relieve)
 }
@@ -381,8 +386,9 @@ func TestOneBrokerIsResponsible(t *testing.T) {
 	}
 }
 
-// A broker that was cut off learns of the failure of its run only after its successor has ended the
-// filling.
+// A broker starts to move replicas to a new broker, and is then cut off from the cluster. Another
+// broker takes over and completes the moves. When the first broker finally learns that its own run
+// has failed, it must not start the moves again.
 func TestLateFailureDoesNotReviveAFilling(t *testing.T) {
 	s := newStory(t, 8)
 	s.add()
