@@ -24,8 +24,8 @@ func start(b *testing.B) string {
 	return broker.Addr()
 }
 
-// BenchmarkProduce has one client write records of some size with acks=all, batched as a client
-// does by itself.
+// BenchmarkProduce measures one client that produces with acks=all and its default batching, for
+// several record sizes.
 func BenchmarkProduce(b *testing.B) {
 	for _, size := range []int{100, 1000, 10_000} {
 		b.Run(fmt.Sprintf("bytes=%d", size), func(b *testing.B) {

@@ -88,7 +88,7 @@ func fetch(ctx context.Context, t *harness.Target, discard bool) (harness.Figure
 		return nil, fmt.Errorf("write what is read: %w", err)
 	}
 	// A broker syncs its full segments in the background. That is not a cost of reading.
-	if !t.Case.Paired { // paired cases never fill a segment
+	if !t.Case.Paired { // the runs of a Paired case are too short to fill a segment
 		if err := exec.CommandContext(ctx, "sync").Run(); err != nil {
 			return nil, fmt.Errorf("sync what is read: %w", err)
 		}

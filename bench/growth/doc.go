@@ -1,18 +1,20 @@
-// Package growth checks that a request costs as much as what it returns or changes, and not as much
-// as what the broker holds.
+// Package growth checks that the cost of a request depends on how much it returns or changes, and
+// not on how much state the broker has.
 //
 //	make bench-growth                           # under two minutes
-//	make bench-growth CASES='topics|groups'     # only these things
+//	make bench-growth CASES='topics|groups'     # only these kinds of state
 //	make bench-growth BENCHFLAGS='-n 3000 -requests Share'
 //
-// It sends small requests of every API for clients to a broker that holds N of one thing, and again
-// with 10N. It prints the processor time and the allocations of each, and marks those that grow
-// although their answer does not. The broker runs in the process of the test, with its disk and its
-// remote store in memory, so the figures include the client and leave the disk out.
+// The benchmark gives a broker N items of one kind, such as topics, and sends small requests of
+// every client API. It repeats that with 10N items. It prints each request's CPU time and
+// allocations, and flags the requests whose cost grows although their response does not.
 //
-// The gate does the same with all things at once, and compares only the allocations.
+// The broker runs in the test's process, with its disk and remote store in memory. So the results
+// include the client's cost, but no disk I/O.
 //
-// To cover a new API, add its request to the requests for records, groups, administration or the
-// web. To cover a new kind of broker state, add it to held_test.go. The costs that are allowed to
-// grow are listed in growth_test.go.
+// The regular test run grows all kinds of state at once, and compares only the allocations.
+//
+// To cover a new API, add its request to records_test.go, groups_test.go, admin_test.go or
+// web_test.go. To cover a new kind of broker state, add it to held_test.go. The requests whose cost
+// is allowed to grow are listed in growth_test.go.
 package growth

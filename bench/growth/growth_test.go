@@ -21,11 +21,11 @@ var (
 	chosen = flag.String("requests", ".", "a regular expression for the requests to measure")
 )
 
-// request prepares a small request, or a cycle of them. It returns a function that sends it, as
-// often as it is called.
+// request prepares the broker for a small request, or a repeatable sequence of requests. Each call
+// of the returned function sends it once.
 type request func(b *broker) (send func())
 
-// always is a request that is the same each time.
+// always returns a benchmark request that sends req unchanged each time.
 func always(req kmsg.Request) request {
 	return func(b *broker) func() { return b.repeat(req) }
 }
@@ -38,7 +38,8 @@ func (b *broker) repeat(reqs ...kmsg.Request) func() {
 	}
 }
 
-// requests yields the chosen requests by name, prepared and warm.
+// requests yields the name and the send function of each request that the -requests flag selects.
+// It first sends each request a few times as a warm-up.
 func (b *broker) requests(yield func(name string, send func()) bool) {
 	const warmUps = 5
 	isChosen := regexp.MustCompile(*chosen).MatchString
@@ -67,7 +68,8 @@ var withoutRequest = map[kmsg.Key]string{
 	kmsg.UnregisterBroker:     "it needs a second broker, and changes all partitions of that",
 }
 
-// mayGrow says why a request may cost more although its answer is the same.
+// mayGrow lists the requests that may cost more on a broker with more state, even if the response
+// stays the same size. Each value gives the reason.
 var mayGrow = map[string]string{
 	"CreateTopics, DeleteTopics":               "a deletion rewrites the checkpoints, which list all logs of a directory",
 	"DescribeCluster with problems":            "it searches all logs and their directories",
@@ -94,8 +96,9 @@ func TestNoRequestAllocatesMoreBecauseTheBrokerHoldsMore(t *testing.T) {
 		if mayGrow[name] != "" {
 			continue
 		}
-		// Work in the background is counted too. At N that only widens the margin. At 10N it
-		// passes, but a walk is in every call.
+		// A measurement also counts the allocations of background work. With the small state, that
+		// only makes the check more lenient. With the tenfold state it could fail the check, so
+		// retry: background work ends, but a request that scans all state does so on every call.
 		kit.Eventually(t, func() error {
 			c := change{few[name], b.measure(calls, send)}
 			if c.allocatesMore() && !c.answersMore() {
@@ -139,8 +142,9 @@ func printGrowth(b *broker, add thing) {
 	}
 }
 
-// compare measures at 10N. What seems to grow is measured again, because a garbage collection may
-// have run meanwhile.
+// compare measures a request on the broker with ten times the state, and pairs the result with the
+// earlier cost. If the cost seems to have grown, it measures again, because a garbage collection
+// may have interfered.
 func compare(few cost, measure func() cost) change {
 	c := change{few, measure()}
 	if c.costsMore() && !c.answersMore() {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// thing lets a broker hold n more of something.
+// thing is a function that adds n items of one kind of state to a broker, such as topics or ACLs.
 type thing func(b *broker, n int)
 
 func things() map[string]thing {
@@ -97,7 +97,8 @@ func addUsers(b *broker, names []string) {
 	b.ask(setQuotas(1e9, names...))
 }
 
-// addConnections opens half as many, because both ends of each take a descriptor of this process.
+// addConnections opens only n/2 connections. Both ends are in this process, so each connection uses
+// two file descriptors.
 func addConnections(b *broker, n int) {
 	for range n / 2 {
 		b.login("ann")

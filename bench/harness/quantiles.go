@@ -11,12 +11,11 @@ import (
 // producer's acknowledgement.
 const Delivered = "delivered "
 
-// Quantiles are the percentiles that a report has of every latency, so that the whole of it can be
-// drawn.
+// Quantiles lists the percentiles that a report stores for each latency. They are enough to plot
+// the whole distribution.
 var Quantiles = []float64{0, 25, 50, 75, 90, 95, 99, 99.5, 99.9, 99.95, 99.99}
 
-// Quantile is the name of a percentile's figure: P99 is Quantile(99), Deliver99 is Delivered +
-// Quantile(99).
+// Quantile returns the name under which a report stores a percentile, such as "p99 ms" for 99.
 func Quantile(q float64) string { return "p" + strconv.FormatFloat(q, 'g', -1, 64) + " ms" }
 
 // Distribution returns the percentiles of a histogram of nanoseconds. It omits percentiles that

@@ -1,8 +1,9 @@
-// Package load makes work for a Kafka broker at next to no cost of its own, so that the broker is
-// what is measured. A record batch is encoded once and sent again and again over raw connections;
-// of a reply only the error code is looked at. It speaks versions that every Kafka of the last
-// years has: Produce 8 and Fetch 11, which name topics.
+// Package load generates load for a Kafka broker. It uses very little CPU, so that a benchmark
+// measures the broker and not the client. It encodes a record batch once, sends it repeatedly over
+// raw connections, and checks only the error code of each response. It uses Produce v8 and Fetch
+// v11, which identify topics by name and work with all recent Kafka releases.
 //
-// [Traffic] is many clients of many partitions, with idempotence, fetch sessions and commits.
-// [Query] is one request with the check of its answer. They use the later, flexible versions.
+// Two types use the newer, flexible protocol versions instead:
+//   - [Traffic] runs many clients on many partitions, with idempotence, fetch sessions and commits.
+//   - [Query] sends one request and checks its response.
 package load

@@ -6,9 +6,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Patterns are consumer groups that subscribe with regular expressions, one member each. Group i
-// reads the topics of team i. Their heartbeats are sent in rounds over one connection, so that a
-// case decides how many it measures.
+// Patterns is a set of consumer groups that subscribe with regular expressions. Each group has one
+// member. Group i subscribes to the topics with the prefix TeamTopics(i).
+//
+// The members send heartbeats only when told to, over one shared connection. A benchmark therefore
+// controls how many heartbeats it measures.
 type Patterns struct {
 	Conn   *Conn
 	next   []*kmsg.ConsumerGroupHeartbeatRequest
@@ -18,7 +20,7 @@ type Patterns struct {
 // TeamTopics returns what the names of a team's topics begin with.
 func TeamTopics(team int) string { return fmt.Sprintf("company.team%d.service.events.orders", team) }
 
-// Add adds groups. They join with the next round.
+// Add adds the given number of groups. Their members join at the next call of Round.
 func (p *Patterns) Add(groups int) {
 	for range groups {
 		team := len(p.next)
@@ -30,7 +32,8 @@ func (p *Patterns) Add(groups int) {
 	}
 }
 
-// Round sends one heartbeat for each group. It returns how many topics they have together.
+// Round sends one heartbeat for each group. It returns the total number of topics assigned to the
+// groups.
 func (p *Patterns) Round() (topics int, err error) {
 	for i, req := range p.next {
 		resp, err := p.Conn.Heartbeat(req)

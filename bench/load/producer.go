@@ -6,12 +6,14 @@ import "time"
 type producer struct {
 	work   *work
 	stream *stream
-	first  int // the producer's starting position in its block
-	sent   int
-	due    queue // the due times of the requests in flight
+	// first is where this producer starts in the repeating sequence of pre-encoded requests.
+	first int
+	sent  int
+	due   queue // the due times of the requests in flight
 }
 
-// start sends the first window.
+// start sends as many requests as may be in flight. It sends nothing if the load runs at a fixed
+// rate.
 func (p *producer) start(_ *loop, now int64) error {
 	if p.work.p.PerSecond > 0 {
 		return nil

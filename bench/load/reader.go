@@ -75,7 +75,9 @@ func (r *reader) reply(l *loop, head []byte, _ int, now int64) error {
 // tracked pairs the acknowledgement of each batch of a partition with its delivery to a reader. The
 // two can arrive in either order.
 type tracked struct {
-	due  map[int64]int64 // due times of acknowledged, undelivered batches, by offset
+	// due holds, by offset, the scheduled send time of each batch that was acknowledged but not yet
+	// consumed.
+	due  map[int64]int64
 	seen map[int64]int64 // delivery times of unacknowledged batches, by offset
 }
 

@@ -54,8 +54,8 @@ func (q Queue) Prepare(ctx context.Context, group string) (id [16]byte, err erro
 	return id, ctx.Err()
 }
 
-// Empty returns when the group has accepted all records. It calls connected when all consumers have
-// logged in.
+// Empty consumes the topic until the share group has accepted all records. It calls the callback
+// once all consumers have connected and logged in.
 func (q Queue) Empty(ctx context.Context, group string, topicID [16]byte, connected func()) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()

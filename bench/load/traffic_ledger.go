@@ -25,16 +25,18 @@ type delivery struct {
 	group int
 }
 
-// ledger follows each batch of a Traffic until it is acknowledged, and has come to each group
-// exactly once.
+// ledger tracks each produced batch until the broker has acknowledged it and every consumer group
+// has received it exactly once.
 type ledger struct {
 	groups int
 
 	mu             sync.Mutex
 	producers      map[int64]bool
 	unacknowledged int
-	undelivered    map[delivery]time.Time // when the batch was released
-	latencies      Latencies
+	// undelivered holds, for each batch that a group has yet to receive, the time when the batch
+	// was handed to its producer.
+	undelivered map[delivery]time.Time
+	latencies   Latencies
 }
 
 func newLedger(groups int) *ledger {

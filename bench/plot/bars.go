@@ -9,12 +9,15 @@ import (
 	"gregor/bench/harness"
 )
 
-// bars are a picture of one figure of many cases, as ratios to Apache Kafka's. To the right is
-// always better.
+// bars is a bar chart of one measurement across benchmark cases. Each bar shows the ratio to Apache
+// Kafka's result. Further right is always better.
 type bars struct {
-	title  string
-	better string                       // a word for what is to the right: "faster", "less"
-	figure func(harness.Outcome) string // the name of the figure in a case; "": the case has none
+	title string
+	// better says what a bar to the right means, such as "faster" or "less".
+	better string
+	// figure returns the name of the measurement to plot for a benchmark case, or "" to skip the
+	// case.
+	figure func(harness.Outcome) string
 }
 
 // charts are the pictures of bars, by file name.
@@ -55,7 +58,8 @@ type group struct {
 	rows          []row
 }
 
-// groups returns the cases that have the figure for both Apache Kafka and another server.
+// groups returns one group of bars per benchmark case. It skips a case unless both Apache Kafka and
+// another server have the plotted measurement.
 func (b bars) groups(r harness.Report) (all []group) {
 	for _, o := range r.Cases {
 		apache, figure := o.Column(harness.ApacheName), b.figure(o)

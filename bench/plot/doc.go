@@ -1,3 +1,4 @@
-// Package plot draws what the harness measured, as SVG: bars of ratios case by case, and lines of
-// latencies. A picture brings its own background and colours for light and for dark pages.
+// Package plot draws benchmark results as SVG: bar charts that compare the servers in each case,
+// and line charts of latencies. Each picture has its own background, and colours for light and dark
+// themes.
 package plot

@@ -13,7 +13,8 @@ import (
 	"gregor/bench/harness"
 )
 
-// report has a case of each kind, with two runs of which the median is between them.
+// report returns a sample report with one benchmark case of each kind. One result has two runs, so
+// its median lies between two values.
 func report() harness.Report {
 	column := func(server string, figures ...harness.Figures) harness.Column {
 		return harness.Column{Server: server, Runs: figures}
@@ -45,7 +46,8 @@ func report() harness.Report {
 	}}
 }
 
-// What cannot be drawn is not: no case is there without Apache Kafka, no bar without a length.
+// Every picture must be well-formed XML. Cases without a result for Apache Kafka are left out, and
+// so are bars for a result of zero.
 func TestPicturesAreXML(t *testing.T) {
 	files := Files(report())
 	for _, name := range []string{"ratios.svg", "cpu.svg", "memory.svg", "latency.svg"} {
@@ -78,8 +80,8 @@ func TestPicturesAreXML(t *testing.T) {
 	}
 }
 
-// A bar's length is the logarithm of its ratio, to the right of 1 where it is better, whatever way
-// the figure goes.
+// A bar's length is the logarithm of its ratio to Apache Kafka. A better result extends to the
+// right of 1, whether higher or lower values are better.
 func TestBarsAreRatios(t *testing.T) {
 	picture := Files(report())["ratios.svg"]
 	one := places(t, picture, `<line class="one" x1="([0-9.]+)"`, 1)[0][0]
@@ -90,7 +92,8 @@ func TestBarsAreRatios(t *testing.T) {
 		}
 		return -r[1]
 	}
-	// 4x in the first case, 40x in the second: less is better there. NATS has half of Apache's.
+	// gregor is 4 times as good as Apache Kafka in the first case, a throughput, and 40 times in
+	// the second, a startup time. NATS has half of Apache Kafka's throughput.
 	four, forty := length("gregor", 0), length("gregor", 1)
 	if got, want := forty/four, math.Log(40)/math.Log(4); math.Abs(got-want) > 0.02 {
 		t.Errorf("the bar of 40x is %.3f times that of 4x, not %.3f", got, want)
@@ -106,7 +109,8 @@ func TestBarsAreRatios(t *testing.T) {
 	}
 }
 
-// A line three times as slow has the same form higher up, and goes on to the last quantile.
+// One server's latencies are three times the other's. Its line in the plot must have the same
+// shape, shifted up. Both lines must have a point for every percentile.
 func TestLines(t *testing.T) {
 	picture := Files(report())["latency.svg"]
 	slow, fast := points(t, picture, "apache"), points(t, picture, "gregor")
@@ -151,7 +155,7 @@ func TestAxis(t *testing.T) {
 	}
 }
 
-// Every server of the harness and of package peers has a colour of its own on both pages.
+// Every benchmarked server has its own colour in both the light and the dark theme.
 func TestColours(t *testing.T) {
 	for _, server := range []string{
 		"gregor", "apache", "limit", "nats", "nats-fast", "rabbitmq-quorum", "rabbitmq-stream", "rabbitmq-stream-batched", "other",
@@ -165,7 +169,8 @@ func TestColours(t *testing.T) {
 	}
 }
 
-// places are the numbers that an expression finds, at least so many times.
+// places returns the numbers that a regular expression captures in an SVG picture, for each match.
+// It fails the test if there are fewer than atLeast matches.
 func places(t *testing.T, picture, expression string, atLeast int) (all [][2]float64) {
 	t.Helper()
 	for _, m := range regexp.MustCompile(expression).FindAllStringSubmatch(picture, -1) {

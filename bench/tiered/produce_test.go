@@ -22,13 +22,13 @@ const (
 type produced struct {
 	throughput []float64 // MB/s
 	p99        []float64 // ms
-	cpu        []float64 // seconds of the broker for a GB
+	cpu        []float64 // the broker's CPU seconds per GB
 	copied     []float64 // percent of the sealed segments that are in the store when the load ends
 }
 
-// measureProducing offers half of what plain uploads to the store reach, and then as much as the
-// broker takes. Each load has a broker and a store of its own, so that it does not pay for the
-// copies of another.
+// measureProducing measures produce performance at two rates: half the rate of direct uploads to
+// the store, and full speed. Each run gets a new broker and a new store, so that uploads left over
+// from an earlier run do not slow it down.
 func measureProducing(t *testing.T, figures *table, s system) {
 	var upload float64
 	t.Run("upload", func(t *testing.T) { upload = plainUpload(t, s.newBucket(t)) })
@@ -61,7 +61,8 @@ func measureProducing(t *testing.T, figures *table, s system) {
 	}
 }
 
-// plainUpload returns the MB/s of one uploader for each partition.
+// plainUpload uploads directly to the store, with one goroutine per partition, and returns the
+// total rate in MB/s.
 func plainUpload(t *testing.T, b *bucket) float64 {
 	content := load.Random(producedSegment)
 	each := scaled(8)
@@ -82,15 +83,19 @@ func plainUpload(t *testing.T, b *bucket) float64 {
 	return megabytesPerSecond(int64(len(errs)*each)*producedSegment, time.Since(began))
 }
 
-// measure adds a load at a rate in MB/s; 0 is as fast as the broker answers.
+// measure produces to a new broker at the given rate in MB/s, and adds the results to p. A rate of
+// 0 means as fast as the broker answers.
 func (p *produced) measure(t *testing.T, s system, tiered bool, rate float64) {
 	n := s.start(t)
 	settings := topicSettings(tiered, producedSegment, 2*producedSegment)
-	if !tiered { // it deletes as many local segments
+	// For a fair comparison, make the untiered topic delete as many local segments as a tiered one.
+	if !tiered {
 		settings = append(settings, "retention.bytes", fmt.Sprint(2*producedSegment))
 	}
 	leaders := n.createTopic(t, "t", producedPartitions, settings)
-	before := fill(t, "t", leaders, 1, producedSegment) // the first copy also creates the topic of the metadata
+	// Warm up with one segment, because the first upload also creates the remote log metadata
+	// topic.
+	before := fill(t, "t", leaders, 1, producedSegment)
 	if tiered {
 		awaitOffsets(t, n.client, "t", producedPartitions, latestTiered, before-1)
 	}
@@ -106,8 +111,8 @@ func (p *produced) measure(t *testing.T, s system, tiered bool, rate float64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A load at a rate counts all requests that were due. It ends with the last answer, so only
-	// this time shows a broker that fell behind.
+	// A fixed-rate load sends all scheduled requests and waits for the last response. So if the
+	// broker falls behind, the byte count stays the same and only the elapsed time grows.
 	took := time.Since(began)
 	p.cpu = append(p.cpu, (kit.CPU(n.Pid())-cpuBefore).Seconds()/(float64(result.Bytes)/1e9))
 	p.p99 = append(p.p99, result.Quantile(99).Seconds()*1000)
@@ -118,8 +123,8 @@ func (p *produced) measure(t *testing.T, s system, tiered bool, rate float64) {
 	p.throughput = append(p.throughput, megabytesPerSecond(result.Bytes, took))
 }
 
-// copiedShare returns which percentage of the offsets from one to another is copied, over all
-// partitions.
+// copiedShare returns the percentage of the offsets in [from, to) that are in the remote store,
+// averaged over all partitions.
 func (n *node) copiedShare(t *testing.T, from, to int64) float64 {
 	lastCopied, err := listOffsets(t.Context(), n.client, "t", producedPartitions, latestTiered)
 	if err != nil {

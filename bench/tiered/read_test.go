@@ -18,11 +18,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// downloaders is how many requests a plain download has under way.
+// downloaders is the number of concurrent requests when the benchmark downloads directly from the
+// store, without a broker.
 const downloaders = 8
 
-// measureReading has one consumer read one partition of 1 GB, with the limits of the Java client.
-// The broker's cache holds a sixteenth of that, and loses the beginning before the next round.
+// measureReading measures one consumer that reads a 1 GB remote partition with the Java client's
+// default fetch limits. The broker's cache holds only a sixteenth of the partition, so each pass
+// must download it again.
 func measureReading(t *testing.T, figures *table, s system) {
 	n := s.start(t)
 	end := n.remoteTopic(t, "t", 1, scaled(16), segmentBytes)
@@ -39,17 +41,18 @@ func measureReading(t *testing.T, figures *table, s system) {
 		consumed = append(consumed, megabytesPerSecond(result.Bytes, result.Elapsed))
 		cpu = append(cpu, (kit.CPU(n.Pid())-cpuBefore).Seconds()/(float64(result.Bytes)/1e9))
 	}
-	// The first round warms the store up, and Java.
+	// Drop the first result, which only warms up the store and the JVM.
 	figures.add(t, s, "plain parallel download, MB/s", goal{}, downloaded[1:]...)
 	figures.add(t, s, "one consumer, MB/s", goal{atLeast: 100}.onlyIf(s == gregorOnSlowS3), consumed[1:]...)
-	// A store without latency is limited by the processors. With two of them, store, broker and
-	// consumer take time from each other.
+	// Without added latency, the benchmark is CPU-bound. On a machine with only two CPUs, the
+	// store, the broker and the consumer compete for them, so the goal does not apply.
 	storeIsTheLimit := s == gregorOnSlowS3 || s == gregorOnS3 && runtime.NumCPU() > 2
 	figures.add(t, s, "one consumer by the download", goal{atLeast: 0.8}.onlyIf(storeIsTheLimit), ratios(consumed, downloaded)[1:]...)
 	figures.add(t, s, "one consumer: processor, s/GB", goal{}, cpu[1:]...)
 }
 
-// plainDownload returns the MB/s with which the records in a store arrive in chunks, unchecked.
+// plainDownload downloads all segments directly from the store, in chunks, and returns the rate in
+// MB/s. It does not verify the data.
 func plainDownload(t *testing.T, b *bucket) float64 {
 	type chunk struct {
 		key    string

@@ -57,8 +57,10 @@ const (
 // bucket is an empty store.
 type bucket struct {
 	objstore.Store
-	settings []string     // of a broker that uses it
-	latency  atomic.Int64 // of each request, if the system has one
+	settings []string // of a broker that uses it
+	// latency is the delay in nanoseconds that a proxy adds to each request. Only the systems with
+	// a slow store use that proxy.
+	latency atomic.Int64
 }
 
 func (s system) newBucket(t *testing.T) *bucket {
@@ -190,8 +192,8 @@ func (n *node) createTopic(t *testing.T, topic string, partitions int, settings 
 
 func newBatch() []byte { return load.Batch(batchRecords, recordBytes, time.Now().UnixMilli()) }
 
-// fill writes so many full segments to each partition, and one batch more. It returns the offset of
-// that batch.
+// fill writes the given number of full segments to each partition, plus one more batch. It returns
+// the offset of that batch.
 func fill(t *testing.T, topic string, leaders []string, segments, segmentBytes int) int64 {
 	batch := newBatch()
 	batches := segments * (segmentBytes / len(batch))
@@ -234,8 +236,8 @@ func listOffsets(ctx context.Context, client *kgo.Client, topic string, partitio
 	return offsets, nil
 }
 
-// awaitOffsets waits until ListOffsets for a timestamp gives at least an offset in all partitions
-// of a topic.
+// awaitOffsets polls ListOffsets with the given timestamp until every partition of the topic
+// returns an offset >= least.
 func awaitOffsets(t *testing.T, client *kgo.Client, topic string, partitions int, timestamp, least int64) {
 	t.Helper()
 	err := kit.Poll(patience, func() error {
@@ -253,8 +255,8 @@ func awaitOffsets(t *testing.T, client *kgo.Client, topic string, partitions int
 	}
 }
 
-// remoteTopic makes a topic whose partitions have so many segments in the store alone. It returns
-// the offset where they end.
+// remoteTopic creates a topic with the given number of segments per partition, and waits until they
+// exist only in the remote store. It returns the end offset of those segments.
 func (n *node) remoteTopic(t *testing.T, topic string, partitions, segments, segmentBytes int) int64 {
 	leaders := n.createTopic(t, topic, partitions, topicSettings(true, segmentBytes, 1))
 	end := fill(t, topic, leaders, segments, segmentBytes)

@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// idle reports whether the long polls of all followers wait, and none has changes to return.
+// idle reports whether the given number of followers have a fetch waiting at the broker, with no
+// changes to return.
 func (tb *testBroker) idle(followers int) bool {
 	n := 0
 	for _, s := range tb.b.fetches.Sessions() {

@@ -9,8 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Everybody may use DescribeCluster, so each of its questions about problems must check the
-// permission itself.
+// Tagged fields in DescribeCluster ask for the health problems of one broker or of all nodes.
+// DescribeCluster itself needs no permission, so each of these queries needs its own authorization
+// check.
 func TestProblemsNeedAPermission(t *testing.T) {
 	for superUser, denied := range map[string]bool{"User:admin": true, "User:ANONYMOUS": false} {
 		tb := startBroker(t, map[string]string{

@@ -10,8 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A node that waits for a response sends nothing, so it cannot detect a lost connection. The broker
-// must detect it. Client connections have no such limit: a client that reads slowly is not lost.
+// The broker must set TCP_USER_TIMEOUT on connections from other nodes. A node that waits for a
+// response sends nothing, so it cannot notice a dead connection itself. Client connections get no
+// such timeout, because it would disconnect clients that only read slowly.
 func TestBrokerNoticesLostNodes(t *testing.T) {
 	tb := startBroker(t, nil)
 	limit := func(c net.Conn) (ms int) {

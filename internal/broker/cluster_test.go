@@ -221,7 +221,8 @@ func TestISRShrinksAndGrows(t *testing.T) {
 	if kit.Soak() && !slices.Contains(got, 2) {
 		t.Fatalf("the ISR is %v, but on an idle machine the healthy broker 2 must stay in it", got)
 	}
-	kit.Eventually(t, func() error { // on a busy machine broker 2 may have left too, for a moment
+	// On a busy machine, the healthy broker 2 may also have dropped out of the ISR for a moment.
+	kit.Eventually(t, func() error {
 		if got := isr(); !slices.Equal(got, []int32{1, 2}) {
 			return fmt.Errorf("ISR %v, want [1 2]", got)
 		}
@@ -266,7 +267,7 @@ func TestFollowerSessionReturnsOnlyChanges(t *testing.T) {
 			t.Fatalf("%s: %q, want %q", what, got, want)
 		}
 	}
-	// Records end a long poll, and are returned once.
+	// New records complete a waiting fetch. The next fetch does not return them again.
 	c.Send(followerFetch(id, 1, 60_000, "t", nil))
 	tb.waitParked(id)
 	producer.produce(13, "t", 1, 1, batch("a"))
@@ -276,13 +277,14 @@ func TestFollowerSessionReturnsOnlyChanges(t *testing.T) {
 	if hw := p.Log().HighWatermark(); hw != 0 {
 		t.Fatalf("high watermark %d before the follower confirmed the records", hw)
 	}
-	// The follower's new position moves the high watermark, which is a change.
+	// The follower's new fetch offset advances the high watermark. So the response includes the
+	// partition, although it has no records.
 	want("the position", "1: 0 records", kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(id, 3, 1, "t", map[int32]int64{1: 1})))
 	if hw := p.Log().HighWatermark(); hw != 1 {
 		t.Fatalf("high watermark %d", hw)
 	}
-	// A partition that the follower names again is returned again, because it could not use the
-	// response.
+	// A follower that could not use a response lists the partition again in its next request. The
+	// leader must then resend the records.
 	want("asked again", "1: 1 records", kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(id, 4, 0, "t", map[int32]int64{1: 0})))
 	kit.Do[*kmsg.FetchResponse](c.Conn, followerFetch(id, 5, 0, "t", map[int32]int64{1: 1}))
 	// A second request ends the long poll of the first one, which gets an empty response.
@@ -309,13 +311,14 @@ func TestFollowerSessionReturnsOnlyChanges(t *testing.T) {
 	kit.Until(t, "the partitions have no waiters", func() bool { return p.Waiters() == 0 })
 }
 
-// fetched reads the response to the last Fetch, or to the one before it.
+// fetched reads a Fetch response. The argument selects the request: 0 is the one sent last, and 1
+// is the previous one.
 func (c *client) fetched(before int32) *kmsg.FetchResponse {
 	c.T.Helper()
 	return c.Receive(followerFetch(0, 0, 0, "t", nil), c.Corr-before).(*kmsg.FetchResponse)
 }
 
-// waitParked waits until a follower's long poll waits.
+// waitParked blocks until the fetch session with the given id has a request waiting for data.
 func (tb *testBroker) waitParked(id int32) {
 	tb.t.Helper()
 	kit.Until(tb.t, "the long poll waits", func() bool {
@@ -443,8 +446,8 @@ func TestFollowerFlushesManyPartitions(t *testing.T) {
 	}
 }
 
-// The leader of a group's partition of __consumer_offsets is the group's coordinator, and knows
-// what was committed to the previous one.
+// When a partition of __consumer_offsets gets a new leader, that broker becomes the group
+// coordinator. It must return the offsets that were committed to the previous coordinator.
 func TestCoordinatorMoves(t *testing.T) {
 	c := startCluster(t, 3, 30*time.Second)
 	c.createTopic("t", 1, 1, 2, 3)

@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// laggingBroker has the newest metadata when it is asked for the third time.
+// laggingBroker is a fake broker that reports an old metadata offset twice, and the newest one from
+// the third request on.
 type laggingBroker struct {
 	asked  atomic.Int32
 	silent atomic.Bool
@@ -31,8 +32,8 @@ func (b *laggingBroker) Request(ctx context.Context, _ kmsg.Request) (kmsg.Respo
 	return resp, nil
 }
 
-// acceptSettings returns a controller's consent to a change of one resource, or nil for other
-// requests.
+// acceptSettings returns a successful response to an AlterConfigs or IncrementalAlterConfigs
+// request for one resource. It returns nil for other requests.
 func acceptSettings(req kmsg.Request) kmsg.Response {
 	switch req := req.(type) {
 	case *kmsg.AlterConfigsRequest:

@@ -34,8 +34,9 @@ func near(t *testing.T, what string, got int32, want time.Duration) {
 	}
 }
 
-// takesAtLeast checks that the next request of a client waits, counted from before the request that
-// muted it.
+// takesAtLeast checks that a client is throttled. It sends a request, which must not be answered
+// before began+least. The caller takes the start time before it sends the request that exceeds the
+// quota.
 func takesAtLeast(t *testing.T, c *client, began time.Time, least time.Duration) {
 	t.Helper()
 	kit.Do[*kmsg.ApiVersionsResponse](c.Conn, kmsg.NewPtrApiVersionsRequest())
@@ -78,8 +79,8 @@ func TestProducerQuotaThrottlesProducers(t *testing.T) {
 	}
 }
 
-// A consumer above its quota gets no records, but the time to wait. Then it gets what it asked for,
-// within its session too.
+// A consumer that exceeds its quota gets a throttle time instead of records. After waiting, it gets
+// the records, even if it uses an incremental fetch session.
 func TestConsumerQuotaDelaysRecords(t *testing.T) {
 	t.Parallel()
 	tb := startBroker(t, shortWindow)
@@ -126,8 +127,8 @@ func TestConsumerQuotaDelaysRecords(t *testing.T) {
 	}
 }
 
-// A batch that is larger than a quota allows at any time is sent, and the consumer waits
-// afterwards.
+// A single batch is larger than the consumer's quota for a whole window. The broker sends it
+// anyway, and throttles the consumer afterwards.
 func TestConsumerQuotaBelowBatch(t *testing.T) {
 	tb := startBroker(t, shortWindow)
 	tb.createTopic("t", 1)
@@ -141,8 +142,8 @@ func TestConsumerQuotaBelowBatch(t *testing.T) {
 	near(t, "one large batch", resp.ThrottleMillis, 500*time.Millisecond)
 }
 
-// A follower's Fetch is free, and so is a request between nodes. Other requests count by the time
-// that they take.
+// Follower fetches and other requests between nodes are exempt from the request quota. Client
+// requests are charged for their processing time.
 func TestRequestQuotaExemptsOtherNodes(t *testing.T) {
 	t.Parallel()
 	tb := startBroker(t, shortWindow)
@@ -162,7 +163,8 @@ func TestRequestQuotaExemptsOtherNodes(t *testing.T) {
 	tb.quota("consumer_byte_rate", 0)
 	req := kmsg.NewPtrMetadataRequest()
 	req.Version = 9
-	if ms := kit.Do[*kmsg.MetadataResponse](c.Conn, req).ThrottleMillis; ms != 1000 { // no longer than a sample
+	// The throttle time is capped at one quota sample, which is one second.
+	if ms := kit.Do[*kmsg.MetadataResponse](c.Conn, req).ThrottleMillis; ms != 1000 {
 		t.Errorf("Metadata: throttle time %d ms", ms)
 	}
 	other, began := tb.dial(), time.Now()

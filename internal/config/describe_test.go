@@ -115,7 +115,8 @@ func TestSecretsAreNotShown(t *testing.T) {
 	}
 }
 
-// Automatic balancing tells a broker that has it off from one that does not know it by this.
+// A gregor-only setting that is not set is described only when requested by name. Automatic
+// balancing relies on this to tell a broker that has the feature off from one that lacks it.
 func TestOwnKeyThatIsNotSetIsDescribedIfItIsAskedFor(t *testing.T) {
 	const key = "balance.auto.enable"
 	l := kafkaLive(t)

@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// logsWorld is a machine with the partition t-0, whose brokers report their logs.
+// logsWorld is a controller state machine with one partition, t-0. Its simulated brokers report the
+// state of their logs, which the controller uses to elect a leader.
 type logsWorld struct {
 	*scenario
 	t        *testing.T
@@ -129,7 +130,8 @@ func (w *logsWorld) unfence(id int32) {
 	w.ask(&kmsg.BrokerHeartbeatRequest{BrokerID: id, BrokerEpoch: w.epoch(id), CurrentMetadataOffset: w.m.hard.image.Offset()})
 }
 
-// kill ends the processes in order, so the last one has led last.
+// kill crashes the brokers in the given order, so the last one listed is the partition's last
+// leader.
 func (w *logsWorld) kill(ids ...int32) {
 	for _, id := range ids {
 		delete(w.running, id)
@@ -161,8 +163,8 @@ func (w *logsWorld) start(id int32, how restart, l logreport.Log) {
 	if !slices.Contains(w.silent, id) {
 		w.report(id, l)
 	}
-	// With an old metadata.version each change of the ISR begins a leader epoch, and the brokers
-	// report again.
+	// With an old metadata.version, every ISR change bumps the leader epoch. The brokers must then
+	// report the state of their logs again.
 	for broker, r := range w.m.soft.reports.logs[ident.TopicIDPartition{TopicID: w.m.hard.image.Topic("t").ID, Partition: 0}] {
 		if r.LeaderEpoch != w.partition().LeaderEpoch {
 			w.report(broker, r.Log)
@@ -235,8 +237,9 @@ func (w *logsWorld) wantWarning(parts ...string) {
 	}
 }
 
-// After a power failure of all replicas the partition waits for all reports, however long. Then the
-// highest epoch wins, and within an epoch the highest offset.
+// After all replicas lose power, the controller waits indefinitely until each has reported the end
+// of its log. It elects the replica whose last record has the highest leader epoch. The highest end
+// offset breaks a tie.
 func TestMostCompleteReplicaWins(t *testing.T) {
 	for name, c := range map[string]struct {
 		logs [3]logreport.Log
@@ -269,8 +272,9 @@ func TestMostCompleteReplicaWins(t *testing.T) {
 	}
 }
 
-// A log that cannot be opened may be the most complete one, so the partition waits for it. It does
-// not wait for a damaged log that its broker has declared lost.
+// A replica whose log cannot be opened may be the most complete one, so the controller postpones
+// the leader election. Once the broker declares that log lost, the controller elects another
+// replica.
 func TestUnreadableLogIsAwaited(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2)
@@ -288,8 +292,9 @@ func TestUnreadableLogIsAwaited(t *testing.T) {
 	})
 }
 
-// A report counts only for the process and the leader epoch that it was made in, and only at the
-// controller that got it.
+// Brokers report how far their logs reach, so that the controller can elect the most complete
+// replica. A report no longer counts after the broker restarts, the leader epoch changes, or
+// another controller takes over.
 func TestOutdatedReportsDoNotCount(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2)
@@ -316,7 +321,8 @@ func TestOutdatedReportsDoNotCount(t *testing.T) {
 	})
 }
 
-// A clean stop does not make a replica complete if its directory is gone.
+// The last leader shuts down cleanly, but returns with a new disk. The clean shutdown must not get
+// it elected.
 func TestCleanStopWithoutTheDirectory(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2, 3)
@@ -337,8 +343,9 @@ func TestCleanStopWithoutTheDirectory(t *testing.T) {
 	})
 }
 
-// If only the process of the last leader has ended, the best of the live replicas leads after the
-// grace, also under a new controller.
+// All replicas crash, and the last leader returns with its log intact, because only its process
+// died. The controller waits a grace period for the other brokers, and then elects the most
+// complete live replica. This must also work across a controller failover.
 func TestIntactLastLeaderEndsTheWait(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2, 3)
@@ -355,8 +362,9 @@ func TestIntactLastLeaderEndsTheWait(t *testing.T) {
 	})
 }
 
-// A log that may have lost records at one start is not intact at the next one. And an intact
-// replica that is behind proves nothing.
+// The last leader restarts after a crash that may have lost records. A later, harmless restart must
+// not make its log count as complete. Another replica has lost nothing, but was lagging. So the
+// controller must wait for the third replica.
 func TestSecondRestartDoesNotMakeALogIntact(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2, 3)
@@ -375,7 +383,8 @@ func TestSecondRestartDoesNotMakeALogIntact(t *testing.T) {
 	})
 }
 
-// A replica that was elected uncleanly, and has stopped cleanly, is complete.
+// A leader that was elected uncleanly later shuts down cleanly. Its log counts as complete, so it
+// leads again as soon as it restarts.
 func TestCleanStopAfterAnUncleanElection(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2)
@@ -389,8 +398,9 @@ func TestCleanStopAfterAnUncleanElection(t *testing.T) {
 	})
 }
 
-// A sole replica leads at once and without a report. If it has lost its log it does not, also under
-// the next controller, until the log is back.
+// After a restart, a partition's only replica becomes leader at once, without reporting the state
+// of its log. But if it reports that the log is lost, it is not elected until the log is back, even
+// after a controller failover.
 func TestSoleReplicaLeadsUnlessItsLogIsLost(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1)
@@ -416,8 +426,8 @@ func TestSoleReplicaLeadsUnlessItsLogIsLost(t *testing.T) {
 	})
 }
 
-// The operator can give up a partition whose logs are all lost. The new leader may use another
-// directory.
+// If all replicas of a partition have lost their logs, the operator can accept the loss and force
+// an election. The new leader may use a different log directory than before.
 func TestOperatorCanGiveUpLostLogs(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2)
@@ -439,8 +449,9 @@ func TestOperatorCanGiveUpLostLogs(t *testing.T) {
 	})
 }
 
-// Both kinds of unclean elections take the most complete of the live replicas, after these have
-// reported.
+// An unclean election waits until the live replicas have reported their logs, and picks the most
+// complete one. This holds both for a requested election and for
+// unclean.leader.election.enable=true.
 func TestUncleanElectionTakesTheMostComplete(t *testing.T) {
 	prepare := func(w *logsWorld) {
 		w.create(1, 2, 3, 4)
@@ -483,7 +494,8 @@ func TestUncleanElectionTakesTheMostComplete(t *testing.T) {
 	})
 }
 
-// A copy that is still being made does not replace a lost log by itself.
+// One replica has lost its log, and the other has not finished its initial replication. The
+// controller must not elect the incomplete replica unless the operator forces it.
 func TestUnfinishedCopyDoesNotWin(t *testing.T) {
 	filling := logWith(0, 10)
 	filling.State = logreport.Filling
@@ -521,8 +533,8 @@ func TestUnfinishedCopyDoesNotWin(t *testing.T) {
 	})
 }
 
-// With brokers that send no reports the last leader is elected, as in Kafka, unless its directory
-// was replaced.
+// Some brokers cannot report the state of their logs. If the last leader is such a broker, it is
+// re-elected as in Kafka, unless its log directory was replaced.
 func TestLastLeaderIsElectedWithoutReports(t *testing.T) {
 	t.Run("the last leader", func(t *testing.T) {
 		inEachCluster(t, func(w *logsWorld) {
@@ -576,8 +588,9 @@ func TestLastLeaderIsElectedWithoutReports(t *testing.T) {
 	})
 }
 
-// A log with a later epoch than the metadata puts its partition into recovery, above that epoch,
-// and raises the producer ids.
+// A broker reports a log with a higher leader epoch than the metadata, so the metadata must be
+// stale. The controller removes the partition's leader until all replicas have reported, and raises
+// the epoch above the log's. It also skips producer ids that may already be in use.
 func TestMetadataOlderThanALog(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1, 2)
@@ -596,8 +609,9 @@ func TestMetadataOlderThanALog(t *testing.T) {
 	})
 }
 
-// Reported producer ids are skipped once. Absurd reports use up neither producer ids nor leader
-// epochs, and reports about other brokers' partitions change nothing.
+// When a broker reports producer ids in use, the controller skips past them. Repeating the report
+// skips no more. Implausibly high values must not exhaust the producer ids or leader epochs. A
+// report about a partition that the broker does not host is ignored.
 func TestReportedNumbersAreBounded(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1)
@@ -639,7 +653,8 @@ func TestReportsOfADeletedTopic(t *testing.T) {
 	})
 }
 
-// The same directory ids do not let a process take the place of one that is still connected.
+// A second process registers with the id and the directory ids of a broker, as if its disks were
+// cloned. It is refused while the original broker is still connected.
 func TestCloneIsNotRegistered(t *testing.T) {
 	inEachCluster(t, func(w *logsWorld) {
 		w.create(1)

@@ -12,8 +12,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// history runs a machine together with simulated brokers that store records. For each replica it
-// knows how many of the acknowledged records it has.
+// history runs the controller's state machine with simulated brokers that store records. It tracks
+// how many of the acknowledged records each replica has.
 type history struct {
 	t       *rapid.T
 	m       *machine
@@ -21,9 +21,9 @@ type history struct {
 	uuids   byte
 	brokers map[int32]*historyBroker
 	parts   map[string]*historyPartition
-	// disksLose: a process that crashes may lose records that were not on disk yet. Only eligible
-	// leader replicas protect from that, so then they are always enabled. Otherwise they are
-	// enabled and disabled at random.
+	// disksLose lets a crashing broker lose unsynced records. Only the feature of eligible leader
+	// replicas protects against that, so the test then keeps it enabled. Otherwise the test toggles
+	// the feature at random.
 	disksLose bool
 }
 
@@ -37,7 +37,7 @@ type historyBroker struct {
 // historyPartition is the data of one partition.
 type historyPartition struct {
 	acked int           // number of records acknowledged to acks=all producers
-	has   map[int32]int // broker -> how many of them it has
+	has   map[int32]int // by broker: how many acknowledged records it has
 }
 
 // For any sequence of actions of brokers and operators: no acknowledged record is lost without an
@@ -225,7 +225,7 @@ func (h *history) stepBroker(id int32, b *historyBroker) {
 			h.die(id)
 			h.apply(h.m.lost(h.e, id, b.epoch))
 		}
-	case "lost": // wrong report: the process is running
+	case "lost": // the controller wrongly believes that the process has ended
 		h.apply(h.m.lost(h.e, id, b.epoch))
 	case "heartbeat":
 		if b.up {
@@ -256,8 +256,8 @@ func (h *history) stepBroker(id int32, b *historyBroker) {
 	}
 }
 
-// write acknowledges a record like a leader does: if it is running and enough replicas are in sync.
-// All of these then have it.
+// write simulates an acks=all write to a random partition. It succeeds only if the ISR is large
+// enough and all its members are running. They all have the record afterwards.
 func (h *history) write() {
 	topic, id, p := h.partition()
 	data := h.data(topic, id)
@@ -287,7 +287,8 @@ func (h *history) minISR(topic *metadata.Topic, p *metadata.Partition) int {
 	return min(h.m.rules(h.e, topic).minISR, len(p.Replicas))
 }
 
-// alterISR lets a leader propose an ISR. A new member has fetched all records.
+// alterISR lets a leader propose a random ISR. A replica that joins the ISR is assumed to have
+// fetched all records.
 func (h *history) alterISR() {
 	topic, id, p := h.partition()
 	if p.Leader < 0 || !h.brokers[p.Leader].up {
@@ -372,8 +373,8 @@ func (h *history) apply(d decision) {
 	}
 }
 
-// cleared reports whether eligible leader replicas were cleared. After that, those that are still
-// valid are set again.
+// cleared reports whether the records include one that clears the eligible leader replicas. After
+// such a record, the controller adds back the replicas that are still eligible.
 func cleared(records []metadata.Record) bool {
 	return slices.ContainsFunc(records, func(r metadata.Record) bool { _, ok := r.(*metadata.ClearElrRecord); return ok })
 }
@@ -420,7 +421,8 @@ func (h *history) checkStep(topic *metadata.Topic, id int32, was, p *metadata.Pa
 	switch {
 	case p.LeaderEpoch == was.LeaderEpoch || p.Leader < 0:
 	case p.RecoveryState == metadata.LeaderRecovering:
-		// The loss was accepted by an unclean election, or the last leader's disk lost records.
+		// Losing records is allowed here: either the election was unclean, or the last leader's
+		// disk lost them.
 		data.acked = min(data.acked, data.has[p.Leader])
 		for member, has := range data.has {
 			data.has[member] = min(has, data.acked)

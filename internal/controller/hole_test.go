@@ -13,7 +13,7 @@ func logWithHole(end, holeEnd int64) logreport.Log {
 	return l
 }
 
-// A log from which segments were removed does not win against one that has those records.
+// A replica with missing segments must not be elected over a replica that still has those records.
 func TestLogWithAHoleDoesNotWin(t *testing.T) {
 	for name, c := range map[string]struct {
 		first, second logreport.Log

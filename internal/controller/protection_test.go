@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// protectedWorld has the protected topic t. Its brokers 1 and 3 keep records for ever, and 2 for 3
-// seconds.
+// protectedWorld returns a controller whose topic "t" has deletion protection. Brokers 1 and 3 have
+// unlimited retention, and broker 2 has a retention of 3 seconds.
 func protectedWorld(t *testing.T, replicas ...int32) trashWorld {
 	w := newTrashWorld(t)
 	for id, ms := range []string{"-1", "3000", "-1"} {

@@ -188,8 +188,8 @@ func (p *publications) Publish(delta *metadata.Delta, image *metadata.Image) {
 	p.images = append(p.images, image)
 }
 
-// A reply is sent when its records are committed and the controller's publishers have them, and not
-// before. The same applies to a reply that only depends on them.
+// The controller replies to a request only after its records are committed and published. A request
+// that writes nothing must wait too, if its result depends on uncommitted records.
 func TestReplyWaitsForCommit(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, j := shell(t, nil)
@@ -388,7 +388,8 @@ func TestUnsupportedFeatureLevelsAreLowered(t *testing.T) {
 	})
 }
 
-// Without ticks no session would expire.
+// The controller's periodic tick fails because the leader epoch has changed, and the same node
+// leads again at once. The timer must be set again, or broker sessions would never expire.
 func TestTicksGoOnWhenTheNodeLeadsAgainRightAfterAFailedTick(t *testing.T) {
 	j := &memJournal{}
 	c, err := Open(t.Context(), Options{
@@ -404,7 +405,8 @@ func TestTicksGoOnWhenTheNodeLeadsAgainRightAfterAFailedTick(t *testing.T) {
 	c.decide(event{}, decision{records: []metadata.Record{&metadata.RegisterBrokerRecord{BrokerID: 2}}})
 	c.machine.soft.renew(2, c.clock.MonotonicMs()-60_000, 0)
 	j.Campaign()
-	c.Tick() // the journal refuses the fencing, because it has the old epoch
+	// This tick tries to fence broker 2. The write fails, because it carries the old leader epoch.
+	c.Tick()
 	c.StepLoader()
 	if next, _ := c.Step(); next <= 0 || next >= time.Hour {
 		t.Errorf("the new machine sets the timer to %v, want a part of a session", next)

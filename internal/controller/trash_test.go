@@ -17,8 +17,9 @@ import (
 
 var trashedID = metadata.UUID{7}
 
-// trashWorld has topic t on the brokers 3, 2 and 1, of which 3 is behind. Only the brokers' files
-// turn the trash on.
+// trashWorld is a controller for tests of the trash, which retains deleted topics. Topic "t" has
+// the replicas 3, 2 and 1, and replica 3 is not in the ISR. The trash is enabled in the brokers'
+// properties, but not in the controller's.
 type trashWorld struct {
 	*scenario
 	t    *testing.T
@@ -76,7 +77,8 @@ func (w trashWorld) tell(broker int32, fate logreport.Fate, end int64) {
 	})
 }
 
-// report reports the log of a restored replica, which is lost if its end is -1.
+// report tells the controller the end offset of a broker's replica of the restored topic, and
+// checks which broker then leads. An end offset of -1 reports the log as lost.
 func (w trashWorld) report(broker int32, end int64, wantLeader int32) {
 	w.t.Helper()
 	l := logreport.Log{TopicID: trashedID, LeaderEpoch: 5, LastEpoch: 4, HighestEpoch: 4, EndOffset: end}
@@ -372,7 +374,8 @@ func TestACommitDoesNotCountForAShortLog(t *testing.T) {
 	}
 }
 
-// A broker that has fallen behind still authorizes the topic's id under the former name.
+// A deleted topic is restored under a new name, with the same id. A broker with stale metadata
+// authorizes a deletion by id against the old name. The controller must refuse that deletion.
 func TestARestoredTopicIsNotDeletedWithThePermissionForItsFormerName(t *testing.T) {
 	w := newTrashWorld(t)
 	w.delete("t", nil)

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// throughSnapshot returns the image of a node that loads the encoded snapshot of an image.
+// throughSnapshot encodes an image as snapshot records, decodes them, and returns the image that
+// they produce.
 func throughSnapshot(t *testing.T, image *Image) *Image {
 	var records []Record
 	for r := range image.Records() {

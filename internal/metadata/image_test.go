@@ -75,8 +75,10 @@ func describe(leader, leaderEpoch, partitionEpoch int32) string {
 	return fmt.Sprintf("leader %d epoch %d.%d", leader, leaderEpoch, partitionEpoch)
 }
 
-// A random history, cut into deltas at random, gives what plain maps give; the images before it
-// stay as they were; and a snapshot of the result is the result.
+// The test applies random metadata records, split into deltas at random points. It checks that:
+//   - each image matches a simple model made of maps
+//   - earlier images do not change
+//   - the final image survives a round trip through a snapshot
 func TestImageIsWhatItsRecordsAddUpTo(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := naiveOf(NewImage("c"))
@@ -142,7 +144,7 @@ func checkCounts(t *rapid.T, image *Image) {
 	}
 }
 
-// step makes one record and does by hand what it says.
+// step generates a random metadata record, applies its effect to the model's maps, and returns it.
 func (n *naive) step(t *rapid.T) Record {
 	name := string(rapid.SampledFrom([]rune("abcd")).Draw(t, "topic"))
 	partitions, there := n.topics[name]
@@ -222,7 +224,7 @@ func (n *naive) step(t *rapid.T) Record {
 	return &ClientQuotaRecord{Entity: []QuotaEntity{{"user", &name}}, Key: "k", Value: value, Remove: value == 0}
 }
 
-// checkDelta makes sure that a delta tells of everything that differs.
+// checkDelta checks that a delta lists every difference between the two images.
 func checkDelta(t *rapid.T, d *Delta, before, after *Image) {
 	seen := map[string]bool{}
 	for td := range d.Topics() {
@@ -253,7 +255,8 @@ func checkDelta(t *rapid.T, d *Delta, before, after *Image) {
 	}
 }
 
-// checkBetween jumps from an image to a snapshot of a later one.
+// checkBetween checks the delta that takes a node from one image straight to the snapshot of a
+// later image.
 func checkBetween(t *rapid.T, before, after *Image) {
 	loaded := replayed(t, after)
 	d := DeltaBetween(before, loaded.Image(after.offset, after.epoch))
@@ -299,8 +302,8 @@ func TestInconsistentRecordsAreRefused(t *testing.T) {
 	}
 }
 
-// A name that was deleted and made again within one delta is told of as two topics, the old one
-// first.
+// If a topic is deleted and recreated within one delta, the delta lists two topics with that name,
+// the deleted one first.
 func TestDeleteAndCreateAgain(t *testing.T) {
 	first := NewDelta(NewImage(""))
 	apply(t, first, &TopicRecord{Name: "t", TopicID: UUID{1, 15: 200}})
@@ -313,7 +316,7 @@ func TestDeleteAndCreateAgain(t *testing.T) {
 	if fmt.Sprint(got) != "[t created=false t created=true]" {
 		t.Fatal(got)
 	}
-	// And what was made and deleted within one is told of to nobody.
+	// A topic that is created and deleted within the same delta does not appear in the delta.
 	d = NewDelta(NewImage(""))
 	apply(t, d, &TopicRecord{Name: "t", TopicID: UUID{1, 15: 200}}, &RemoveTopicRecord{TopicID: UUID{1, 15: 200}})
 	if !d.IsEmpty() {

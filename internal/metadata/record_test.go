@@ -53,7 +53,7 @@ func roundTrip(t *testing.T, rnd *rand.Rand, kind, version int16) {
 	if again := got.Append(nil); !bytes.Equal(again, frame) {
 		t.Fatalf("%s version %d:\nwrote %x\nagain %x", r.TypeName(), version, frame, again)
 	}
-	// The oldest version that has every field keeps every field.
+	// The highest version has all fields, so the decoded record must equal the original.
 	if version == r.MaxVersion() && !reflect.DeepEqual(got.Record, r) {
 		t.Fatalf("%s version %d:\nwrote %+v\nread  %+v", r.TypeName(), version, r, got.Record)
 	}
@@ -70,7 +70,8 @@ func roundTrip(t *testing.T, rnd *rand.Rand, kind, version int16) {
 	}
 }
 
-// fill sets a value at random. An array that cannot be null is nil when empty, as it is read.
+// fill sets v to a random value. It leaves an empty slice nil, because that is how the decoder
+// returns an empty non-nullable array.
 func fill(rnd *rand.Rand, v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
@@ -140,8 +141,8 @@ func TestUnknownTagsAreSkipped(t *testing.T) {
 	}
 }
 
-// Records are read, written back as the same bytes, and printed as Apache Kafka's own tool printed
-// them: those that it wrote itself, and some of every kind and version.
+// Each sample record must decode, re-encode to the same bytes, and print as in Apache Kafka's tool.
+// The samples are records that Kafka wrote, and random records of every type and version.
 func TestRecordsAsKafkaHasThem(t *testing.T) {
 	for file, lines := range map[string]int{"kafka-4.3.0-records.txt": 34, "random-records.txt": 37} {
 		text, err := os.ReadFile("testdata/" + file)
@@ -192,7 +193,7 @@ func FuzzParse(f *testing.F) {
 			}
 			return
 		}
-		// What was read is written in one way, and read again as the same.
+		// After one re-encoding, a further round trip must not change the bytes.
 		first := r.Append(nil)
 		again, err := Parse(first)
 		if err != nil {

@@ -23,9 +23,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// twoDisksCluster has two brokers. The second has the disks /data/a and /data/b, which can be
-// frozen. No session and no follower times out, so only the watchdog can move a leader or shrink an
-// ISR.
+// twoDisksCluster has two brokers. The second has the disks /data/a and /data/b, which a test can
+// make hang. The timeouts for broker sessions and follower lag never expire in a test. So only the
+// broker's detection of hung disks can change a leader or shrink an ISR.
 type twoDisksCluster struct {
 	t             *testing.T
 	healthy, sick *Node
@@ -199,8 +199,9 @@ func TestBrokerWithAHungDiskRegistersAgain(t *testing.T) {
 	c.await("leads-b", 1, 2)
 }
 
-// The coordinators of a broker send its own markers one request at a time, so a request without an
-// answer would stop them all.
+// Writing a transaction marker to a hung disk must fail with a retriable error instead of blocking.
+// A broker's transaction coordinators write to local partitions one request at a time, so one
+// blocked request would stall them all.
 func TestMarkerForAHungDiskGetsAnAnswer(t *testing.T) {
 	t.Parallel()
 	for _, topic := range []string{"leads-a", "__consumer_offsets"} {

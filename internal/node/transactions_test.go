@@ -17,7 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// transactionVersions are clients with transaction.version 2 and 1.
+// transactionVersions holds the client options that select version 2 or version 1 of the
+// transaction protocol.
 var transactionVersions = map[string][]kgo.Opt{
 	"v2": nil,
 	"v1": {kgo.MaxVersions(kversion.V3_9_0())},

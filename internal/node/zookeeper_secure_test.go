@@ -22,7 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// secureKeeper is a ZooKeeper server with TLS and the user kafka, and what brokers need.
+// secureKeeper is a ZooKeeper server with TLS and the user "kafka". It also holds the address and
+// credentials that brokers need to connect.
 type secureKeeper struct {
 	*keeper
 	ca     *kit.Authority
@@ -71,8 +72,9 @@ func (z *secureKeeper) tls(commonName string) []string {
 	}
 }
 
-// TestBrokersOwnTheirZnodes: brokers with a certificate or a login, and zookeeper.set.acl, serve as
-// others do. Nobody else can change their znodes, or read the secret ones.
+// TestBrokersOwnTheirZnodes runs brokers with zookeeper.set.acl=true that authenticate with a
+// certificate or with SASL. The cluster must work normally. Other ZooKeeper clients must be unable
+// to change the brokers' znodes, or to read those with secrets.
 func TestBrokersOwnTheirZnodes(t *testing.T) {
 	t.Parallel()
 	for _, by := range []string{"certificate", "login"} {
@@ -100,7 +102,8 @@ func TestBrokersOwnTheirZnodes(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer other.Close()
-			kit.Eventually(t, func() error { // the copy for people is written later
+			// Retry, because the controller mirrors topics to Kafka's usual znodes asynchronously.
+			kit.Eventually(t, func() error {
 				_, err := other.Call(kit.Context(t), &proto.GetDataRequest{Path: "/brokers/topics/t"})
 				return err
 			})

@@ -70,7 +70,7 @@ func (z *keeper) end() {
 
 func (z *keeper) connect() string { return fmt.Sprintf("zookeeper.connect=127.0.0.1:%d", z.port) }
 
-// cable connects a node to others. It can be cut towards one address.
+// cable carries a node's outgoing connections. A test can use it to make one address unreachable.
 type cable struct {
 	mu   sync.Mutex
 	cut  string // address that cannot be reached
@@ -250,9 +250,9 @@ func TestBrokerIDIsGenerated(t *testing.T) {
 	}
 }
 
-// TestDirectoryOfAnotherZooKeeperIsRefused: a directory that belongs to another cluster than the
-// one in ZooKeeper is refused and not changed. So is a directory that belongs to any cluster if
-// ZooKeeper is empty.
+// TestDirectoryOfAnotherZooKeeperIsRefused starts a broker whose log directory already has a
+// cluster id. If ZooKeeper has a different cluster id, or none, the broker must refuse to start and
+// leave the directory unchanged.
 func TestDirectoryOfAnotherZooKeeperIsRefused(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
@@ -346,7 +346,7 @@ func TestControllerWithoutZooKeeperIsReplaced(t *testing.T) {
 		}
 		return nil
 	})
-	// From now on its changes must fail, because its fence no longer matches.
+	// A new controller has been elected, so the old controller's writes must now fail.
 	lost, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
 	_, err := forward.Ask[*kmsg.CreateTopicsResponse](lost, nodes[0].plane.Controller(), &kmsg.CreateTopicsRequest{
 		Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "never", NumPartitions: 1, ReplicationFactor: 1}},
@@ -427,7 +427,7 @@ func TestBrokerWithoutZooKeeperIsFenced(t *testing.T) {
 		}
 		return nil
 	})
-	// All brokers lose ZooKeeper: for longer than a session timeout, and than one more after that.
+	// Stop ZooKeeper, so that all brokers are without it for two session timeouts.
 	before := epochs()
 	z.end()
 	began := time.Now()

@@ -26,7 +26,8 @@ func parseWith(text, options string) (*Config, error) {
 	return parse(props, kafkaOpts(options))
 }
 
-// A setting that asks for protection and would have no effect stops the start. Others do not.
+// The server refuses to start if a security setting would have no effect, for example because it is
+// misspelled. Other ineffective settings are tolerated.
 func TestProtectionIsNotDropped(t *testing.T) {
 	for _, c := range []struct{ text, options, want string }{
 		{"sessionRequireClientSASLAuth=yes", "", "must be true or false"},
@@ -53,7 +54,8 @@ func TestProtectionIsNotDropped(t *testing.T) {
 	}
 }
 
-// Settings count in each of Java's variables, also those without the prefix and with blanks.
+// The server reads system properties from each of the JVM's environment variables. That includes
+// properties without the "zookeeper." prefix, and quoted values with spaces.
 func TestSystemPropertiesConfigureTheServer(t *testing.T) {
 	c, err := parse(map[string]string{"dataDir": "/a", "clientPort": "1", "requireClientAuthScheme": "digest"},
 		jvm.Read(jvm.ZooKeeperServer, func(name string) string {
@@ -96,7 +98,8 @@ func TestUnknownRevocationStatusIsRefused(t *testing.T) {
 	}
 }
 
-// A client takes its TLS from ZooKeeper's system properties, and refuses what it cannot follow.
+// The client reads its TLS settings from ZooKeeper's Java system properties. Invalid or unsupported
+// settings cause an error.
 func TestClientPropertiesConfigureTLS(t *testing.T) {
 	ca := kit.NewAuthority(t)
 	ts := secureServer(t, ca)

@@ -172,7 +172,8 @@ func TestSecureConfigIsParsed(t *testing.T) {
 	}
 }
 
-// The file can be read, but such a server does not start.
+// Each of these configuration files parses, but its TLS or SASL settings are invalid, so the server
+// must refuse to start.
 func TestBadSecureConfigPreventsTheStart(t *testing.T) {
 	empty := filepath.Join(t.TempDir(), "jaas.conf")
 	if err := os.WriteFile(empty, []byte("KafkaServer { };"), 0o600); err != nil {

@@ -10,12 +10,13 @@ import (
 	"gregor/test/kit"
 )
 
-// TestReadme: the quick start, the tutorial by hand and the cluster work one after the other, as a
-// new user tries them.
+// TestReadme runs the README's commands in the order in which a new user would: the quick start,
+// the manual steps of the tutorial, and the three-broker cluster.
 func TestReadme(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "README.md")
-	if !kit.Soak() { // test/e2e plays the slow steps
+	// Except in `make soak`, skip the slow steps of the tutorial. test/e2e covers them.
+	if !kit.Soak() {
 		p.Replace("gregor tutorial", "gregor tutorial --short")
 	}
 	p.Run("gregor tutorial")

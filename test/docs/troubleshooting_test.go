@@ -31,7 +31,8 @@ func TestDoctorPage(t *testing.T) {
 
 	// Each run waits ten seconds for its second sample, so both run at once.
 	for _, run := range []*page.Job{p.Start("doctor"), p.Start("--bundle")} {
-		// The codes 2 and 3 are findings, which a nearly full disk of this machine can cause.
+		// Exit codes 2 and 3 mean that the doctor ran and found problems. Allow them, because the
+		// test machine's disk may be nearly full.
 		if run.Wait() == 1 {
 			t.Fatalf("the doctor could not run: %v", run)
 		}

@@ -9,8 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// stretch puts a few bytes into a batch in the middle of a segment: what another replica has there
-// does not fill it.
+// stretch corrupts a batch in the middle of a segment by making it a few bytes longer. The intact
+// batch from another replica is then too short to replace it in place.
 func stretch(t *testing.T, path string) {
 	t.Helper()
 	b, err := os.ReadFile(path)
@@ -30,8 +30,9 @@ func stretch(t *testing.T, path string) {
 	}
 }
 
-// TestDamageThatDoesNotFit: a damaged replica in whose place no other replica's bytes fit leaves
-// the ISR, and the lead, and is copied again as a whole.
+// TestDamageThatDoesNotFit damages a segment so that it cannot be repaired in place with bytes from
+// another replica. The replica must leave the ISR, give up any leadership, and be replicated again
+// from scratch.
 func TestDamageThatDoesNotFit(t *testing.T) {
 	parallelInGate(t)
 	c := startCluster(t, "log.scrub.interval.ms=300", "auto.leader.rebalance.enable=false", "log.segment.delete.delay.ms=100")
@@ -44,12 +45,15 @@ func damageThatDoesNotFit(t *testing.T, c *kit.Cluster) {
 	copied := func(id int32) {
 		t.Helper()
 		path := sealed(t, c.Node(id), "t-0")[1]
-		if err := c.Node(id).Stop(); err != nil { // else the file's end is known, and what was stretched fits in before it
+		// Stop the broker first. A running broker remembers the file's old size, so the intact data
+		// from another replica would still fit.
+		if err := c.Node(id).Stop(); err != nil {
 			t.Fatal(err)
 		}
 		stretch(t, path)
 		c.Node(id).Restart(t)
-		// It is in sync until the controller has heard of it, and then its log goes.
+		// The damaged replica stays in the ISR until the controller learns of the damage. Then the
+		// broker deletes its log.
 		for _, step := range []string{"copying a damaged replica again from another one", "log deleted"} {
 			kit.AwaitText(t, c.Node(id).Log, step)
 		}
@@ -58,7 +62,7 @@ func damageThatDoesNotFit(t *testing.T, c *kit.Cluster) {
 	}
 	first := h.leader()
 	copied(first%3 + 1)
-	copied(first) // another one leads since it was stopped
+	copied(first) // stopping the leader moves leadership to another broker
 	h.check()
 	h.checkFiles()
 }

@@ -32,7 +32,8 @@ func TestRotation(t *testing.T) {
 	seed := kit.AwaitMatch(t, up.Out.String, `listens at (localhost:\d+)`)[1]
 	dir := filepath.Join(data, "secure")
 
-	var serial atomic.Value // of the certificate that the last new connection was shown
+	// serial holds the serial number of the server certificate in the most recent TLS handshake.
+	var serial atomic.Value
 	config := &tls.Config{
 		RootCAs:    kit.Trusting(t, filepath.Join(dir, "ca.pem")).RootCAs,
 		ServerName: "localhost", VerifyConnection: func(s tls.ConnectionState) error {
@@ -45,8 +46,8 @@ func TestRotation(t *testing.T) {
 			kgo.SASL(scram.Auth{User: "admin", Pass: password}.AsSha512Mechanism()), kgo.DefaultProduceTopic("t"),
 			kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 			kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.RecordRetries(0), kgo.RequestRetries(0),
-			// else the client that stays closes a connection, and cannot log in again with its old
-			// password
+			// Keep idle connections open. The long-lived client could not reconnect, because it has
+			// the old password.
 			kgo.ConnIdleTimeout(15*time.Minute))
 	}
 	var mu sync.RWMutex // held for reading while a client logs in
@@ -109,7 +110,8 @@ func TestRotation(t *testing.T) {
 	results, err := admin.AlterUserSCRAMs(kit.Context(t), nil, []kadm.UpsertSCRAM{
 		{User: "admin", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: password},
 	})
-	for id := 1; id <= 2 && err == nil; id++ { // each broker hears of it in its own time
+	// Each broker learns the new password separately, so wait for both.
+	for id := 1; id <= 2 && err == nil; id++ {
 		kit.Eventually(t, func() error {
 			c := connect(password)
 			defer c.Close()

@@ -27,8 +27,8 @@ const shortSession = 3 * time.Second
 
 var withShortSession = fmt.Sprintf("zookeeper.session.timeout.ms=%d", shortSession.Milliseconds())
 
-// startOnZooKeeper starts a ZooKeeper and three brokers on it. A test that waits until a session
-// expires hangs, unless it has asked for shorter ones.
+// startOnZooKeeper starts ZooKeeper and three brokers that use it. The session timeout is one hour,
+// so a test that waits for a session to expire must pass a shorter one.
 func startOnZooKeeper(t *testing.T, extra ...string) (*zookeeper.Any, *kit.Cluster) {
 	t.Helper()
 	if kit.Apache() {
@@ -49,7 +49,8 @@ func controllerOf(t *testing.T, c *kit.Cluster) int32 {
 	return controllerBut(t, cl, -1)
 }
 
-// controllerBut waits until the active controller is another broker than this one.
+// controllerBut waits until a broker other than the given one is the active controller, and returns
+// its id.
 func controllerBut(t *testing.T, cl *kgo.Client, not int32) int32 {
 	t.Helper()
 	var id int32
@@ -79,7 +80,8 @@ func change(t *testing.T, c *kit.Cluster, topic string, through ...int32) {
 			addrs = append(addrs, c.Node(id).Addr)
 		}
 	}
-	// Not by the client's own routing, which goes to the controller that it knows, be it paused.
+	// Send the request directly to these brokers. The client's own routing would pick the last
+	// known controller, which may be paused.
 	cl := kit.Client(t, addrs[0], kgo.SeedBrokers(addrs...), kgo.RequestTimeoutOverhead(time.Second))
 	defer cl.Close()
 	req := kmsg.NewPtrCreateTopicsRequest()
@@ -138,8 +140,8 @@ func describeAt(ctx context.Context, addr string) (string, error) {
 	return b.String(), err
 }
 
-// TestZooKeeperControllerKilled: the process of the active controller ends, and long before
-// ZooKeeper has ended its session another one has taken over. Nobody waits for a session's end.
+// TestZooKeeperControllerKilled kills the active controller. Another broker must take over long
+// before the dead controller's ZooKeeper session or broker session expires.
 func TestZooKeeperControllerKilled(t *testing.T) {
 	parallelInGate(t)
 	_, c := startOnZooKeeper(t, endlessBrokerSession)
@@ -163,8 +165,9 @@ func TestZooKeeperControllerKilled(t *testing.T) {
 
 func others(id int32) []int32 { return []int32{id%3 + 1, (id+1)%3 + 1} }
 
-// TestZooKeeperAway: ZooKeeper ends for several session timeouts. Brokers go on serving what they
-// lead; when it is back, topics can be made again, and nobody had to be restarted.
+// TestZooKeeperAway stops ZooKeeper for several session timeouts. The brokers must keep serving the
+// partitions that they lead. When ZooKeeper is back, creating topics must work again without a
+// broker restart.
 func TestZooKeeperAway(t *testing.T) {
 	parallelInGate(t)
 	z, c := startOnZooKeeper(t, withShortSession)
@@ -186,9 +189,10 @@ func TestZooKeeperAway(t *testing.T) {
 	l.check()
 }
 
-// TestZooKeeperSessionExpires: a broker stands still until its session has expired, and wakes up:
-// first one that is only a broker, then the active controller, which was deposed meanwhile. It
-// finds out and follows; what it had still on its way fails.
+// TestZooKeeperSessionExpires pauses a broker process until its ZooKeeper session has expired, and
+// then resumes it. It does this first to an ordinary broker, then to the active controller. The
+// resumed controller must notice that it was replaced and follow the new one. The writes that it
+// still had in flight must fail.
 func TestZooKeeperSessionExpires(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("processes cannot be paused")
@@ -201,19 +205,19 @@ func TestZooKeeperSessionExpires(t *testing.T) {
 	for i, id := range []int32{controller%3 + 1, controller} {
 		pause(t, c.Node(id))
 		expired := time.After(2*shortSession + time.Second)
-		// Somebody else decides: at once if the controller goes on, when its session is over if
-		// not.
+		// Create a topic through the other brokers. If the paused broker is the controller, this
+		// succeeds only after its session has expired. Otherwise it succeeds at once.
 		change(t, c, fmt.Sprintf("meanwhile-%d", i), others(id)...)
 		next := controller
 		if id == controller {
-			// A broker names itself until it has learned who won the election.
+			// A broker reports itself as the controller until it learns who won the election.
 			kit.Until(t, "both running brokers name the same controller", func() bool {
 				next = controllerSeenBy(t, c, others(id)[0], id)
 				return next == controllerSeenBy(t, c, others(id)[1], id)
 			})
 		}
 		l.more(20)
-		<-expired // and the session of the one that is paused is over
+		<-expired // wait until the paused broker's session has expired
 		wake(t, c.Node(id))
 		change(t, c, fmt.Sprintf("through-%d", i), id)
 		l.awaitWhole()
@@ -228,7 +232,8 @@ func TestZooKeeperSessionExpires(t *testing.T) {
 	l.check()
 }
 
-// controllerSeenBy is the active controller as one broker says, when it is another one than this.
+// controllerSeenBy asks one broker which node is the active controller. It retries until the answer
+// differs from the last argument.
 func controllerSeenBy(t *testing.T, c *kit.Cluster, by, not int32) int32 {
 	t.Helper()
 	cl := kit.Client(t, c.Node(by).Addr)
@@ -236,8 +241,9 @@ func controllerSeenBy(t *testing.T, c *kit.Cluster, by, not int32) int32 {
 	return controllerBut(t, cl, not)
 }
 
-// TestZooKeeperAllRestart: everything ends, cleanly or by kill -9, ZooKeeper too, and starts again.
-// Nobody waits for the end of a session of before, and nothing is lost.
+// TestZooKeeperAllRestart stops all brokers, cleanly or with kill -9, with or without ZooKeeper,
+// and restarts them. The cluster must come back without waiting for old sessions to expire, and
+// must lose no record.
 func TestZooKeeperAllRestart(t *testing.T) {
 	parallelInGate(t)
 	z, c := startOnZooKeeper(t, endlessBrokerSession)
@@ -275,8 +281,8 @@ func TestZooKeeperAllRestart(t *testing.T) {
 	l.check()
 }
 
-// TestZooKeeperWipedBroker: a broker loses its disk and starts with an empty directory. It has
-// everything again.
+// TestZooKeeperWipedBroker restarts each broker in turn with an empty log directory. The broker
+// must replicate all its data again.
 func TestZooKeeperWipedBroker(t *testing.T) {
 	parallelInGate(t)
 	_, c := startOnZooKeeper(t, endlessBrokerSession)

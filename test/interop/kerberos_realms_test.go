@@ -12,8 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// Ann of one realm logs in at a server of another, with tickets of MIT's KDC. Her keytab has only
-// the type that the KDC likes least.
+// A user of one Kerberos realm logs in to a server of another realm, with tickets from MIT's KDC.
+// The user's keytab has only the encryption type that the KDC prefers least.
 func TestKerberosAcrossRealms(t *testing.T) {
 	dir, addr := t.TempDir(), fmt.Sprintf("127.0.0.1:%d", kit.FreePort(t))
 	common, kdcConf, ourConf := filepath.Join(dir, "common"), filepath.Join(dir, "kdc.conf"), filepath.Join(dir, "krb5.conf")

@@ -18,7 +18,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The topics of a migrationLoad, which also name their producers, and its group.
+// These constants configure the clients that run during a migration. Each producer is named after
+// its topic.
 const (
 	loadIdempotent    = "load-idempotent"
 	loadTransactional = "load-transactional"
@@ -29,10 +30,13 @@ const (
 	loadAbortEvery = 4
 )
 
-// migrationLoad is three clients that run through a migration and are never restarted: an
-// idempotent producer, a transactional one, and a member of a group that reads both with
-// read_committed and commits. A producer works in rounds. Each round writes its number to every
-// partition, so one partition that is unavailable counts as a pause.
+// migrationLoad runs three clients throughout a migration, without restarting them:
+//   - an idempotent producer
+//   - a transactional producer
+//   - a group consumer that reads the records of both with read_committed, and commits offsets
+//
+// Each producer works in numbered rounds, and writes the round's number to every partition. A
+// single unavailable partition therefore shows up as a pause of the producer.
 type migrationLoad struct {
 	t                    *testing.T
 	seeds                []string
@@ -61,11 +65,13 @@ type roundOutcome int
 const (
 	roundCommitted roundOutcome = iota
 	roundAborted
-	roundUnknown // no broker answered the commit: all records of the round are visible, or none
+	// roundUnknown means that no broker answered the commit. Either all records of the transaction
+	// are visible, or none are.
+	roundUnknown
 )
 
-// startMigrationLoad creates the topics with three replicas, and returns when every client works.
-// seeds may name brokers that start later.
+// startMigrationLoad creates the topics with three replicas, and returns once every client makes
+// progress. The seed addresses may include brokers that have not started yet.
 func startMigrationLoad(t *testing.T, seeds []string) *migrationLoad {
 	t.Helper()
 	l := &migrationLoad{t: t, seeds: seeds, lastRound: make(chan struct{}),
@@ -116,7 +122,8 @@ func (l *migrationLoad) stop() {
 	l.consuming.Wait()
 }
 
-// phase names what happens from now on.
+// phase sets the name of the current migration phase, which is used when pauses and errors are
+// reported.
 func (l *migrationLoad) phase(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -129,13 +136,14 @@ func (l *migrationLoad) state() (phase string, steps map[string]int) {
 	return l.current, maps.Clone(l.steps)
 }
 
-// progress waits until every client has gone on, with committed and aborted transactions.
+// progress waits until every client has made progress. The wait is long enough to include both
+// committed and aborted transactions.
 func (l *migrationLoad) progress() {
 	l.t.Helper()
 	phase, before := l.state()
 	await(l.t, fmt.Sprintf("progress in phase %q", phase), func(context.Context) error {
 		if l.ctx.Err() != nil {
-			l.t.FailNow() // a client has said why
+			l.t.FailNow() // a client has already reported the error
 		}
 		_, now := l.state()
 		for _, name := range []string{loadIdempotent, loadTransactional, loadGroup} {
@@ -156,7 +164,8 @@ func (l *migrationLoad) fail(name string, err error) {
 	}
 }
 
-// produce runs rounds. The last one is a committed one.
+// produce calls the round function at regular intervals until the load ends. It stops only after a
+// round whose records were committed.
 func (l *migrationLoad) produce(topic string, round func(n int) (roundOutcome, error)) {
 	tick := time.NewTicker(loadInterval)
 	defer tick.Stop()
@@ -212,7 +221,8 @@ func (l *migrationLoad) transact(c *kgo.Client, n int) (roundOutcome, error) {
 		if err := c.EndTransaction(l.ctx, kgo.TryCommit); isFinalAnswer(err) {
 			return roundCommitted, err
 		}
-		outcome = roundUnknown // franz-go does not repeat a commit, and wants an abort
+		// The commit got no answer. franz-go does not retry it, and requires an abort next.
+		outcome = roundUnknown
 	}
 	return outcome, l.untilAnswered(func() error { return c.EndTransaction(l.ctx, kgo.TryAbort) })
 }
@@ -223,7 +233,8 @@ func isFinalAnswer(err error) bool {
 	return err == nil || ok && !refusal.Retriable
 }
 
-// untilAnswered repeats f: franz-go gives up when no broker accepts connections.
+// untilAnswered retries f until a broker gives a final answer. franz-go itself stops retrying when
+// no broker accepts connections.
 func (l *migrationLoad) untilAnswered(f func() error) error {
 	for {
 		if err := f(); isFinalAnswer(err) || l.ctx.Err() != nil {
@@ -233,7 +244,8 @@ func (l *migrationLoad) untilAnswered(f func() error) error {
 	}
 }
 
-// consume commits what it has read before the group may rebalance, so it must get each record once.
+// consume runs the group consumer. It allows a rebalance only after committing the records it has
+// read, so no record may arrive twice.
 func (l *migrationLoad) consume(c *kgo.Client) {
 	for l.ctx.Err() == nil {
 		fetches := c.PollFetches(l.ctx)
@@ -259,9 +271,12 @@ func (l *migrationLoad) consume(c *kgo.Client) {
 	}
 }
 
-// finish ends the load. It checks that the logs have, and the group got, each committed round once
-// and in order, and no aborted one, and that the group's offsets are at the end. It returns the
-// longest pause of a producer, and its phase.
+// finish stops the clients and checks that:
+//   - the logs have each committed record exactly once and in order, and expose no aborted record
+//   - the group has received the same records
+//   - the group's committed offsets are at the end of the logs
+//
+// It returns the longest pause of any producer, and the migration phase in which it occurred.
 func (l *migrationLoad) finish(t *testing.T) (pause time.Duration, phase string) {
 	t.Helper()
 	l.progress()

@@ -12,8 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestMigration follows docs/migration.md: three nodes of Apache Kafka become gregor's under load,
-// and go back.
+// TestMigration follows docs/migration.md. Under load, it switches three nodes from Apache Kafka to
+// gregor, and then back.
 func TestMigration(t *testing.T) {
 	kit.SoakOnly(t)
 	k := kafka(t)
@@ -34,7 +34,8 @@ func TestMigration(t *testing.T) {
 	load := startMigrationLoad(t, seeds)
 
 	steps := 0
-	// Each node stops while the other two must elect a leader and commit, whatever they run.
+	// The nodes are switched one at a time. While one is stopped, the other two must elect a leader
+	// and commit, whether they run gregor or Apache Kafka.
 	switchTo := func(program string, until int) {
 		migrate(t, func(action string, id int) bool {
 			load.progress()
@@ -51,7 +52,9 @@ func TestMigration(t *testing.T) {
 				"--bootstrap-server", machines[id%3+1].broker(),
 				"--create", "--if-not-exists", "--topic", fmt.Sprint("step-", steps), "--replica-assignment", "1:2:3",
 			}
-			switch steps { // each program needs a snapshot of the other
+			// Force gregor to fetch a metadata snapshot from Apache Kafka in step 1, and the
+			// reverse in step 4.
+			switch steps {
 			case 1:
 				if err := os.RemoveAll(filepath.Join(machines[id].dir, "disk1", "__cluster_metadata-0")); err != nil {
 					t.Fatal(err)
@@ -135,7 +138,8 @@ func TestMigrationToNewNodes(t *testing.T) {
 		t.Errorf("the steps were %s, want %s", got, want)
 	}
 
-	// After each crash one controller of each program is left. Then gregor's leave the quorum.
+	// Crash each of gregor's two controllers in turn, so that one gregor and one Apache Kafka
+	// controller must form the majority. Then remove gregor's controllers from the quorum.
 	for i, m := range []*machine{second, third} {
 		m.stop(syscall.SIGKILL)
 		awaitTool(t, "", "topics", cluster, "--create", "--if-not-exists", "--topic", fmt.Sprint("crash", i))

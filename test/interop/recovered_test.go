@@ -10,9 +10,10 @@ import (
 	"gregor/test/kit"
 )
 
-// TestApacheServesARecoveredDirectory has Apache Kafka take over a node whose metadata gregor
-// recover has rebuilt. The directory also has the old metadata log and the records of a truncation,
-// both set aside. Then it comes back.
+// TestApacheServesARecoveredDirectory rebuilds a node's metadata with `gregor recover`. Apache
+// Kafka must be able to serve the resulting log directory, and gregor must be able to serve it
+// again afterwards. Both must leave two *-stray directories in place: one with the old metadata
+// log, and one with truncated records.
 func TestApacheServesARecoveredDirectory(t *testing.T) {
 	kit.SoakOnly(t)
 	t.Parallel()
@@ -21,7 +22,7 @@ func TestApacheServesARecoveredDirectory(t *testing.T) {
 			o := kit.Options{
 				Dir: filepath.Join(t.TempDir(), "data"), Port: kit.FreePort(t), Extra: []string{"offsets.topic.num.partitions=3"},
 			}
-			if withRoles { // as Apache Kafka gets them
+			if withRoles { // use the same KRaft settings as for Apache Kafka
 				o.Extra = append(o.Extra, "process.roles=broker,controller", "controller.listener.names=CONTROLLER",
 					fmt.Sprintf("controller.quorum.voters=1@localhost:%d", o.Port+1),
 					fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", o.Port, o.Port+1))
@@ -40,7 +41,9 @@ func TestApacheServesARecoveredDirectory(t *testing.T) {
 			}
 			kit.MustTool(t, "recover", "--config", filepath.Join(o.Dir+".config", "server.properties"), "--from", lost, "--execute")
 
-			for _, o.Apache = range []bool{withRoles, !withRoles, false} { // Apache Kafka is the first to start, or the second
+			// Start the node three times. It runs Apache Kafka either the first or the second time,
+			// and gregor otherwise.
+			for _, o.Apache = range []bool{withRoles, !withRoles, false} {
 				s = kit.Start(t, o)
 				check(t, s, want)
 				more(t, s, want)
@@ -60,8 +63,8 @@ func stopServer(t *testing.T, s *kit.Server) {
 	}
 }
 
-// truncateLastRecord sets the last record of partition 0 aside as a follower does, and returns the
-// new end of the log.
+// truncateLastRecord removes the last record of partition 0 and saves it in a separate directory,
+// as a truncating follower does. It returns the new log end offset.
 func truncateLastRecord(t *testing.T, dir, topic string) int64 {
 	t.Helper()
 	l, err := log.Open(log.Options{Dir: filepath.Join(dir, topic+"-0"), Topic: topic, HighWatermark: 1 << 62, CleanShutdown: true})

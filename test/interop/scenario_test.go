@@ -14,22 +14,27 @@ import (
 	"gregor/test/kit/reference"
 )
 
-// A scenario is a text file of commands. Each command is run twice on one broker, by our tool and
-// by Apache Kafka's, and both must print the same and exit with the same code. Its lines:
+// step is one command of a scenario, which is a text file of commands. Each command runs twice
+// against the same broker: with gregor's tool and with Apache Kafka's. Output and exit code must
+// match. The file has these kinds of lines:
 //
-//	# a comment
-//	$ topics --create --topic NAME-a     a command; NAME is "ours" for our tool and "them" for the other, so that each
-//	                                     may change things; it is NAME again in what is compared. BROKER stands for the
-//	                                     address, which --bootstrap-server gets if nothing else is said, DATA for
-//	                                     the directory of the broker's logs, TMP for one of the test's own
-//	$sort topics --list                  lines may come in any order
-//	$error topics --topic NAME-none ...  it must fail in the same way: exit code and first line are compared, the rest
-//	                                     (a stack trace there, advice here) is not
-//	$code topics --help                  only exit codes are compared
-//	$until TEXT command                  no comparison: our tool runs the command until it prints TEXT
-//	$stop, $start                        end the broker, so that its files are complete; start it again
-//	< text                               a line of standard input of the command above
-//	~ REGEXP => TEXT                     from here on, replace in both outputs before comparing
+//	# TEXT               a comment
+//	$ COMMAND            run and compare, as in: $ topics --create --topic NAME-a
+//	$sort COMMAND        ignore the order of the output lines
+//	$error COMMAND       expect a failure; compare only the exit code and the first line
+//	$code COMMAND        compare only the exit code
+//	$until TEXT COMMAND  repeat gregor's tool until it prints TEXT; compare nothing
+//	$stop                stop the broker, so that its files are complete
+//	$start               start the broker again
+//	< TEXT               a line of standard input for the previous command
+//	~ REGEXP => TEXT     from here on, replace matches in both outputs before comparing
+//
+// Commands can use these placeholders:
+//   - NAME is "ours" for gregor's tool and "them" for Kafka's, so that each changes its own
+//     resources. In the output it is turned back into NAME.
+//   - BROKER is the broker's address, which is also the default for --bootstrap-server.
+//   - DATA is the broker's log directory.
+//   - TMP is a temporary directory of the test.
 type step struct {
 	line    int
 	kind    string // "", "sort", "error", "code", "until", "stop", "start"
@@ -72,7 +77,7 @@ func parseScenario(file, text string) ([]step, error) {
 	return steps, nil
 }
 
-// words splits at blanks; '...' keeps them.
+// words splits s at spaces, except inside single quotes.
 func words(s string) []string {
 	var out []string
 	for {
@@ -90,13 +95,14 @@ func words(s string) []string {
 	}
 }
 
-// pair runs the two tools.
+// pair runs Apache Kafka's and gregor's version of a command-line tool against one broker.
 type pair struct {
 	kafka  *reference.Kafka
 	runner *reference.Runner
 	server *kit.Server
 	tmp    string
-	words  []string // more words and what they stand for, as strings.NewReplacer takes them
+	// words holds extra placeholders for command lines, as pairs of placeholder and value.
+	words []string
 }
 
 func newPair(t *testing.T, s *kit.Server) *pair {
@@ -168,7 +174,8 @@ func (p *pair) compare(t *testing.T, st step) {
 	p.diff(t, st, ours, theirs)
 }
 
-// until runs our tool until it prints the step's first word.
+// until runs gregor's tool repeatedly until its output contains st.args[0]. The remaining arguments
+// are the command line.
 func (p *pair) until(t *testing.T, st step) {
 	t.Helper()
 	tool, args := p.args("ours", st.args[1:])

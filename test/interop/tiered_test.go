@@ -14,9 +14,12 @@ import (
 	"gregor/test/kit"
 )
 
-// TestTieredMixedCluster has gregor, and Apache Kafka with Aiven's plugin, in one cluster on one
-// bucket. Each starts a follower from the segments that the other has copied, serves them, copies
-// more, and deletes them. Then gregor takes Apache Kafka's directory over.
+// TestTieredMixedCluster runs one cluster with a gregor broker and an Apache Kafka broker that uses
+// Aiven's tiered storage plugin. They share a bucket.
+//
+// Each broker starts as a follower from the segments that the other has uploaded. It then serves
+// those segments, uploads more, and deletes them. Finally gregor takes over Apache Kafka's log
+// directory.
 func TestTieredMixedCluster(t *testing.T) {
 	t.Parallel()
 	t.Run("compressed and encrypted", func(t *testing.T) {
@@ -30,8 +33,9 @@ func TestTieredMixedCluster(t *testing.T) {
 	})
 }
 
-// TestApacheKafkaFollowsALeaderThatContinuesAfterTheStore loses the leader's log while its follower
-// is down and falls behind.
+// TestApacheKafkaFollowsALeaderThatContinuesAfterTheStore deletes the local log of a gregor leader
+// while its Apache Kafka follower is down and behind. After `gregor recover`, the leader continues
+// after the last offset in the remote store. The follower must catch up and serve all records.
 func TestApacheKafkaFollowsALeaderThatContinuesAfterTheStore(t *testing.T) {
 	kit.SoakOnly(t)
 	t.Parallel()
@@ -58,13 +62,16 @@ func TestApacheKafkaFollowsALeaderThatContinuesAfterTheStore(t *testing.T) {
 	c.nodes[2].start("apache")
 	c.assign(p.name, 1, 2)
 	p.writeTransactions()
-	p.awaitRemote(1) // a change of the leader would repeat a marker that is on its way
+	// Wait before changing the leader. A transaction marker that is still in flight would be
+	// written twice.
+	p.awaitRemote(1)
 	c.assign(p.name, 2)
 	p.awaitRemote(2)
 	p.checkServed()
 }
 
-// shareBucket runs two programs on the nodes 1 and 2. readable says that the objects are neither
+// shareBucket tests two brokers that share a bucket. The first and second arguments say whether
+// nodes 1 and 2 run "gregor" or "apache". The readable argument is true if the objects are neither
 // compressed nor encrypted.
 func shareBucket(c *tieredCluster, first, second string, readable bool) {
 	t := c.t
@@ -77,13 +84,15 @@ func shareBucket(c *tieredCluster, first, second string, readable bool) {
 	}
 	for broker, p := range topics {
 		p.awaitRemote(broker)
-		// The new replica gets no record: the leader has none.
+		// The leader has no local records left, so the new replica must start from the remote
+		// store.
 		c.assign(p.name, 3-broker)
 	}
 	handedOver := map[int32]int64{}
 	for broker, p := range topics {
-		// Apache Kafka deletes the producer snapshot that it has fetched, whoever has copied it: it
-		// has just made an empty one of that name.
+		// Only gregor keeps the producer state here. An Apache Kafka follower deletes the producer
+		// snapshot that it has downloaded, because it has just created an empty one with the same
+		// name. This happens whichever broker uploaded the snapshot.
 		if c.nodes[3-broker].program == "gregor" {
 			p.checkProducer()
 		}
@@ -112,8 +121,8 @@ func shareBucket(c *tieredCluster, first, second string, readable bool) {
 	})
 }
 
-// changePrograms has gregor continue in the directories of Apache Kafka. In the soak Apache Kafka
-// then continues in gregor's.
+// changePrograms restarts each Apache Kafka node as gregor, on the same directories. In `make
+// soak`, it then restarts all nodes as Apache Kafka.
 func changePrograms(c *tieredCluster, topics map[int32]*tieredTopic) {
 	for _, program := range kit.Size([]string{"gregor"}, []string{"gregor", "apache"}) {
 		awaitTool(c.t, "No problem", "migrate", "check", "--bootstrap-server", c.addr(), "--to", program)

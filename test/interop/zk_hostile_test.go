@@ -13,8 +13,8 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// TestZooKeeperHostile sends what no client sends, and compares what becomes of the connection. A
-// client that was there before goes on.
+// TestZooKeeperHostile sends malformed input to gregor's ZooKeeper server and to Apache's, and
+// compares what each does with the connection. An existing client must be unaffected.
 func TestZooKeeperHostile(t *testing.T) {
 	t.Parallel()
 	ours, apache := zkPair(t, zk.Options{})
@@ -84,8 +84,9 @@ func TestZooKeeperHostile(t *testing.T) {
 	differ(t, a, b)
 }
 
-// zkFate tells what a server does with bytes: the shape of its answers, and whether the connection
-// lives. A session asks something proper behind them to find that out.
+// zkFate sends raw bytes to a ZooKeeper server, and describes its responses and whether the
+// connection stays open. If a session was established, it tests the connection by sending a valid
+// request afterwards.
 func zkFate(t *testing.T, s *zk.Server, greeted bool, bytes []byte) (fate string) {
 	raw, err := net.Dial("tcp", s.Addr)
 	if err != nil {
@@ -100,7 +101,9 @@ func zkFate(t *testing.T, s *zk.Server, greeted bool, bytes []byte) (fate string
 		defer c.Close()
 	}
 	const probe = 777
-	doomed := false // Apache's server ends a connection for an unknown operation a moment after it said so
+	// doomed means that the connection is about to close. Apache ZooKeeper answers an unknown
+	// operation with an error, and closes the connection a moment later.
+	doomed := false
 	ask := func() {
 		_ = c.WriteFrame(*new(zk.Builder).Int(probe).Int(zk.OpExists).Str("/").Bool(false))
 	}

@@ -12,8 +12,9 @@ import (
 	zk "gregor/test/kit/zookeeper"
 )
 
-// TestZooKeeperRandom sends both servers the same random operations of three clients, and compares
-// all that they say. GREGOR_SEED plays one history again, GREGOR_OPS says how long it is.
+// TestZooKeeperRandom has three clients send the same random operations to gregor's ZooKeeper
+// server and to Apache's, and compares everything that the servers send back. GREGOR_SEED
+// reproduces a run, and GREGOR_OPS sets the number of operations.
 func TestZooKeeperRandom(t *testing.T) {
 	t.Parallel()
 	seed, ops := kit.Seed(), kit.Size(1000, 3000)
@@ -33,7 +34,8 @@ func TestZooKeeperRandom(t *testing.T) {
 	})
 }
 
-// zkRandom draws what a client does from its numbers alone, so that both sides are asked the same.
+// zkRandom generates random ZooKeeper operations. They depend only on the seed, so gregor's server
+// and Apache's receive the same requests.
 type zkRandom struct {
 	s     *side
 	r     *rand.Rand
@@ -58,8 +60,8 @@ func (g *zkRandom) step() {
 		var all []zk.Request
 		for range 1 + g.r.IntN(8) {
 			r := g.request(name)
-			// Until a setACL is committed, Apache's server checks the writes behind it against the
-			// old ACL.
+			// Pipeline no requests after a setACL. Until the setACL is committed, Apache ZooKeeper
+			// would check them against the old ACL.
 			all = append(all, r)
 			if r.Op == zk.OpSetACL {
 				g.s.burst(name, all...)
@@ -88,7 +90,8 @@ func (g *zkRandom) step() {
 	}
 }
 
-// path is one of few, so that operations meet.
+// path returns a random znode path from a small set, so that operations often hit the same znode.
+// Occasionally the path is invalid.
 func (g *zkRandom) path() string {
 	path := ""
 	for range 1 + g.r.IntN(3) {
@@ -107,7 +110,8 @@ func (g *zkRandom) paths() (all []string) {
 	return all
 }
 
-// zkMode is the mode of the watch that stays at a path.
+// zkMode returns the AddWatch mode to use for a path: 0 for persistent, or 1 for persistent and
+// recursive.
 func zkMode(path string) int32 { return int32(len(path) / 2 % 2) }
 
 func (g *zkRandom) staying(mode int32) []string {
@@ -153,8 +157,8 @@ func (g *zkRandom) write() zk.Request {
 	}
 }
 
-// request is any operation. Client c has the watches that stay, the others those that fire once:
-// see scriptPersistentWatches.
+// request returns a random operation for the named client. Client "c" uses only persistent watches,
+// and the others only one-time watches (see scriptPersistentWatches).
 func (g *zkRandom) request(name string) zk.Request {
 	watch := name != "c" && g.r.IntN(2) == 0
 	switch g.r.IntN(20) {
@@ -173,7 +177,8 @@ func (g *zkRandom) request(name string) zk.Request {
 		path := g.path()
 		return zk.Numbered(zk.OpAddWatch, path, zkMode(path))
 	case 8:
-		// Not checkWatches: in ZooKeeper 3.8 it says yes if anybody watches.
+		// checkWatches is not tested, because in ZooKeeper 3.8 it succeeds if any client watches
+		// the path.
 		return zk.Numbered(zk.OpRemoveWatches, g.path(), 1+int32(g.r.IntN(3)))
 	case 9:
 		return zk.SetACL(g.path(), g.acl(), g.version())

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// outcome is a test that says that it has failed or passed.
+// outcome is a fake testing.TB whose Failed method returns a preset value.
 type outcome struct {
 	testing.TB
 	failed bool

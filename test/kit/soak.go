@@ -13,7 +13,8 @@ import (
 // packages that call a function of this file.
 func Soak() bool { return os.Getenv("GREGOR_SOAK") != "" }
 
-// SoakOnly skips a test that is long or that measures, unless it is part of the soak.
+// SoakOnly skips the test unless it runs under `make soak`. Use it for long tests and for tests
+// that measure performance.
 func SoakOnly(t testing.TB) {
 	t.Helper()
 	if !Soak() {
@@ -21,8 +22,8 @@ func SoakOnly(t testing.TB) {
 	}
 }
 
-// Size returns soak during `make soak`, and gate otherwise. Use it for a number of rounds, records
-// or seeds, or for a duration.
+// Size returns its second argument during `make soak`, and its first otherwise. Use it for a number
+// of rounds, records or seeds, or for a duration.
 func Size[T any](gate, soak T) T {
 	if Soak() {
 		return soak
@@ -61,9 +62,9 @@ func Seeds(n int, failedBefore ...uint64) iter.Seq[uint64] {
 	}
 }
 
-// AtMost fails the test if took exceeds limit, but only in the soak. Other runs just log the time,
-// because it depends on the load of the machine. Inside testing/synctest, where times are exact,
-// compare them directly.
+// AtMost fails the test if the measured duration exceeds the limit, but only in `make soak`. Other
+// runs just log the duration, because it depends on the machine's load. Inside testing/synctest,
+// where times are exact, compare them directly.
 func AtMost(t testing.TB, what string, took, limit time.Duration) {
 	t.Helper()
 	if Soak() && took > limit {

@@ -43,7 +43,9 @@ type power int
 const (
 	powerStays   power = iota // no machine loses power, so all writes survive
 	powerFlushed              // machines lose power; topics are flushed before acknowledging
-	powerLost                 // machines lose power or their disks, one at a time, until all replicas are in sync again
+	// powerLost lets a machine lose power or its disk, but only when all replicas are in sync. So
+	// only one machine at a time loses data.
+	powerLost
 )
 
 // cluster is all that is simulated.

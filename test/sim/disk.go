@@ -11,21 +11,21 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 )
 
-// disk is a file system that a node can lose power on in the middle of any operation that changes
-// it.
+// disk is a simulated file system. It can crash its node during any operation that writes.
 type disk struct {
 	mem   *vfstest.Mem
 	fuse  int // the number of changes until the node crashes; 0 means never
 	dead  bool
 	kill  bool // only the process crashes, so unsynced writes survive
-	quiet bool // set while the checker uses the disk; suspends the fuse
+	quiet bool // set while the test inspects the disk; prevents crashes
 	count int  // the number of changes so far
 
-	fuseDir string // if set, only changes in this directory count toward fuse
+	fuseDir string // if set, only changes in this directory count down to the crash
 	diedAt  string // the file that was being changed when the node crashed
 }
 
-// died is the panic value that unwinds a node's stack when disk.fuse reaches zero.
+// died is the panic value that unwinds a node's stack when a simulated crash interrupts a disk
+// write.
 type died struct{ d *disk }
 
 // newDisk returns a disk that contains only the directories that an operator would have created.
@@ -39,7 +39,8 @@ func newDisk(now func() time.Time) *disk {
 	return &disk{mem: mem}
 }
 
-// after returns the disk as the next process finds it.
+// after returns the disk as the node finds it when it restarts after a crash. If the power argument
+// is true, the machine lost power, so unsynced writes may be lost.
 func (d *disk) after(power bool, rnd *rand.Rand) *disk {
 	mem := d.mem
 	switch {

@@ -14,7 +14,7 @@ const socketTimeout = 3 * time.Second
 type replication struct {
 	p       *process
 	remotes map[int32]*remote
-	not     map[int32]time.Duration // when to connect again
+	not     map[int32]time.Duration // by broker: the earliest time to reconnect
 }
 
 // drive sends what the fetchers want to send.
@@ -74,8 +74,9 @@ func (c *remote) close() {
 	})
 }
 
-// remote is a connection to a leader: requests and responses come in order, or it breaks. What was
-// sent on a connection that broke may still arrive, later than what is sent on the next one.
+// remote is a simulated connection from a follower to a leader. It delivers messages in order until
+// it breaks. Messages sent before it broke may still arrive, even after messages on the next
+// connection.
 type remote struct {
 	r     *replication
 	from  *process
@@ -93,7 +94,8 @@ type slot struct {
 	fetch *fetchRequest // nil for other requests
 }
 
-// answer fills a slot, and sends what is ready in the order of the requests.
+// answer stores the response to one request. It then sends the responses that are ready, in request
+// order.
 func (c *remote) answer(s *slot, resp kmsg.Response) {
 	s.resp = resp
 	for len(c.slots) > 0 && c.slots[0].resp != nil {

@@ -20,7 +20,7 @@ type Consume struct {
 	drive.Hooks
 }
 
-// Run reads until each consumer has its records.
+// Run consumes until each consumer has read f.Records records.
 func (f Consume) Run(ctx context.Context) (load.Result, error) {
 	return drive.Read(ctx, f.Partitions, f.read)
 }

@@ -11,8 +11,9 @@ import (
 	"gregor/bench/peers/drive"
 )
 
-// Publish is a load of persistent messages for the queues, which take turns: a request is that many
-// messages for one queue, written at once, and acknowledged when each of them is confirmed.
+// Publish is a load that sends persistent messages to the queues in round-robin order. One request
+// is a batch of messages for one queue, sent in a single write. The request counts as acknowledged
+// when RabbitMQ has confirmed all its messages.
 type Publish struct {
 	drive.Load
 	Queues
@@ -97,12 +98,12 @@ func (w *publisher) Wait() error {
 	return nil
 }
 
-// confirms follows the confirms of a channel's messages, which are numbered from 1.
+// confirms tracks RabbitMQ's publisher confirms on one channel. Messages are numbered from 1.
 type confirms struct {
 	slots *drive.Slots
 	each  int
 	low   uint64 // all messages with lower numbers are confirmed
-	seen  []bool // a ring that marks the confirmed messages from low on
+	seen  []bool // ring buffer: which messages with numbers >= low are confirmed
 }
 
 func newConfirms(slots, each int) *confirms {

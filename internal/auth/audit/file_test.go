@@ -81,7 +81,7 @@ func TestFileFollowsLogrotate(t *testing.T) {
 	}
 	kit.Must(t, os.Rename(f.settings.File, f.settings.File+"-old"))
 	writeAll(t, f, "b c")
-	kit.Must(t, os.Truncate(f.settings.File, 0)) // copytruncate
+	kit.Must(t, os.Truncate(f.settings.File, 0)) // like logrotate's copytruncate
 	writeAll(t, f, "d")
 	wantFiles(t, dir, map[string]string{"audit.log": "d\n", "audit.log-old": "a\n"})
 }

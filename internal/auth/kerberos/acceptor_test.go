@@ -31,7 +31,8 @@ const (
 	rc4    = etypeID.RC4_HMAC
 )
 
-// manyKeys has version 1 of three types for kafka/host, and of AES-256 for http/host.
+// manyKeys returns a keytab with keys of three encryption types for kafka/host, and an AES-256 key
+// for http/host. All keys have version 1.
 func manyKeys(t *testing.T) *keytab.Keytab {
 	keys := keysOf(t, "right")
 	for _, id := range []int32{aes128, rc4} {
@@ -42,8 +43,8 @@ func manyKeys(t *testing.T) *keytab.Keytab {
 	return keys
 }
 
-// setUp writes krb5.conf with more lines in libdefaults, and a keytab. DIR in an option stands for
-// their directory.
+// setUp writes a keytab and a krb5.conf to a temporary directory. It appends the given lines to
+// [libdefaults]. In those lines and in the keyTab option, it replaces "DIR" with the directory.
 func setUp(
 	t *testing.T, keys *keytab.Keytab, lines string, options map[string]string, properties ...string,
 ) (Settings, []sasl.LoginModule) {
@@ -65,8 +66,8 @@ func setUp(
 	}
 }
 
-// firstMessage returns the first login message of the user ann. change may alter the authenticator
-// and the unencrypted part of the ticket.
+// firstMessage returns the first Kerberos login message of the user "ann". The optional callback
+// can alter the authenticator and the unencrypted part of the ticket.
 func firstMessage(
 	t *testing.T, keys *keytab.Keytab, service string, enctype int32, change func(*messages.Ticket, *types.Authenticator),
 ) []byte {

@@ -10,8 +10,8 @@ import (
 	"gregor/test/kit/corpus"
 )
 
-// Each file of the corpus gives the keys, the trusted certificates or the refusal that the table
-// has for it.
+// Opening each sample keystore must give the result that verdicts.tsv lists for it: keys, trusted
+// certificates, or an error.
 func TestCorpusMatchesItsVerdicts(t *testing.T) {
 	for _, c := range corpus.Cases(t) {
 		t.Run(c.String(), func(t *testing.T) {
@@ -41,11 +41,11 @@ func TestCorpusMatchesItsVerdicts(t *testing.T) {
 // support.
 var beyondRepair = []string{"key-of-another.pem", "keytool-trust-brainpool.jks"}
 
-// A trust store that works in Apache Kafka trusts no more here.
+// Given the same truststore, gregor must not trust a certificate that Apache Kafka does not trust.
 func TestCorpusTrustsNoMoreThanJava(t *testing.T) {
 	for _, c := range corpus.Cases(t) {
-		// Of several certificates in one line Kafka's regular expression finds only the last,
-		// although all were listed to be trusted.
+		// This file is an exception. It lists several certificates on one line, all meant to be
+		// trusted, but Kafka's regular expression finds only the last.
 		inOneLine := filepath.Base(c.Path) == "continued-several.properties"
 		if c.Use == "keys" || !corpus.Usable(c.Java25) || !corpus.Usable(c.Ours) || inOneLine {
 			continue
@@ -58,7 +58,8 @@ func TestCorpusTrustsNoMoreThanJava(t *testing.T) {
 	}
 }
 
-// Each file of the corpus has a row in the table. With -v the test prints how the verdicts compare.
+// Every sample keystore in the corpus must have a row in verdicts.tsv. With -v, the test prints for
+// how many files gregor and Java agree.
 func TestCorpusIsInTheTable(t *testing.T) {
 	files, err := os.ReadDir(corpus.Dir())
 	if err != nil {

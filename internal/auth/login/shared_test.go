@@ -60,8 +60,9 @@ func sharedOf(t *testing.T, live *config.Live, log *kit.Buffer) *Shared {
 	return s
 }
 
-// Settings that are in the metadata have passed no check of this node: a controller or an older
-// version may have stored them.
+// A controller or an older release may have stored dynamic settings that this node never validated.
+// Such settings must not disable the signature check of OAuth tokens, or load keys from a URL
+// outside the allowed list.
 func TestStoredSettingsCannotTurnSignaturesOffOrLeaveTheList(t *testing.T) {
 	own, other := keysFile(t), keysFile(t)
 	part := func(text string) string { return base64.RawURLEncoding.EncodeToString([]byte(text)) }

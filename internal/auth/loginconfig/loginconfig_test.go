@@ -42,7 +42,8 @@ func withOptions(lines ...string) map[string]string {
 	return props
 }
 
-// outcome is the option p of the section KafkaServer, or the error.
+// outcome returns the value of the option "p" in the JAAS section KafkaServer, or the text of the
+// error if the section cannot be loaded.
 func outcome(props map[string]string) string {
 	modules, _, err := Section(props, "own.KafkaServer", "KafkaServer")
 	if err != nil {
@@ -167,8 +168,8 @@ func FuzzExpand(f *testing.F) {
 	})
 }
 
-// TestHomeFileNeedsJavaOptions: an embedded broker, which reads no variables, does not take its
-// users from the home directory.
+// TestHomeFileNeedsJavaOptions checks that ~/.java.login.config is used only if Java's options were
+// read from the environment. An embedded broker does not read them, so it ignores the file.
 func TestHomeFileNeedsJavaOptions(t *testing.T) {
 	home := filepath.Dir(write(t, ".java.login.config", section("KafkaServer", "p=home")))
 	t.Setenv("HOME", home)

@@ -21,8 +21,9 @@ const (
 	finalGot    = "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="
 )
 
-// stored are the passwords of the tests: that of each user is its name and "-secret", and a token's
-// owner is alice.
+// stored returns a lookup of SCRAM credentials for the given users, each with the password
+// "<name>-secret". It also knows "user", with the password "pencil". Every delegation token belongs
+// to alice.
 func stored(t testing.TB, mechanism string, users ...string) ScramLookup {
 	t.Helper()
 	salt, err := decode64(exampleSalt)
@@ -185,7 +186,7 @@ func TestScramUnknownUserLooksLikeAWrongPassword(t *testing.T) {
 
 func TestSaltOfUnknownUserLooksLikeARealOne(t *testing.T) {
 	for real, form := range map[string]string{
-		"1x2y3z4a5b6c7d8e9f0g1h2i3":        `^(1[0-9a-z]{25}|[1-9a-z][0-9a-z]{22,24})$`, // Kafka's tools
+		"1x2y3z4a5b6c7d8e9f0g1h2i3":        `^(1[0-9a-z]{25}|[1-9a-z][0-9a-z]{22,24})$`, // a salt from Kafka's tools
 		"GEZDGNBVGY3TQOJQGEZDGNBVGY":       `^[A-Z2-7]{26}$`,
 		"00112233445566778899aabbccddeeff": `^[0-9a-f]{32}$`,
 		"Zm9v+mFyYmF6":                     `^[A-Za-z0-9+/]{12}$`,
@@ -300,7 +301,7 @@ func FuzzScramClient(f *testing.F) {
 			t.Fatal(err)
 		}
 		if strings.Contains(string(first), ",i=") && !strings.Contains(string(first), ",i=4096") {
-			return // it would take long
+			return // a large iteration count would take too long
 		}
 		_, _, firstErr := client.Next(first)
 		_, done, err := client.Next(final)

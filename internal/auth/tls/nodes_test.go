@@ -43,8 +43,9 @@ func TestChangeBetweenNodesMustWorkWithOldSettings(t *testing.T) {
 	}
 }
 
-// A node that starts has its properties, and then gets the dynamic settings, however many steps
-// they are ahead.
+// A starting node first uses the TLS settings of its properties file, and then receives the dynamic
+// settings. It must accept them even if both the certificate and the CA were replaced in the
+// meantime.
 func TestNodeCatchesUpWithDynamicSettings(t *testing.T) {
 	old, next := newAuthority(nil, "old"), newAuthority(nil, "next")
 	settings := settingsOf(newIdentity(old, "node"), old)
@@ -57,8 +58,9 @@ func TestNodeCatchesUpWithDynamicSettings(t *testing.T) {
 	wantError(t, "a node of the new authority", err, "")
 }
 
-// A file that would cut the node off is used neither by its server nor by its client. One that is
-// not valid yet is used when it is.
+// A node's keystore is replaced by one that the other nodes would reject. The node must keep its
+// old certificate, both as a server and as a client. If the new certificate is just not valid yet,
+// the node switches to it once it becomes valid.
 func TestFileThatWouldCutTheNodeOffIsNotUsed(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		root := newAuthority(nil, "root")
@@ -94,8 +96,9 @@ func TestFileThatWouldCutTheNodeOffIsNotUsed(t *testing.T) {
 	})
 }
 
-// Files that work with themselves are used, as a restart would use them. Otherwise the node would
-// go on trusting an authority that was removed, and showing a certificate until it has expired.
+// A node's keystore and truststore are replaced by ones that match each other, but not the old
+// ones. The node must load them, as it would after a restart. Otherwise it would keep trusting a
+// removed CA, and present its old certificate until that expires.
 func TestFilesThatWorkWithEachOtherAreUsed(t *testing.T) {
 	old, next := newIdentity(nil, "node"), newIdentity(nil, "node")
 	path := filepath.Join(t.TempDir(), "node.pem")

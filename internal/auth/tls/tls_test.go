@@ -77,7 +77,8 @@ var trustStores = map[string]map[string]string{
 	"PEM":                    props("ssl.truststore.location", file("ca.pem"), "ssl.truststore.type", "PEM"),
 }
 
-// Every form of store that people have works at either end, also for the certificates of clients.
+// Every common keystore and truststore format works on both the server and the client, including
+// for client certificates.
 func TestEveryStoreFormatWorksAtBothEnds(t *testing.T) {
 	inline := props("ssl.keystore.type", "PEM", "ssl.keystore.certificate.chain",
 		read(t, "server.pem"), "ssl.keystore.key", read(t, "server.pem"))
@@ -111,7 +112,7 @@ func TestEveryStoreFormatWorksAtBothEnds(t *testing.T) {
 	}
 }
 
-// What is wrong with a store or a setting is named, with the setting.
+// The error for an invalid keystore or TLS setting must name both the setting and the problem.
 func TestWrongSettingsAreRefusedByName(t *testing.T) {
 	empty := filepath.Join(t.TempDir(), "empty")
 	if err := os.WriteFile(empty, nil, 0o600); err != nil {
@@ -215,7 +216,8 @@ func TestHandshakeErrorsNameTheCause(t *testing.T) {
 	})
 }
 
-// A store whose file has changed is used for the next connections, unless it is for somebody else.
+// When the keystore file changes, the server reloads it for new connections. If the new file is
+// broken, the server keeps the previous keystore.
 func TestChangedStoreIsUsedForNewConnections(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "server.pem")
 	write := func(text string, at time.Time) {

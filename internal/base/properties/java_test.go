@@ -66,7 +66,8 @@ func format(props map[string]string) string {
 	return strings.Join(words, " ")
 }
 
-// writeAnswers compares n random files with Java and stores the first of them.
+// writeAnswers checks that Parse and Java read n random properties files alike. It saves Java's
+// results for the first files in answersFile.
 func writeAnswers(t *testing.T, n int) {
 	files := make([][]byte, n)
 	var in strings.Builder

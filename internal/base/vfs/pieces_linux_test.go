@@ -9,7 +9,8 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// A file that is removed in pieces stays whole for whoever can still read it.
+// RemoveInPieces shrinks a file step by step to delete it. It must not shrink a file that is still
+// open, or reachable under another name.
 func TestRemoveInPiecesSparesOtherUsers(t *testing.T) {
 	const size = 3 * vfs.RemovalBytes
 	dir := t.TempDir()

@@ -30,7 +30,8 @@ const (
 
 var testTopicID = metadata.UUID{1}
 
-// fixture is a service on broker 1, which leads the partitions of the topic "t". It needs a bubble.
+// fixture is the fetch service of broker 1, which leads the partitions of topic "t". It must run in
+// a synctest bubble.
 type fixture struct {
 	*Service
 	t     *testing.T
@@ -143,8 +144,8 @@ func (f *fixture) sendOn(r *testRequest, body *kmsg.FetchRequest) *testRequest {
 	return r
 }
 
-// testRequest is a request of a sender who may do everything, unless it is denied. To end it twice
-// is a panic.
+// testRequest is a fake fetch request. Its sender has all permissions, unless the denied field is
+// set. Completing the request twice panics.
 type testRequest struct {
 	t          *testing.T
 	sent       time.Time
@@ -153,7 +154,7 @@ type testRequest struct {
 	denied     bool
 	// beforeWait is called between a read and its long poll.
 	beforeWait func()
-	// onRegister is called when a long poll has registered closed and draining.
+	// onRegister is called right after a waiting fetch has set the two callbacks below.
 	onRegister       func()
 	closed, draining func()
 
@@ -161,9 +162,9 @@ type testRequest struct {
 	took    time.Duration
 	session int32
 	first   wire.FetchPartition
-	all     []wire.FetchPartition // their records are closed
-	// The partitions with records or an error: "0: records, 2: OFFSET_OUT_OF_RANGE"; "dropped"
-	// without a response.
+	all     []wire.FetchPartition // the Records of each are already closed
+	// answer lists the response's partitions that have records or an error, for example "0:
+	// records, 2: OFFSET_OUT_OF_RANGE". It is "dropped" if there was no response.
 	answer string
 }
 

@@ -35,9 +35,9 @@ func TestPollEndsDuringItsRegistration(t *testing.T) {
 	})
 }
 
-// A request may end its long poll after the next request of the session has arrived. Then it must
-// not answer what the next one asks for: the follower would ignore that response, and the leader
-// would wait for a new position.
+// A waiting fetch may complete after the next request of the same session has arrived. Its response
+// must not include the partitions that the newer request asks for. The follower ignores the older
+// response, and the leader would not resend that data until it gets a new fetch offset.
 func TestOlderRequestDoesNotAnswerForANewerOne(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t, 1, []int32{1, testFollower}, replica.Options{})

@@ -8,8 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A replica on a new disk joins the ISR only after an answer without an error. If all records are
-// remote, that answer has no records, and the same offsets as the error before it.
+// A fetch session must include a partition in the first response after an error, even if it has no
+// records and unchanged offsets. That happens when all records are in remote storage. A follower on
+// a new disk needs this error-free response before it can join the ISR.
 func TestFirstAnswerAfterAnErrorIsSent(t *testing.T) {
 	var p sessionPartition
 	answer := wire.FetchPartition{ErrorCode: kerr.OffsetMovedToTieredStorage.Code, HighWatermark: 16, PreferredReadReplica: -1}

@@ -68,8 +68,9 @@ func TestProtectionIsHonouredRefusedOrWarnedOf(t *testing.T) {
 	}
 }
 
-// TestJavaLimitsTheProvidersOfTools: neither a file nor the command line can use or allow a
-// provider that Java's option forbids.
+// TestJavaLimitsTheProvidersOfTools restricts the allowed config providers with a Java system
+// property in KAFKA_OPTS. Neither a tool's properties file nor its command line can lift that
+// restriction.
 func TestJavaLimitsTheProvidersOfTools(t *testing.T) {
 	const key, class = "org.apache.kafka.automatic.config.providers", "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
 	lines := []string{"config.providers=env", "config.providers.env.class=" + class, key + "=" + class}

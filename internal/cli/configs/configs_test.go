@@ -33,8 +33,8 @@ func TestBracketsGroupCommasInAConfigList(t *testing.T) {
 	}
 }
 
-// TestScramPasswordMayContainCommas: all that follows password= is the password, as in Kafka, but
-// for iterations at the very end.
+// TestScramPasswordMayContainCommas checks that everything after "password=" is the password, as in
+// Kafka. The only exception is a trailing ",iterations=N".
 func TestScramPasswordMayContainCommas(t *testing.T) {
 	for text, want := range map[string]struct {
 		iterations int32

@@ -11,9 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestPrintedRecordsAreNotRepeatedAfterALostAssignment follows a member through a coordinator's
-// restart: what was printed and not committed is not printed again, unless another member has
-// committed further.
+// TestPrintedRecordsAreNotRepeatedAfterALostAssignment lets the console consumer lose and regain a
+// partition, as in a coordinator restart. It must resume after the last record that it printed,
+// even if that offset was not committed. If another member has committed a higher offset, it
+// resumes there.
 func TestPrintedRecordsAreNotRepeatedAfterALostAssignment(t *testing.T) {
 	adjust := func(p *positions, committed int64) int64 {
 		t.Helper()
@@ -30,7 +31,8 @@ func TestPrintedRecordsAreNotRepeatedAfterALostAssignment(t *testing.T) {
 	}
 	p.printed(&kgo.Record{Topic: "orders", Offset: 5, LeaderEpoch: 3})
 	p.printed(&kgo.Record{Topic: "orders", Offset: 7, LeaderEpoch: 3})
-	p.printed(&kgo.Record{Topic: "other", Offset: 1}) // not this member's
+	// This partition is not assigned to the consumer, so its offset must not be committed.
+	p.printed(&kgo.Record{Topic: "other", Offset: 1})
 	moved := p.uncommitted()
 	if len(moved) != 1 || moved["orders"][0] != (kgo.EpochOffset{Epoch: 3, Offset: 8}) {
 		t.Errorf("to be committed: %v", moved)
@@ -59,8 +61,8 @@ func TestPrintedRecordsAreNotRepeatedAfterALostAssignment(t *testing.T) {
 	}
 }
 
-// The client's own goroutines may ask where to begin before client.New has returned the client to
-// us.
+// franz-go may call the callback that adjusts the start offsets before client.New has returned. The
+// callback must then wait for the client.
 func TestAdjustWaitsForTheClient(t *testing.T) {
 	c := &consoleConsumer{started: make(chan struct{}), positions: newPositions()}
 	opts, err := c.joinGroup([]kgo.Opt{kgo.ConsumeTopics("t")}, map[string]string{"group.id": "g", "auto.offset.reset": "earliest"})

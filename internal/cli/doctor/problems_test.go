@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// reporting starts a broker that is sound but for these problems.
+// reporting starts a fake broker that reports the given problems and is otherwise healthy.
 func reporting(t *testing.T, problems ...health.Tally) string {
 	return startBroker(t, startWeb(t, healthyPages), func(resp kmsg.Response) {
 		if r, ok := resp.(*kmsg.DescribeClusterResponse); ok {

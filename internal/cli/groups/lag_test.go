@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The name of each group is its offset.
+// The fake broker derives each group's committed offset from its name: group "0007" is at offset 7.
 func TestManyGroupsShareRequests(t *testing.T) {
 	const count = 2*describeBatch + 1
 	var fetches atomic.Int32

@@ -16,7 +16,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// TestMain plays the process in the background: one that waits for others until it is ended.
+// TestMain also acts as the daemon that the tests start. In that role it never becomes ready, like
+// a node that waits for other nodes, and exits on SIGTERM.
 func TestMain(m *testing.M) {
 	if os.Getenv(readyEnv) == "" {
 		os.Exit(m.Run())

@@ -72,8 +72,8 @@ func TestParseRefusesInvalidOptions(t *testing.T) {
 	}
 }
 
-// An option that takes one value may come once: if the last one counted, a user would believe that
-// both do.
+// Repeating a single-valued option is an error. If the last value silently won, the user might
+// believe that both values apply.
 func TestRepeatedOptionIsRefusedUnlessLastWins(t *testing.T) {
 	f, _ := sample()
 	want := "Found multiple arguments for option topic, but you asked for only one. Give --topic once."
@@ -81,7 +81,7 @@ func TestRepeatedOptionIsRefusedUnlessLastWins(t *testing.T) {
 		t.Errorf("%v, want %q", err, want)
 	}
 	f, flags := sample()
-	f.LastWins() // the tools that are built on argparse4j in Kafka
+	f.LastWins() // as in the Kafka tools that use argparse4j
 	if err := f.Parse(strings.Fields("--topic a --topic b")); err != nil || flags["topic"].Value() != "b" {
 		t.Error(err, flags["topic"].Value())
 	}

@@ -89,8 +89,8 @@ func TestUpRefusesInvalidOptions(t *testing.T) {
 	}
 }
 
-// TestUpClusterFindsTakenPorts: a second cluster at the ports of the first must not take the first
-// one for itself.
+// TestUpClusterFindsTakenPorts runs `gregor up` on ports that are in use. It must not mistake the
+// existing listeners for its own brokers. It must fail and suggest a free port.
 func TestUpClusterFindsTakenPorts(t *testing.T) {
 	port := kit.FreePorts(t, 2)
 	for _, busy := range []int{port, port + 1} {

@@ -12,7 +12,8 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// stepper runs a machine without a log: step decides, applies the records and collects the replies.
+// stepper drives the group coordinator's state machine without a log. Each step handles one event,
+// applies the resulting records at once, and collects the replies.
 type stepper struct {
 	m        *Machine
 	out      coordinator.Effects[kmsg.Response]
@@ -55,7 +56,8 @@ func commitEvent(partitions int) Event {
 	return Event{Caller: Caller{Version: 9}, Request: req}
 }
 
-// BenchmarkCommit measures only the machine.
+// BenchmarkCommit measures offset commits in the coordinator's state machine, without its event
+// loop.
 func BenchmarkCommit(b *testing.B) {
 	for _, partitions := range []int{1, 10, 100} {
 		b.Run(fmt.Sprintf("partitions=%d", partitions), func(b *testing.B) {
@@ -102,14 +104,16 @@ func BenchmarkHeartbeat(b *testing.B) {
 	}
 }
 
-// fill creates a stable group of n members and returns their ids.
+// fill lets n members join a group, completes the join phase of the rebalance, and returns the
+// member ids.
 func fill(s *stepper, n int) []string {
 	var ids []string
 	for i := range n {
 		s.step(Event{Caller: Caller{ClientID: "c", Version: 3}, Request: benchJoin(""), NewMemberID: fmt.Sprint(i)})
 		ids = append(ids, fmt.Sprintf("c-%d", i))
 	}
-	for s.m.groups["g"].live.state == PreparingRebalance { // the group waits for more members, and extends that once
+	// Advance the clock past the initial rebalance delay, which the group extends once.
+	for s.m.groups["g"].live.state == PreparingRebalance {
 		at, _ := s.m.Deadline()
 		s.m.Tick(clock.Time{WallMs: at, MonotonicMs: at}, &s.out)
 	}

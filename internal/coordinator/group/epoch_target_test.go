@@ -48,7 +48,8 @@ func (ts topicsWithIDs) TopicsFrom(first string) iter.Seq[*metadata.Topic] {
 	return slices.Values(convert(names[at:], ts.Topic))
 }
 
-// targetWorld is a world with one epoch group "g" and topicsWithIDs.
+// targetWorld is a test coordinator with one consumer, share or streams group, named "g". Its
+// topics get a new id when they are recreated.
 type targetWorld struct {
 	*world
 	kind   Kind
@@ -81,7 +82,8 @@ func (w *targetWorld) resize(partitions int, names ...string) {
 
 func (w *targetWorld) group() *epochGroup { return w.m.epochGroups["g"] }
 
-// finishWork reports that the last work has succeeded.
+// finishWork tells the coordinator that the requests it last asked the broker to send have
+// succeeded.
 func (w *targetWorld) finishWork() {
 	w.token++
 	work := w.work
@@ -95,7 +97,7 @@ func (w *targetWorld) failOverAt(records int) {
 	w.elect()
 }
 
-// targetMember is a client that gives up tasks at once.
+// targetMember is a simulated group member that releases revoked partitions or tasks immediately.
 type targetMember struct {
 	id       string
 	instance *string
@@ -115,8 +117,8 @@ func (w *targetWorld) send(mb *targetMember, epoch int32) beatAnswer {
 	return answerOf(w.answered[w.ask(Caller{}, req)])
 }
 
-// heartbeat sends a heartbeat and follows the answer. A member that is refused drops its tasks, and
-// joins with its next one.
+// heartbeat sends a member's heartbeat and applies the response. After an error, the member drops
+// its assignment and rejoins with its next heartbeat.
 func (w *targetWorld) heartbeat(mb *targetMember) {
 	a := w.send(mb, mb.epoch)
 	if a.code != 0 {
@@ -176,8 +178,8 @@ func (w *targetWorld) checkAssigned(members []*targetMember) error {
 	return nil
 }
 
-// checkOwners returns an error if two members of the group have one task, or if one that has left
-// has a target.
+// checkOwners returns an error if two members own the same partition or task, or if a member that
+// has left is still in the target assignment.
 func (w *targetWorld) checkOwners(members []*targetMember) error {
 	g := w.group()
 	if g == nil {
@@ -203,9 +205,9 @@ func (w *targetWorld) checkOwners(members []*targetMember) error {
 	return nil
 }
 
-// TestNoEventHidesAStaleAssignment mixes changes of topics with everything that can happen before
-// the next heartbeat. Jobs end late, and a failover may keep any part of the records of the last
-// decision.
+// TestNoEventHidesAStaleAssignment checks that a group's assignment catches up with changes to its
+// topics, whatever happens before the next heartbeat. Background assignment jobs finish late, and a
+// coordinator failover may lose some or all of the records that the last event wrote.
 func TestNoEventHidesAStaleAssignment(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newTargetWorld(Kind(rapid.IntRange(0, 2).Draw(t, "kind")))
@@ -222,7 +224,8 @@ func TestNoEventHidesAStaleAssignment(t *testing.T) {
 			members = append(members, mb)
 		}
 		one := func(t *rapid.T) *targetMember { return members[rapid.IntRange(0, 2).Draw(t, "member")] }
-		// interrupt runs f, and loses its answer and some of its records in a failover.
+		// interrupt runs f and then fails the coordinator over. The response is lost, and so is a
+		// random suffix of the records that f wrote.
 		interrupt := func(t *rapid.T, f func()) {
 			before := len(w.log)
 			f()
@@ -293,8 +296,9 @@ func TestNoEventHidesAStaleAssignment(t *testing.T) {
 		}
 		t.Repeat(events)
 		checkSettles()
-		// In a long history a later event often makes up for a change that was missed. So a stable
-		// group gets one change and one event.
+		// In a long random sequence, a later event often triggers a new assignment and so hides a
+		// missed topic change. Therefore also test a stable group with just one topic change and
+		// one event.
 		events[rapid.SampledFrom([]string{"grow", "create again", "create or delete"}).Draw(t, "change")](t)
 		events[rapid.SampledFrom(slices.Sorted(maps.Keys(events))).Draw(t, "event")](t)
 		checkSettles()
@@ -343,7 +347,9 @@ func TestAGroupGetsAssignmentsWhileMembersComeAndGo(t *testing.T) {
 		w.holdJobs = true
 		w.resize(6, "t", "log")
 		steady := &targetMember{id: "a", topics: []string{"t"}}
-		for i := range 5 { // the epoch rises during each job
+		// In each iteration, the group epoch rises while an assignment is being computed in the
+		// background.
+		for i := range 5 {
 			w.heartbeat(steady)
 			w.finishWork()
 			visitor := &targetMember{id: fmt.Sprint("visitor", i), topics: []string{"t"}}
@@ -360,7 +366,8 @@ func TestAGroupGetsAssignmentsWhileMembersComeAndGo(t *testing.T) {
 	}
 }
 
-// joinLargeGroup adds members to a group while the job of its first member is held.
+// joinLargeGroup lets the given number of members join a group. The background job that computes
+// the assignment for the first member stays blocked meanwhile.
 func (w *targetWorld) joinLargeGroup(size int, topics func(member int) []string) (members []*targetMember) {
 	w.holdJobs = true
 	for i := range size {

@@ -58,8 +58,9 @@ func (l *timedLoop) finish() {
 	}
 }
 
-// BenchmarkLongestDecision measures how long work of the size n keeps other groups of the same
-// partition waiting.
+// BenchmarkLongestDecision measures how long an operation on many members or groups blocks the
+// coordinator's event loop. All other groups on the same __consumer_offsets partition wait
+// meanwhile.
 func BenchmarkLongestDecision(b *testing.B) {
 	groups := func(s *stepper, n int) (ids []string) {
 		for i := range n {

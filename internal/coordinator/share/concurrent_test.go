@@ -58,8 +58,9 @@ func (l *ledger) remaining() int {
 	return l.left
 }
 
-// work takes the records of one fetch. It accepts or releases each range, or leaves it to the end
-// of its lock or of the session. It reports whether the session must end.
+// work fetches once, and picks a random action for each acquired offset range: accept it, release
+// it, let its lock expire, or abandon it by ending the session. It returns true if the caller must
+// end the session.
 func (l *ledger) work(c *consumer, rnd *rand.Rand) (leave bool) {
 	fetched := c.fetch(time.Second)
 	for _, got := range fetched {

@@ -75,7 +75,8 @@ func (c *fakeCoordinator) decide(e sharestate.Event) sharestate.Result {
 // do performs an operation on behalf of the group coordinator or another leader.
 func (c *fakeCoordinator) do(op sharestate.Op, tp ident.TopicIDPartition, s sharestate.State) sharestate.State {
 	c.t.Helper()
-	if op == sharestate.Write { // a leader reads first
+	// A real partition leader reads the share state before it writes, so do the same.
+	if op == sharestate.Write {
 		c.decide(sharestate.Event{Op: sharestate.Read, Key: keyOf(tp), State: s})
 	}
 	r := c.decide(sharestate.Event{Op: op, Key: keyOf(tp), State: s})
@@ -131,8 +132,9 @@ func (c *fakeCoordinator) countWrites() int {
 	return c.writes
 }
 
-// wantStored compares the state of t0, once all goroutines wait, with a text such as "start 2,
-// 3-4#1 accepted". After # comes the number of deliveries.
+// wantStored waits until all goroutines are blocked, and checks the stored share state of partition
+// t0. For example, "start 2, 3-4#1 accepted" means that the start offset is 2, and that offsets 3
+// and 4 were delivered once and accepted.
 func (f *fixture) wantStored(want string) {
 	f.t.Helper()
 	synctest.Wait()

@@ -13,8 +13,8 @@ import (
 	"gregor/internal/storage/replica"
 )
 
-// electAtOnce lets the brokers lead t0 in turn, in one step of the metadata. The replica sees only
-// the last of them.
+// electAtOnce elects each of the given brokers in turn as leader of partition t0, all in one
+// metadata update. The broker under test therefore sees only the last election.
 func (f *fixture) electAtOnce(leaders ...int32) {
 	var records []metadata.Record
 	for _, leader := range leaders {
@@ -27,8 +27,9 @@ func (f *fixture) electAtOnce(leaders ...int32) {
 	f.publish(records...)
 }
 
-// TestLocksOutlastANewLeaderEpoch checks that locks keep their holder and their end, and records
-// their count, while nobody else has led.
+// TestLocksOutlastANewLeaderEpoch re-elects the same leader, with no other broker serving the
+// partition in between. Acquisition locks must keep their owner and expiry time, and records must
+// keep their delivery count.
 func TestLocksOutlastANewLeaderEpoch(t *testing.T) {
 	for name, change := range map[string]func(*fixture){
 		"one epoch":              func(f *fixture) { f.electAtOnce(here) },
@@ -58,8 +59,8 @@ func TestLocksOutlastANewLeaderEpoch(t *testing.T) {
 	}
 }
 
-// TestWriteOutlastsANewLeaderEpoch checks that the acknowledgements in the write and behind it are
-// confirmed.
+// TestWriteOutlastsANewLeaderEpoch re-elects the same leader while a write of the share state is in
+// flight. The acknowledgements in that write, and those queued after it, must all succeed.
 func TestWriteOutlastsANewLeaderEpoch(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, a *consumer) {
 		writes := f.coordinator.hold(sharestate.Write)
@@ -89,7 +90,8 @@ func TestLongPollOutlastsANewLeaderEpoch(t *testing.T) {
 	})
 }
 
-// TestLoadOutlastsANewLeaderEpoch checks that the waiting fetch gets records and no error.
+// TestLoadOutlastsANewLeaderEpoch re-elects the same leader while it loads the share state. A fetch
+// that waits for the load must get records, not an error.
 func TestLoadOutlastsANewLeaderEpoch(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.produce(t0, 2)
@@ -102,15 +104,18 @@ func TestLoadOutlastsANewLeaderEpoch(t *testing.T) {
 	})
 }
 
-// TestUnseenLeaderWins checks that the window is dropped if another broker has used the state in an
-// epoch that the replica never saw.
+// TestUnseenLeaderWins lets another broker lead briefly and write the share state, in a leader
+// epoch that this broker never sees. This broker must then discard its in-memory state of in-flight
+// records.
 func TestUnseenLeaderWins(t *testing.T) {
 	accepted := sharestate.State{StateEpoch: 1, LeaderEpoch: 1, Batches: []sharestate.Batch{
 		{First: 2, Last: 3, State: sharestate.Acknowledged, Deliveries: 1},
 	}}
 	t.Run("before the new epoch", func(t *testing.T) {
 		withRecordsHeld(t, func(f *fixture, a *consumer) {
-			synctest.Wait() // otherwise the round after the fetch may find the new epoch before the acknowledgement does
+			// Let the background work of the earlier fetch finish. Otherwise that work, and not the
+			// acknowledgement, could be first to notice the new leader epoch.
+			synctest.Wait()
 			f.coordinator.do(sharestate.Write, t0, accepted)
 			f.electAtOnce(elsewhere, here)
 			a.wantAnswer(flight.Accept, 2, 3, replica.ErrNotLeader)

@@ -60,8 +60,8 @@ func TestSessionLimitRefusesOnlyNewMembers(t *testing.T) {
 	})
 }
 
-// TestEndOfASessionReleasesItsRecords checks that its records, and no others, are delivered again
-// at once, and that its fetch ends.
+// TestEndOfASessionReleasesItsRecords ends a share session that has acquired records. Those
+// records, and no others, must be redelivered at once. The session's waiting fetch must return.
 func TestEndOfASessionReleasesItsRecords(t *testing.T) {
 	for name, end := range map[string]func(*consumer){
 		"it is closed":           func(c *consumer) { c.Close() },
@@ -83,8 +83,8 @@ func TestEndOfASessionReleasesItsRecords(t *testing.T) {
 	}
 }
 
-// TestNewSessionKeepsTheMembersRecords checks that the end of a replaced session touches neither
-// the records nor the new session.
+// TestNewSessionKeepsTheMembersRecords has a member open a second share session and then close the
+// first. The member must keep its acquired records, and the second session must keep working.
 func TestNewSessionKeepsTheMembersRecords(t *testing.T) {
 	withRecordsHeld(t, func(f *fixture, old *consumer) {
 		poll := old.poll()
@@ -98,8 +98,8 @@ func TestNewSessionKeepsTheMembersRecords(t *testing.T) {
 	})
 }
 
-// TestRecordsAcquiredAfterTheSessionEndsAreReleased checks that records are released that a fetch
-// acquires after the end of its session.
+// TestRecordsAcquiredAfterTheSessionEndsAreReleased closes a share session while its fetch is
+// running. The records that the fetch then acquires must be released.
 func TestRecordsAcquiredAfterTheSessionEndsAreReleased(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		a := f.join("a")

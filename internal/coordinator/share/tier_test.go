@@ -14,7 +14,8 @@ import (
 
 // fakeTier is a remote tier with one batch of t0. Reads stay pending until the test completes them.
 type fakeTier struct {
-	replica.Tier // nil: share groups only read
+	// The embedded interface stays nil, because share groups call only the methods for reading.
+	replica.Tier
 
 	batch   record.Batch
 	arrived context.Context

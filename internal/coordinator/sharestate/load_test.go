@@ -12,7 +12,8 @@ import (
 	"gregor/internal/coordinator/records"
 )
 
-// loaded returns a function that sends an event, as a request, to a machine that has loaded a log.
+// loaded replays the records into a new share coordinator. The returned function encodes an event
+// as a Kafka request, passes it to that coordinator, and returns the result.
 func loaded(log ...coordinator.Record) func(Event) Result {
 	m := NewMachine(func() Config {
 		return Config{UpdatesPerSnapshot: 500, MaxBatchBytes: 1 << 20, Exists: func([16]byte, int32) bool { return true }}
@@ -73,8 +74,8 @@ func TestLogsOfKafkaLoadAsInKafka(t *testing.T) {
 	}
 }
 
-// An initialization that a group repeats, or that arrives late, changes neither the position nor
-// the epoch of a partition in use.
+// A repeated or delayed InitializeShareGroupState must change neither the start offset nor the
+// state epoch of a share partition that is in use.
 func TestRepeatedInitializationKeepsThePosition(t *testing.T) {
 	for _, c := range []struct {
 		stored, sent int64

@@ -15,8 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// world runs one machine with a log in memory and its own clock. It does the work of a shard, one
-// step at a time.
+// world drives the transaction coordinator's state machine one step at a time, with an in-memory
+// log and a fake clock. It replaces the event loop that a real broker runs for each partition of
+// __transaction_state.
 type world struct {
 	config  Config
 	m       *Machine
@@ -35,7 +36,7 @@ type world struct {
 	asked    map[coordinator.Token]func(newID int64) Event // events that may need a producer id
 	answered map[coordinator.Token]Reply
 	done     map[coordinator.Token]bool // requests answered with nil
-	story    strings.Builder            // what has happened since the last take
+	story    strings.Builder            // a trace of events; take returns and clears it
 }
 
 type outgoing struct {
@@ -77,8 +78,8 @@ func replayed(config func() Config, log []coordinator.Record) *Machine {
 	return m
 }
 
-// ask submits an event, and again with a new producer id if it needs one. It returns the token of
-// its reply.
+// ask submits an event to the coordinator, and returns the token that identifies the reply. If the
+// coordinator needs a new producer id, the event is resubmitted with one.
 func (w *world) ask(event func(newID int64) Event) coordinator.Token {
 	w.token++
 	w.asked[w.token] = event

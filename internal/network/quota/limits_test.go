@@ -2,8 +2,8 @@ package quota
 
 import "testing"
 
-// Each of Kafka's eight levels goes before the next ones. The levels with a client id count for
-// each id of a user on its own.
+// Kafka has eight levels of quota entities, listed here from the highest precedence to the lowest.
+// At a level that includes a client id, each client id of a user has a separate quota.
 func TestQuotasFollowKafkasPrecedence(t *testing.T) {
 	ann, app, all := Part{Name: "ann"}, Part{Name: "app"}, Part{Default: true}
 	client := Client{"ann", "app"}

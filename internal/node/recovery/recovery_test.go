@@ -119,7 +119,8 @@ func (d disk) node(dir, clusterID string, id int32) {
 	d.partition(dir + "/orders-0")
 }
 
-// options are those of voter 1 of three, with its directory in /1. No node answers.
+// options returns the recovery options for voter 1 of three, whose log directory is /1. All
+// connections to other nodes are refused.
 func (d disk) options(from ...string) Options {
 	v, _, err := config.ParseBroker(map[string]string{
 		"process.roles": "broker,controller", "node.id": "1", "log.dirs": "/1", "controller.listener.names": "CONTROLLER",
@@ -215,8 +216,9 @@ func TestACrashLeavesTheOldMetadataOrTheNewAndTheNextRunEnds(t *testing.T) {
 	}
 }
 
-// expectUsable checks the directory of node 1 after a crash, and after another recovery. old is the
-// segment that it had before.
+// expectUsable checks node 1's directory after a crash during a metadata recovery, and again after
+// repeating the recovery. The old argument is the content of the original metadata segment, which
+// must have been preserved.
 func (d disk) expectUsable(old string, wasDone bool) {
 	t := d.t
 	if meta, _ := logfile.ReadMetaProperties(d, "/1"); meta != nil && meta.ClusterID == ownCluster {
@@ -507,7 +509,9 @@ func TestRemovalKeepsWhatTheClusterMayNeed(t *testing.T) {
 	}
 }
 
-// Broker 1 was not given, and its log may have been the only or the fullest one.
+// The metadata was recovered without looking at broker 1's log of a partition, and that log is now
+// a stray directory. It may be the only replica or the most complete one, so the cleanup after the
+// recovery must keep it.
 func TestRemovalKeepsAStrayLogThatARecoveryHasNotSeen(t *testing.T) {
 	const stray = "/1/orders-0.00000000000000000000000000000001-stray"
 	for name, records := range map[string][]metadata.Record{"the topic is on another broker": orders(2, 2), "the topic is unknown": nil} {
@@ -563,7 +567,9 @@ func TestThePlanNamesASourceThatWouldLeadBesideThisNode(t *testing.T) {
 	expectText(t, textOf(p), "node 2 is the only voter of /2/"+metalog.TopicDir)
 }
 
-// The controller was formatted again, and the brokers are of a version that remembers nothing.
+// The controller was reformatted, and the brokers run an old release that stores no facts about the
+// previous metadata. Their disks have a topic that the metadata lacks, so ACLs may be missing too.
+// The recovery plan must warn that the cluster is open to every client.
 func TestACopyThatLacksTopicsOfTheDirectoriesMayLackACLs(t *testing.T) {
 	d := newDisk(t)
 	kit.Must(t, logfile.Format(d, "/1", ownCluster, 1))

@@ -17,7 +17,8 @@ func seeds(f *testing.F) {
 	f.Add(make([]byte, 64))
 }
 
-// Whatever Next gives must lie in its input, piece after piece, and its accessors must not panic.
+// The batches that Next returns must be consecutive slices of the input, and their accessors must
+// not panic.
 func FuzzNext(f *testing.F) {
 	seeds(f)
 	f.Fuzz(func(t *testing.T, in []byte) {
@@ -74,7 +75,7 @@ func FuzzRecords(f *testing.F) {
 	})
 }
 
-// Validation and reading agree on what a batch is, and a validated batch stays valid.
+// A batch that passes validation must be readable, and must pass validation a second time.
 func FuzzValidate(f *testing.F) {
 	seeds(f)
 	f.Fuzz(func(t *testing.T, in []byte) {
@@ -122,7 +123,8 @@ func FuzzMessageSet(f *testing.F) {
 	})
 }
 
-// Any bytes may be given as snappy; what was framed opens to what went in.
+// The snappy decoder must not panic on any input. Compressing the input with xerial framing and
+// decompressing it must return the same bytes.
 func FuzzSnappy(f *testing.F) {
 	for _, name := range []string{"snappy.log"} {
 		f.Add(golden(f, name)[HeaderSize:])

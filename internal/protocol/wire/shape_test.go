@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// served is every request of the table and the versions of each.
+// served returns the lowest and highest version of each API that both s and kmsg support, by API
+// key.
 func served(s *Shapes) map[int16][2]int16 {
 	m := make(map[int16][2]int16)
 	for key, api := range s.apis {
@@ -66,7 +67,7 @@ func fill(r *rand.Rand, v reflect.Value, empty bool) {
 	}
 }
 
-// Every request that kmsg can write has the shape that the table says.
+// Shapes.Check must accept every request that kmsg encodes, in every supported version.
 func TestShapesAgreeWithTheCodec(t *testing.T) {
 	shapes := NewShapes()
 	r := rand.New(rand.NewPCG(1, 2))
@@ -86,7 +87,7 @@ func TestShapesAgreeWithTheCodec(t *testing.T) {
 				if size < 0 {
 					t.Errorf("%s version %d: size %d", kmsg.NameForKey(key), v, size)
 				}
-				// Nothing shorter has it, unless what is missing is more than the shape says.
+				// Every truncated copy of the request must be refused.
 				for cut := range len(body) {
 					if _, err := shapes.Check(key, v, body[:cut]); err == nil {
 						t.Errorf("%s version %d: %d of %d bytes pass", kmsg.NameForKey(key), v, cut, len(body))
@@ -102,7 +103,8 @@ func TestShapesAgreeWithTheCodec(t *testing.T) {
 	}
 }
 
-// Counts that lie are found before memory is taken for them.
+// A request that claims more elements or bytes than it contains is refused before memory is
+// allocated for them.
 func TestFalseCountsAreRefusedBeforeAllocation(t *testing.T) {
 	shapes := NewShapes()
 	huge := make([]byte, 1<<20)
@@ -137,7 +139,8 @@ func TestFalseCountsAreRefusedBeforeAllocation(t *testing.T) {
 	}
 }
 
-// What passes the check decodes, in memory that the check foretold.
+// Shapes.Check estimates how much memory decoding a request will allocate. The estimate must be
+// within a factor of three of the real allocation.
 func TestDecodedSizeIsForetold(t *testing.T) {
 	shapes := NewShapes()
 	req := kmsg.NewMetadataRequest()
@@ -157,7 +160,7 @@ func TestDecodedSizeIsForetold(t *testing.T) {
 	}
 	runtime.ReadMemStats(&after)
 	took := int(after.TotalAlloc - before.TotalAlloc)
-	if took > said*3 || said > took*3 { // the race detector has it allocated twice
+	if took > said*3 || said > took*3 { // the race detector doubles the allocation
 		t.Fatalf("%d bytes foretold, %d taken", said, took)
 	}
 }
@@ -191,8 +194,8 @@ func FuzzRequest(f *testing.F) {
 		req := kmsg.RequestForKey(key)
 		req.SetVersion(version)
 		if err := req.ReadFrom(body); err != nil {
-			// kmsg reads a tag of a later version in an earlier one, where it is unknown and not
-			// looked into.
+			// Allow one mismatch. Check skips a tagged field that only a later version defines.
+			// kmsg decodes that field in any version, and can fail on it.
 			if !strings.Contains(err.Error(), "enough data") || !laterTags[key] {
 				t.Fatalf("%s version %d passes the check and does not decode: %v", kmsg.NameForKey(key), version, err)
 			}

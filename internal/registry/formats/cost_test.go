@@ -20,7 +20,7 @@ func numbered(count int, text string) string {
 	return out.String()
 }
 
-// nestedConstants refers to each of 190 constants that contain one another.
+// nestedConstants returns a JSON schema with 190 nested "const" objects, and a $ref to each.
 func nestedConstants() string {
 	const depth = 190
 	var refs string
@@ -36,7 +36,7 @@ func TestTextsThatGrowInMemoryAreRefusedEvenIfStored(t *testing.T) {
 		name    string
 		typ     schema.Type
 		text    string
-		imports int // of the same text
+		imports int // the number of imported schemas, each with the same text
 	}{
 		{"nested constants", schema.JSON, nestedConstants(), 0},
 		{"nodes", schema.JSON, `{"anyOf":[` + numbered(160_000, `{},`) + `{}]}`, 0},

@@ -65,7 +65,7 @@ func FuzzCompare(f *testing.F) {
 	})
 }
 
-// FuzzRecord takes its input both as data and as JSON.
+// FuzzRecord decodes its input as a Protobuf message, and also encodes it as if it were JSON.
 func FuzzRecord(f *testing.F) {
 	for _, text := range seedSchemas {
 		f.Add(text, []byte("\x08\x01\x0b\x10\x01\x0c\x0a\x02\x08\x01"), "")

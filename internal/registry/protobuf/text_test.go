@@ -12,7 +12,8 @@ import (
 
 const header = `syntax = "proto3"; package p; `
 
-// sourceOf reads a schema, and after each line "== path" one of its references.
+// sourceOf splits a text into a schema and the files that it imports. The schema comes first. Each
+// imported file starts with a line "== <path>".
 func sourceOf(text string) schema.Source {
 	parts := strings.Split(text, "\n== ")
 	source := schema.Source{Text: parts[0]}
@@ -59,8 +60,9 @@ func mustParse(t failer, text string) schema.Parsed {
 	return p
 }
 
-// The commands after "parse" work on its schema. Every text that they print must be stored as it
-// is. "|" marks the end of a blank line.
+// In testdata/texts.txt, a "parse" command sets the schema that the following commands use. Each
+// printed schema must stay the same when it is parsed and printed again. Blank lines in the output
+// end with "|".
 func TestPrintedTextsMatchTheGoldenFile(t *testing.T) {
 	var source schema.Source
 	datadriven.RunTest(t, "testdata/texts.txt", func(t *testing.T, d *datadriven.TestData) string {

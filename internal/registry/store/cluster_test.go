@@ -31,7 +31,8 @@ const (
 	latency   = time.Millisecond // the delay of each response
 )
 
-// cluster is the controller, the group coordinator and the topic's leader, with the real sequencer.
+// cluster fakes the controller, the group coordinator and the leader of the _schemas topic. Appends
+// go through the real sequencer, which serializes the brokers' writes to that topic.
 type cluster struct {
 	t         *testing.T
 	sequencer *sequencer.Sequencer
@@ -45,12 +46,12 @@ type cluster struct {
 	policy       string
 	members      int
 	down         bool
-	lagging      bool // the leader does not know yet what was committed before it
+	lagging      bool // the new leader does not know the high watermark yet
 	commitErr    error
 	requests     int
 	groups       []kmsg.ListGroupsResponseGroup
 	noController bool
-	// beforeAppend runs once, before the next append of the sequencer.
+	// beforeAppend, if set, runs once before the next append to the schemas topic.
 	beforeAppend func()
 }
 
@@ -103,7 +104,7 @@ func (c *cluster) elect(end int64) {
 	c.publish(c.partition(c.image.Topic(testTopic).ID, 0))
 }
 
-// produce appends as any client could.
+// produce appends records directly to the schemas topic, as an ordinary Kafka producer would.
 func (c *cluster) produce(records ...subjects.Record) {
 	b, _ := batchOf(records, time.Now())
 	c.add(b)
@@ -208,7 +209,7 @@ func (c *cluster) create(_ context.Context, r kmsg.Request, done func(kmsg.Respo
 	done(&kmsg.CreateTopicsResponse{Topics: []kmsg.CreateTopicsResponseTopic{result}})
 }
 
-// broker is a Store together with its health board.
+// broker is a Store together with the health problems that it has reported.
 type broker struct {
 	*Store
 	t     *testing.T
@@ -258,7 +259,8 @@ func (b *broker) current() *subjects.State {
 	return state
 }
 
-// register gives a subject the next id, by the count of the versions.
+// register registers a schema under the subject. The schema's id is the number of existing versions
+// plus one.
 func (b *broker) register(subject string) (id int, err error) {
 	_, err = b.Write(b.limited(), func(s *subjects.State) (subjects.Decision, error) {
 		id = s.Counts().Versions + 1

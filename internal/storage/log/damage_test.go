@@ -19,8 +19,8 @@ import (
 	"gregor/test/kit"
 )
 
-// damagedLog returns a log of several segments on a disk in memory that was closed and opened
-// again, so that nothing of it was checked by the process.
+// damagedLog writes n batches to an in-memory log with several segments. It closes the log, calls
+// the damage function, and reopens the log. The reopened log has not verified any batch yet.
 func damagedLog(t *testing.T, n int, damage func(fs vfs.FS, path string)) *Log {
 	t.Helper()
 	fsys := vfstest.NewMem(time.Now)
@@ -51,8 +51,8 @@ func damagedLog(t *testing.T, n int, damage func(fs vfs.FS, path string)) *Log {
 	return l
 }
 
-// readAll reads a log from an offset on, over the damaged ranges, and gives the bytes of each batch
-// by its offset.
+// readAll reads the whole log, skipping damaged ranges. It returns the bytes of each batch by
+// offset, and the damage that it found.
 func readAll(t *testing.T, l *Log, maxBytes int) (got map[int64]string, damages []*Damage) {
 	t.Helper()
 	got = map[int64]string{}
@@ -87,8 +87,9 @@ func readAll(t *testing.T, l *Log, maxBytes int) (got map[int64]string, damages 
 	return got, damages
 }
 
-// The test flips a bit at every position of a segment, and reads with every size around it. Exactly
-// the intact batches must be served, and another replica's bytes must repair the rest.
+// The test flips one bit at a time, at positions throughout a segment, and reads the log with
+// several size limits. Only intact batches may be served. The bytes from another replica must
+// repair the damaged ones.
 func TestDamageIsNotServed(t *testing.T) {
 	const n = 60
 	whole := damagedLog(t, n, func(vfs.FS, string) {})
@@ -155,7 +156,8 @@ func repairFrom(t *testing.T, l, other *Log) {
 	}
 }
 
-// Batches that are not those of the damaged range change nothing.
+// Repair is given batches that do not match the damaged range. The range must remain marked as
+// damaged.
 func TestRepairRefusesBatchesThatDoNotFit(t *testing.T) {
 	l := damagedLog(t, 20, func(fsys vfs.FS, dir string) {
 		logtest.Flip(t, fsys, logfile.SegmentPath(dir, 0, logfile.LogSuffix), 300, 3)

@@ -9,8 +9,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// A snapshot gets its name when the records below it are on disk, not before: recovery relies on
-// it.
+// A producer snapshot is renamed from its temporary name only after all earlier records are synced.
+// Recovery treats the snapshot as proof that those records are on disk.
 func TestSnapshotComesAfterItsRecords(t *testing.T) {
 	f := newFixture(t)
 	path := logfile.SegmentPath(f.opts.Dir, 1, logfile.SnapshotSuffix)

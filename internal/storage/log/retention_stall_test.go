@@ -18,7 +18,9 @@ func TestAppendsDoNotWaitForRetention(t *testing.T) {
 		f.opts.Config.RetentionBytes = 0
 		disk := f.faulty()
 		l := f.rolled(4)
-		if err := l.Flush(l.EndOffset()); err != nil { // the epochs are on disk, and would have to be written anew
+		// Flush first, so that the leader epoch checkpoint is on disk and retention has to rewrite
+		// it.
+		if err := l.Flush(l.EndOffset()); err != nil {
 			t.Fatal(err)
 		}
 		l.SetHighWatermark(6)
@@ -60,8 +62,8 @@ func TestAppendsDoNotWaitForRetention(t *testing.T) {
 	})
 }
 
-// A segment that was rolled gets to disk without the one that is written to, whose
-// appends would wait for it.
+// Flushing a rolled segment must not fsync the active segment, because appends would have to wait
+// for that fsync.
 func TestFlushLeavesTheActiveSegmentAlone(t *testing.T) {
 	f := newFixture(t)
 	disk := f.faulty()

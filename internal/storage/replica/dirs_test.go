@@ -25,15 +25,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// manyDirs is a broker with the log directories /a, /b and /c in memory, any of which may fail, and
-// a controller that notes what it is told of them.
+// manyDirs is a broker with the in-memory log directories /a, /b and /c, any of which can fail. It
+// also acts as the controller, and records which directory the broker reports for each replica.
 type manyDirs struct {
 	t           *testing.T
 	mem         *vfstest.Mem
 	fault       *vfs.Fault
-	fails       atomic.Pointer[string] // the directory that does
+	fails       atomic.Pointer[string] // the log directory that fails
 	short       atomic.Pointer[func(op vfs.Op, name string) error]
-	hangTimeout time.Duration // for the next open
+	hangTimeout time.Duration // applies when the directories are next opened
 	dirs        *logdirs.Dirs
 	manager     *Manager
 	image       *metadata.Image
@@ -196,7 +196,7 @@ func TestDirectoriesAreReportedToTheController(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.refuse = kerr.NotController
 		d.topic("t", 9)
-		time.Sleep(time.Second) // fake time: pauses end
+		time.Sleep(time.Second) // advance the fake clock past the retry backoff
 		if asked, told := d.requests(); asked < 2 || told != 0 {
 			t.Errorf("asked %d times, told of %d", asked, told)
 		}
@@ -254,8 +254,8 @@ func TestFailedDirectoryTakesOnlyItsReplicasOffline(t *testing.T) {
 		if got := d.dirs.Offline(); len(got) != 1 || got[0] != [16]byte(d.dirID(bad)) {
 			t.Errorf("offline directories %v", got)
 		}
-		// The controller gives the leadership away; the replica does not begin to follow with
-		// another log.
+		// The controller elects another leader. The offline replica must not create a new log in
+		// order to follow it.
 		moved := place("t", 0, 2, node, 2)
 		moved.LeaderEpoch, moved.PartitionEpoch = 1, 1
 		d.publish(moved)
@@ -271,8 +271,8 @@ func TestFailedDirectoryTakesOnlyItsReplicasOffline(t *testing.T) {
 	})
 }
 
-// A directory whose files vanish is noticed without an error of a write: what is written to open
-// files of it goes nowhere.
+// When a log directory is removed, writes to its open files still succeed, but the data is lost.
+// The broker must take the directory offline although no write has failed.
 func TestVanishedDirectoryIsNoticedWithoutAWriteError(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 3)
@@ -289,8 +289,8 @@ func TestVanishedDirectoryIsNoticedWithoutAWriteError(t *testing.T) {
 	})
 }
 
-// While a directory is offline nobody makes another log for a replica that may have its records
-// there.
+// While a log directory is offline, the broker must not create a new log for a replica whose
+// records may be in that directory.
 func TestReplicaMayBeInFailedDirectory(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)
@@ -387,7 +387,8 @@ func TestReplicaMovesWhileItIsWrittenTo(t *testing.T) {
 			t.Error(res, err)
 		}
 		res.Slice.Close()
-		// There and back, and not at all.
+		// Moving a replica to the directory that it is already in does nothing. Invalid moves are
+		// refused.
 		if err := d.manager.MoveReplica("t", 0, d.dirID(to)); err != nil || d.dirs.Future("t", 0) != nil {
 			t.Error(err)
 		}
@@ -396,8 +397,8 @@ func TestReplicaMovesWhileItIsWrittenTo(t *testing.T) {
 	})
 }
 
-// The limit of bytes a second slows the copying, not the replica; a move can be taken back and sent
-// elsewhere.
+// The throttle for moves between log directories slows the copying, but not appends to the replica.
+// A running move can be cancelled, or redirected to another directory.
 func TestMoveIsThrottled(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)
@@ -441,8 +442,8 @@ func TestMoveIsThrottled(t *testing.T) {
 	})
 }
 
-// The copy follows whatever the log goes through: truncation, another leader's records, a moved
-// start.
+// While a replica moves to another log directory, the future log must follow every change of the
+// current log: a truncation, records from a new leader, and a higher log start offset.
 func TestMoveFollowsTheLog(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)
@@ -518,7 +519,8 @@ func TestMoveFollowsTheLog(t *testing.T) {
 	})
 }
 
-// A move goes on after a restart; the copy of a replica that is here no more goes with it.
+// A broker restarts while a replica moves between log directories. The move must resume and
+// complete.
 func TestMoveResumesAfterARestart(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		d.topic("t", 1)

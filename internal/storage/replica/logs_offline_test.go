@@ -28,8 +28,9 @@ func eachShortage(t *testing.T, do func(t *testing.T, s shortage)) {
 	}
 }
 
-// removeOffline starts a broker that can neither open the log of t nor set it aside. Then records
-// remove the replica during a shortage.
+// removeOffline starts a broker whose replica of topic "t" is offline, because its log can be
+// neither opened nor renamed. It then publishes the given metadata records, which remove the
+// replica, while the disk operations in s fail.
 func (b *testBroker) removeOffline(s shortage, records ...metadata.Record) {
 	isStarting := true
 	b.diskHook = func(op vfs.Op, name string) error {
@@ -48,7 +49,9 @@ func (b *testBroker) removeOffline(s shortage, records ...metadata.Record) {
 		b.w.t.Fatal("the replica is not offline")
 	}
 	b.w.publish(records...)
-	if s.err == syscall.EMFILE { // the review must read, but a full disk must free itself
+	// End a shortage of file descriptors now, because the cleanup needs to read files. A full disk
+	// stays full, because the cleanup must be able to free it.
+	if s.err == syscall.EMFILE {
 		s.ops = nil
 	}
 	b.passYears()

@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// reportInbox is a controller that only receives the reports of one process.
+// reportInbox is a fake controller. It collects what one broker process reports about the state of
+// its logs.
 type reportInbox struct {
 	answer   logreport.Response
 	requests int
@@ -23,7 +24,8 @@ type reportInbox struct {
 	nextID   int64
 }
 
-// reportsOf makes a broker report from now on, beginning with the partitions as they are.
+// reportsOf makes a broker start reporting the state of its logs, including those of existing
+// partitions. The returned inbox receives the reports in place of the controller.
 func (w *world) reportsOf(broker int32) *reportInbox {
 	in := &reportInbox{answer: logreport.Response{Tenure: 1}}
 	m := w.brokers[broker].manager
@@ -76,8 +78,9 @@ func TestReportHasTheLatestEpochs(t *testing.T) {
 	}
 }
 
-// A replica without a leader is reported once to each controller, and once for each registration.
-// The report has the epoch of the last record, not that of a leadership without records.
+// A broker reports the log of a leaderless partition to the controller once. It repeats the report
+// after a controller change, and after it registers again. LastEpoch in the report is the epoch of
+// the last record, even if a later leader epoch has no records.
 func TestReplicaWithoutALeaderIsReported(t *testing.T) {
 	w, _ := threeRecords(t)
 	in := w.reportsOf(2)
@@ -110,8 +113,9 @@ func TestReplicaWithoutALeaderIsReported(t *testing.T) {
 	}
 }
 
-// The start of a broker waits until the controller has its reports, unless there are none or the
-// controller does not take them.
+// A starting broker reports the state of its leaderless partitions' logs, and waits until the
+// controller has answered. It does not wait if there is nothing to report, or if the controller
+// does not support the request.
 func TestStartWaitsUntilTheControllerHasTheReports(t *testing.T) {
 	for code, want := range map[int16]error{0: nil, kerr.UnsupportedVersion.Code: nil, kerr.StaleBrokerEpoch.Code: kerr.StaleBrokerEpoch} {
 		w, _ := threeRecords(t)
@@ -137,8 +141,9 @@ func TestStartWaitsUntilTheControllerHasTheReports(t *testing.T) {
 	}
 }
 
-// A log that is newer than the metadata neither leads nor follows, and is reported, until the
-// leader epoch is above its own.
+// A replica's log has a higher leader epoch than the cluster metadata. The broker must report this
+// to the controller. The replica neither leads nor follows until the metadata's epoch exceeds the
+// log's.
 func TestLogAheadOfTheMetadataNeitherLeadsNorFollows(t *testing.T) {
 	w, want := threeRecords(t)
 	for _, broker := range []int32{1, 2} {
@@ -163,8 +168,8 @@ func TestLogAheadOfTheMetadataNeitherLeadsNorFollows(t *testing.T) {
 	w.same("t", append(want, "new@10"), 1, 2)
 }
 
-// The controller hears of producer ids that the broker remembers or finds in its logs, but not of
-// absurd ones.
+// A broker remembers, or finds in its logs, producer ids that the controller has not allocated. It
+// must report them to the controller, unless they are implausibly high.
 func TestProducerIDsAreReported(t *testing.T) {
 	w, _ := threeRecords(t)
 	w.publish(&metadata.ProducerIdsRecord{NextProducerID: 1000})
@@ -181,8 +186,9 @@ func TestProducerIDsAreReported(t *testing.T) {
 	}
 }
 
-// The new log of a lost replica counts as lost until a leader has answered, also after a restart.
-// Then it is unfinished until it has caught up.
+// A replica that has lost its log gets a new, empty one. The broker reports it as Lost until a
+// leader has answered a fetch, even across a restart. It then reports it as Filling until it has
+// caught up.
 func TestReplacementLogCountsAsLostUntilALeaderAnswers(t *testing.T) {
 	w := worldWithDirs(t, 2, 1)
 	w.produce(2, "t", AcksLeader, nil, "c")

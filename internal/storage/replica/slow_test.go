@@ -6,10 +6,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// KAFKA-18723: a leader is deposed and follows its successor while it still sends a response, whose
-// end is read from the rewritten log. The follower, which has not heard of the new epoch, must not
-// take over a record of it: behind a record that the successor does not have, nothing would ever
-// show that the logs differ.
+// This test reproduces KAFKA-18723. A leader is replaced while it is still sending a fetch
+// response. It truncates its log and replicates from the new leader, so the end of the response
+// contains a record of the new epoch.
+//
+// The follower that receives the response does not know the new epoch yet, and must not append that
+// record. The record would follow an old one that the new leader lacks, and comparing epochs would
+// never reveal that the logs differ.
 func TestFollowerTakesNoRecordOfALaterEpochFromALateResponse(t *testing.T) {
 	w := newWorld(t, 1, 2, 3)
 	w.topic("t", 1, 2, 3)

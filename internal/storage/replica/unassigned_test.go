@@ -7,8 +7,9 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// A replica that is added on a broker of Apache Kafka may join the ISR while its directory is
-// UNASSIGNED, also after the reassignment has ended. A lost one may not.
+// A reassignment adds a replica on an Apache Kafka broker. The replica may join the ISR while its
+// directory is UNASSIGNED, even after the reassignment has ended. It may not join if its directory
+// is LOST.
 func TestAddedReplicaOfApacheKafkaNeedsNoDirectory(t *testing.T) {
 	unassigned := metadata.UUID{15: 1}
 	disks := []metadata.UUID{{1}, {2}}

@@ -21,8 +21,9 @@ func TestAWalkOverALongLogTakesFewSteps(t *testing.T) {
 	}
 }
 
-// TestRunsStandForTheirSegments compares with a walk over single segments, while gaps, overlaps,
-// epochs and deletions are added.
+// TestRunsStandForTheirSegments checks the summaries that the catalog keeps for sequences of
+// adjacent remote segments. They must agree with a scan of the individual segments, while gaps,
+// overlaps, leader epochs and deletions are added at random.
 func TestRunsStandForTheirSegments(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(5, 500)) {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -39,7 +40,7 @@ func TestRunsStandForTheirSegments(t *testing.T) {
 				epoch++
 				l.Epochs = append(l.Epochs, logfile.EpochStart{Epoch: int32(epoch), Start: l.End})
 			case 3:
-				epoch++ // another history
+				epoch++ // an epoch that the local log does not have
 			}
 			s := segment(id, l.End, l.End+9, epoch, l.End)
 			s.MaxTimestamp = random.Int64N(1000)

@@ -66,7 +66,8 @@ func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
 	}
 }
 
-// release is a fake broker that either supports or rejects the request that lists the trash.
+// release is a fake broker. It answers the request for the list of restorable deleted topics,
+// unless isOlder makes it act like a release without that feature.
 type release struct{ isOlder bool }
 
 func (r release) Request(context.Context, kmsg.Request) (kmsg.Response, error) {

@@ -57,7 +57,7 @@ type source struct {
 	indexes log.SegmentIndexes
 }
 
-// golden returns the segment that the fixtures were made of.
+// golden returns the log segment from which the golden files of these tests were generated.
 func golden(t testing.TB) source {
 	const dir = "../../storage/log/testdata/kafka-4.3.0/golden-0/"
 	file := func(end string) []byte { return readFile(t, dir+"000000000000000000"+end) }
@@ -136,7 +136,8 @@ func optionsOf(t testing.TB, kind string) Options {
 	return o
 }
 
-// pluginStore returns a store with the objects of the plugin.
+// pluginStore returns an in-memory store with the test objects that Aiven's tiered storage plugin
+// wrote.
 func pluginStore(t testing.TB) *storetest.Memory {
 	store := storetest.NewMemory()
 	err := fs.WalkDir(os.DirFS(fixtures+"bucket"), ".", func(path string, entry fs.DirEntry, err error) error {
@@ -230,7 +231,8 @@ func TestWritesWhatThePluginWrites(t *testing.T) {
 			custom := src.upload(t, b)
 			keys := b.Keys(src.segment)
 
-			// What is random or depends on the compressor is compared by its presence.
+			// Some manifest fields are random or depend on the compressor. For those, compare only
+			// whether they are present.
 			var manifests [2]map[string]any
 			var totals [2]int64
 			for i, store := range []*storetest.Memory{ours, theirs} {

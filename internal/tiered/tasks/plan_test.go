@@ -31,7 +31,8 @@ func withState(s tiered.Segment, state tiered.State) tiered.Segment {
 	return s
 }
 
-// viewOf takes segments through all states up to their own.
+// viewOf returns a catalog view with the given segments. For each segment, it applies every state
+// transition from CopyStarted up to the segment's State.
 func viewOf(t testing.TB, segments ...tiered.Segment) catalog.View {
 	var state catalog.State
 	for _, s := range segments {
@@ -46,8 +47,8 @@ func viewOf(t testing.TB, segments ...tiered.Segment) catalog.View {
 	return state.View(orders)
 }
 
-// leaderFacts describes a leader in epoch 5 whose log has the offsets 0 to 99 of epoch 1, and those
-// from 50 on locally.
+// leaderFacts describes a leader in epoch 5. Its log has the offsets 0 to 99, all written in epoch
+// 1. Only offsets 50 to 99 are on the local disk.
 func leaderFacts(view catalog.View) facts {
 	return facts{
 		view: view, role: Role{Leads: true, Epoch: 5}, mode: copying, config: tieredConfig(), nowMs: planNowMs,
@@ -63,7 +64,8 @@ func expireBelow(offset int64) func(*facts) {
 
 func keepBytes(bytes int64) func(*facts) { return func(f *facts) { f.config.RetentionBytes = bytes } }
 
-// history gives the log a start, and epochs as pairs of an epoch and its first offset.
+// history returns an option that sets the log start offset and the leader epochs. Each epoch takes
+// two arguments: its number and its first offset.
 func history(start int64, epochs ...int64) func(*facts) {
 	return func(f *facts) {
 		f.lineage.Start = start
@@ -216,8 +218,8 @@ func TestACopyIsDueWhenItsSegmentIsStableAndItsLagHasPassed(t *testing.T) {
 	}
 }
 
-// randomWorld has the epoch of each offset in two histories that share their beginning. The replica
-// has the first.
+// randomWorld models two logs of a partition that start alike and then diverge. It holds the leader
+// epoch of each offset in both. The replica under test has the first log.
 type randomWorld struct {
 	facts
 	epochs   [2][]int32
@@ -233,7 +235,9 @@ func newRandomWorld(t *testing.T, random *rand.Rand) randomWorld {
 		epoch := int32(0)
 		for offset := range length {
 			if offset == fork || random.IntN(10) == 0 {
-				epoch = epoch - epoch%2 + 2 + int32(h) // no epoch has two leaders
+				// One log uses even epochs and the other odd ones, so that they share no epoch
+				// after they diverge.
+				epoch = epoch - epoch%2 + 2 + int32(h)
 			}
 			if h == 1 && offset < fork {
 				epoch = w.epochs[0][offset]
@@ -285,8 +289,8 @@ func epochStartsOf(epochs []int32, first, end int64) (starts []logfile.EpochStar
 	return starts
 }
 
-// holders returns the finished segments that have the replica's record at an offset. It looks at
-// single records, not at ranges.
+// holders returns the fully uploaded segments that have the same record at the offset as the
+// replica. As a simple reference, it compares that one record's epoch instead of epoch ranges.
 func (w randomWorld) holders(offset int64) (all []tiered.Segment) {
 	for _, s := range w.segments {
 		inRange := s.First <= offset && offset <= s.Last && offset < w.lineage.End

@@ -11,9 +11,12 @@ import (
 	"gregor/test/kit"
 )
 
-// switchOffAndOnInVain leaves the segments 0-9 and 10-19 both local and remote, after a write of
-// their deletion has timed out. That write reaches the catalog when arrive is called. The follower
-// never sees tiering off.
+// switchOffAndOnInVain turns tiering off and on again on the leader. The follower sees neither
+// change.
+//
+// While tiering is off, the leader tries to mark the remote segments 0-9 and 10-19 as deleted, but
+// that write times out. So both segments remain local and remote. Calling the returned function
+// makes the write take effect late.
 func switchOffAndOnInVain(t *testing.T) (leader, follower *testReplica, arrive func()) {
 	c, leader, follower := newPair(t)
 	produce(1, 2, leader, follower)
@@ -56,7 +59,9 @@ func TestGivenUpCopiesCountAgainIfNoDeletionArrives(t *testing.T) {
 		leader.b.stop()
 		follower.b.failAt("before DeleteStarted", context.DeadlineExceeded)
 		pass(time.Hour)
-		follower.wantCopied(0) // the catalog commits nothing, so the deletion may still wait in its log
+		// While writes to the remote segment catalog fail, the earlier deletion could still take
+		// effect. So no segment counts as uploaded yet.
+		follower.wantCopied(0)
 		follower.b.wantProblems(health.RemoteMetadataUnavailable)
 		follower.b.setHook(nil)
 		pass(2 * interval)
@@ -165,7 +170,8 @@ func TestDeletionThatAnOlderLeaderBeganKeepsTheLogStartToo(t *testing.T) {
 	})
 }
 
-// wantFirstSegmentAtZero checks what a new leader of Apache Kafka would take for the log start.
+// wantFirstSegmentAtZero checks that the first remote segment, if any, starts at offset 0. A new
+// Apache Kafka leader would use that segment's first offset as its log start offset.
 func (c *cluster) wantFirstSegmentAtZero() {
 	if view := c.view(orders); view.Len() > 0 && view.At(0).First != 0 {
 		c.t.Errorf("the catalog begins at offset %d, and the log at 0", view.At(0).First)

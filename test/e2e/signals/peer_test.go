@@ -39,10 +39,12 @@ func startBroker(t *testing.T) (addr string) {
 
 // fault says when and how a peer fails.
 type fault struct {
-	refuses  bool                             // nothing listens
-	at       func(nth int, key kmsg.Key) bool // chooses the first request without an answer; nil: nothing is answered
-	dies     bool                             // it then closes its connections and its port; otherwise it freezes
-	security string                           // the client's settings
+	refuses bool // nothing listens
+	// at selects the first request that gets no response. If it is nil, no request gets one.
+	at func(nth int, key kmsg.Key) bool
+	// dies makes the peer close its connections and its port when it fails. Otherwise it hangs.
+	dies     bool
+	security string // the client's settings
 }
 
 func atRequest(n int) func(int, kmsg.Key) bool {
@@ -53,8 +55,8 @@ func atKey(want kmsg.Key) func(int, kmsg.Key) bool {
 	return func(_ int, key kmsg.Key) bool { return key == want }
 }
 
-// peer passes requests on to a broker until its fault begins. So one broker can fail in another way
-// for each tool.
+// peer is a proxy that forwards requests to a broker until its configured fault begins. This lets
+// tests share one broker, and still see it fail in different ways.
 type peer struct {
 	fault
 	addr, broker string
@@ -118,8 +120,8 @@ func (p *peer) serve(alive context.Context, client net.Conn) {
 	})
 }
 
-// copyFrames copies Kafka's frames until the fault begins. Another protocol, such as HTTP, begins
-// it.
+// copyFrames forwards Kafka protocol frames until the fault begins. Traffic in another protocol,
+// such as HTTP, triggers the fault at once.
 func (p *peer) copyFrames(to io.Writer, from io.Reader, inspect func([]byte) []byte) {
 	for {
 		var size uint32

@@ -22,8 +22,8 @@ const (
 	longTimeout  = "600000"
 )
 
-// running is a tool that runs beside the test. It does not run under cli.Execute, which would hide
-// a tool that hangs.
+// running is a command-line tool that runs concurrently with the test. It is not started through
+// cli.Execute, which abandons an interrupted tool after a timeout and would therefore hide a hang.
 type running struct {
 	out       kit.Buffer // both streams
 	interrupt func()
@@ -64,7 +64,7 @@ func start(t *testing.T, p *peer, timeout string, stdin io.Reader, line string) 
 	return r
 }
 
-// wait waits for the end of the tool, which the soak wants within limit.
+// wait waits for the tool to exit. The time limit is enforced only in `make soak`.
 func (r *running) wait(t *testing.T, limit time.Duration) {
 	t.Helper()
 	began := time.Now()
@@ -85,7 +85,7 @@ func (r *running) expect(t *testing.T, code int, part string) {
 	}
 }
 
-// openInput is standard input that stays open after a text.
+// openInput returns a stdin that yields the text and then blocks, without EOF, until the test ends.
 func openInput(t *testing.T, text string) io.Reader {
 	r, w := io.Pipe()
 	t.Cleanup(func() { w.Close() })

@@ -12,7 +12,7 @@ import (
 	"gregor/test/kit"
 )
 
-// group is what the members of a consumer group have done together.
+// group tracks which offsets the members of a consumer group have read and committed.
 type group struct {
 	places []place
 	ctx    context.Context
@@ -20,8 +20,8 @@ type group struct {
 	done   sync.WaitGroup
 
 	mu     sync.Mutex
-	read   []int   // by place: every offset below was read
-	marks  []int64 // by place: the largest offset of which the commit was acknowledged
+	read   []int   // per partition: all offsets below this one were read
+	marks  []int64 // per partition: the highest offset whose commit was acknowledged
 	count  int     // of acknowledged commits
 	failed error
 }
@@ -33,8 +33,8 @@ func newGroup(places []place) *group {
 
 func (g *group) index(p place) int { return slices.Index(g.places, p) }
 
-// commit commits and notes what was acknowledged. A commit that failed is of no promise: the next
-// one holds more.
+// commit commits the records' offsets, and remembers them if the broker acknowledges the commit. A
+// failed commit guarantees nothing and is not retried, because the next commit covers its offsets.
 func (g *group) commit(c *kgo.Client, next map[place]int64, records []*kgo.Record) {
 	if len(records) == 0 || c.CommitRecords(g.ctx, records...) != nil {
 		return
@@ -60,7 +60,7 @@ func (g *group) committed() []int64 {
 	return slices.Clone(g.marks)
 }
 
-// waitFor waits until so many commits are acknowledged.
+// waitFor waits until the given number of commits have been acknowledged.
 func (g *group) waitFor(t *testing.T, commits int) {
 	t.Helper()
 	kit.Eventually(t, func() error {

@@ -7,13 +7,13 @@ import (
 	"gregor/test/kit"
 )
 
-// resumesWithin bounds how long writes rest after the network is whole again. TCP by itself sends
-// what was lost again only when as much time has passed as before the last try, which failed: after
-// two faults in a row more than ten seconds later.
+// resumesWithin is the time within which writes must resume after the network is repaired. TCP
+// alone is too slow for this, because it doubles its delay after each failed retransmission. After
+// two faults in a row, that delay exceeds ten seconds.
 const resumesWithin = 5 * time.Second
 
-// inARow are faults of the network that follow each other so soon that some of what the first one
-// stopped is still silent when the second begins. Clients reach every node all the time.
+// inARow lists pairs of network faults in quick succession. Some connections have not recovered
+// from the first fault when the second begins. Clients can reach every node throughout.
 var inARow = []fault{
 	{"all nodes apart, twice", func(s *scene) {
 		for _, d := range []time.Duration{7 * time.Second, 6 * time.Second} {
@@ -42,7 +42,8 @@ var inARow = []fault{
 	}},
 }
 
-// cutFromNodes takes all other nodes away from one, ZooKeeper too.
+// cutFromNodes cuts the network links between the given node and all other nodes, including
+// ZooKeeper.
 func (s *scene) cutFromNodes(id int) {
 	for other := 1; other < len(s.net.hosts); other++ {
 		if other != id {
@@ -51,7 +52,8 @@ func (s *scene) cutFromNodes(id int) {
 	}
 }
 
-// everyPartitionMoves waits until something is acknowledged in each partition that was not before.
+// everyPartitionMoves waits until a new record has been acknowledged in every partition, and
+// returns how long that took.
 func (l *load) everyPartitionMoves() time.Duration {
 	l.t.Helper()
 	count := func() (n [partitions]int) {
@@ -99,7 +101,8 @@ func playInARow(t *testing.T, start func(testing.TB) *cluster) {
 	l.finish()
 }
 
-// TestFaultsInARow checks that writes go on when the network is back, and in the soak how soon.
+// TestFaultsInARow checks that writes resume after consecutive network faults. In `make soak`, it
+// also checks how quickly they resume.
 func TestFaultsInARow(t *testing.T) { playInARow(t, startCluster) }
 
 // TestFaultsInARowOnZooKeeper is the same with the metadata in ZooKeeper.

@@ -11,8 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// Without one of these flags a cluster goes through the faults of the gate, or of the soak. With
-// it, through random ones.
+// By default, each cluster goes through a short, fixed list of faults, or a random sequence in
+// `make soak`. Setting the rounds flag of a cluster injects that number of random faults instead.
 var (
 	rounds   = flag.Int("rounds", -1, "how many faults a cluster with controllers goes through")
 	zkRounds = flag.Int("zookeeper-rounds", -1, "how many a cluster on ZooKeeper goes through")
@@ -40,7 +40,8 @@ func TestMain(m *testing.M) {
 // wanted reports whether the tests were asked for.
 func wanted() bool { return os.Getenv("GREGOR_FAULTS") != "" || *rounds > 0 }
 
-// needNamespaces skips a test where nothing asked for it, or where it cannot run.
+// needNamespaces skips the test unless it was requested, as by `make faults`, and network
+// namespaces can be created.
 func needNamespaces(t *testing.T) {
 	t.Helper()
 	switch {

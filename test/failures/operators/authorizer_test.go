@@ -19,8 +19,8 @@ func (n *node) secureControllerListener(authority *kit.Authority) {
 		"ssl.truststore.type=PEM", "ssl.truststore.location="+authority.File)
 }
 
-// A client that claims to be a node of an old cluster keeps an empty voter from its start only if
-// it is a super user.
+// A voter with an empty disk refuses to create a cluster if a node of an existing cluster contacts
+// it. A client that poses as such a node must have this effect only if it is a super user.
 func TestOnlySuperUsersCanStopAFirstStart(t *testing.T) {
 	t.Parallel()
 	for superUser, want := range map[string]string{"admin": ` started `, "ANONYMOUS": `node 9 has been part of a cluster`} {

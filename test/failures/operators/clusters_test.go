@@ -71,8 +71,8 @@ func bootstrapServers(nodes ...*node) string {
 	return "controller.quorum.bootstrap.servers=" + strings.Join(list, ",")
 }
 
-// quorumStatus returns what kafka-metadata-quorum describe --status prints when it asks the
-// controller via.
+// quorumStatus runs `kafka-metadata-quorum describe --status` against the given controller and
+// returns the output.
 func quorumStatus(t *testing.T, via *node) string {
 	t.Helper()
 	return kit.Tool(kit.Context(t), t, "", "metadata-quorum", "--bootstrap-controller", via.controllerAddr, "describe", "--status").Stdout

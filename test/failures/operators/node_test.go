@@ -186,10 +186,12 @@ func (n *node) expectRefusal(dirs []string, patterns ...string) {
 	expectContent(n.t, before, dirs...)
 }
 
-// expectRefusalOnEmptyDisk starts an only voter with an empty disk, after prepare, and checks that
-// it refuses because other nodes call it. It listens for them only for a moment, which a busy
-// machine can make them miss. Then the test tries again. The simulation of whole nodes checks that
-// they are in time.
+// expectRefusalOnEmptyDisk wipes the disk of the cluster's only voter, calls the prepare function,
+// and starts the node. The node must refuse to create a new cluster, because nodes of the existing
+// cluster connect to it.
+//
+// The node waits only briefly for such connections. On a busy machine they may come too late, so
+// this function retries. The simulation in test/sim/nodes checks that they normally arrive in time.
 func (n *node) expectRefusalOnEmptyDisk(prepare func()) {
 	n.t.Helper()
 	var before map[string]string
@@ -266,7 +268,9 @@ func expectRecords(t *testing.T, via *node, want []*kgo.Record) {
 	topic := want[0].Topic
 	admin := kadm.NewClient(kit.Client(t, via.addr, kgo.MetadataMinAge(10*time.Millisecond)))
 	var starts kadm.ListedOffsets
-	kit.Retry(t, func() (err error) { // another node may have named the leader before the leader knew it
+	// Retry, because another node may advertise the new leader before that broker knows that it
+	// leads.
+	kit.Retry(t, func() (err error) {
 		starts, err = admin.ListStartOffsets(kit.Context(t), topic)
 		return errors.Join(err, starts.Error())
 	})

@@ -24,8 +24,8 @@ type topic struct {
 	records [][]*kgo.Record // by partition
 }
 
-// createTopic creates a topic and writes records to it. assignment is written as for kafka-topics:
-// "1:2:3,2:3:1". config are lines key=value. It returns when all replicas have the records.
+// createTopic creates a topic, writes records to it, and waits until all replicas have them. The
+// assignment has the format of kafka-topics, such as "1:2:3,2:3:1". Each config is "key=value".
 func createTopic(t *testing.T, via *node, name, assignment string, config ...string) *topic {
 	t.Helper()
 	wanted := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1}
@@ -118,8 +118,8 @@ func (tp *topic) expectWorking(via *node) {
 	tp.expect(via)
 }
 
-// awaitState waits until the broker via says of the given partitions, or of all, what holds
-// accepts.
+// awaitState polls the given broker's metadata until the predicate is true for each listed
+// partition. If no partition is listed, it checks them all.
 func (tp *topic) awaitState(via *node, what string, holds func(kmsg.MetadataResponseTopicPartition) bool, partitions ...int32) {
 	tp.t.Helper()
 	client := clientOf(tp.t, via)

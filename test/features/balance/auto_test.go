@@ -17,8 +17,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The simulation has the faults and the other layouts. This is what it lacks: TLS, ACLs and the
-// audit log.
+// This test runs automatic balancing with TLS, ACLs and the audit log, which the simulation lacks.
+// The simulation covers faults and other cluster layouts.
 func TestAutomaticModeOnASecuredCluster(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)

@@ -188,7 +188,8 @@ func TestPlansFactorsAndInterruptions(t *testing.T) {
 	})
 }
 
-// The brokers remove the throttles of a command that was killed, when its moves have ended.
+// `gregor balance` is killed while its throttled reassignment runs. Once the reassignment has
+// ended, the brokers must remove the throttles themselves.
 func TestThrottlesOfAKilledRunGoByThemselves(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, kit.ClusterOptions{Nodes: 1, Extra: []string{"balance.auto.interval.ms=100"}})

@@ -14,18 +14,21 @@ import (
 	"gregor/test/kit"
 )
 
-// awaitProblems waits until a node's metrics count so many problems of a kind.
+// awaitProblems waits until a node's gregor_problems metric for the given kind equals count.
 func awaitProblems(t *testing.T, node *kit.Server, kind string, count int) {
 	t.Helper()
 	url := kit.AwaitMatch(t, node.Log, `serving HTTP url=(\S+)`)[1]
 	series := regexp.MustCompile(fmt.Sprintf(`gregor_problems\{kind=%q.* (\d+)\n`, kind))
-	kit.Must(t, kit.Poll(2*time.Minute, func() error { // longer than the patience of the kinds
+	// The timeout is long, because a node reports some problems only after they have lasted a
+	// while.
+	kit.Must(t, kit.Poll(2*time.Minute, func() error {
 		resp, err := http.Get(url + "/metrics")
 		if err != nil {
 			return err
 		}
 		defer resp.Body.Close()
-		page, _ := io.ReadAll(resp.Body) // a part has no match, or the right one
+		// A read error is harmless: a truncated page has either the complete line or no match.
+		page, _ := io.ReadAll(resp.Body)
 		if match := series.FindStringSubmatch(string(page)); match == nil || match[1] != fmt.Sprint(count) {
 			return fmt.Errorf("want %d, got %q", count, match)
 		}

@@ -12,8 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// Settings of TLS that are valid on Kafka start, Java's options count, and the log and the tools
-// name the cause of a refusal.
+// The broker must start with TLS settings that are valid in Kafka, and must honour Java's TLS
+// options. When it refuses a connection, its log and the tools must name the cause.
 func TestTLSAsPeopleSetItUp(t *testing.T) {
 	t.Parallel()
 	ca, public := issue(t, nil, "company"), issue(t, nil, "public")
@@ -68,8 +68,8 @@ func TestTLSAsPeopleSetItUp(t *testing.T) {
 	}
 }
 
-// A node takes no key store that would cut it off, and follows a change of the authority in three
-// steps.
+// A node refuses a keystore that the other nodes would not trust. The CA can be replaced in three
+// steps: trust both CAs, switch the keystore, and stop trusting the old CA.
 func TestStoresBetweenNodes(t *testing.T) {
 	t.Parallel()
 	ca, next := issue(t, nil, "company"), issue(t, nil, "next")
@@ -98,7 +98,8 @@ func TestStoresBetweenNodes(t *testing.T) {
 	kit.AwaitMatch(t, b.log, `reloaded.*listener=CONTROLLER`)
 	onlyNext := writeFile(t, "next-ca.pem", next.certPEM())
 	for _, step := range []string{"ssl.keystore.location=" + newKeys, "ssl.truststore.location=" + onlyNext} {
-		kit.Eventually(t, func() error { return b.alter("listener.name.nodes." + step) }) // the step before is applied in the background
+		// Retry, because the broker may still be applying the previous change in the background.
+		kit.Eventually(t, func() error { return b.alter("listener.name.nodes." + step) })
 	}
 	kit.Eventually(t, func() error {
 		if b.enter("NODES", issue(t, ca, "kafka").client(), nil) == nil {

@@ -22,7 +22,7 @@ import (
 	"gregor/test/kit/zookeeper"
 )
 
-// copiedEnd is where the copied records of a topic end after one offload.
+// copiedEnd is the end offset of a topic's uploaded records after one call of topic.offload.
 const copiedEnd = someSegments / perSegment * perSegment
 
 // startSingle starts a cluster of one node.
@@ -49,7 +49,8 @@ func (c *cluster) tiered(t *testing.T, code int, args string, want ...string) (s
 	return result.Stdout
 }
 
-// in returns the topic as another cluster should have it, with the records below an offset.
+// in returns a handle for this topic as restored in cluster c. The handle expects only the records
+// before the given end.
 func (p *topic) in(c *cluster, end int) *topic {
 	restored := &topic{t: p.t, c: c, name: p.name, began: p.began, records: slices.Clone(p.records[:end])}
 	restored.newProducer()
@@ -73,8 +74,8 @@ func (p *topic) wantCommitted(group string, want int64) {
 	}
 }
 
-// awaitBackup returns when some broker has saved all that happened before the call, and so have all
-// others of its cluster.
+// awaitBackup waits until every broker has written a metadata backup to the remote store that is
+// newer than this call.
 func (c *cluster) awaitBackup(t *testing.T) {
 	t.Helper()
 	asked := time.Now()
@@ -102,13 +103,16 @@ func (c *cluster) crash() {
 
 // oldTopics are the topics of the cluster that is lost.
 type oldTopics struct {
-	orders   *topic // starts at ordersStart, and has groups
-	payments *topic // its copied records end inside a transaction that is committed, and one that is aborted
+	// The log start offset of orders is ordersStart. Several groups have offsets for this topic.
+	orders *topic
+	// The uploaded records of payments end in the middle of two transactions. One is later
+	// committed, and the other aborted.
+	payments *topic
 }
 
 const (
 	ordersStart = 21
-	// settledPayments is the number of records before those transactions.
+	// settledPayments is the number of records in the payments topic before its first transaction.
 	settledPayments = 4
 	abortedPayments = 2
 )
@@ -155,7 +159,8 @@ func setShareStart(t *testing.T, p *topic, group string, offset int64) error {
 	return err
 }
 
-// TestRestore follows one store through a drill, a restore, and a restore of the restored cluster.
+// TestRestore restores from one remote store three times: read-only while the original cluster
+// still runs, after that cluster is lost, and after the restored cluster is lost too.
 func TestRestore(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -185,8 +190,8 @@ func TestRestore(t *testing.T) {
 	schemas.wantID(t, "long", 2)
 }
 
-// drill: beside a cluster that runs, a restore only reads. Nothing that the new cluster does
-// changes the store.
+// drill rehearses a restore while the original cluster is still running. The restore must be
+// read-only: nothing that the new cluster does may change the remote store.
 func drill(t *testing.T, s store, old oldTopics) {
 	c := startSingle(t, s, "schema.registry.topic=other")
 	c.tiered(t, 1, "restore", "Restart them with schema.registry.topic=_schemas")
@@ -236,8 +241,8 @@ func restoreAfterLoss(t *testing.T, c *cluster, old oldTopics) *topic {
 		}
 	}
 
-	// New producers must not pass for old ones, and the open transaction must not hold consumers
-	// up.
+	// New producers must not get producer ids that the old cluster used. A transaction that was
+	// open in the restored records must not block read_committed consumers.
 	payments := old.payments.in(c, perSegment-abortedPayments)
 	payments.fill(2)
 	kit.SameRecords(t, payments.records, payments.read(kgo.FetchIsolationLevel(kgo.ReadCommitted())))
@@ -245,7 +250,8 @@ func restoreAfterLoss(t *testing.T, c *cluster, old oldTopics) *topic {
 		t.Errorf("a new producer has the id %d, which the old cluster may have given out", id)
 	}
 
-	// A follower has continued at the same place as its leader, and the cluster goes on copying.
+	// Make a follower the leader. Its restored log must continue at the same offset as the old
+	// leader's, and uploads to the remote store must keep working.
 	topics, err := orders.admin.ListTopics(kit.Context(t), orders.name)
 	kit.Must(t, err)
 	replicas := topics[orders.name].Partitions[0].Replicas
@@ -257,7 +263,9 @@ func restoreAfterLoss(t *testing.T, c *cluster, old oldTopics) *topic {
 	return orders
 }
 
-// TestRestoreFromSegmentsAlone: a bucket of Apache Kafka has neither a claim nor a backup.
+// TestRestoreFromSegmentsAlone restores from a bucket that has only segments, like one written by
+// Apache Kafka. It lacks gregor's metadata backup, and the object that says which cluster owns the
+// bucket.
 func TestRestoreFromSegmentsAlone(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -285,8 +293,9 @@ func TestRestoreFromSegmentsAlone(t *testing.T) {
 	c.tiered(t, 1, "check", "The orphans may have their records")
 }
 
-// TestRestoreWaitsForAnUnfinishedCopyOfTheBucket: segments that arrive after a restore would be
-// lost.
+// TestRestoreWaitsForAnUnfinishedCopyOfTheBucket restores from a bucket that lacks segments, as if
+// it were still being copied. The restore must refuse to run, because segments that arrive later
+// would be lost.
 func TestRestoreWaitsForAnUnfinishedCopyOfTheBucket(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -312,8 +321,9 @@ func TestRestoreWaitsForAnUnfinishedCopyOfTheBucket(t *testing.T) {
 	old.in(c, copiedEnd).wantRecordsFrom(0)
 }
 
-// TestRestoreGoesOnAfterAFailure: a restore that has not ended serves no producer, survives a
-// restart and the deletion of its topic, and ends when it is repeated.
+// TestRestoreGoesOnAfterAFailure makes a restore from the remote store fail partway. The
+// half-restored topic must refuse producers. Repeating the restore must complete it, even after a
+// broker restart or after the topic was deleted.
 func TestRestoreGoesOnAfterAFailure(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
@@ -363,7 +373,8 @@ func TestRestoreGoesOnAfterAFailure(t *testing.T) {
 	events.wantCommitted("early", 30)
 }
 
-// TestRestoreOnS3WithTLSAndACLs uses S3, and brokers that may only act as brokers.
+// TestRestoreOnS3WithTLSAndACLs restores topics from S3 into a cluster set up by `gregor secure`.
+// Its brokers have only the permissions that a broker needs.
 func TestRestoreOnS3WithTLSAndACLs(t *testing.T) {
 	kit.SoakOnly(t)
 	onlyOurs(t)

@@ -12,7 +12,8 @@ import (
 
 func TestNoCommitIncludesRecordsWhoseAbortMarkerIsLost(t *testing.T) {
 	t.Parallel()
-	// Each story calls abort, and makes broker 2 lead t without the marker.
+	// Each case aborts the transaction, and then makes broker 2 the leader of topic "t" although
+	// its log lacks the abort marker.
 	for name, story := range map[string]func(c *cluster, abort func()){
 		"unclean election": func(c *cluster, abort func()) {
 			c.must(c.brokers[1].Stop())
@@ -96,8 +97,8 @@ func TestACommitOutlastsItsMarker(t *testing.T) {
 	}
 }
 
-// loseWritesOf restarts broker 2 without what a function has written to t, as after a power
-// failure.
+// loseWritesOf simulates a power failure of broker 2. It calls the write function, kills the
+// broker, removes the new data from its log of partition t-0, and restarts it.
 func (c *cluster) loseWritesOf(write func()) {
 	segment := filepath.Join(c.brokers[1].Dir, "t-0", "00000000000000000000.log")
 	before, err := os.Stat(segment)

@@ -9,7 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// scene is a sequence of requests on one connection. Topics that it makes have its name in theirs.
+// scene is a sequence of requests on one connection. The names of the topics that it creates are
+// derived from the scene's name.
 type scene struct {
 	name string
 	play func(*script)
@@ -60,7 +61,8 @@ func create(topics ...kmsg.CreateTopicsRequestTopic) *kmsg.CreateTopicsRequest {
 	return req
 }
 
-// have makes topics without a word about it, and gives their ids names.
+// have creates topics without recording that in the script's transcript. Later, the transcript
+// shows each topic's id as "id of <topic>".
 func (s *script) have(topics ...kmsg.CreateTopicsRequestTopic) {
 	s.t.Helper()
 	for _, t := range s.Ask(7, create(topics...)).(*kmsg.CreateTopicsResponse).Topics {
@@ -227,7 +229,8 @@ func deleteTopics(s *script) {
 	s.say("twice", 6, ask(6, "dt-d", "dt-d"))
 }
 
-// keysOf asks for a few keys only: what a key's default is says another test.
+// describe returns a DescribeConfigs request for the given keys. A few keys suffice, because
+// another test checks the default values.
 func describe(kind kmsg.ConfigResourceType, name string, keys ...string) *kmsg.DescribeConfigsRequest {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.IncludeSynonyms = true
@@ -432,7 +435,8 @@ func logDirs(s *script) {
 	}
 }
 
-// moveDirs asks for replicas in the directory where they are, and in others that are not there.
+// moveDirs sends AlterReplicaLogDirs requests that name the replicas' current directory, and
+// directories that do not exist.
 func moveDirs(s *script) {
 	s.have(newTopic("mv-a", 2, 1))
 	var dir string

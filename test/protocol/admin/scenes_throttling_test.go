@@ -12,9 +12,11 @@ import (
 	"gregor/test/kit"
 )
 
-// withLongQuotaWindows starts a broker whose quota windows last 100 seconds in place of one. The
-// scene then divides its rates and the throttle times by 100, so the answers are the recorded ones,
-// and a stall of some seconds between two steps changes none.
+// withLongQuotaWindows starts a broker whose quota windows last 100 seconds instead of one. A stall
+// of a few seconds between two test steps then does not affect the responses.
+//
+// The script divides its quota rates and the returned throttle times by 100, so that the responses
+// match those recorded from Apache Kafka.
 func withLongQuotaWindows(t *testing.T) *script {
 	broker := kit.Start(t, kit.Options{
 		Ours: true, Extra: []string{"quota.window.size.seconds=100", "controller.quota.window.size.seconds=100"},
@@ -24,9 +26,9 @@ func withLongQuotaWindows(t *testing.T) *script {
 	return s
 }
 
-// throttling exceeds the quotas of this client. Each step has a connection of its own, because the
-// one before is muted. A throttle time is a little shorter than planned, because time passes, so it
-// is written in whole seconds, rounded up.
+// throttling exceeds this client's quotas. Each step uses a new connection, because the broker
+// mutes a throttled one. Throttle times are rounded up to whole seconds, because elapsed time makes
+// them slightly shorter than calculated.
 func throttling(s *script) {
 	const rate = 100_000
 	s.have(newTopic("th-a", 2, 1))
@@ -90,7 +92,7 @@ func (s *script) limit(quotas ...any) {
 	if e := s.Ask(1, req).(*kmsg.AlterClientQuotasResponse).Entries[0]; e.ErrorCode != 0 {
 		s.t.Fatalf("error %d", e.ErrorCode)
 	}
-	// Kafka's brokers hear of it a moment after its controller has answered.
+	// Apache Kafka's brokers learn the new quotas a moment after the controller has answered.
 	describe := kmsg.NewPtrDescribeClientQuotasRequest()
 	describe.Strict = true
 	describe.Components = []kmsg.DescribeClientQuotasRequestComponent{
@@ -105,8 +107,8 @@ func (s *script) limit(quotas ...any) {
 	})
 }
 
-// wait sends a request on a new connection, and writes down how long the client must wait, and the
-// answers.
+// wait sends a request on a new connection, and records the throttle time and a summary of the
+// response in the transcript.
 func (s *script) wait(what string, version int16, req kmsg.Request) {
 	s.t.Helper()
 	s.Conn = kit.Dial(s.t, s.addr)

@@ -7,8 +7,9 @@ import (
 	"gregor/test/kit"
 )
 
-// TestNoDeadLetterTopicStopsAPartition checks with a whole broker that a rejected record is
-// finished whatever the topic is like.
+// TestNoDeadLetterTopicStopsAPartition rejects records in a share group whose dead-letter topic is
+// compacted, has a tiny message size limit, or cannot be created. In each case the group must move
+// past the rejected record.
 func TestNoDeadLetterTopicStopsAPartition(t *testing.T) {
 	settings := []string{"errors.deadletterqueue.auto.create.topics.enable=true", "default.replication.factor=3"}
 	playOurs(t, settings, func(s *script, _ *kit.Server) {

@@ -26,7 +26,9 @@ func (s *script) streamsBeat(member string, epoch int32) *streamsBeat {
 
 func (s *script) stream(what string, version int16, req *streamsBeat) int32 {
 	r := quietly[*kmsg.StreamsGroupHeartbeatResponse](s, version, req)
-	r.EndpointInformationEpoch = 0 // clients only send it back; ours also rises when a member leaves
+	// Ignore this epoch, which clients only echo. Unlike Kafka, gregor also raises it when a member
+	// leaves.
+	r.EndpointInformationEpoch = 0
 	s.reply(what, r)
 	return r.MemberEpoch
 }

@@ -9,7 +9,7 @@ import (
 	"gregor/test/kit"
 )
 
-// scene is one thing to ask both brokers.
+// scene is a sequence of requests whose responses are compared between gregor and Apache Kafka.
 type scene struct {
 	name string
 	play func(*script)
@@ -41,8 +41,9 @@ func scenes() []scene {
 	}
 }
 
-// slowScenes are played only to compare. The random ones are left to the soak: they take a reply
-// that is late for one that does not come, and go on in another way.
+// slowScenes returns the scenarios that run only in the comparison with a live Apache Kafka broker.
+// The random ones run only in `make soak`, because they depend on timing: they treat a late
+// response as missing, and then take different steps.
 func slowScenes() []scene {
 	all := []scene{{"silence", silence}}
 	for seed := range kit.Seeds(kit.Size(0, 6)) {
@@ -256,7 +257,8 @@ func staticMembers(s *script) {
 	s.do("b", "sync of the new one", 5, req)
 	s.do("b", "heartbeat of the new one", 4, s.heartbeat(id, 1, i))
 	s.do("c", "describe", 6, s.describe(s.group))
-	// Another subscription does not matter while the choice of protocol stays.
+	// A static member that rejoins with a different subscription causes no rebalance, as long as
+	// the group's protocol stays the same.
 	r = s.do("d", "replace with another subscription",
 		9, s.join(joinOptions{instance: i, metadata: consumer("u")})).(*kmsg.JoinGroupResponse)
 	s.do("c", "describe", 6, s.describe(s.group))
@@ -277,7 +279,7 @@ func staticOld(s *script) {
 	req.InstanceID = i
 	s.do("b", "sync", 3, req)
 	s.do("b", "leader joins again", 5, s.join(joinOptions{member: r.MemberID, instance: i}))
-	// While the group completes, a replacement rebalances.
+	// Replacing a static member in the state CompletingRebalance starts another rebalance.
 	s.do("c", "replace while completing", 8, s.join(joinOptions{instance: i}))
 	s.do("c", "describe", 4, s.describe(s.group))
 }
@@ -363,7 +365,8 @@ func standalone(s *script) {
 
 func leaving(s *script) {
 	r := s.do("a", "invite", 9, s.join(joinOptions{})).(*kmsg.JoinGroupResponse)
-	s.until("the new group", func() bool { // Kafka can send the invitation before it shows the group
+	// Kafka can answer the first JoinGroup before DescribeGroups shows the group.
+	s.until("the new group", func() bool {
 		return quietly[*kmsg.DescribeGroupsResponse](s, 6, s.describe(s.group)).Groups[0].ErrorCode == 0
 	})
 	s.do("a", "describe", 6, s.describe(s.group))
@@ -447,7 +450,8 @@ func findCoordinator(s *script) {
 	}
 }
 
-// emptyGroupID is the only scene that may name that group, because scenes run side by side.
+// emptyGroupID tests requests whose group id is "". No other scenario may use that id, because the
+// scenarios run in parallel on one broker.
 func emptyGroupID(s *script) {
 	ops := s.describe(s.group+"-none", "")
 	ops.IncludeAuthorizedOperations = true

@@ -7,20 +7,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// script plays one scene against one broker and writes down what it answers.
+// script runs one test scenario against one broker, and records the responses in a transcript.
 type script struct {
 	transcript
 	t       *testing.T
 	addr    string
 	open    func() *conn
-	group   string // of this scene and run alone
+	group   string // unique to this scenario and test run
 	topic   string
 	topicID [16]byte
 	calls   map[string]*conn // a connection for each actor
 	settled int              // how often settle was called
 }
 
-// as is the connection of an actor; a request that waits does not hold up the others.
+// as returns the connection of the named client. Each client has its own, so that one client's
+// blocked request does not delay the others.
 func (s *script) as(actor string) *conn {
 	if s.calls[actor] == nil {
 		s.calls[actor] = s.open()
@@ -28,7 +29,7 @@ func (s *script) as(actor string) *conn {
 	return s.calls[actor]
 }
 
-// do asks and writes down.
+// do sends a request on the actor's connection, and records the response in the transcript.
 func (s *script) do(actor, what string, version int16, req kmsg.Request) kmsg.Response {
 	return s.finish(what, s.as(actor).send(version, req))
 }
@@ -39,7 +40,7 @@ func (s *script) finish(what string, p call) kmsg.Response {
 	return r
 }
 
-// consumer is a member's metadata.
+// consumer returns the JoinGroup metadata of a consumer that subscribes to the given topics.
 func consumer(topics ...string) []byte {
 	m := kmsg.NewConsumerMemberMetadata()
 	m.Topics = topics
@@ -97,7 +98,7 @@ func (s *script) heartbeat(member string, generation int32, instance *string) *k
 	return req
 }
 
-// leave removes members named "id" or "id@instance".
+// leave returns a LeaveGroup request for the given members.
 func (s *script) leave(members ...kmsg.LeaveGroupRequestMember) *kmsg.LeaveGroupRequest {
 	req := kmsg.NewPtrLeaveGroupRequest()
 	req.Group, req.Members = s.group, members
@@ -156,7 +157,8 @@ func (s *script) describe(groups ...string) *kmsg.DescribeGroupsRequest {
 	return req
 }
 
-// list asks for this scene's group alone: others may be there.
+// list sends ListGroups and records the response. It drops all groups but the script's own, because
+// other tests share the broker.
 func (s *script) list(version int16, states, types []string) {
 	req := kmsg.NewPtrListGroupsRequest()
 	req.StatesFilter, req.TypesFilter = states, types
@@ -189,16 +191,17 @@ func (s *script) offsetDelete(topic string, partitions ...int32) *kmsg.OffsetDel
 	return req
 }
 
-// member joins as a dynamic member by the two steps of KIP-394 and returns the call that waits, and
-// the id.
+// member joins the group as a dynamic member, which takes two JoinGroup requests (KIP-394). It
+// returns the second request, which is still pending, and the member id.
 func (s *script) member(actor string, protocols ...string) (call, string) {
 	r := s.as(actor).send(9, s.join(joinOptions{protocols: protocols})).reply().(*kmsg.JoinGroupResponse)
 	s.reply("invite "+actor, r)
 	return s.as(actor).send(9, s.join(joinOptions{member: r.MemberID, protocols: protocols})), r.MemberID
 }
 
-// joinWaits writes down whether the join of b waits, once the broker has acted on it. Requests on
-// other connections cannot overtake it then.
+// joinWaits records in the transcript whether the JoinGroup of member "b" is still pending. It
+// first waits for the rebalance to start, so that later requests on other connections cannot
+// overtake the join.
 func (s *script) joinWaits(join call) {
 	s.t.Helper()
 	s.until("the rebalance", func() bool { return s.state() == "PreparingRebalance" })

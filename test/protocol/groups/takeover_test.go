@@ -22,7 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// takeoverArchive is the directory of Apache Kafka 4.4.0 after the first part of each takeover.
+// takeoverArchive holds the data directory of an Apache Kafka 4.4.0 broker that has run the first
+// part of each takeover scenario. gregor runs the rest on this directory.
 const takeoverArchive = "testdata/takeover.zip"
 
 var rewriteTakeover = flag.Bool("rewrite-takeover", false, "TestRecordingsOfTakeover rewrites "+takeoverArchive)
@@ -141,12 +142,14 @@ func takeovers() []takeover {
 	}
 }
 
-// takeoverSettings keep the records and offsets of the archive, however old it gets.
+// takeoverSettings returns broker settings under which the records and committed offsets in the
+// archived test data never expire.
 func takeoverSettings() []string {
 	return append(slices.Clone(epochSettings), "log.retention.ms=-1", "offsets.retention.minutes=100000000")
 }
 
-// Each group goes on from what Apache Kafka has left in the two internal topics.
+// gregor starts on a data directory of Apache Kafka. Each group must continue from its state in
+// __consumer_offsets and __share_group_state.
 func TestTakeover(t *testing.T) {
 	t.Parallel()
 	archive, err := zip.OpenReader(takeoverArchive)
@@ -161,8 +164,8 @@ func TestTakeover(t *testing.T) {
 	finishTakeovers(t, dir)
 }
 
-// TestRecordingsOfTakeover is TestTakeover with a running Apache Kafka, which gets the directory
-// back in the end.
+// TestRecordingsOfTakeover has gregor take over the groups of a live Apache Kafka broker, whereas
+// TestTakeover uses archived data. At the end, Apache Kafka takes the data directory back.
 func TestRecordingsOfTakeover(t *testing.T) {
 	kit.SoakOnly(t)
 	if os.Getenv("GREGOR_INTEROP") == "" {
@@ -203,7 +206,8 @@ func TestRecordingsOfTakeover(t *testing.T) {
 	})
 }
 
-// finishTakeovers plays the last parts on our broker, and returns the groups that it leaves.
+// finishTakeovers starts gregor on Apache Kafka's data directory, and runs the last part of each
+// scenario. It returns the type of each group that exists at the end.
 func finishTakeovers(t *testing.T, dir string) map[string]string {
 	broker := kit.Start(t, kit.Options{Ours: true, Dir: dir, Extra: takeoverSettings()})
 	playTakeovers(t, broker, "after", func(h takeover) func(*script) { return h.after })
@@ -266,7 +270,8 @@ func writeTakeoverArchive(t *testing.T, dir string) {
 
 // listGroups returns the type of each group.
 func listGroups(s *script) map[string]string {
-	s.until("the coordinator", func() bool { // Kafka lists nothing before it has begun to load
+	// Apache Kafka lists no groups until its coordinator has started to load them.
+	s.until("the coordinator", func() bool {
 		return quietly[*kmsg.DescribeGroupsResponse](s, 5, s.describe("unknown")).Groups[0].ErrorCode == 0
 	})
 	types := map[string]string{}
@@ -298,8 +303,8 @@ func (s *script) commitOffset(member string, epoch int32) {
 	}
 }
 
-// commitAsConsumer leaves an empty consumer group with an offset, and commitAsStreams such a
-// streams group.
+// commitAsConsumer joins a consumer group, commits an offset and leaves. The result is an empty
+// group with one committed offset.
 func (s *script) commitAsConsumer() {
 	s.commitOffset("m", s.consume("joins", s.enter("m")))
 	s.consume("leaves", s.beat("m", -1))
@@ -396,8 +401,9 @@ func (s *script) expectStarts(want string) {
 	})
 }
 
-// A topic grows while a group that starts at the latest offset reads it. It gets what was written
-// before the new partition had state.
+// Partitions are added to a topic that a share group reads with share.auto.offset.reset=latest. The
+// new partitions must start at offset 0, so that the group gets the records written before their
+// share state was initialized.
 func TestNewPartitionOfASharedTopicStartsAtZero(t *testing.T) {
 	playOurs(t, nil, func(s *script, _ *kit.Server) {
 		s.ownTopic(1)

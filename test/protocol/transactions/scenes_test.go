@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// scene is a sequence of requests on one connection. Topics and transactional ids have its name in
-// theirs.
+// scene is a sequence of requests on one connection. Its topic names and transactional ids contain
+// the scene's name.
 type scene struct {
 	name string
 	play func(*script)
@@ -283,7 +283,8 @@ func fenceScene(s *script) {
 		s.init(4, "fenced", s.id(id), 60_000, p)
 		s.describe(id)
 	}
-	// One that goes on with a transaction that is open.
+	// A producer sends InitProducerId with its current id and epoch while its own transaction is
+	// open.
 	p := s.begin("self")
 	s.produce(12, "", "self", p, 0, t, 0)
 	s.init(4, "goes on", s.id("self"), 60_000, p)

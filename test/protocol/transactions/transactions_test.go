@@ -1,6 +1,6 @@
-// Package transactions asks our broker about transactions in every version of every request, and
-// compares the answers with those of Apache Kafka 4.4.0, which are in testdata. To write these
-// anew, start Kafka and run
+// Package transactions sends gregor every version of every request about transactions. It compares
+// the responses with those of Apache Kafka 4.4.0, which are recorded in testdata. To record them
+// again, start Kafka and run
 //
 //	go test ./test/protocol/transactions -run Same -kafka localhost:9092
 package transactions

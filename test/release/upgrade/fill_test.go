@@ -21,13 +21,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// data is what the old version was given, and the producers that are still at work on it.
+// data tracks what the test wrote to the cluster under the old version. It also holds the producers
+// that stay active across the upgrade.
 type data struct {
 	*site
-	seen     []string    // see look
+	seen     []string    // facts that clients saw at the last call of remember
 	open     *kgo.Client // has a transaction with a record and an offset
-	producer int64       // the id of the idempotent producer of the topic once
-	sequence int32       // of its last batch
+	producer int64       // the id of the idempotent producer of topic "once"
+	sequence int32       // the sequence number of that producer's last batch
 }
 
 // fill stores data of every kind that the oldest release knows.
@@ -44,12 +45,14 @@ func fill(s *site) *data {
 		d.awaitFile("__cluster_metadata-0/*[1-9]*-*.checkpoint", "plain")
 	}
 	d.awaitFile("plain-1/*[1-9]*.log", "")
-	d.awaitFile("log-start-offset-checkpoint", "plain 0 1") // a kill before it brings the deleted record back
+	// Wait for the checkpoint. If the broker were killed before writing it, the deleted record
+	// would reappear.
+	d.awaitFile("log-start-offset-checkpoint", "plain 0 1")
 	d.remember()
 	return d
 }
 
-// awaitFile waits until the first node has a file with a text.
+// awaitFile waits until the first node has a file that matches the pattern and contains the text.
 func (d *data) awaitFile(pattern, text string) {
 	kit.Eventually(d.t, func() error {
 		if !hasFile(d.nodes[0], pattern, text) {
@@ -67,7 +70,7 @@ func hasFile(n *kit.Server, pattern, text string) bool {
 	})
 }
 
-// fillTopics uses the tools of the old version.
+// fillTopics creates, alters and deletes topics and configs with the tools of the old version.
 func (d *data) fillTopics() {
 	old := func(tool string, commands ...string) {
 		for _, args := range commands {
@@ -94,8 +97,10 @@ func (d *data) fillTopics() {
 	d.awaitReplicas()
 }
 
-// fillRecords leaves plain-0 with all codecs and a start inside a batch, plain-1 with several
-// segments, and plain-2 empty.
+// fillRecords writes to the topic "plain":
+//   - Partition 0 gets batches of every codec, and a log start offset in the middle of a batch.
+//   - Partition 1 gets several segments.
+//   - Partition 2 stays empty.
 func (d *data) fillRecords() {
 	for i, name := range slices.Sorted(maps.Keys(kit.Codecs)) {
 		c := d.connect(kgo.ProducerBatchCompression(kit.Codecs[name]))
@@ -116,13 +121,16 @@ func (d *data) fillRecords() {
 	admin := kadm.NewClient(c)
 	admin.SetTimeoutMillis(200)
 	kit.Retry(d.t, func() error {
-		kit.Produce(d.t, c, &kgo.Record{Topic: "plain"}) // the old version tells followers of a deletion only with a record
+		// The old version sends a new log start offset to followers only together with a record, so
+		// produce one.
+		kit.Produce(d.t, c, &kgo.Record{Topic: "plain"})
 		deleted, err := admin.DeleteRecords(kit.Context(d.t), kadm.OffsetsList{{Topic: "plain", At: 1}}.Offsets())
 		return errors.Join(err, deleted.Error())
 	})
 }
 
-// fillCompacted waits until each replica has lost the overwritten values.
+// fillCompacted writes to the compacted topic, and waits until compaction has removed the
+// overwritten values from every replica.
 func (d *data) fillCompacted() {
 	c := d.connect()
 	for i, r := range []*kgo.Record{
@@ -196,8 +204,8 @@ func (d *data) fillProducer() {
 	d.send(1)
 }
 
-// send sends the batch of a sequence number to the topic once. It must get that number as its
-// offset, also if it is repeated.
+// send produces an idempotent batch with the given sequence number to the topic named "once". The
+// batch's offset must equal its sequence number, even if the batch is a duplicate.
 func (d *data) send(sequence int32) {
 	d.t.Helper()
 	d.sequence = sequence
@@ -231,7 +239,8 @@ func (d *data) carryOn() {
 		d.t.Errorf("a new producer got id %d, and an old one has %d: %v", id, d.producer, err)
 	}
 	kit.Must(d.t, d.open.EndTransaction(ctx, kgo.TryCommit))
-	kit.Must(d.t, d.begin("abandoned").EndTransaction(ctx, kgo.TryCommit)) // aborts the transaction of its predecessor
+	// Reusing this transactional id aborts the transaction that its previous producer left open.
+	kit.Must(d.t, d.begin("abandoned").EndTransaction(ctx, kgo.TryCommit))
 	var values []string
 	for _, r := range kit.ReadPartition(d.t, d.nodes[0].Addr, "transactions", 0,
 		10, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords()) {
@@ -248,8 +257,9 @@ func (d *data) carryOn() {
 	}
 }
 
-// addNewMetadata stores what needs no raised feature, but is new. The old version must start with
-// it, and keep it.
+// addNewMetadata writes kinds of metadata that are new, but need no higher feature level. After a
+// downgrade, the old version must start with this metadata and preserve it. The returned function
+// checks that it is still there.
 func (d *data) addNewMetadata() (verify func()) {
 	added := map[string]string{
 		"--user alice":    "SCRAM-SHA-256=[password=secret]",
@@ -268,8 +278,8 @@ func (d *data) addNewMetadata() (verify func()) {
 	}
 }
 
-// useNewFeatures lets the old group go on with the consumer protocol, which the oldest release does
-// not have.
+// useNewFeatures switches a group from before the upgrade to group.protocol=consumer, which the
+// oldest release lacks. The group must resume at its committed offset.
 func (d *data) useNewFeatures() {
 	out := d.tool("console-consumer",
 		"--topic stamped --group readers --command-property group.protocol=consumer --max-messages 1 --timeout-ms 30000 --formatter-property print.offset=true")

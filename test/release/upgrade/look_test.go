@@ -32,7 +32,8 @@ func (d *data) remember() {
 	}
 }
 
-// verify checks that clients see what was remembered, and that a repeated batch is known.
+// verify checks that clients see the same state as at the last call of remember. It also resends
+// the idempotent producer's last batch, which must be recognized as a duplicate.
 func (d *data) verify(when string) {
 	d.t.Helper()
 	kit.Eventually(d.t, func() error {
@@ -52,7 +53,8 @@ func without(lines, others []string) string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(lines), func(l string) bool { return slices.Contains(others, l) }), "\n")
 }
 
-// survey collects facts about a cluster, one line for each. It leaves out what belongs to the load.
+// survey collects facts about a cluster, one per line. It skips the topic, group and transactions
+// of the test's background clients.
 type survey struct {
 	*kadm.Client
 	ctx   context.Context
@@ -70,7 +72,9 @@ func (d *data) look() ([]string, error) {
 	c := d.connect()
 	defer c.Close()
 	s := &survey{Client: kadm.NewClient(c), ctx: kit.Context(d.t)}
-	s.transactions() // first: nothing changes once their markers are written
+	// Check transactions first, because the other facts can change until all transaction markers
+	// are written.
+	s.transactions()
 	topics := s.topics()
 	s.configs(topics.Names())
 	s.groups()

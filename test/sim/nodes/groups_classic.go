@@ -130,8 +130,8 @@ func (m *classicMember) sync(joined *kmsg.JoinGroupResponse) error {
 	if len(resp.MemberAssignment) > 0 {
 		must(assignment.ReadFrom(resp.MemberAssignment))
 	}
-	// If the topic was created again meanwhile, these are partitions of the deleted one, and
-	// hasNews makes the member join again.
+	// If the topic has been recreated in the meantime, these partitions belong to the deleted
+	// topic. The member rejoins once it sees the new metadata.
 	for _, t := range assignment.Topics {
 		m.owned = append(m.owned, tasksOf(m.known.topicIDs[t.Topic], t.Partitions)...)
 	}

@@ -91,8 +91,8 @@ func firstErrorCode(part reflect.Value) int16 {
 	return 0
 }
 
-// askCoordinator is like askBroker, but sends the request to the coordinator of a group, or of
-// transactionalID.
+// askCoordinator sends a request once to the group's coordinator. If the group argument is the
+// constant transactionalID, it uses the transaction coordinator instead.
 func askCoordinator[R kmsg.Response](c *groupClient, group string, req kmsg.Request) (R, error) {
 	if c.coordinators[group] == "" {
 		find := &kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: []string{group}}
@@ -112,8 +112,8 @@ func askCoordinator[R kmsg.Response](c *groupClient, group string, req kmsg.Requ
 	return resp, err
 }
 
-// isUndecided reports whether an error leaves open if the request has taken effect. Every other
-// error is a refusal.
+// isUndecided reports whether a request may have taken effect despite the error. Any other error
+// means that the broker refused the request.
 func isUndecided(err error) bool {
 	if err == nil {
 		return false

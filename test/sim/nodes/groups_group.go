@@ -139,8 +139,8 @@ func (w *groupWorld) changeMembers() {
 	}
 }
 
-// replace restarts a member. A static one comes back with its instance id, perhaps in the other
-// protocol.
+// replace restarts a group member. A static member rejoins with the same instance id, and may
+// switch between the classic and the consumer protocol.
 func (w *groupWorld) replace(m *member) {
 	if w.oneIn(3) {
 		w.killMember(m)

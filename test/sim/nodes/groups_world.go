@@ -25,9 +25,9 @@ const (
 // messageBytes is message.max.bytes. It is small, so that a request that is too large is cheap.
 const messageBytes = 30_000
 
-// groupLayouts are the layouts of worlds with groups. Layouts with separate controllers are listed
-// twice. Only in these layouts does one broker's failure leave the other brokers unaffected, so the
-// checks are strictest there.
+// groupLayouts lists the cluster layouts from which the group simulation picks. Two layouts whose
+// metadata lives on a separate server are listed twice, so that they are picked more often. There,
+// one broker's failure does not affect the other brokers, which allows the strictest checks.
 var groupLayouts = []string{
 	"single", "combined", "controllers-and-brokers",
 	"controller-and-brokers", "controller-and-brokers", "zookeeper-and-brokers", "zookeeper-and-brokers",
@@ -43,9 +43,9 @@ var groupVariations = []map[string]string{
 	{"log.cleaner.backoff.ms": "3000"},
 }
 
-// groupWorld is a world in which groups read topics. Each member is a goroutine, and so are the
-// producer and the client that fetches the metadata for all. They share only the fields that have a
-// mutex or are atomic.
+// groupWorld is a simulated cluster in which groups consume topics. Each group member runs in its
+// own goroutine. So do the producer, and one client that fetches metadata for all the others. These
+// goroutines share only fields that are atomic or guarded by a mutex.
 type groupWorld struct {
 	*world
 	seed uint64
@@ -54,10 +54,11 @@ type groupWorld struct {
 	memberCount int
 	admin       *groupClient // the operator's client
 
-	impaired *machine  // the machine that is down, cut off or stalled, or nil
-	moving   []string  // the topics with reassignments that may not have ended
-	calmAt   time.Time // when the last connection to a silent server has timed out
-	settled  bool      // nothing was done to the cluster since it was last seen in full service
+	impaired *machine // the machine that is down, cut off or stalled, or nil
+	moving   []string // the topics with reassignments that may not have ended
+	// calmAt is the time by which all connections to an unresponsive server will have timed out.
+	calmAt  time.Time
+	settled bool // nothing was done to the cluster since it was last seen in full service
 
 	topics       topicRegistry
 	disturbances disturbances
@@ -130,7 +131,9 @@ func (w *groupWorld) groupSettings() map[string]string {
 		"group.share.max.delivery.count.limit":     strconv.Itoa(deliveryLimit),
 	}
 	if w.settings["log.roll.ms"] != "" {
-		settings["log.roll.ms"] = "3000" // a fetch reads one segment, so with smaller ones the members fall behind the producer
+		// Do not roll segments too often. A fetch reads only one segment, so with tiny segments the
+		// consumers fall behind the producer.
+		settings["log.roll.ms"] = "3000"
 	}
 	for _, kind := range []string{"consumer", "share", "streams"} {
 		settings["group."+kind+".min.session.timeout.ms"] = ms(memberSession)
@@ -171,9 +174,10 @@ func (w *groupWorld) newRandom(client int) *rand.Rand {
 	return rand.New(rand.NewPCG(w.seed, uint64(1000+client)))
 }
 
-// playRound makes one or two changes of the cluster. Members come and go just before and just
-// after, within one heartbeat interval. Then the operator may work on a group, while the cluster
-// has not settled yet.
+// playRound runs one round of the simulation:
+//  1. It makes one or two changes to the cluster.
+//  2. Group members join or leave within one heartbeat interval before or after those changes.
+//  3. The operator may send admin requests for a group, before the cluster has settled.
 func (w *groupWorld) playRound() {
 	if w.oneIn(4) {
 		w.changeMembers()
@@ -201,8 +205,8 @@ func (w *groupWorld) keepFetchingMetadata(ctx context.Context, random *rand.Rand
 	}
 }
 
-// checkGroups ends all faults. Then each partition and task must get its member, and the committed
-// offsets must be there.
+// checkGroups repairs all faults. It then checks that every partition and streams task gets
+// assigned to a member, and that no committed offset was lost.
 func (w *groupWorld) checkGroups() {
 	w.settle()
 	w.logf("check the groups")

@@ -16,8 +16,8 @@ const (
 	bucketSubject  = "the bucket"
 )
 
-// lastingFault is a fault that persists across the steps of stories. The operator ends it at
-// random, or when it blocks progress.
+// lastingFault is a fault that stays active across several steps of the simulation. The simulated
+// operator repairs it at a random time, or when it blocks progress.
 type lastingFault struct {
 	subject string // what has failed; each subject has one fault at a time
 	end     func()
@@ -57,8 +57,9 @@ func (w *lastCopyWorld) bringServersBack() {
 	w.await("the servers do not come back", w.nodesAgree)
 }
 
-// removeObstacle implements overlaps. When no fault is left to end, it takes the recovery steps for
-// the losses that the operator has caused.
+// removeObstacle is called when the simulated operator has waited too long for the cluster. It ends
+// one injected fault. If none is left, it takes one step to recover from the data loss that the
+// operator has caused. It returns false if there is nothing left to try.
 func (w *lastCopyWorld) removeObstacle(cause error) bool {
 	w.takeCensus()
 	if time.Since(w.history.began) > longestWorld {
@@ -111,7 +112,8 @@ func (w *lastCopyWorld) anyEnd() func(...*machine) {
 	return pick(w.world, []func(...*machine){w.stop, w.kill, w.cutPower})
 }
 
-// takeAway ends servers, which stay away as a lasting fault.
+// takeAway stops the machines with the given function. They stay down until the simulated operator
+// repairs the fault.
 func (w *lastCopyWorld) takeAway(end func(...*machine), machines ...*machine) {
 	if w.clone != nil && !w.canTellApart(w.clone, machines...) {
 		w.endCopy()
@@ -144,8 +146,8 @@ func (w *lastCopyWorld) servingBroker() *machine {
 // reservedBytes is log.dirs.reserved.bytes.
 const reservedBytes = 512 << 10
 
-// fillDisk lets a tiered topic fill a disk while the store is down. The disk must free itself when
-// the store is back.
+// fillDisk lets a tiered topic fill a disk while the remote store is down. When the store is back,
+// the broker must free disk space without help.
 func (w *lastCopyWorld) fillDisk(meanwhile func()) {
 	const room = reservedBytes
 	const recordBytes = room / 16

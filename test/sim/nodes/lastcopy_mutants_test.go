@@ -1,6 +1,7 @@
 package nodes
 
-// lostRecords are the findings of the census, and of the readers that may come before it.
+// lostRecords lists the failure messages by which the simulation reports data loss. They come from
+// the check that every record still has a copy, or from a consumer that notices the loss first.
 var lostRecords = []string{"a last copy is gone", "the log start is too high", "a wrong record is served", "an acknowledged record is lost"}
 
 var ignoreLook = change("tiered/tasks/offload.go", "t.o.Bucket.Probe(ctx, s); err != nil {",

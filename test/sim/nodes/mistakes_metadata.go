@@ -44,8 +44,8 @@ func (w *world) replaceMetadataLog(m *machine, replace func(metadataLog place)) 
 	w.blame(m)
 	since := w.history.end()
 	w.liveWithMistake()
-	// A log that is less than a second old may pass for the right one. Once the voter has led with
-	// it, there are two histories.
+	// A metadata log that is stale by less than a second may go undetected. If the voter has
+	// started with it, the log has diverged from the original, so the original cannot be put back.
 	if w.oneIn(2) && !m.process.started.Load() {
 		w.undo(func() { w.restore(metadataLog, right) }, m)
 	} else {
@@ -74,15 +74,17 @@ func lostVoters(w *world) {
 	if w.oneIn(2) {
 		w.start(emptied...)
 		w.pause(w.upTo(2 * sessionTimeout))
-		for range w.random.IntN(4) { // a formatted pair raises its epoch, perhaps above that of the survivor
+		// Two reformatted voters elect a leader at each restart. That raises their epoch, possibly
+		// above the epoch of the intact voter.
+		for range w.random.IntN(4) {
 			w.stop(emptied...)
 			w.start(emptied...)
 			w.pause(w.upTo(time.Second))
 		}
 	}
 	w.startInAnyOrder()
-	// No new topic: a formatted majority cannot know that it is not a new cluster, and its metadata
-	// will be given up.
+	// Create no topic here. Two freshly formatted voters are a majority and believe that they are a
+	// new cluster. The recovery discards their metadata, so the topic would be lost.
 	w.liveWithFault()
 	w.recoverMetadata(survivor, since)
 	w.giveUp(lost)
@@ -99,7 +101,8 @@ func lostMetadata(w *world) {
 		w.eraseBrokersMetadata()
 	}
 	w.blame(w.nodes()...)
-	server.foreign.Store(!server.isZooKeeper) // to a controller, this looks like a new cluster
+	// A KRaft controller with an empty disk starts a new cluster, which the clients must avoid.
+	server.foreign.Store(!server.isZooKeeper)
 	since := w.history.end()
 	w.liveWithMistake()
 	w.recoverMetadata(w.recoveringNode(), since)
@@ -127,9 +130,9 @@ func (w *world) recoveringNode() *machine {
 	return pick(w, w.controllers())
 }
 
-// restoredMetadata restores all controllers, or ZooKeeper, from a backup. Perhaps the operator also
-// removes the brokers' copies of the metadata. Then the operator returns to the newer data, or
-// recovers.
+// restoredMetadata restores all controllers, or ZooKeeper, from an old backup. Sometimes it also
+// deletes the brokers' copies of the metadata. The operator then either puts the newer data back,
+// or runs `gregor recover`.
 func restoredMetadata(w *world) {
 	servers := w.metadataServers()
 	w.stop(w.brokers()...)
@@ -147,8 +150,8 @@ func restoredMetadata(w *world) {
 	since := w.history.end()
 	w.liveWithMistake()
 	hasServed := slices.ContainsFunc(w.brokers(), func(m *machine) bool { return m.process.started.Load() })
-	// On ZooKeeper a broker goes on by itself if nothing but epochs is missing. The newer data is
-	// then no longer the newest.
+	// In ZooKeeper mode, a broker starts on the old backup if the backup lacks only epoch changes.
+	// The cluster has then moved on, so the data saved in the newer variable must not be put back.
 	if w.oneIn(2) && !(hasServed && w.onZooKeeper()) {
 		w.halt(w.serversAndWaitingBrokers()...)
 		w.restoreAll(servers, newer)

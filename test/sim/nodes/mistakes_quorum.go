@@ -44,8 +44,8 @@ func wrongVoterList(w *world) {
 	})
 }
 
-// foreignVoter installs one voter anew as a cluster of its own, and restarts healthy nodes beside
-// it. They must start. Later the voter gets its disks back.
+// foreignVoter reformats one voter as a separate one-node cluster. It then restarts healthy nodes,
+// which must start although that voter is running. Finally the voter gets its original disks back.
 func foreignVoter(w *world) {
 	m := pick(w, w.controllers())
 	w.halt(m)
@@ -98,12 +98,13 @@ func grownQuorum(w *world) {
 	}
 	w.awaitService()
 	w.restartFirstVoter(first)
-	// The files that name only the first voter are right only while it runs.
+	// Some properties files still list only the first voter, which works only while that voter
+	// runs. Make them list all voters.
 	w.tellAllTheQuorum(true)
 }
 
-// restartFirstVoter restarts the first voter of a grown quorum with the file from when it was
-// alone, and perhaps with empty disks.
+// restartFirstVoter restarts the original voter of a quorum that has since grown. The voter still
+// has its properties file from when it was the only one. Sometimes its disks are wiped too.
 func (w *world) restartFirstVoter(m *machine) {
 	w.halt(m)
 	if m.settings["controller.quorum.voters"] != "" || w.oneIn(2) {
@@ -114,9 +115,10 @@ func (w *world) restartFirstVoter(m *machine) {
 	}
 	w.erase(m, m.allDirs()...)
 	lost := w.partitionsWithoutLog()
-	// The node listens only briefly. Its peers dial often enough to reach it once they have noticed
-	// that it is gone and its machine refuses connections. A booting machine does that for several
-	// seconds.
+	// With empty disks, the node learns that the cluster exists only if a peer connects during a
+	// short wait at its start. Peers redial fast enough for that only while their connections are
+	// refused. So let the machine refuse connections for several seconds first, as a booting
+	// machine does.
 	w.network.boot(m.host)
 	w.pause(sessionTimeout + w.upTo(2*sessionTimeout))
 	w.blame(m)
@@ -139,9 +141,9 @@ func (w *world) tellAllTheQuorum(bootstrap bool) {
 	}
 }
 
-// movedController restarts a controller at another address. A dynamic quorum of three must learn
-// that by itself, so that it can then do without another voter. In other quorums the operator
-// changes all files.
+// movedController restarts a controller at a new address. A dynamic quorum of three must learn the
+// address by itself. To prove that it has, the scenario stops another voter and creates a topic.
+// For other quorums, the operator updates the properties of all nodes.
 func movedController(w *world) {
 	voters := shuffled(w, w.controllers())
 	m := voters[0]

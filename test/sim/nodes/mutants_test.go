@@ -6,9 +6,9 @@ import (
 	"gregor/test/source/mutants"
 )
 
-// mutation takes the guards against one mistake of an operator out of the program. Most mistakes
-// have several guards, and a world that passes with one of them gone shows only that the next one
-// holds.
+// mutation is a set of source changes that disables the safeguards against one operator mistake.
+// The simulation must then fail. Most mistakes have several safeguards, which must all be disabled,
+// because any one of them would keep the simulation passing.
 type mutation struct {
 	name     string
 	mistakes string // for -nodes.mistakes
@@ -20,7 +20,8 @@ func change(file, old, new string) []mutants.Change {
 	return []mutants.Change{{File: file, Old: old, New: new}}
 }
 
-// withoutCases takes rows out of the table that decides a start. They are named by their functions.
+// withoutCases returns source changes that disable some of a node's startup checks. The arguments
+// name the check functions in the table in node/membership/decide.go.
 func withoutCases(functions ...string) (changes []mutants.Change) {
 	for _, f := range functions {
 		changes = append(changes, change("node/membership/decide.go", ", "+f+"},", ", func(*situation) *Finding { return nil }},")...)
@@ -45,7 +46,10 @@ var (
 
 var mutations = []mutation{
 	{"a broker that waits applies the default retention", "early-start", "", slices.Concat(
-		withoutCases("metadataNotCurrent", "calledByExistingCluster", "noVoterHasTheLog"), // a broker that does not wait has a past at once
+		// Without the first check, a broker does not wait for metadata, and at once looks like a
+		// member of an existing cluster. The other two checks would then stop the voters, so
+		// disable them too.
+		withoutCases("metadataNotCurrent", "calledByExistingCluster", "noVoterHasTheLog"),
 		change("storage/log/config.go", "p.provisional = true", "p.provisional = false"))},
 
 	{"an empty replica is elected", "replaced-disk,removed-partition", "combined,controller-and-brokers", electLostReplica},

@@ -23,8 +23,8 @@ var (
 	crashes    = regexp.MustCompile(`(?ms)^(panic|fatal error): .*`)
 )
 
-// shareSeeds runs seeds in child processes. It reports failures without their histories, and goes
-// on after a panic.
+// shareSeeds distributes the simulation's seeds over child processes. It reports failed seeds
+// without their event logs. If a seed panics, the remaining seeds still run.
 func shareSeeds(t *testing.T, first uint64, count int) {
 	end := first + uint64(count)
 	starts := make(chan uint64)
@@ -45,8 +45,8 @@ func shareSeeds(t *testing.T, first uint64, count int) {
 	workers.Wait()
 }
 
-// runChild runs the seeds from first to before end, and returns the first one that it has not
-// begun.
+// runChild runs the seeds in [first, end) in a child process. It returns the next seed to run,
+// which can be less than end if the child crashed.
 func runChild(t *testing.T, first, end uint64) (next uint64) {
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-nodes.brief",
 		fmt.Sprint("-nodes.seed=", first), fmt.Sprint("-nodes.seeds=", end-first),

@@ -9,13 +9,15 @@ import (
 	"gregor/internal/storage/objstore/storetest"
 )
 
-// The store counts as a replica: whatever happens to the disks, a record that was copied stays
-// owed.
+// In these scenarios the remote store counts as a replica. A record that was copied to it must stay
+// readable, whatever happens to the brokers' disks.
 
 // latestTieredOffset is the timestamp with which ListOffsets asks for the last copied record.
 const latestTieredOffset = -5
 
-// keepCopied runs loss, but still requires all records that the leaders know to be in the store.
+// keepCopied calls the loss function, which destroys local data and so excuses the cluster from
+// serving it. Records that the leaders had already copied to the remote store are not excused: they
+// must stay readable.
 func (w *tierWorld) keepCopied(names []partitionName, loss func()) {
 	var copied []*ackedRecord
 	for _, name := range names {
@@ -52,11 +54,13 @@ func (w *tierWorld) losePartition() {
 		w.await("gregor recover elects no leader", func() error { return w.runElection(name) })
 	})
 	w.checkCluster()
-	w.deleteTieredTopic(t) // the other troubles expect more replicas
+	// Delete the topic, because the other fault scenarios expect topics with more replicas.
+	w.deleteTieredTopic(t)
 }
 
-// disturbComparison plays an election, during which the store may be down, and after which the
-// candidates may die.
+// disturbComparison calls the elect function. Half of the time, it keeps the new leader from
+// comparing its log with the remote store: the store is down during the election, and the
+// candidates are restarted afterwards.
 func (w *tierWorld) disturbComparison(candidates []*machine, elect func()) {
 	if w.oneIn(2) {
 		elect()
@@ -77,9 +81,11 @@ func (w *tierWorld) disturbComparison(candidates []*machine, elect func()) {
 	w.failStore("works again", nil)
 }
 
-// electUncleanly elects a replica that lacks records which its leader has copied. It must continue
-// after them, unless the store is down and the operator does not want to wait. The store then has
-// two records for some offsets.
+// electUncleanly elects a replica that lacks records which the old leader has uploaded to the
+// remote store. The new leader must continue at the offset after those records.
+//
+// There is one exception: the store is down, and the operator has chosen not to wait for it. The
+// new leader then reuses offsets, so the store ends up with two different records for some of them.
 func (w *tierWorld) electUncleanly() {
 	if w.brokers()[0].isController() {
 		return // two of three voters would be down
@@ -138,6 +144,8 @@ func (w *tierWorld) electUncleanly() {
 		"unclean.leader.election.enable": "false", config.RecoveryTimeoutKey: "-1",
 	})
 	w.checkCluster()
-	w.stop(follower) // so that the loser serves the records of the winner
+	// Stop the uncleanly elected replica, so that the old leader must serve the records written
+	// since that election.
+	w.stop(follower)
 	w.checkTieredRecords(name)
 }

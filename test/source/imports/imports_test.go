@@ -21,7 +21,8 @@ func TestImportsFollowTheRules(t *testing.T) {
 				t.Errorf("%s must not import %s: %s", p.ImportPath, imported, reason)
 			}
 		}
-		// The tests of the product may import anything. In test/ nearly all code is in test files.
+		// The imports of _test.go files are checked only under test/, where nearly all code is in
+		// such files. Elsewhere, tests may import anything.
 		for _, imported := range slices.Concat(p.TestImports, p.XTestImports) {
 			if reason := againstOrder(from, imported); reason != "" && below(from, "test") {
 				t.Errorf("%s must not import %s: %s", p.ImportPath, imported, reason)
@@ -82,7 +83,8 @@ func (b ban) forbids(from, to string) bool {
 	return leavesTree && !below(from, b.except...) && below(to, b.never...)
 }
 
-// againstOrder is like objection, but checks only the order of the folders.
+// againstOrder returns why an import breaks the layering of the module's folders, or "" if it does
+// not.
 func againstOrder(from, imported string) string {
 	if !below(imported, "gregor") {
 		return ""

@@ -1,6 +1,7 @@
 package mutants
 
-// balancing has mistakes with which moves of replicas would lose records, or leave them at risk.
+// balancing lists deliberate bugs that make replica reassignments lose records, or put them at
+// risk.
 var balancing = []mutation{{
 	name: "a replica goes to a broker with a shorter retention",
 	file: "admin/balance/plan/step.go",

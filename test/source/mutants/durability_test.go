@@ -1,6 +1,6 @@
 package mutants
 
-// durability has mistakes that lose or damage data.
+// durability lists deliberate bugs that lose or damage data, each with the test that must catch it.
 var durability = []mutation{
 	{"do not miss a middle segment after a crash", "storage/log/recover_successors.go",
 		"if len(list) < 2 {", "if true {",

@@ -1,7 +1,7 @@
 package mutants
 
-// folders has mistakes with which gregor up or gregor secure would give a node the wrong settings,
-// or the wrong data.
+// folders lists deliberate bugs that make `gregor up` or `gregor secure` give a node the wrong
+// settings or the wrong data.
 var folders = []mutation{{
 	name: "an added broker follows one that removes records sooner",
 	file: "cli/clusterdir/model.go",

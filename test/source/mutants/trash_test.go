@@ -1,6 +1,6 @@
 package mutants
 
-// trash has mistakes in keeping and restoring deleted topics.
+// trash lists deliberate bugs in the code that retains and restores deleted topics.
 var trash = []mutation{
 	{"elect uncleanly after the trash", "controller/trash_election.go",
 		" && c.election == electForced", "",

@@ -21,8 +21,9 @@ const (
 )
 
 var (
-	// oneString matches a line that is one string, after at most its key or name. Such a line may
-	// be long, so that a search for a whole message finds the line.
+	// oneString matches a line that holds a single string literal, optionally preceded by a key or
+	// a name. Such a line may exceed the length limit, because splitting a message would hide it
+	// from grep.
 	oneString = regexp.MustCompile(`^\s*(return |\{|([\w. ]+|` + stringLiteral + `)(:| [:+]?=) +)?` + stringLiteral + `[ +,.){}]*$`)
 	// prose matches a comment that can be wrapped, unlike a table, a directive or a long URL.
 	prose = regexp.MustCompile(`^\s*// +\S+ `)

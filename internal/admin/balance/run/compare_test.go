@@ -33,7 +33,9 @@ func TestRunThatNeedsABrokerWithAShorterRetentionChangesNothing(t *testing.T) {
 func TestTargetThatRestartsWithAShorterRetentionGetsNothing(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFake(t, 4, 4, 100*mib)
-		f.prepare(func() { f.createTopic("u", 1, 0) }) // it would be there before the next look
+		// Add an empty topic. If its reassignment began, it would finish before the balancer next
+		// checks the brokers.
+		f.prepare(func() { f.createTopic("u", 1, 0) })
 		j := begin(f.client, emptyThird, slow())
 		time.Sleep(3 * time.Second)
 		f.change(func() {

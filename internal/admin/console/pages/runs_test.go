@@ -12,7 +12,7 @@ import (
 	"gregor/internal/admin/console/background"
 )
 
-// viewer is a broker for a user who may only describe the cluster.
+// viewer is a fake broker. It answers that the user may only describe the cluster and its configs.
 type viewer struct{}
 
 func (viewer) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {

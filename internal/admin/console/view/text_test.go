@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// FuzzForeignBytes checks that foreign bytes add no tag and no attribute to a page, and leave it
-// small.
+// FuzzForeignBytes renders untrusted bytes into an HTML page. They must not inject a tag or an
+// attribute, or make the page larger than 64 KB.
 func FuzzForeignBytes(f *testing.F) {
 	for _, seed := range []string{
 		`"><script>`, "\xff\x00", "a\u202eb", strings.Repeat("[", 400) + strings.Repeat("]", 400), strings.Repeat(`"`, 50000),

@@ -11,8 +11,9 @@ import (
 	"gregor/test/kit"
 )
 
-// A snapshot does not take the last batch away from a running observer, and no observer prevents a
-// snapshot.
+// A snapshot waits until a running observer has fetched the last batch, so that the observer can
+// still read it from the log. An observer that is stuck delays the snapshot only for a limited
+// time, and one that has stopped does not delay it.
 func TestSnapshotWaitsForObservers(t *testing.T) {
 	for _, c := range []struct {
 		name      string

@@ -10,8 +10,10 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// TestApachesToolTakesOverNoPlantedCredential: a tool closes the znodes while no controller could
-// correct the copy.
+// TestApachesToolTakesOverNoPlantedCredential plants credentials in a user's znode while it is
+// writable for everybody. gregor's tool then restores the ACLs, while no controller runs that could
+// correct the values. A later change of that user by Apache Kafka's kafka-configs must not activate
+// the planted credentials.
 func TestApachesToolTakesOverNoPlantedCredential(t *testing.T) {
 	t.Parallel()
 	second := credential("second")
@@ -59,8 +61,10 @@ func TestWithheldSettingsAreNotChecked(t *testing.T) {
 	r.succeeds(err)
 }
 
-// TestClosingKeepsTheNamesOfCredentials: Apache Kafka's tool would delete a credential that a
-// trusted copy lacks.
+// TestClosingKeepsTheNamesOfCredentials repairs config znodes that were writable for everybody. A
+// user's znode must then either list its credential with a placeholder value, or be marked as
+// untrusted. If the credential were simply missing, the next change by Apache Kafka's kafka-configs
+// would delete it from the cluster.
 func TestClosingKeepsTheNamesOfCredentials(t *testing.T) {
 	t.Parallel()
 	for p, missing := range map[string]int32{configsPath: gozk.PermRead, usersPath: gozk.PermAdmin} {

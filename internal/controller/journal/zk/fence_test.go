@@ -8,13 +8,15 @@ import (
 	"gregor/test/kit"
 )
 
-// A leader commits nothing after /controller_epoch has changed, also if nobody has touched the log.
-// That is how a controller of Apache Kafka takes over.
+// An Apache Kafka controller takes over by raising /controller_epoch, without touching gregor's
+// metadata log. That change alone must stop the old leader from committing.
 func TestNewControllerEpochFencesTheLeader(t *testing.T) {
 	w := newWorld(t)
 	a := w.settled(w.join(1))
 	turns, epoch := a.turns(), a.engine.Status().Epoch
-	a.link.set(false, true) // so that it learns of the change only from its write
+	// Pause the leader's ZooKeeper traffic, so that it attempts a write before it learns of the new
+	// controller epoch.
+	a.link.set(false, true)
 	if _, err := w.plain.Set(w.path(controllerEpochPath), []byte(strconv.Itoa(int(epoch)+1)), -1); err != nil {
 		t.Fatal(err)
 	}

@@ -11,8 +11,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// openAndPlant has an owner open the znodes of settings. A client without a login then announces a
-// credential of SCRAM-SHA-512.
+// openAndPlant makes the config znodes writable for everybody. An unauthenticated client then adds
+// a SCRAM-SHA-512 credential and a change notification for it.
 func (r protectedRoot) openAndPlant() {
 	for _, p := range changeParents {
 		r.setACL(p, openACL)
@@ -82,8 +82,9 @@ func TestUserBelowOpenedZnodesIsDropped(t *testing.T) {
 	}
 }
 
-// TestOpenedZnodesAreClosedWithoutAnAnnouncement also checks that the stranger's credential leaves
-// the copy, where Apache Kafka's tool would find it.
+// TestOpenedZnodesAreClosedWithoutAnAnnouncement makes /config/users writable for everybody and
+// plants a credential there, without a change notification. The controller must restore the ACL. It
+// must also delete the credential, which Apache Kafka's kafka-configs would otherwise pick up.
 func TestOpenedZnodesAreClosedWithoutAnAnnouncement(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.succeeds(r.owner.ensure(t.Context(), annsPath, []byte(plantedUser[annsPath])))
@@ -112,8 +113,8 @@ func TestLateClosingSparesNewChanges(t *testing.T) {
 	}
 }
 
-// TestUsersOfAnOpenClusterAreKept: the cluster is protected, opened as a whole, and protected
-// again.
+// TestUsersOfAnOpenClusterAreKept opens a cluster's znodes to everybody, adds a user, and protects
+// the znodes again. The user must be kept, because the whole cluster was open, not just /config.
 func TestUsersOfAnOpenClusterAreKept(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.mirror.Close()
@@ -154,7 +155,9 @@ func TestOpeningCountsOnce(t *testing.T) {
 	r.mirror.Close()
 	r.openAndPlant()
 	sawOpen := false
-	r.link.once(deliver, func(frame []byte) bool { // another owner closes the znodes right after the controller has read the open ACL
+	// Let a tool repair the ACLs right after the controller has seen that they are open to
+	// everybody.
+	r.link.once(deliver, func(frame []byte) bool {
 		readsNote := strings.Contains(string(frame), configsClosedPath)
 		if sawOpen && readsNote {
 			r.changes().byOurTool(map[string]string{sha256Name: credential("first")})

@@ -22,8 +22,8 @@ import (
 
 var kafkaOwns = []gozk.ACL{{Perms: gozk.PermAll, Scheme: "sasl", ID: "kafka"}}
 
-// worldWithLogins has a server in this process that knows the user kafka, and the names of
-// certificates.
+// worldWithLogins starts an in-process ZooKeeper server with the SASL user "kafka". The server also
+// accepts x509 ACLs.
 func worldWithLogins(t *testing.T) *world {
 	users := filepath.Join(t.TempDir(), "jaas.conf")
 	if err := os.WriteFile(users,
@@ -41,7 +41,7 @@ func (w *world) asKafka(l *link) Options {
 	return o
 }
 
-// joinAsKafka starts a registered member that logs in.
+// joinAsKafka starts a broker that logs in to ZooKeeper as the user "kafka" and registers there.
 func (w *world) joinAsKafka(id int32) *member { return w.joinWithLogin(id, true) }
 
 func (w *world) joinWithLogin(id int32, ownZnodes bool) *member {
@@ -68,7 +68,8 @@ func (w *world) toolAsKafka() (*Tool, *session) {
 	return tool, s
 }
 
-// addOwner creates a protected cluster that has a further owner.
+// addOwner creates a cluster whose znodes are protected by ACLs, and adds the given entry to the
+// ACL of /gregor.
 func (w *world) addOwner(other gozk.ACL) {
 	w.joinAsKafka(1).close()
 	tool, s := w.toolAsKafka()
@@ -77,8 +78,8 @@ func (w *world) addOwner(other gozk.ACL) {
 	w.succeeds(err)
 }
 
-// TestToolRemovesAnOwner: the controller no longer gives new znodes to an owner that the tool has
-// removed.
+// TestToolRemovesAnOwner uses Tool.SetACLs to remove a user from the ACLs of the cluster's znodes.
+// The running controller must not grant that user access to the znodes that it creates afterwards.
 func TestToolRemovesAnOwner(t *testing.T) {
 	t.Parallel()
 	w, ctx := worldWithLogins(t), t.Context()
@@ -97,8 +98,9 @@ func TestToolRemovesAnOwner(t *testing.T) {
 	}
 }
 
-// TestOwnerOfARemovedScheme: brokers that had a login and a certificate start when ZooKeeper knows
-// only one of these schemes.
+// TestOwnerOfARemovedScheme starts with znode ACLs that name both a SASL user and an x509
+// certificate. ZooKeeper then restarts without the x509 scheme. A broker must still be able to
+// start.
 func TestOwnerOfARemovedScheme(t *testing.T) {
 	t.Parallel()
 	w := worldWithLogins(t)
@@ -110,8 +112,9 @@ func TestOwnerOfARemovedScheme(t *testing.T) {
 	w.settled(w.joinAsKafka(1))
 }
 
-// TestToolSparesAClusterAtOwnPath: the path of one cluster may be /gregor below that of a cluster
-// of Apache Kafka.
+// TestToolSparesAClusterAtOwnPath puts a second cluster's chroot at /gregor inside the chroot of an
+// Apache Kafka cluster. gregor normally keeps its own znodes at that path. Changing the outer
+// cluster's ACLs must not affect the inner cluster.
 func TestToolSparesAClusterAtOwnPath(t *testing.T) {
 	t.Parallel()
 	w := worldWithLogins(t)
@@ -131,8 +134,9 @@ func TestToolSparesAClusterAtOwnPath(t *testing.T) {
 	}
 }
 
-// TestProtectionCorrectsTheCopy: a credential that a stranger has put into the copy is removed.
-// Apache Kafka's tool would announce it with the next change of that user.
+// TestProtectionCorrectsTheCopy plants a credential in a user's znode, as an unauthorized client
+// could. Restricting the ACLs must remove it. Otherwise it would take effect the next time that
+// Apache Kafka's kafka-configs changes that user.
 func TestProtectionCorrectsTheCopy(t *testing.T) {
 	t.Parallel()
 	w := worldWithLogins(t)
@@ -149,8 +153,10 @@ func TestProtectionCorrectsTheCopy(t *testing.T) {
 	})
 }
 
-// TestOrdersStayOpenBelowAStrangersParent: a broker creates the parent of the deletions open while
-// the tool closes the orders, and a stranger takes that znode over.
+// TestOrdersStayOpenBelowAStrangersParent tests a race while a tool restricts the ACLs of the
+// znodes that hold admin requests. A broker creates /admin/delete_topics with an open ACL, and an
+// unauthorized client makes itself the owner. The admin requests must count as unprotected until a
+// second attempt has replaced that znode.
 func TestOrdersStayOpenBelowAStrangersParent(t *testing.T) {
 	t.Parallel()
 	w, ctx, link := worldWithLogins(t), t.Context(), newLink()
@@ -181,8 +187,8 @@ func TestOrdersStayOpenBelowAStrangersParent(t *testing.T) {
 	}
 }
 
-// TestWaitForAnAbsentBroker: the time that a broker without replicas has for its restart begins
-// when it stops.
+// TestWaitForAnAbsentBroker checks how long a stopped broker without replicas delays the
+// restriction of the znodes' ACLs. The wait is limited, and starts over each time the broker stops.
 func TestWaitForAnAbsentBroker(t *testing.T) {
 	t.Parallel()
 	now := time.Now()

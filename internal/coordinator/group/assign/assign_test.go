@@ -32,8 +32,8 @@ func drawMembers(t *rapid.T) []Member {
 	return members
 }
 
-// holders checks that exactly the subscribed partitions are assigned, to subscribers, and returns
-// who has each.
+// holders checks that every subscribed partition is assigned, and only to members that subscribe to
+// it. It returns the indexes of the members that have each partition.
 func holders(t *rapid.T, members []Member, sizes Sizes, result []Tasks) map[Task][]int {
 	of := map[Task][]int{}
 	for i, tasks := range result {
@@ -50,8 +50,9 @@ func holders(t *rapid.T, members []Member, sizes Sizes, result []Tasks) map[Task
 	return of
 }
 
-// mostKept is a naive reference for spread. It counts the tasks that members can keep if the
-// members that had the most tasks get the larger shares.
+// mostKept computes, in a simple way, how many tasks can stay with their previous owners in a
+// balanced assignment. The maximum is reached if the members that had the most tasks get the larger
+// shares.
 func mostKept(members []Member, tasks Tasks) (kept int) {
 	var had []int
 	for _, m := range members {
@@ -96,7 +97,9 @@ func TestRangeAssignsContiguousPartitions(t *testing.T) {
 		members, sizes := drawMembers(t), drawSizes(t)
 		of := holders(t, members, sizes, Range(members, sizes))
 		for topic, order := range subscribers(members) {
-			var want []int // the simple version: deal the partitions, then sort
+			// Compute the expected owners in a simple way: assign the partitions round-robin, then
+			// sort the owners.
+			var want []int
 			for p := range int(sizes[topic]) {
 				want = append(want, order[p%len(order)])
 			}

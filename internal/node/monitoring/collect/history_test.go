@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// A day of ten records a second, scraped every 15 s, and then an idle hour.
+// A partition receives ten records a second for a day, and is then idle for an hour. Its end offset
+// is sampled every 15 s. The record ages estimated from the samples must be accurate to a second.
 func TestAgeOfRecordsIsEstimatedFromScrapes(t *testing.T) {
 	const day, hour = 86_400, 3600
 	var h history

@@ -11,8 +11,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// history is a metadata log. Its methods return a longer one, so several can go on from the same
-// start.
+// history is an immutable metadata log. Appending returns a new log, so a test can branch several
+// logs from a common prefix.
 type history []journal.Batch
 
 func newHistory(brokers ...int32) history {
@@ -51,7 +51,8 @@ func (h history) copy(path string, kind Kind) *Copy {
 	return l.Copy(0, 0, nil)
 }
 
-// snapshot returns a copy that has only a snapshot of the history.
+// snapshot returns a copy of the metadata log in which all records of h are compacted into one
+// snapshot.
 func (h history) snapshot(path string, kind Kind) *Copy {
 	l := NewLoader(path, kind, "cluster")
 	if err := l.Load(SnapshotOf(h.mark(), Records(h.copy("", kind).Image))); err != nil {
@@ -65,7 +66,8 @@ func idOf(text string) (id metadata.UUID) {
 	return id
 }
 
-// topicRecords create a topic with one partition. "orders#2" is another topic with the name orders.
+// topicRecords returns the records that create a topic with one partition. The label is the topic's
+// name with an optional suffix: "orders#2" is named "orders", but has a different topic id.
 func topicRecords(label string, replicas ...int32) []metadata.Record {
 	name, _, _ := strings.Cut(label, "#")
 	return []metadata.Record{
@@ -128,7 +130,8 @@ func expectTopics(t *testing.T, r *Result, labels ...string) {
 	}
 }
 
-// registration is that of a broker with one setting in its file.
+// registration returns the registration record of a broker whose properties file has the given
+// setting.
 func registration(id int32, key, value string) metadata.Record {
 	r := &metadata.RegisterBrokerRecord{BrokerID: id, BrokerEpoch: 2}
 	for _, name := range metadata.NodeFeatures(map[string]string{key: value}) {

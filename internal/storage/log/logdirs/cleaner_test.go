@@ -39,8 +39,8 @@ func compactDirs(t *testing.T, path string, threads int) *Dirs {
 	return d
 }
 
-// The test writes the same few keys for long, in transactions and without, to several logs that
-// are compacted meanwhile and read all the time.
+// The test keeps writing the same few keys to several logs, with and without transactions. The logs
+// are compacted and read concurrently. No append or read may fail.
 func TestCompactionDisturbsNoAppendOrRead(t *testing.T) {
 	path := t.TempDir()
 	d := compactDirs(t, path, 2)
@@ -141,7 +141,7 @@ func TestCompactionDisturbsNoAppendOrRead(t *testing.T) {
 	}
 }
 
-// It stays as it is, and others are compacted.
+// The cleaner leaves a damaged log unchanged, and still compacts the other logs.
 func TestDamagedLogIsNotCompacted(t *testing.T) {
 	path := t.TempDir()
 	d := compactDirs(t, path, 0)
@@ -197,7 +197,8 @@ func TestDamagedLogIsNotCompacted(t *testing.T) {
 	}
 }
 
-// The test ends without harm.
+// A log is deleted or truncated after the cleaner has selected it. The compaction must stop without
+// taking the log directory offline.
 func TestCompactionOfADeletedLogStopsHarmlessly(t *testing.T) {
 	d := compactDirs(t, t.TempDir(), 0)
 	defer d.Close()

@@ -54,7 +54,8 @@ func dirID(d *Dirs, path string) [16]byte {
 	return [16]byte{}
 }
 
-// moveIt is the scenario: a log with records that are on disk, moved to the other directory.
+// moveIt opens the log directories and moves partition t-0, whose records are already on disk, to
+// /b.
 func moveIt(fsys vfs.FS, clock *logtest.Clock) error {
 	d, err := twoDirs(fsys, clock)
 	if err != nil {
@@ -84,10 +85,12 @@ func moveIt(fsys vfs.FS, clock *logtest.Clock) error {
 	return err
 }
 
-// The test ends the move at each operation that changes the disk, in two ways: only what was synced
-// is left, or everything. What had been flushed is there afterwards, in one of the directories, and
-// a move that was begun can be ended. A crash that leaves some of the rest by chance is not tried:
-// it may take both names of a directory that was renamed, which file systems do not do.
+// The test crashes a move between log directories at each operation that changes the disk. The
+// crash either drops all unsynced changes or keeps them all. Afterwards, all flushed records must
+// be in one of the two directories, and an unfinished move must be able to complete.
+//
+// Crashes that keep a random part of the unsynced changes are not tested. The fake disk could then
+// lose both the old and the new name of a renamed directory, which real file systems never do.
 func TestMoveSurvivesACrashAtEveryStep(t *testing.T) {
 	clock := &logtest.Clock{Ms: logtest.EpochMs}
 	prepare := func() *vfstest.Mem {
@@ -228,7 +231,8 @@ func TestFutureLogNeedsALogAndAnotherDirectory(t *testing.T) {
 	}
 }
 
-// The old log is deleted after a promotion, so the promotion does not rely on its caller alone.
+// Promote replaces a log with its future log and deletes the original. So it must check for itself
+// that the future log has caught up, instead of trusting its caller.
 func TestIncompleteCopyIsNotPromoted(t *testing.T) {
 	f := newDirsFixture(t)
 	d := f.open()

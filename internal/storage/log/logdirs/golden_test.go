@@ -29,7 +29,8 @@ func kafkaOptions(dir string) Options {
 	return Options{Paths: []string{dir}, NodeID: 1, Config: c, ProducerExpirationMs: 1 << 50}
 }
 
-// goldenValues is what the records of the directory say, from offset 2 on.
+// goldenValues returns the records that Apache Kafka wrote to the test data's log, as
+// "offset:value", starting at offset 2.
 func goldenValues() (want []string) {
 	offset := 0
 	add := func(v string) {
@@ -157,7 +158,8 @@ func compareGolden(t *testing.T, dir, pattern string) {
 			continue
 		}
 		if strings.HasSuffix(rel, "-offset-checkpoint") {
-			// Without the partitions that were left out here, in any order.
+			// Compare only the entry of golden-0. Kafka's checkpoint also lists partitions that the
+			// test data omits, and the order of entries may differ.
 			g, gerr := logfile.DecodeOffsetCheckpoint(rel, got)
 			w, werr := logfile.DecodeOffsetCheckpoint(rel, want)
 			key := ident.TopicPartition{Topic: "golden", Partition: 0}

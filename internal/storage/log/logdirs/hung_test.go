@@ -21,7 +21,7 @@ import (
 
 const testHangTimeout = 10 * time.Second
 
-// watchedDirs opens /a and /b with watchdogs.
+// watchedDirs opens the log directories /a and /b with the detection of hung disks enabled.
 func watchedDirs(t *testing.T, hook func(vfs.Op, string) error) (*dirsFixture, *Dirs) {
 	f := newDirsFixture(t)
 	f.o.FS = &vfs.Fault{FS: f.disk, Hook: hook}
@@ -29,7 +29,7 @@ func watchedDirs(t *testing.T, hook func(vfs.Op, string) error) (*dirsFixture, *
 	return f, f.open()
 }
 
-// expiredLog creates a log whose only record retention may delete.
+// expiredLog creates a log with one record and retention.ms=1, so that retention can delete it.
 func expiredLog(f *dirsFixture, d *Dirs, topic string) *log.Log {
 	l := f.create(d, topic, 0)
 	c := log.DefaultConfig()

@@ -13,8 +13,8 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// A broker on ZooKeeper writes version 0, opens what Apache Kafka 3.9 wrote there, and keeps
-// the directory's id.
+// In ZooKeeper mode, a broker accepts a meta.properties file written by Apache Kafka 3.9. It adds a
+// directory id, leaves the file at version 0, and keeps the id across restarts.
 func TestBrokerOnZooKeeperUsesMetaPropertiesVersion0(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, logfile.MetaPropertiesFile)
@@ -49,7 +49,8 @@ func TestBrokerOnZooKeeperUsesMetaPropertiesVersion0(t *testing.T) {
 	}
 }
 
-// A directory whose topics only the other kind of cluster knows is not touched.
+// A KRaft node refuses the log directory of a ZooKeeper-mode broker, and vice versa. The directory
+// stays unchanged.
 func TestDirectoryOfTheOtherEngineIsRefused(t *testing.T) {
 	for _, c := range []struct {
 		text string
@@ -73,8 +74,8 @@ func TestDirectoryOfTheOtherEngineIsRefused(t *testing.T) {
 	}
 }
 
-// The ancestors are synced only while meta.properties is missing, so no later start would make up
-// for the failed sync.
+// If syncing a parent directory fails, Format must not write meta.properties. Parents are synced
+// only while that file is missing, so no later start would retry the sync.
 func TestDirectoryIsNotFormattedIfItsParentCannotBeSynced(t *testing.T) {
 	disk := &vfs.Fault{FS: vfstest.NewMem(nil), Hook: func(op vfs.Op, name string) error {
 		if op == vfs.OpSyncDir && filepath.Base(name) == "volume" {

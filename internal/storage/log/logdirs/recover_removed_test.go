@@ -34,7 +34,8 @@ func (f *dirsFixture) moveSegments(from, to string, bases ...int64) {
 	}
 }
 
-// openWithHole starts, and checks the hole of t-0. The zero value means none.
+// openWithHole opens the log directories, and checks which offset range of partition t-0 is
+// reported as missing. A zero Hole means that nothing may be missing.
 func (f *dirsFixture) openWithHole(want log.Hole) *Dirs {
 	f.t.Helper()
 	d := f.open()
@@ -48,7 +49,8 @@ func (f *dirsFixture) openWithHole(want log.Hole) *Dirs {
 	return d
 }
 
-// A hole is known after every kind of restart, until the segments are back.
+// Segments are removed by hand. The log must report the missing offset range after a clean restart
+// and after a power failure, until the segments are put back.
 func TestRemovedSegmentsAreAHole(t *testing.T) {
 	for name, c := range map[string]struct {
 		removed []int64
@@ -83,7 +85,8 @@ func TestForgottenHoleStaysForgotten(t *testing.T) {
 	}
 }
 
-// Apache Kafka and older versions write no list.
+// A clean shutdown normally saves a list of the segments, but Apache Kafka and older releases do
+// not. Even without that list, the broker must notice that the oldest segment was removed.
 func TestOldestSegmentIsMissedWithoutAList(t *testing.T) {
 	f := stoppedWithFourSegments(t)
 	f.must(f.disk.Remove("/a/" + logfile.SegmentListFile))
@@ -133,8 +136,8 @@ func TestOtherChangesAreNoHole(t *testing.T) {
 	}
 }
 
-// runningWithSuccessors is stoppedWithFourSegments for a broker that has started again, and has
-// rolled a fifth segment at offset 7.
+// runningWithSuccessors returns a running broker whose partition t-0 has five segments. Four were
+// written before a restart. The fifth was rolled afterwards, at offset 7.
 func runningWithSuccessors(t *testing.T) *dirsFixture {
 	f := stoppedWithFourSegments(t)
 	d := f.openWithHole(log.Hole{})
@@ -154,7 +157,8 @@ func TestMiddleSegmentsAreMissedAfterACrash(t *testing.T) {
 	f.openWithHole(log.Hole{})
 }
 
-// The merged segment has the same bytes as the first of those that it replaces.
+// After a crash, another program compacts two segments into one. The merged file happens to have
+// the same bytes as the first segment. The broker must not report the second segment as missing.
 func TestCompactionByAnotherProgramIsNoHoleAfterACrash(t *testing.T) {
 	f := runningWithSuccessors(t)
 	f.disk.Kill()

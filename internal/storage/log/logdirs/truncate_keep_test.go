@@ -16,7 +16,8 @@ import (
 
 var sixRecords = strings.Fields("0:a 1:b 2:c 3:d 4:e 5:f")
 
-// threeSegments creates a log with sixRecords, two in each segment, that are not committed.
+// threeSegments creates a log with three segments of two records each. None of the records is
+// committed.
 func threeSegments(f *dirsFixture, d *Dirs) *log.Log {
 	l := f.committed(d, "/a", 0)
 	for i, v := range strings.Fields("a b c d e f") {
@@ -175,7 +176,9 @@ func TestNoCrashDuringATruncationLosesARecord(t *testing.T) {
 	}
 }
 
-// A truncation removes the snapshots that distinguish the gaps of a compaction from lost records.
+// The broker crashes at each step of truncating a compacted log and saving the removed records. No
+// record may be lost. The risk is that truncation deletes the producer snapshots, which are needed
+// to tell compaction gaps from lost records.
 func TestCrashWhileACompactedLogIsSetAsideLosesNoRecord(t *testing.T) {
 	for _, to := range []int64{0, 2, 10} {
 		atEveryStep(t, func(f *dirsFixture, arm func()) func(bool) {
@@ -236,8 +239,8 @@ func TestRecordsBelowAForeignLogStartAreKept(t *testing.T) {
 	}
 }
 
-// No batch stays although the offset is above the first segment's base. Compaction has that effect
-// too.
+// The log is truncated to an offset inside its first batch. No batch remains, although the offset
+// is above the first segment's base offset. The same can happen in a compacted log.
 func TestAllSegmentsAreSetAsideIfTheLogStartsInsideItsFirstBatch(t *testing.T) {
 	f := newSteppedFixture(t)
 	l := f.committed(f.open(), "/a", 0)
