@@ -45,8 +45,8 @@ const (
 	producerBytes = 16384 // batch.size, Kafka's default
 )
 
-// speaksAll returns an error for the limit server, which implements too little of the protocol for
-// real clients.
+// speaksAll returns an error if the target is the minimal server that measures the hardware limit.
+// That server implements too little of the Kafka protocol for real clients.
 func speaksAll(t *harness.Target) error {
 	if t.Server == harness.LimitName {
 		return harness.ErrNotThisOne

@@ -26,7 +26,7 @@ var Page = []h.Line{
 // Apache is the column of Apache Kafka.
 var Apache = h.Peer{Server: h.ApacheName, Title: "Apache Kafka"}
 
-// Peers are the columns of that table beside gregor's.
+// Peers lists the servers that gregor is compared with in the table in docs/performance.md.
 var Peers = []h.Peer{
 	Apache,
 	{Server: "nats", Title: "NATS JetStream"},

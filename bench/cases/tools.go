@@ -13,7 +13,7 @@ import (
 	"gregor/bench/load"
 )
 
-// ScriptMs is the time of a tool that is run by its script.
+// ScriptMs names the measurement of a tool's run time when it is started through its shell script.
 const ScriptMs = "by its script ms"
 
 // Tools returns the cases that measure command-line tools.
@@ -40,7 +40,8 @@ func list(ctx context.Context, t *harness.Target) (harness.Figures, error) {
 		harness.Millis: tools.Tool, ScriptMs: tools.Script,
 	} {
 		var times []time.Duration
-		for i := range listed + 1 { // the first warms up, and builds the program if a script finds it stale
+		// The first run is a warm-up. It also lets the wrapper script rebuild an outdated binary.
+		for i := range listed + 1 {
 			cmd, err := make(ctx, "topics", "--list", "--bootstrap-server", t.Addrs()[0])
 			if errors.Is(err, harness.ErrNotThisOne) {
 				break
@@ -69,7 +70,7 @@ func list(ctx context.Context, t *harness.Target) (harness.Figures, error) {
 	return f, nil
 }
 
-// listedTopics makes the topics, if they are not there from the round before.
+// listedTopics creates the 100 topics that the benchmark lists, unless they already exist.
 func listedTopics(ctx context.Context, addr string) error {
 	topics := load.Topics{Name: "list", Count: 100, Partitions: 1, Replicas: 1}
 	now, cancel := context.WithTimeout(ctx, 100*time.Millisecond)

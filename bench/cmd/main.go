@@ -183,7 +183,8 @@ func (c *command) writeDocument(outcomes []harness.Outcome) error {
 	return os.WriteFile(c.document, []byte(changed), 0o644)
 }
 
-// page puts the machine and the tables into a document.
+// page inserts the description of the benchmark machine and the result tables into a document's
+// text.
 func page(text string, r harness.Report, server string) (string, error) {
 	if slices.ContainsFunc(r.Cases, func(o harness.Outcome) bool { return strings.HasPrefix(o.Name, production.Prefix) }) {
 		var err error

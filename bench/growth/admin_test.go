@@ -120,7 +120,7 @@ func reassign(b *broker) func() {
 	}})
 }
 
-// alterConfig sets a key with one API, and removes it with the other.
+// alterConfig sets a config key with IncrementalAlterConfigs, and removes it with AlterConfigs.
 func alterConfig(kind kmsg.ConfigResourceType, name, key string) request {
 	set := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{
 		{ResourceType: kind, ResourceName: name,

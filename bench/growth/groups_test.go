@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// crowd is the consumer group that gets the members.
+// crowd is the name of the consumer group to which the benchmark adds many members.
 const crowd = "crowd"
 
 func groupRequests() map[string]request {
@@ -146,8 +146,8 @@ func shareState(b *broker) func() {
 	)
 }
 
-// openShareSession opens a session of a new group with all partitions of the wide topic, and
-// returns its next fetch.
+// openShareSession opens a share session for a new group on the benchmark topic that has many
+// partitions. It returns the session's next ShareFetch request.
 func (b *broker) openShareSession() *kmsg.ShareFetchRequest {
 	group := b.newName()
 	state := kmsg.InitializeShareGroupStateRequestTopic{TopicID: b.id(wide)}

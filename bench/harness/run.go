@@ -17,20 +17,21 @@ import (
 
 // Options says what is measured and how.
 type Options struct {
-	Cases    *regexp.Regexp
-	Servers  *regexp.Regexp
-	Rounds   int           // the number of measured rounds per server
-	Time     time.Duration // the measured duration of each run
-	Warmup   time.Duration // the unmeasured load at the start of each run
-	Discard  int           // the number of warm-up rounds
-	Settle   time.Duration // the length of a Settler's warm-up round, if longer than Time
-	Touch    int           // the MB of memory to touch before each run
-	Dir      string        // the servers' data directory; temporary by default
-	Port     int           // the lowest port for servers
-	Binary   string        // gregor's program, whose tools are clients of any server
-	Out      io.Writer     // receives progress messages
-	Small    bool          // production cases run at a small size
-	Profiles string        // a directory for gregor's CPU profiles; empty: none are taken
+	Cases   *regexp.Regexp
+	Servers *regexp.Regexp
+	Rounds  int           // the number of measured rounds per server
+	Time    time.Duration // the measured duration of each run
+	Warmup  time.Duration // the unmeasured load at the start of each run
+	Discard int           // the number of warm-up rounds
+	// Settle is the minimum length of the warm-up round for a server with a JIT compiler.
+	Settle   time.Duration
+	Touch    int       // the MB of memory to touch before each run
+	Dir      string    // the servers' data directory; temporary by default
+	Port     int       // the lowest port for servers
+	Binary   string    // the gregor binary, whose tools run against every server
+	Out      io.Writer // receives progress messages
+	Small    bool      // production cases run at a small size
+	Profiles string    // a directory for gregor's CPU profiles; empty: none are taken
 }
 
 // Column is what a case measured on one server, run by run.
@@ -58,7 +59,7 @@ func (o Outcome) Column(server string) *Column {
 	return nil
 }
 
-// Spread returns the spread of one figure over the runs.
+// Spread returns the median, minimum and maximum of the named measurement over all runs.
 func (c Column) Spread(name string) Spread { return spread(c.values(name)) }
 
 func (c Column) values(name string) (values []float64) {
@@ -168,7 +169,7 @@ func (o *Options) measure(ctx context.Context, c Case, servers []Server) (out Ou
 	return out, err
 }
 
-// turn makes one run, and keeps its figures or its failure with the server.
+// turn runs a benchmark case once on one server, and records the measurements or the error.
 func (o *Options) turn(ctx context.Context, s *started, t *Target) {
 	if t.settles && t.Round == 0 {
 		t.Time = max(t.Time, o.Settle)
@@ -196,7 +197,8 @@ func (o *Options) turn(ctx context.Context, s *started, t *Target) {
 	s.notes = append(s.notes, t.notes...)
 }
 
-// keep shows figures, and adds them to the target's i-th run if the round counts.
+// keep prints measured figures, and adds them to the results of the target's i-th run. The figures
+// of round 0, the warm-up, are only printed.
 func (t *Target) keep(i int, f Figures) error {
 	if t.Case.Paired {
 		f = Figures{t.Case.Main: f[t.Case.Main]}
@@ -242,8 +244,8 @@ func (o *Options) begin(ctx context.Context, s *started, c *Case) (err error) {
 	return nil
 }
 
-// end closes a server and removes its data, or puts the data away until everything has been
-// measured.
+// end stops a server and deletes its data. If keep is true, it only moves the data aside, to be
+// deleted after all measurements.
 func (o *Options) end(s *started, keep bool) (err error) {
 	dir := filepath.Join(o.Dir, s.Name())
 	if s.Instance != nil {
@@ -261,10 +263,11 @@ func (o *Options) end(s *started, keep bool) (err error) {
 	return errors.Join(err, errAway, os.Rename(dir, filepath.Join(away, "data")))
 }
 
-// old returns the directory in which data waits for deletion. Deleting at once would distort the
-// results: ext4 without a journal does not reuse an inode freed within the last minute, and scans
-// past each such inode whenever it creates a file. Tens of thousands of them make the next server
-// several times slower.
+// old returns the directory to which a server's data is moved until all measurements are done.
+//
+// Deleting the data at once would distort the results. Without a journal, ext4 does not reuse an
+// inode that was freed within the last minute, and scans past each such inode whenever it creates a
+// file. Tens of thousands of them make the next server several times slower.
 func (o *Options) old() string { return filepath.Join(o.Dir, ".old") }
 
 // once performs one run on one server, which is paused before and afterwards.
@@ -308,7 +311,8 @@ func (o *Options) once(ctx context.Context, s *started, t *Target) (f Figures, e
 	return t.Case.Measure(ctx, t)
 }
 
-// patience is the time after which a run of a production case is taken to hang.
+// patience returns the timeout for one run of a benchmark case that simulates a production
+// workload.
 func (o *Options) patience() time.Duration {
 	return 4*time.Minute + 2*longestSettling*o.Settle + 4*time.Duration(o.Rounds)*o.Time
 }

@@ -12,11 +12,13 @@ import (
 // of a partition must have the same size and record count, because a reader decodes only the first
 // batch header of a reply, and computes the rest.
 type Fetch struct {
-	Addrs    []string // the leader's address for each partition
-	Dial     Dialer   // nil: DialTCP
-	Topic    string
-	Readers  int     // readers per partition
-	From, To int64   // the offsets to read; with Time, a reader starts over at To
+	Addrs   []string // the leader's address for each partition
+	Dial    Dialer   // nil: DialTCP
+	Topic   string
+	Readers int // readers per partition
+	// From and To are the range of offsets to read. If the Time field is set, a reader that reaches
+	// To starts over.
+	From, To int64
 	Froms    []int64 // overrides From for each partition
 	MaxBytes int     // the maximum size of a reply
 	MaxWait  time.Duration
@@ -61,7 +63,7 @@ func (f *Fetch) frame(partition int32) (frame []byte, offsetAt int) {
 	b = binary.BigEndian.AppendUint64(b, 0)
 	b = binary.BigEndian.AppendUint64(b, 0xffffffffffffffff)
 	b = binary.BigEndian.AppendUint32(b, uint32(f.MaxBytes))
-	b = binary.BigEndian.AppendUint32(b, 0) // nothing forgotten
+	b = binary.BigEndian.AppendUint32(b, 0) // no forgotten topics
 	b = appendString(b, "")                 // no rack
 	return finish(b), offsetAt
 }
@@ -110,7 +112,7 @@ type shape struct {
 	bytes, records int64 // the size and the record count of each batch
 }
 
-// shapeOf reads the head of the first batch.
+// shapeOf reads the base offset, the size and the record count from the header of the first batch.
 func shapeOf(begin []byte) (shape, error) {
 	const head, lastOffsetDeltaAt = 12, 23
 	if len(begin) < lastOffsetDeltaAt+4 {
@@ -120,7 +122,8 @@ func shapeOf(begin []byte) (shape, error) {
 		int64(binary.BigEndian.Uint32(begin[lastOffsetDeltaAt:])) + 1}, nil
 }
 
-// after is the offset after the last whole batch of size bytes, for a reader that asked for offset.
+// after returns the next offset to fetch, given the requested offset and the total size of the
+// records in the reply. A partial batch at the end does not count.
 func (s shape) after(size int, offset int64) (int64, error) {
 	if s.base > offset || s.base+s.records <= offset {
 		return 0, fmt.Errorf("a batch of offsets %d to %d in place of %d: batches are not of one size", s.base, s.base+s.records-1, offset)

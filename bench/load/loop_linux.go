@@ -22,7 +22,7 @@ type loop struct {
 	streams      []*stream
 	producers    []*producer
 	every        int64      // the interval between requests; 0 sends as replies arrive
-	spin         bool       // never sleeps before the end
+	spin         bool       // busy-poll instead of sleeping until the measurement ends
 	next         int64      // number of the request that is due next
 	open         int        // the number of connections with a fixed amount of work left
 	counted      bool       // some connections have a fixed amount of work
@@ -30,7 +30,7 @@ type loop struct {
 	buf          []byte
 }
 
-// grace is how long after the end a reply is waited for.
+// grace is how long the loop waits for outstanding replies after the measurement has ended.
 const grace = int64(20 * time.Second)
 
 func newLoop(s schedule) (*loop, error) {
@@ -130,7 +130,7 @@ func (s *stream) failed(err error) error { return fmt.Errorf("%s: %w", s.addr, e
 
 // sleep returns how long the loop may sleep if no reply arrives.
 func (l *loop) sleep(now int64) int64 {
-	const most = int64(50 * time.Millisecond) // to see that the context has ended
+	const most = int64(50 * time.Millisecond) // wake up this often to check for cancellation
 	if l.end > now {
 		if l.spin {
 			return 0
@@ -144,7 +144,7 @@ func (l *loop) sleep(now int64) int64 {
 	return most
 }
 
-// sendDue sends what is due: the connections take turns.
+// sendDue sends the requests whose scheduled time has come, round-robin over the connections.
 func (l *loop) sendDue(now int64) error {
 	if l.every == 0 {
 		return nil
@@ -262,7 +262,7 @@ func (s *stream) push() error {
 			n, errno = send(s.fd, b.bytes[s.at:end])
 		}
 		if errno == unix.EAGAIN || errno == unix.EINTR {
-			return nil // an event comes when there is room
+			return nil // epoll reports when the socket is writable again
 		}
 		if errno != 0 {
 			return os.NewSyscallError("send", errno)

@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Query is a request with the check of its answer, so that an error is never measured as speed.
+// Query is a request together with a function that checks the response. The check keeps fast error
+// responses from being counted as throughput.
 type Query struct {
 	req   kmsg.Request
 	check func(kmsg.Response) error
@@ -42,9 +43,11 @@ func (c *Conn) Ask(q Query) error {
 	return q.checkReply(body)
 }
 
-// Repeat sends a query again and again for some time, until at least one has succeeded, and counts
-// those that have. A reply with the same bytes as the last one is not decoded, which could cost the
-// client more than the server has spent on it.
+// Repeat sends a query repeatedly for the duration d, and returns the number of successes. It
+// continues past d if no query has succeeded yet.
+//
+// A reply that is identical to the previous one is not decoded. Decoding could cost the client more
+// time than the server spent on the reply.
 func (c *Conn) Repeat(q Query, d time.Duration) (count int, err error) {
 	var checked []byte
 	for end := time.Now().Add(d); count == 0 || time.Now().Before(end); {

@@ -17,8 +17,8 @@ type Both struct {
 	Delivered *hdrhistogram.Histogram
 }
 
-// ErrOtherSystem is returned where there is no epoll: one thread that waits for every connection is
-// what makes the load cheap.
+// ErrOtherSystem is returned on systems other than Linux. The load generator needs epoll to drive
+// all connections cheaply from one thread.
 var ErrOtherSystem = errors.New("the load generator runs on Linux alone")
 
 // Run runs a producer load and a consumer load together. Either may be nil. If there is a producer,

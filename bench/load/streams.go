@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Streams is a streams group whose subtopologies all have state and read one topic. Like [Patterns]
-// it sends heartbeats in rounds.
+// Streams simulates the members of a Kafka Streams group. All its subtopologies are stateful and
+// read the same topic. Each call of Round sends one heartbeat per member.
 type Streams struct {
 	Conn                    *Conn
 	Name, Source, Changelog string

@@ -7,10 +7,10 @@ import (
 
 const (
 	maxInFlight = 5       // requests per connection, the most that idempotence allows
-	maxWaiting  = 500_000 // batches of all producers that are released and not sent
+	maxWaiting  = 500_000 // the limit on due but unsent batches, over all producers
 )
 
-// pacedProducer is a producer of a Traffic.
+// pacedProducer is a producer that sends batches at the rate set by its Traffic workload.
 type pacedProducer struct {
 	traffic    *Traffic
 	id         int64
@@ -25,8 +25,10 @@ type pacedProducer struct {
 
 // pipeline is a connection with several requests in flight.
 type pipeline struct {
-	conn     *Conn
-	inFlight chan sentBatch // all but the oldest, which the receiver holds
+	conn *Conn
+	// inFlight queues the unacknowledged batches. The goroutine that reads the responses has
+	// already taken the oldest one.
+	inFlight chan sentBatch
 }
 
 type sentBatch struct {
@@ -57,7 +59,7 @@ func (t *Traffic) startProducer(partitions []Partition, events Events) error {
 	return nil
 }
 
-// send sends the next batch that is released.
+// send waits until the next batch is due, and sends it to a random partition.
 func (p *pacedProducer) send() error {
 	var released time.Time
 	select {

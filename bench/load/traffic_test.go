@@ -10,7 +10,8 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// The ledger is not settled while a group lacks a batch, and refuses a batch that comes twice.
+// The ledger tracks which consumer groups have received each produced batch. It must report an
+// error while a group still lacks a batch, and if a group receives a batch twice.
 func TestLedger(t *testing.T) {
 	l, id := newLedger(2), batchID{producer: 7}
 	l.released()
@@ -32,7 +33,8 @@ func TestLedger(t *testing.T) {
 	}
 }
 
-// A broker takes events in every codec, and a query that it refuses is not counted.
+// A broker must accept the generated batches in every compression codec. A request that the broker
+// rejects must not count as a success.
 func TestQueriesOnABroker(t *testing.T) {
 	addr := broker(t)
 	topics := Topics{Name: "events", Count: 1, Partitions: 1, Replicas: 1}

@@ -5,13 +5,13 @@ import (
 	"math"
 )
 
-// axis is a logarithmic scale from one place of a picture to another.
+// axis maps values to image coordinates on a logarithmic scale.
 type axis struct {
 	least, most float64 // the range of values, both above zero
 	from, to    float64 // the coordinates of least and most
 }
 
-// newAxis has room for all values, and ends at 1, 2 or 5 times a power of ten.
+// newAxis returns an axis that covers all values. Its bounds are 1, 2 or 5 times a power of ten.
 func newAxis(values []float64, from, to float64) axis {
 	a := axis{least: math.Inf(1), most: 0, from: from, to: to}
 	for _, v := range values {
@@ -27,7 +27,7 @@ func newAxis(values []float64, from, to float64) axis {
 // steps are the possible tick marks within one power of ten.
 var steps = []float64{1, 2, 5, 10}
 
-// round goes to the next step, up or down.
+// round rounds v up or down to 1, 2 or 5 times a power of ten.
 func round(v float64, up bool) float64 {
 	const near = 1e-9 // a tolerance, so that a value exactly on a step is not moved
 	power := math.Pow(10, math.Floor(math.Log10(v)+near))
@@ -47,7 +47,8 @@ func (a axis) at(v float64) float64 {
 	return a.from + (a.to-a.from)*(math.Log(v)-math.Log(a.least))/(math.Log(a.most)-math.Log(a.least))
 }
 
-// marks are the values to be marked: powers of ten, with 2 and 5 between them while there are few.
+// marks returns the values of the tick marks: the powers of ten and, if the axis has a small range,
+// also 2 and 5 times each power.
 func (a axis) marks() (all []float64) {
 	between := a.most/a.least <= 2000
 	for v := a.least; v <= a.most*1.001; v = round(v*1.01, true) {

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// With these variables the test program is the bare handler. Like the registry, it has a
-	// process of its own.
+	// These environment variables make the test binary run a minimal HTTP server, against which the
+	// schema registry is compared. Like the registry, that server runs in its own process.
 	bareAddrVariable = "GREGOR_BARE_ADDR"
 	bareBodyVariable = "GREGOR_BARE_BODY"
 
@@ -52,7 +52,8 @@ func startBare(t *testing.T, body []byte) string {
 	return addr
 }
 
-// measureLookups asks for random ids, at the three servers in turns, and compares the medians.
+// measureLookups compares the median rate of lookups of random schema ids on three servers: a bare
+// HTTP handler, the leader of the schemas topic, and another broker.
 func measureLookups(t *testing.T, leader, follower string) {
 	body, err := bodyOf(http.Get("http://" + leader + "/schemas/ids/1"))
 	if err != nil {
@@ -88,8 +89,8 @@ func measureRegistrations(t *testing.T, addrs []string) {
 	t.Logf("new versions a second, at all brokers together: %.0f", perSecond)
 }
 
-// rate returns the answers a second. It writes to the sockets itself, because net/http's client
-// would take most of the processors.
+// rate measures responses per second. It writes to the sockets directly, because net/http's client
+// would use most of the CPU.
 func rate(t *testing.T, addrs []string, request func() string) float64 {
 	var answers atomic.Int64
 	var clients sync.WaitGroup
@@ -103,7 +104,7 @@ func rate(t *testing.T, addrs []string, request func() string) float64 {
 			defer conn.Close()
 			reader := bufio.NewReader(conn)
 			for time.Since(began) < roundTime {
-				_, _ = strings.NewReader(request()).WriteTo(conn) // the read fails too
+				_, _ = strings.NewReader(request()).WriteTo(conn) // if this fails, so does the read below
 				if _, err := bodyOf(http.ReadResponse(reader, nil)); err != nil {
 					t.Error(err)
 					return

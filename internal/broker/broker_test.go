@@ -127,7 +127,7 @@ func startNode(t testing.TB, node int32, props map[string]string, replication fu
 	}, Features: []metadata.RecordFeature{
 		{Name: "metadata.version", MinSupportedVersion: 7, MaxSupportedVersion: 25}, {Name: "group.version", MaxSupportedVersion: 1},
 		{Name: "gregor.log.dirs.ignore.case", MaxSupportedVersion: 1},
-	}} // clients do not see this one
+	}} // the gregor.* feature is hidden from clients
 	if replication == nil {
 		tb.publish(tb.registration, &metadata.FeatureLevelRecord{Name: "metadata.version", FeatureLevel: 25})
 	}

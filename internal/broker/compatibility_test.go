@@ -89,7 +89,8 @@ func versions(lowest, highest int16) string {
 	return fmt.Sprintf("%d–%d", lowest, highest)
 }
 
-// Each API has one row in a table, and each of its versions has a shape to check requests against.
+// No API may appear twice in a listener's table. Each supported version must also have a
+// description of its wire format, against which requests are validated.
 func TestTableHasOneCheckedRowPerAPI(t *testing.T) {
 	b, shapes := new(Broker), wire.NewShapes()
 	for _, apis := range [][]api{
@@ -101,7 +102,9 @@ func TestTableHasOneCheckedRowPerAPI(t *testing.T) {
 				t.Errorf("%s is in the table twice", a.Key.Name())
 			}
 			seen[a.Key] = true
-			if a.Private { // its own decoder limits what it allocates
+			// Skip gregor's private APIs. They have their own decoders, which limit their
+			// allocations.
+			if a.Private {
 				continue
 			}
 			for v := a.Min; v <= a.Max; v++ {

@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// lateTier has its records when arrived has ended.
+// lateTier is a fake of tiered storage whose reads return records only after the test cancels the
+// context in the arrived field.
 type lateTier struct {
 	replica.Tier // for the methods that Fetch does not use
 	arrived      context.Context
@@ -26,8 +27,10 @@ func (tier lateTier) Read(*log.Log, log.RemoteRead) (log.RemoteRecords, error) {
 
 func (tier lateTier) Notify(ready func()) func() bool { return context.AfterFunc(tier.arrived, ready) }
 
-// The server stops reading from a connection whose finished responses take too much memory. That
-// does not limit requests which it has read already, and which all get their records later.
+// Only a few Fetch requests per connection may wait for records from the remote store. The usual
+// memory limit does not cover them: it only stops the server from reading more requests once the
+// finished responses are too large. Requests that were already read could all receive their records
+// later.
 func TestFewFetchesOfAConnectionWaitForRemoteRecords(t *testing.T) {
 	const fetches = 100
 	arrived, arrive := context.WithCancel(t.Context())

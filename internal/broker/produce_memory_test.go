@@ -73,8 +73,9 @@ func roundTripRaw(t testing.TB, conn net.Conn, frame, answer []byte) {
 	}
 }
 
-// A Produce request allocates nothing from the socket to the file and back. The best request
-// counts, because pools drop objects at random under the race detector.
+// Handling a Produce request must not allocate, from reading the socket to writing the response.
+// The test takes the minimum over many requests, because sync.Pool drops objects at random under
+// the race detector.
 func TestProduceAllocatesNothing(t *testing.T) {
 	tb := startBroker(t, nil)
 	tb.createTopic("t", 1)

@@ -25,7 +25,8 @@ type searchResult struct {
 	took                     time.Duration
 }
 
-// searchFor gives the queue a request whose searches take a second each, whatever its timeout is.
+// searchFor submits a request with one offset lookup per partition. Each lookup takes one second
+// and ignores the request's timeout.
 func searchFor(q *searchQueue, partitions int, timeout time.Duration) <-chan searchResult {
 	answers := make([]offsetAnswer, partitions)
 	searches := make([]remoteSearch, partitions)
@@ -53,8 +54,9 @@ func searchFor(q *searchQueue, partitions int, timeout time.Duration) <-chan sea
 	return done
 }
 
-// Two workers serve two requests in turns, and refuse a third. A request that times out keeps what
-// was found.
+// The queue for remote offset lookups has two workers and room for two requests. It alternates
+// between the requests, and refuses a third. A request that times out keeps the results of its
+// finished lookups.
 func TestSearchQueueIsFairAndBounded(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		q := &searchQueue{limits: func() (int, int) { return 2, 2 }}
@@ -83,10 +85,11 @@ func TestSearchQueueIsFairAndBounded(t *testing.T) {
 	})
 }
 
-// recentTime is after all records of a searchedTier.
+// recentTime is a timestamp that is later than all records in the fake remote store.
 const recentTime = 1000
 
-// searchedTier finds offset 7 in partition 0, fails in partition 1, and hangs in the others.
+// searchedTier fakes the lookup of offsets by timestamp in tiered storage. The lookup returns
+// offset 7 for partition 0, fails for partition 1, and hangs for all other partitions.
 type searchedTier struct {
 	replica.Tier // for the methods that ListOffsets does not use
 	hangs        chan struct{}
@@ -170,8 +173,8 @@ func TestListOffsetsInTheRemoteTier(t *testing.T) {
 	}
 	const hour = 3_600_000
 
-	// The requests behind a search on its connection are processed meanwhile, and the end of the
-	// connection ends the search.
+	// While a lookup in the remote store hangs, later requests on the same connection are still
+	// processed. Closing the connection cancels the lookup.
 	other := tb.dial()
 	other.Send(listByTime(10, hour, 2))
 	<-tier.hangs
@@ -187,12 +190,13 @@ func TestListOffsetsInTheRemoteTier(t *testing.T) {
 
 	expect(listByTime(10, hour, 9, 9, 0, 1, 3), "INVALID_REQUEST 7 KAFKA_STORAGE_ERROR 0")
 	expect(listByTime(10, 1, 2, 3), "REQUEST_TIMED_OUT 0")
-	expect(listByTime(10, 0, 2, 3), "REQUEST_TIMED_OUT 0") // by the broker's setting
+	expect(listByTime(10, 0, 2, 3), "REQUEST_TIMED_OUT 0") // with timeout 0, the broker's default applies
 	expect(listByTime(9, hour, 2, 3), "REQUEST_TIMED_OUT 0")
 }
 
-// A search that hangs takes the only worker and the only place in the queue, and its request has
-// most of the memory for requests.
+// A ListOffsets lookup hangs in the remote store. It occupies the only worker and the only queue
+// slot, and its request is nearly as large as queued.max.request.bytes. Producing and looking up
+// local records must still work.
 func TestASearchThatHangsDelaysNoUseOfLocalRecords(t *testing.T) {
 	tier := searchedTier{hangs: make(chan struct{}, 1)}
 	tb := startTiered(t, tier, map[string]string{

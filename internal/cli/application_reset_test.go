@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The members send no heartbeats, like those of an instance that was killed.
+// A Streams application whose group still has members can be reset only with --force. The members
+// in this test send no heartbeats, as if the application had been killed.
 func TestApplicationWithMembersIsResetOnlyByForce(t *testing.T) {
 	t.Parallel()
 	addr := startBrokerWithGroups(t)

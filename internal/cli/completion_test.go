@@ -9,8 +9,8 @@ import (
 	"gregor/internal/cli/tool"
 )
 
-// TestServerOptionsAreCompletedAfterADash: the options of the commands that run a server are
-// offered once a dash is typed; before that a file may be meant.
+// For the commands that start or stop a server, shell completion offers options only after the user
+// has typed a dash. Without a dash, the user may want a file name.
 func TestServerOptionsAreCompletedAfterADash(t *testing.T) {
 	for _, c := range []struct {
 		command, word string

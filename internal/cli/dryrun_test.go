@@ -43,8 +43,9 @@ func withoutAction(c tool.Command, runsForReal *bool) tool.Command {
 	return c
 }
 
-// TestNoToolOverlooksDryRun checks that each command either refuses the option or knows that it is
-// in a dry run, however the option is spelled and whichever option lacks its value before it.
+// No command may run for real if --dry-run is on its command line: it must either do a dry run or
+// fail. The test also tries misspellings, and puts --dry-run where another option expects its
+// value.
 func TestNoToolOverlooksDryRun(t *testing.T) {
 	for _, c := range allCommands() {
 		var required []string
@@ -75,9 +76,9 @@ func TestNoToolOverlooksDryRun(t *testing.T) {
 	}
 }
 
-// dryRuns has a command line for each action that changes something, in each tool that has
-// --dry-run. The value is a part of what the tool prints with that option: its preview, or why it
-// refuses.
+// dryRuns lists, for each tool that has --dry-run, the command lines that would change the cluster.
+// Each line maps to a part of the output that is expected with --dry-run: a preview, or the reason
+// why the tool rejects the option.
 var dryRuns = map[string]map[string]string{
 	"consumer-groups": {
 		"--delete --group consumers":                                     "only --reset-offsets has a dry run",
@@ -110,8 +111,8 @@ var dryRuns = map[string]map[string]string{
 	},
 }
 
-// TestDryRunChangesNothing runs each line of dryRuns on a broker, alone and with each other switch
-// of its tool.
+// TestDryRunChangesNothing runs each command line in dryRuns with --dry-run, and checks that the
+// cluster is unchanged. It repeats each line with every other boolean option of the tool.
 func TestDryRunChangesNothing(t *testing.T) {
 	t.Parallel()
 	addr := startBrokerWithGroups(t)
@@ -160,8 +161,8 @@ func writeControllerSettings(t *testing.T) (file string) {
 	return filepath.Join(tooltest.WriteFiles(t, map[string]string{"properties": settings}), "properties")
 }
 
-// startBrokerWithGroups starts a broker with the topic "in", and a group of each tool that has an
-// offset of it and no member.
+// startBrokerWithGroups starts a broker with the topic "in", and with a consumer group, a share
+// group and a streams group. Each group has an offset in that topic and no members.
 func startBrokerWithGroups(t *testing.T) (addr string) {
 	b, err := gregor.Start(t.Context(), gregor.Config{Dir: t.TempDir(), Properties: map[string]string{
 		"offsets.topic.num.partitions":                 "1",
@@ -218,8 +219,8 @@ func startBrokerWithGroups(t *testing.T) (addr string) {
 	return addr
 }
 
-// clusterState describes the features, and the end of each topic. A change of a group moves the end
-// of an internal topic.
+// clusterState returns the finalized features and all end offsets as text. That also covers changes
+// to groups, because they append to an internal topic.
 func clusterState(t *testing.T, client *kgo.Client) string {
 	t.Helper()
 	admin := kadm.NewClient(client)

@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestMain lets the test binary play the tools, so that a script runs them as processes: with their
-// exit codes, and ended by signals.
+// TestMain lets the test binary act as each command-line tool. Test scripts can then run the tools
+// as real processes, check their exit codes and send them signals.
 func TestMain(m *testing.M) {
 	tools := map[string]func(){}
 	for _, c := range cli.Commands() {
@@ -68,9 +68,8 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// exitAtOnce takes away the second that the race detector has every process sleep before it exits:
-// the stories run hundreds of tools. A race that it finds in one still makes that tool's exit
-// code 66.
+// exitAtOnce disables the race detector's one-second sleep at process exit, because the test
+// scripts start hundreds of processes. A process with a data race still exits with code 66.
 func exitAtOnce(env *testscript.Env) { env.Setenv("GORACE", "atexit_sleep_ms=0") }
 
 // until runs a command again and again until its standard output matches: until PATTERN COMMAND

@@ -52,7 +52,9 @@ func TestCorrectBackslashesAreAccepted(t *testing.T) {
 	}
 }
 
-// A server that has run with such a file gets warnings, but a new directory is still refused.
+// A properties file drops unescaped backslashes, so kafka\logs means kafkalogs. If that directory
+// already has data, the server only warns. If it would be a new directory, the server refuses to
+// start.
 func TestLostBackslashesOfAServerWithData(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if err := os.MkdirAll("kafkalogs/orders-0", 0o755); err != nil {

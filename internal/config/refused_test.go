@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// asking has values of refused keys that ask for an unsupported feature.
+// asking maps config keys of unsupported features to values that would enable the feature.
 var asking = map[string]string{
 	"alter.config.policy.class.name":       "com.example.Policy",
 	"client.quota.callback.class":          "com.example.Quotas",
@@ -24,10 +24,12 @@ var asking = map[string]string{
 	"transaction.two.phase.commit.enable":  "true",
 }
 
-// Each key with the status refused is refused with such a value. The error names the key and says
-// what to do. The default is accepted. A value for a single listener is refused too.
+// Config keys with the status Refused belong to unsupported features. A value that enables such a
+// feature is rejected, even if it is set for only one listener. The error names the key and says
+// what to do. The key's default value is accepted.
 func TestRefusedKeysAcceptOnlyTheirDefault(t *testing.T) {
-	const sasl = "SASL_PLAINTEXT://:9092" // without such a listener, settings of SASL have nothing to decide
+	// The SASL settings are ignored unless the broker has a SASL listener.
+	const sasl = "SASL_PLAINTEXT://:9092"
 	n := 0
 	for _, k := range Keys(ScopeBroker) {
 		if k.Status != Refused {

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// TestStatusIsTrue: the sources mention a key if and only if the table calls it used, so that
-// warnings about settings without effect are correct.
+// A config key must appear in the source code if and only if the table of keys marks it as used.
+// That keeps the warnings about ignored settings correct.
 func TestStatusIsTrue(t *testing.T) {
 	named := map[string]bool{}
 	literal := regexp.MustCompile(`"([a-zA-Z0-9.]+)"`)
@@ -67,8 +67,9 @@ func TestStatusIsTrue(t *testing.T) {
 	}
 }
 
-// isComposed reports whether the sources have both ends of a name, as in "jdk.tls." + side +
-// ".protocols".
+// isComposed reports whether the source code may build a config key by concatenation, as in
+// "jdk.tls." + side + ".protocols". It looks for string literals with a prefix and a suffix of the
+// key.
 func isComposed(named map[string]bool, name string) bool {
 	hasStart, hasEnd := false, false
 	for i := 1; i < len(name); i++ {

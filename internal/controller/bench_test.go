@@ -61,7 +61,8 @@ func (c *benchCluster) put(records ...metadata.Record) {
 
 func (c *benchCluster) ask(req kmsg.Request) { c.put(c.m.request(c.e, Caller{}, req).records...) }
 
-// The cost of a decision must depend on what it changes, not on the size of the cluster.
+// BenchmarkMachine measures the controller's state machine at two cluster sizes. The cost of an
+// event must depend on how much it changes, not on the size of the cluster.
 func BenchmarkMachine(b *testing.B) {
 	for _, partitions := range []int{10_000, 100_000} {
 		c := newBenchCluster(b, partitions)
@@ -112,7 +113,7 @@ func BenchmarkMachine(b *testing.B) {
 			req.BrokerID, req.BrokerEpoch, req.CurrentMetadataOffset = 4, 0, c.m.hard.image.Offset()
 			c.ask(req)
 			var records []metadata.Record
-			for at := range c.m.partitions(c.e, c.m.hard.replicasOn[4]) { // restore the state from before
+			for at := range c.m.partitions(c.e, c.m.hard.replicasOn[4]) { // undo the fencing's leader and ISR changes
 				r := metadata.NewPartitionChangeRecord()
 				r.TopicID, r.PartitionID, r.Leader, r.ISR = at.topic.ID, at.id, 4, []int32{4, 1, 2}
 				records = append(records, r)

@@ -70,9 +70,9 @@ func TestDynamicQuorumOutlivesItsFirstVoter(t *testing.T) {
 	}
 }
 
-// TestOwnBootstrapAddressStartsACluster starts the configuration that comes with Apache Kafka, in
-// an empty directory. It has only the node itself as bootstrap server, so the node starts a new
-// cluster. After a restart it is the same cluster.
+// As in Apache Kafka's sample configuration, controller.quorum.bootstrap.servers lists only the
+// node itself. With an empty log directory, the node must create a new cluster. After a restart it
+// must have the same cluster id and topics.
 func TestOwnBootstrapAddressStartsACluster(t *testing.T) {
 	t.Parallel()
 	ctx := kit.Context(t)

@@ -212,7 +212,7 @@ func TestWrongLoginSettingsStopTheStart(t *testing.T) {
 func TestNodesLogIn(t *testing.T) {
 	t.Parallel()
 	props, secured := stores(t)
-	secured.Certificates = nil // ssl.client.auth does not count where clients log in
+	secured.Certificates = nil // ssl.client.auth does not apply to SASL_SSL listeners
 	for _, test := range []struct{ mechanism, module, brokers, controllers string }{
 		{"PLAIN", "plain.PlainLoginModule", "SASL_SSL", "SASL_SSL"},
 		{"SCRAM-SHA-512", "scram.ScramLoginModule", "PLAINTEXT", "SASL_PLAINTEXT"},
@@ -242,8 +242,8 @@ func TestNodesLogIn(t *testing.T) {
 	}
 }
 
-// TestUsersFromFormatCanLogIn: the users that a directory was formatted with can log in from the
-// start, and still after it.
+// Users who were created when the log directory was formatted can log in after the node's first
+// start, and also after a restart.
 func TestUsersFromFormatCanLogIn(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -62,8 +62,8 @@ func TestCertificatesForZooKeeperAreWatched(t *testing.T) {
 	}
 }
 
-// The last node of a quorum has no leader and no answer to its heartbeats, until the others are
-// back.
+// A node whose quorum has lost its majority reports two health problems: the metadata log has no
+// leader, and the controller is unreachable. They disappear when the other voter returns.
 func TestNodeWithoutAMajorityReportsProblems(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, "broker.heartbeat.interval.ms=50", "controller.quorum.election.timeout.ms=200")

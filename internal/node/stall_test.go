@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// sickDisks lets the changes of some files hang, or fail for lack of space.
+// sickDisks injects disk faults: writes to selected files hang, or fail with ENOSPC.
 type sickDisks struct {
 	hook atomic.Pointer[func(vfs.Op, string) error]
 }
@@ -103,7 +103,8 @@ func requestTopic(t *testing.T, via *Node, name string, on ...*Node) {
 	}}}, func(kmsg.Response) {})
 }
 
-// awaitNamedLeader waits until a node tells clients that a leader has the partition of a topic.
+// awaitNamedLeader polls a node with Metadata requests until it reports the given leader for the
+// topic's only partition.
 func awaitNamedLeader(t *testing.T, via *Node, topic string, leader *Node) {
 	t.Helper()
 	client := kit.Client(t, via.Addr(""))
@@ -124,7 +125,7 @@ func reportsStall(n *Node) bool {
 	return slices.ContainsFunc(n.Problems(), func(p health.Problem) bool { return p.Kind == health.MetadataStalled })
 }
 
-// hungPublisher blocks from its second image on, until ctx ends.
+// hungPublisher accepts the first metadata image, and blocks on later ones until ctx is cancelled.
 type hungPublisher struct {
 	ctx   context.Context
 	first sync.Once
@@ -194,7 +195,8 @@ func TestNodeThatCannotWriteItsMetadataLogStepsBackAndReturns(t *testing.T) {
 			c, disks := startOnSickDisks(t, 3, 1)
 			nodes := activeFirst(t, c.nodes)
 			sick := nodes[test.node]
-			healthy := slices.Delete(nodes, test.node, test.node+1)[2] // the observer, unless that is sick
+			// Use the node that is not a voter, unless it is the one with the faulty disk.
+			healthy := slices.Delete(nodes, test.node, test.node+1)[2]
 			requestTopic(t, healthy, "orders", sick, healthy)
 			awaitNamedLeader(t, sick, "orders", sick)
 			heal := test.sicken(disks, t, metadataLogOf(sick))

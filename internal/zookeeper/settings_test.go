@@ -51,7 +51,9 @@ func TestSettingsPage(t *testing.T) {
 	}
 }
 
-// TestSettingsHaveTheirListedEffect gives the server one setting of each kind at a time.
+// This test checks the table of ZooKeeper settings against the parser. A setting that is listed as
+// working must be read. Every other setting must have its listed effect, such as a warning or an
+// error.
 func TestSettingsHaveTheirListedEffect(t *testing.T) {
 	r := &reader{props: map[string]string{"dataDir": "/a", "clientPort": "1"}, used: map[string]bool{}}
 	if _, err := r.parse(nil); err != nil {
@@ -71,7 +73,7 @@ func TestSettingsHaveTheirListedEffect(t *testing.T) {
 				continue
 			}
 			if name == "server.*" {
-				continue // one is accepted, see TestBadConfigIsRefused
+				continue // a single server.N line is allowed; see TestBadConfigIsRefused
 			}
 			key := strings.Replace(name, "*", "x", 1)
 			for _, value := range []string{"x", s.off} {

@@ -39,8 +39,8 @@ func testSources(t *testing.T) string {
 	return all.String()
 }
 
-// TestEveryPageIsRun: a test opens each page that has commands. That test fails unless it runs all
-// of them. With -v they are listed.
+// Every documentation page with commands must have a test that calls page.Open on it. Such a test
+// fails unless it runs all of the page's commands. With -v, this test lists the commands.
 func TestEveryPageIsRun(t *testing.T) {
 	tests, total := testSources(t), 0
 	for name := range manual(t) {
@@ -63,7 +63,8 @@ func TestEveryPageIsRun(t *testing.T) {
 	}
 }
 
-// TestExceptions: each exception covers a command, and the tests that its reason names exist.
+// TestExceptions checks the list of documented commands that the documentation tests do not run.
+// Each entry must match a command, and any test that the entry mentions must exist.
 func TestExceptions(t *testing.T) {
 	pages, tests := manual(t), testSources(t)
 	for _, e := range page.Exceptions(t) {

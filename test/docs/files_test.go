@@ -15,7 +15,8 @@ import (
 )
 
 var (
-	// ownFileName matches the names of gregor's own files. Only one name lacks the prefix.
+	// ownFileName matches the names of the files that are specific to gregor. All but one start
+	// with ".gregor" or "gregor-".
 	ownFileName = regexp.MustCompile(`^((\.gregor|gregor-)[\w.-]+|remote-log-metadata-snapshot)$`)
 	// fileRow captures the name in the first column of a table, without the wildcards around it.
 	fileRow = regexp.MustCompile("(?m)^\\| `\\*?([^`*]+)\\*?` \\|")

@@ -6,8 +6,8 @@ import (
 	"gregor/test/docs/page"
 )
 
-// TestOperationsPage: a broker starts and stops, and a cluster goes through a restart, a move and
-// two changes of its quorum.
+// TestOperationsPage runs the commands in docs/operations.md. They start and stop a broker, restart
+// a node of a cluster, move replicas, and change the controller quorum twice.
 func TestOperationsPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/operations.md", "curl")
@@ -44,8 +44,9 @@ func TestOperationsPage(t *testing.T) {
 	p.Run("kraft.version=1", "kraft.version was upgraded to 1")
 }
 
-// TestRollingRestartWaits: the page's loop ends only when the restarted broker is in sync. Its
-// sleep is replaced by a function that waits for the test, so each round sees a known state.
+// docs/operations.md has a shell loop for rolling restarts. The loop must end only when the
+// restarted broker is in sync. The test replaces sleep with a function that waits for input, so
+// that each iteration sees a known cluster state.
 func TestRollingRestartWaits(t *testing.T) {
 	t.Parallel()
 	s := page.NewSite(t)
@@ -54,8 +55,9 @@ func TestRollingRestartWaits(t *testing.T) {
 	s.Replace("--under-replicated-partitions", "--under-replicated-partitions --command-config client.properties")
 	nodes := s.Cluster("replica.fetch.max.bytes=10000")
 
-	// Without topics the other brokers report nothing, just as after a crash that they have not
-	// noticed yet.
+	// Stop a broker while there are no topics. The other brokers then report no under-replicated
+	// partitions, just as after a crash that they have not noticed yet. The documented loop must
+	// still wait.
 	nodes[0].Interrupt()
 	waiting := s.Background(`sleep() { echo "round $((++round)) waits: $behind"; read -r || command sleep 0.05; }; round=0; ` + loop)
 	waiting.Prints("round 1 waits")

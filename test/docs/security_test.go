@@ -50,8 +50,9 @@ func TestAuditPage(t *testing.T) {
 	p.Await("jq", `"User:admin","CreateTopics","success","payments"]`)
 }
 
-// TestJavaPage: a broker refuses an option that it cannot honour, and starts once the page's
-// command has listed it.
+// TestJavaPage follows docs/security/java.md. A broker refuses to start with a Java security option
+// that it does not support. It starts after the documented command has added the option to
+// gregor.java.ignore.
 func TestJavaPage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/security/java.md")

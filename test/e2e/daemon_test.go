@@ -16,15 +16,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// TestDaemon: a broker in the background serves when the script returns, a second one is refused
-// with the first one's process id, and kafka-server-stop ends the one whose node id it is given.
-// Each has a log of its own, which is rotated.
+// TestDaemon checks kafka-server-start.sh -daemon:
+//   - The broker is serving when the script returns.
+//   - A second start fails, and the error names the process id of the first broker.
+//   - kafka-server-stop stops the broker with the given node id.
+//   - Each broker process has its own log file, which is rotated.
 func TestDaemon(t *testing.T) {
 	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("bin/ is for our broker, and needs a shell")
 	}
 	dir, port := t.TempDir(), kit.FreePort(t)
-	id := 1_000_000 + os.Getpid() // nobody else's broker is to be ended
+	id := 1_000_000 + os.Getpid() // a unique node id, so that the stop script finds no other broker
 	file := filepath.Join(dir, "server.properties")
 	text := fmt.Sprintf("node.id=%d\nlisteners=PLAINTEXT://localhost:%d\nlog.dirs=%s\n", id, port, filepath.Join(dir, "data"))
 	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
@@ -36,7 +38,7 @@ func TestDaemon(t *testing.T) {
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
-	// Scripts that pass -name find the log under its usual name.
+	// The option -name is accepted, but does not change the name of the log file.
 	if out, err := script("kafka-server-start.sh", "-daemon", "-name", "other", "server.properties",
 		"--log-format=json", "--log-file-max-bytes=1"); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -75,7 +77,8 @@ func TestDaemon(t *testing.T) {
 	if older := textOf(t, own+".1")(); !json.Valid([]byte(older)) {
 		t.Errorf("the older file has not one line of JSON: %s", older)
 	}
-	kit.AwaitText(t, textOf(t, filepath.Join(dir, "logs", "kafkaServer.out")), "is held by") // of the node that was started last
+	// kafkaServer.out has the output of the last start, which was the one that failed.
+	kit.AwaitText(t, textOf(t, filepath.Join(dir, "logs", "kafkaServer.out")), "is held by")
 }
 
 // textOf returns a function that reads a file, such as the log of a process in the background.

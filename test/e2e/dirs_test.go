@@ -16,7 +16,8 @@ import (
 	"gregor/test/kit"
 )
 
-// placement is where a node's replicas of a topic are, by partition: the number of the directory.
+// placement records which log directory of a node holds each partition of a topic. Directories are
+// identified by number.
 type placement struct {
 	dirs   map[int32]int
 	future map[int32]int
@@ -93,9 +94,10 @@ func move(t *testing.T, s *kit.Server, topic string, partition int32, dir string
 	return kerr.ErrorForCode(resp.(*kmsg.AlterReplicaLogDirsResponse).Topics[0].Partitions[0].ErrorCode)
 }
 
-// TestLogDirectoryVanishes removes a log directory under a broker. Its replicas are led by others
-// at once and everything stays writable; the broker goes on with its other directories. Restarted
-// with a new disk it has all replicas again.
+// TestLogDirectoryVanishes deletes a log directory of a running broker. Other brokers must take
+// over leadership of its partitions at once, and all partitions must stay writable. The broker
+// keeps running with its other directories. After a restart with a new disk, it must get all its
+// replicas back.
 func TestLogDirectoryVanishes(t *testing.T) {
 	parallelInGate(t)
 	if runtime.GOOS == "windows" {
@@ -172,9 +174,9 @@ func TestLogDirectoryVanishes(t *testing.T) {
 	}
 }
 
-// TestMoveBetweenDirectories moves the replica of a partition that is written to, with a limit that
-// makes it slow, kills the broker in the middle, and lifts the limit: the move goes on by itself
-// and nothing is lost.
+// TestMoveBetweenDirectories starts a throttled move of a replica to another log directory, while a
+// producer writes to it. The broker is killed during the move. After a restart and the removal of
+// the throttle, the move must finish by itself without losing records.
 func TestMoveBetweenDirectories(t *testing.T) {
 	parallelInGate(t)
 	if kit.Apache() {
@@ -191,7 +193,9 @@ func TestMoveBetweenDirectories(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	limit("1000") // first, so that a broker that knows the topic also has the limit
+	// Set the throttle before creating the topic. Any broker that knows the topic then knows the
+	// throttle too.
+	limit("1000")
 	if _, err := adm.CreateTopic(ctx, 1, 3, nil, "t"); err != nil {
 		t.Fatal(err)
 	}

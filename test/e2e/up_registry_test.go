@@ -10,8 +10,8 @@ import (
 	"gregor/test/kit"
 )
 
-// The registry at the last address that gregor up prints takes a schema, and with --secure only
-// after a login.
+// "gregor up" prints the addresses of its schema registry. Registering a schema at the last address
+// must succeed. With --secure, it must require a login.
 func TestUpHasASchemaRegistry(t *testing.T) {
 	parallelInGate(t)
 	if kit.Apache() || runtime.GOOS == "windows" {

@@ -12,9 +12,11 @@ import (
 	"gregor/test/kit"
 )
 
-// TestZookeeperDaemon: a ZooKeeper server in the background serves when the script returns; a
-// second one on its port, or in its directory, is refused with the first one's process id;
-// zookeeper-server-stop ends the one whose port it is given.
+// TestZookeeperDaemon checks zookeeper-server-start.sh -daemon:
+//   - The server is serving when the script returns.
+//   - A second server with the same port or directory fails to start, and the error names the
+//     process id of the first.
+//   - zookeeper-server-stop stops the server with the given port.
 func TestZookeeperDaemon(t *testing.T) {
 	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("bin/ is for our server, and needs a shell")

@@ -12,7 +12,8 @@ import (
 	"gregor/test/kit"
 )
 
-// TestGroupsWithMembers compares what is said of groups while members are in them.
+// TestGroupsWithMembers compares the output of gregor's and Apache Kafka's tools for groups with
+// active members.
 func TestGroupsWithMembers(t *testing.T) {
 	t.Parallel()
 	s := kit.Start(t, kit.Options{})
@@ -64,8 +65,7 @@ func member(t *testing.T, s *kit.Server, options ...kgo.Opt) {
 	t.Cleanup(func() { cancel(); <-done })
 }
 
-// settled waits until a group is stable with that many members, all records are committed, and
-// nothing moves any more.
+// settled waits until a group is stable, has the given number of members, and has no lag.
 func settled(t *testing.T, s *kit.Server, group string, members int) {
 	t.Helper()
 	ctx := kit.Context(t)

@@ -18,7 +18,9 @@ import (
 // then with theirs. Each follows the other's partitions, takes them over when the other is killed,
 // and gives them back.
 func TestMixedCluster(t *testing.T) {
-	kit.SoakOnly(t) // the gate does the same with logins, in TestKerberosBetweenNodes and TestSecuredMixedCluster
+	// The regular test run already covers this scenario, with authentication, in
+	// TestKerberosBetweenNodes and TestSecuredMixedCluster.
+	kit.SoakOnly(t)
 	t.Parallel()
 	k := kafka(t)
 	t.Run("our controller", func(t *testing.T) {
@@ -56,7 +58,7 @@ func TestMixedCluster(t *testing.T) {
 			Port: port, NodeID: 1, ClusterID: "RefKafkaClusterId00000",
 			Extra: []string{"broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500", "replica.lag.time.max.ms=3000"},
 		}
-		// A level of the metadata that we know, too.
+		// Format Kafka's directory with a metadata.version that gregor also supports.
 		file := filepath.Join(root, "format.properties")
 		writeLines(t, file, append(controllerOf(1, port, port+1), "log.dirs="+o.DataDir)...)
 		format, err := k.Tool(t.Context(), "storage", "format", "-t", o.ClusterID, "-r", "3.9-IV0", "-c", file)
@@ -114,7 +116,8 @@ func writeLines(t *testing.T, file string, lines ...string) {
 	}
 }
 
-// mixed plays with a cluster of node 1 at an address, which has the controller, and node 2.
+// mixed tests a cluster of one gregor node and one Apache Kafka node. Node 1 listens at addr and is
+// also the controller. The kill and restart functions act on node 2.
 func mixed(t *testing.T, addr string, kill, restart func(), login ...kgo.Opt) {
 	cl := kit.Client(t, addr, append(login, kgo.DefaultProduceTopic("mixed"), kgo.ConsumeTopics("mixed"),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))...)

@@ -11,12 +11,17 @@ import (
 	"gregor/test/kit"
 )
 
-// trashedTopic stays in the trash when the directory changes hands.
+// trashedTopic is a deleted topic that is still in gregor's trash when Apache Kafka takes over the
+// log directory.
 const trashedTopic = "trashed"
 
-// useTrash adds what only gregor writes: a protected topic, one that was restored under its name,
-// one that was restored under another, and one that stays in the trash. The group has an offset in
-// each.
+// useTrash creates topics that use features which Apache Kafka lacks:
+//   - a topic with deletion protection
+//   - a deleted topic that is restored from the trash under its old name
+//   - a deleted topic that is restored under a new name
+//   - a deleted topic that stays in the trash
+//
+// The test's consumer group has a committed offset in each of them.
 func useTrash(t *testing.T, s *kit.Server, want content) {
 	t.Helper()
 	tool := func(name, args string) {

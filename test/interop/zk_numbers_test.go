@@ -15,9 +15,9 @@ import (
 	"gregor/test/kit"
 )
 
-// await repeats a request to a cluster that loses nodes until it succeeds, and returns how long
-// that took. Unlike kit.Eventually it gives up an attempt that gets no answer, and has the patience
-// for a failover of Apache Kafka.
+// await retries a request until it succeeds, and returns how long that took. It is meant for
+// clusters in which nodes fail. Unlike kit.Eventually, it puts a timeout on each attempt, and it
+// waits long enough for a failover of Apache Kafka.
 func await(t *testing.T, what string, attempt func(context.Context) error) time.Duration {
 	t.Helper()
 	began := time.Now()
@@ -41,7 +41,7 @@ type numbers struct {
 	seen   atomic.Int64
 
 	mu     sync.Mutex
-	values map[string]bool // acknowledged
+	values map[string]bool // the values whose writes were acknowledged
 	read   map[string]bool
 }
 
@@ -90,7 +90,7 @@ func startNumbers(t *testing.T, seeds []string, topic string) *numbers {
 	return l
 }
 
-// goesOn waits until more is acknowledged and read.
+// goesOn waits until 100 more records have been acknowledged and consumed.
 func (l *numbers) goesOn(what string) {
 	l.t.Helper()
 	acked, seen := l.acked.Load()+100, l.seen.Load()+100

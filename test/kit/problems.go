@@ -9,8 +9,9 @@ import (
 	"gregor/internal/base/health"
 )
 
-// ExpectProblems checks that look reports exactly the wanted problems, however recently they began.
-// Each problem is written as "KIND" or "KIND SUBJECT".
+// ExpectProblems calls the look function, a health check, and verifies that it reports exactly the
+// wanted problems. Problems that have only just begun count too. Each problem is written as "KIND"
+// or "KIND SUBJECT".
 func ExpectProblems(t testing.TB, look func(health.Report), want ...string) {
 	t.Helper()
 	if err := compareProblems(look, want); err != nil {

@@ -213,7 +213,7 @@ func (s *Server) Kill() {
 }
 
 // Stop sends SIGTERM and waits for the process to exit. It returns an error if gregor does not exit
-// cleanly and in time. The limit in the soak is ten seconds.
+// cleanly and in time. In soak tests the time limit is ten seconds.
 func (s *Server) Stop() error {
 	if s.apache != nil {
 		s.apache.Stop()

@@ -121,7 +121,7 @@ type ack struct {
 
 // view is the state that the checker has observed in one process.
 type view struct {
-	metadata   int64 // last offset that its journal handed over
+	metadata   int64 // the last offset of the metadata log that the process has received
 	partitions map[partitionKey]*replicaView
 }
 
@@ -144,7 +144,8 @@ func (k *checker) newView() *view {
 	return &view{metadata: -1, partitions: map[partitionKey]*replicaView{}}
 }
 
-// metadataCommitted is called for each batch that a journal delivers to its controller.
+// metadataCommitted is called for each committed batch of the metadata log that a node receives. It
+// checks that the node skips no offset, and that all nodes receive the same batches.
 func (k *checker) metadataCommitted(p *process, b journal.Batch) {
 	w := k.c.w
 	h := fnv.New64a()
@@ -177,7 +178,7 @@ func (k *checker) metadataCommitted(p *process, b journal.Batch) {
 	}
 }
 
-// apply brings the image of all that was committed up to date.
+// apply applies a committed metadata batch to the checker's metadata image.
 func (k *checker) apply(b journal.Batch) {
 	delta := metadata.NewDelta(k.image)
 	for _, v := range b.Values {
@@ -281,9 +282,9 @@ func (k *checker) look(p *process, s *partitionState) {
 	}
 	v.highWatermark = hw
 	if regaining {
-		// The high watermark reached the disk, but the records did not. The log may mix old and new
-		// records until it is truncated to match a leader, so it is checked only once the node is
-		// in sync.
+		// This node has lost records, so its saved high watermark may cover records that never
+		// reached its disk. Its log may mix old and new records until it is truncated to match the
+		// leader's. Check the log only after the node has rejoined the ISR.
 		return
 	}
 	k.compare(p, s, v, hw, leads)
@@ -298,7 +299,8 @@ func (k *checker) inSync(s *partitionState, id int32) bool {
 	return t != nil && slices.Contains(t.Partitions[s.key.index].ISR, id)
 }
 
-// leadsNow checks a new leadership.
+// leadsNow is called when a process becomes a partition's leader. It checks that the epoch has no
+// other leader, and that the log has all committed batches.
 func (k *checker) leadsNow(p *process, s *partitionState, l *log.Log, epoch int32) {
 	w := k.c.w
 	w.note(p.n.id, "leads "+s.topic, int64(s.key.index), int64(epoch), l.EndOffset())
@@ -358,9 +360,10 @@ func (k *checker) compare(p *process, s *partitionState, v *replicaView, hw int6
 // same compares batches with the committed ones.
 func (k *checker) same(p *process, s *partitionState, list []batchInfo, from int64) {
 	for _, b := range list {
-		// A leader that has deleted the end of an epoch can only report its log start offset to a
-		// follower. The follower deletes its own batches below that offset, but they reappear if a
-		// crash loses its log start offset.
+		// Skip batches that a leader has already deleted, because they may differ between replicas.
+		// If the leader has deleted the end of an epoch, it cannot tell a follower where their logs
+		// diverge, and reports its log start offset instead. The follower deletes its batches below
+		// that offset, but they reappear if a crash loses the follower's new log start offset.
 		if b.last < s.deleted {
 			from = max(from, b.last+1)
 			continue
@@ -403,7 +406,9 @@ func (k *checker) isr(s *partitionState) {
 			if n.proc == nil || n.proc.reg == nil || !n.proc.reg.known(k.image) {
 				continue
 			}
-			n.lossy = false // from now on, missing records are no longer excused
+			// The node has registered again after losing data. From now on it must have all
+			// committed records whenever it is in the ISR.
+			n.lossy = false
 		}
 		if end, ok := k.logEnd(s, id); ok && end < hw {
 			k.c.w.failf("node %d is in the ISR of %s-%d with a log up to %d, but node %d, the leader, has committed up to %d",
@@ -459,7 +464,7 @@ func (k *checker) ackedNow(a ack) {
 	}
 	least := k.c.o.MinISR
 	if k.c.o.Power == powerLost {
-		least = min(least, 1) // a replica may have lost the batch after confirming it
+		least = min(least, 1) // a follower may have lost the batch in a power failure
 	}
 	if copies < least {
 		w.failf("node %d acknowledges offset %d of %s-%d, which %d nodes have", a.leader, a.base, s.topic, s.key.index, copies)
@@ -486,7 +491,8 @@ func (k *checker) prefixes() {
 				k.c.w.failf("node %d: %v", n.id, err)
 				return
 			}
-			// The method same explains why deleted batches may differ.
+			// Ignore batches that a leader has already deleted. A follower may still have different
+			// batches at those offsets; see checker.same.
 			list = slices.DeleteFunc(list, func(b batchInfo) bool { return b.last < s.deleted })
 			logs, of = append(logs, list), append(of, n.id)
 		}
@@ -501,8 +507,9 @@ func (k *checker) prefixes() {
 	}
 }
 
-// matches checks that two logs which have the same offset in the same epoch are the same up to
-// there.
+// matches checks the log matching property: if two logs have a batch with the same offset and
+// leader epoch, they must be identical up to that batch. If they are not, it returns two batches
+// that differ.
 func matches(a, b []batchInfo) (x, y batchInfo, ok bool) {
 	at := map[int64]int{}
 	for j := range b {

@@ -32,7 +32,7 @@ const (
 var faultNames = [numFaults]string{"kill", "fuse", "power", "pause", "isolate", "one way", "split", "all down", "demote", "elect",
 	"flap", "hand over", "reassign", "retention", "wipe"}
 
-// nemesis makes one fault after the other until its time is over, and then repairs everything.
+// nemesis injects random faults at intervals until the given time, and then ends all faults.
 func (c *cluster) nemesis(until time.Duration) {
 	c.w.after(c.w.between(c.o.Every/2, c.o.Every*3/2), func() {
 		if c.w.now >= until || len(c.o.Kinds) == 0 {
@@ -152,10 +152,12 @@ func (c *cluster) fault(kind fault) {
 	}
 }
 
-// end ends the process of a node. If records are not flushed, only one machine may lose power until
-// all replicas are in sync again, which is all that min.insync.replicas=2 tolerates. Processes may
-// end at any time. So it can happen that no replica is known to be complete, and the controller
-// must find the most complete replica.
+// end kills the node's process. If power is true, it also cuts the machine's power, provided that
+// the cluster can tolerate that.
+//
+// With unflushed records, min.insync.replicas=2 tolerates only one power failure until all replicas
+// are in sync again. Kills have no such limit. So all replicas may shut down uncleanly, and the
+// controller must then find the most complete one.
 func (n *node) end(power bool) { n.down(power && n.c.mayLosePower()) }
 
 // mayLosePower reports whether a machine may lose what is not on disk.
@@ -202,7 +204,8 @@ func (c *cluster) reassign() {
 	c.askController(req)
 }
 
-// retention deletes what every consumer has read, on a leader.
+// retention picks a random consumer, and makes the leader of its partition delete the records that
+// the consumer has read.
 func (c *cluster) retention() {
 	if len(c.readers) == 0 {
 		return
@@ -227,8 +230,8 @@ func (c *cluster) retention() {
 	}
 }
 
-// askController sends a request to the active controller as some node knows it, and does not care
-// about the answer.
+// askController sends a request to the node that a random node considers the active controller. It
+// ignores the response.
 func (c *cluster) askController(req kmsg.Request) {
 	n := c.nodes[c.w.rnd.IntN(len(c.nodes))]
 	if n.proc != nil && !n.paused && n.proc.ctrl != nil && n.proc.ctrl.Leader() > 0 {

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// history is the last run of each job. It outlasts the soak, so that several short soaks cover all
-// jobs.
+// history records the last run of each job. It is saved to a file between soak tests, so that
+// several short soak tests together cover all jobs.
 type history struct {
 	path   string
 	commit string             // the commit that this soak tests
@@ -40,8 +40,9 @@ func readHistory(path, commit string) (*history, error) {
 	return h, nil
 }
 
-// note stores a result at once, because the soak may be killed during its next job. It keeps what a
-// soak in another clone has stored.
+// note saves a job's result immediately, because the soak test may be killed during its next job.
+// It first merges newer results from the file, which a soak test in another Git clone may have
+// written.
 func (h *history) note(r result) error {
 	if stored, err := readHistory(h.path, h.commit); err == nil {
 		for name, run := range stored.last {

@@ -32,7 +32,8 @@ func (f Fetch) Run(ctx context.Context) (load.Result, error) {
 	})
 }
 
-// pull is how many records a request asks for; the next one goes out when half of them have come.
+// pull is the number of records that each pull request asks for. The next request is sent when half
+// of them have arrived.
 const pull = 8192
 
 func (f Fetch) read(ctx context.Context, partition, reader int) (got load.Result, err error) {

@@ -13,7 +13,7 @@ type Streams struct {
 	Partitions int
 	Replicas   int
 	MaxBytes   int64 // the retention limit of each stream
-	Batches    bool  // fast batches may be published, which is off by default
+	Batches    bool  // sets allow_batched, which enables fast batch publishing
 }
 
 func (s Streams) name(partition int) string { return s.Topic + "-" + strconv.Itoa(partition) }
@@ -26,7 +26,9 @@ func (s Streams) Create(ctx context.Context) error {
 		_, err := request(ctx, s.Addr, "$JS.API.STREAM.CREATE."+s.name(p), map[string]any{
 			"name": s.name(p), "subjects": []string{s.subject(p)}, "storage": "file", "retention": "limits", "discard": "old",
 			"num_replicas": max(s.Replicas, 1), "max_bytes": s.MaxBytes, "max_msgs": -1, "max_age": 0, "max_consumers": -1,
-			"duplicate_window": 100_000_000, // ns, the least there is; no message has an id, so nothing is remembered
+			// This is the smallest window that NATS allows, in nanoseconds. The messages have no
+			// ids, so NATS keeps no deduplication state for them.
+			"duplicate_window": 100_000_000,
 			"allow_batched":    s.Batches,
 		})
 		if err != nil {

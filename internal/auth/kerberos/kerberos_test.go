@@ -30,7 +30,8 @@ func keysOf(t testing.TB, password string) *keytab.Keytab {
 	return keys
 }
 
-// newAcceptor makes an acceptor whose keytab lacks its last cut bytes.
+// newAcceptor returns an Acceptor with a test keytab. The cut argument is the number of bytes to
+// remove from the end of the keytab file.
 func newAcceptor(t testing.TB, principal string, cut int) (*Acceptor, error) {
 	conf, file := filepath.Join(t.TempDir(), "krb5.conf"), filepath.Join(t.TempDir(), "keytab")
 	data, err := keysOf(t, "right").Marshal()
@@ -45,8 +46,9 @@ func newAcceptor(t testing.TB, principal string, cut int) (*Acceptor, error) {
 		})
 }
 
-// annWith is a client with a ticket as a KDC would issue it. Her authenticator always claims the
-// server's realm.
+// annWith returns a Kerberos client for the user ann, with a ticket like one from a KDC. The from
+// argument is the user's realm in the ticket. The authenticator always names the server's realm, so
+// the two can disagree.
 func annWith(t testing.TB, password, service, from string, valid time.Duration) *clientLogin {
 	ann, began := types.NewPrincipalName(nametype.KRB_NT_PRINCIPAL, "ann"), time.Now().UTC().Add(-2*time.Hour)
 	end := time.Now().UTC().Add(valid)
@@ -58,7 +60,8 @@ func annWith(t testing.TB, password, service, from string, valid time.Duration) 
 	return &clientLogin{ticket: ticket{Ticket: issued, key: key, client: ann, realm: realm}}
 }
 
-// play runs a login. onTheWay sees each message of the client.
+// play runs a SASL exchange between a client and a server. It calls onTheWay with each message that
+// the client sends.
 func play(c sasl.Client, s sasl.Server, onTheWay func([]byte)) (user string, err error) {
 	var message []byte
 	for user == "" && err == nil {

@@ -62,7 +62,8 @@ func ecKey(t testing.TB, curve elliptic.Curve) (*ecdsa.PrivateKey, object) {
 	return key, object{"kty": "EC", "kid": "k", "crv": curve.Params().Name, "x": b64(point[1:half]), "y": b64(point[half:])}
 }
 
-// sign makes a good token of alice, with kid "k" unless header changes that.
+// sign returns a valid JWT for the user alice. Its key id ("kid") is "k", unless the header
+// argument overrides it.
 func sign(t testing.TB, algorithm string, key any, header object) string {
 	t.Helper()
 	now := time.Now().Unix()
@@ -157,8 +158,8 @@ func TestWhichKeysVerifyWhichTokens(t *testing.T) {
 	}
 }
 
-// FuzzKeySet: no text gives a key without an algorithm, a short RSA key, or a secret key from a
-// server.
+// FuzzKeySet parses arbitrary text as a JWKS from a server. The usable keys must never include a
+// key without an algorithm, a short RSA key, or a symmetric key.
 func FuzzKeySet(f *testing.F) {
 	_, good := rsaKey(f, "rsa2048.pem")
 	_, p256 := ecKey(f, elliptic.P256())

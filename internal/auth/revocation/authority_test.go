@@ -30,7 +30,8 @@ import (
 	"golang.org/x/crypto/ocsp"
 )
 
-// These addresses are answered in memory, by a network.
+// Requests to these URLs open no connection. The fake network of these tests answers them in
+// memory.
 const (
 	listURL      = "http://127.0.0.1:1/ca.crl"
 	otherURL     = "http://127.0.0.1:1/other.crl"
@@ -74,7 +75,7 @@ func (by *identity) certify(key crypto.Signer, name string, changes ...func(*x50
 
 type listChange = func(*x509.RevocationList)
 
-// list signs a list that is valid from now for a day.
+// list returns a signed certificate revocation list (CRL) that is valid for the next 24 hours.
 func (by *identity) list(changes ...listChange) []byte {
 	template := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: time.Now(), NextUpdate: time.Now().Add(24 * time.Hour)}
 	for _, change := range changes {
@@ -113,12 +114,12 @@ func element(tag byte, content ...[]byte) []byte {
 
 func pointName(url string) []byte { return element(0xa0, element(0xa0, element(0x86, []byte(url)))) }
 
-// scoped gives a list an issuing distribution point.
+// scoped adds an issuing distribution point extension to a CRL.
 func scoped(fields ...[]byte) listChange { return withExtension(28, element(0x30, fields...)) }
 
 func asPEM(list []byte) []byte { return pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: list}) }
 
-// answer signs an OCSP response that is valid from now for an hour.
+// answer returns a signed OCSP response that is valid for the next hour.
 func (signer *identity) answer(about *identity, status int, changes ...func(*ocsp.Response)) []byte {
 	r := ocsp.Response{
 		SerialNumber: about.cert.SerialNumber, Status: status, RevokedAt: time.Now(),
@@ -130,7 +131,8 @@ func (signer *identity) answer(about *identity, status int, changes ...func(*ocs
 	return kit.MustGet(ocsp.CreateResponse(about.chain[1], signer.cert, r, signer.key))
 }
 
-// network answers requests in memory. What it does not serve is refused.
+// network is a fake HTTP transport that answers requests in memory. Requests without a handler
+// fail.
 type network struct {
 	mu       sync.Mutex
 	handlers map[string]http.HandlerFunc
@@ -240,8 +242,8 @@ func peer(chains ...*identity) (p revocation.Peer) {
 	return p
 }
 
-// expect checks a certificate. want is one of the three result prefixes, followed by a part of the
-// error text.
+// expect runs the revocation check on a certificate. The want argument is the kind of result,
+// followed by a substring of the expected error.
 func (r *rig) expect(who *identity, want string) {
 	r.t.Helper()
 	r.expectPeer(peer(who), want)
@@ -271,8 +273,8 @@ func (r *rig) expectLogged(part string, times int) {
 	}
 }
 
-// save replaces a file by a new one, so that the change is seen whatever the clock of the file
-// system says.
+// save writes a new file and renames it to path. A reader can then detect the change even if the
+// modification time is the same.
 func save(t *testing.T, path string, content ...[]byte) string {
 	t.Helper()
 	if err := errors.Join(os.WriteFile(path+".new", bytes.Join(content, nil), 0o600), os.Rename(path+".new", path)); err != nil {

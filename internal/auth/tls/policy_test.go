@@ -32,7 +32,8 @@ func only12(suites ...uint16) func(*tls.Config) {
 	return func(c *tls.Config) { c.MaxVersion, c.CipherSuites = tls.VersionTLS12, suites }
 }
 
-// A listener uses what its lists allow and nothing else, and warns of entries that it cannot use.
+// A listener uses only the TLS versions, cipher suites and curves that its settings allow. It warns
+// about configured names that it does not support.
 func TestListenerUsesOnlyAllowedAlgorithms(t *testing.T) {
 	own := newIdentity(nil, "server")
 	usual := func(*tls.Config) {}
@@ -58,7 +59,8 @@ func TestListenerUsesOnlyAllowedAlgorithms(t *testing.T) {
 		{[]string{"ssl.cipher.suites", aes256 + ",TLS_DHE_RSA_WITH_AES_256_GCM_SHA384"},
 			usual, aes256, "", "TLS_DHE_RSA_WITH_AES_256_GCM_SHA384 is not known"},
 		{[]string{"jdk.tls.server.cipherSuites", "TLS_CHACHA20_POLY1305_SHA256"}, usual, "TLS_CHACHA20", "", ""},
-		// needs a second ClientHello
+		// The client's first key shares lack this curve, so the handshake needs a second
+		// ClientHello.
 		{[]string{"ssl.cipher.suites", aes256, "jdk.tls.namedGroups", "secp384r1,ffdhe3072"},
 			usual, aes256 + " CurveP384", "", "ffdhe3072"},
 		{[]string{disabledInTLS, defaultsOfJDK25, "jdk.certpath.disabledAlgorithms", defaultsForChains}, usual, "TLS 1.3", "", ""},
@@ -135,8 +137,8 @@ func TestClientUsesOnlyAllowedAlgorithms(t *testing.T) {
 	}
 }
 
-// A client with one suite of TLS 1.3 gets it from a server of this package, and leaves a server
-// that chooses another.
+// A client allows only one TLS 1.3 cipher suite. A gregor server must choose that suite. If another
+// server chooses a different suite, the client must fail the handshake.
 func TestClientEnforcesItsTLS13Suite(t *testing.T) {
 	root := newAuthority(nil, "root")
 	own := newIdentity(root, "server")
@@ -153,7 +155,7 @@ func TestSignatureSchemesAreEnforced(t *testing.T) {
 	schemes := func(side, list string) map[string]string {
 		return settingsOf(own, own, "jdk.tls."+side+".SignatureSchemes", list)
 	}
-	// A peer of Go signs with rsa_pss_rsae_sha256 unless it is told otherwise.
+	// By default, Go's crypto/tls signs with rsa_pss_rsae_sha256.
 	for list, want := range map[string]string{
 		"rsa_pss_rsae_sha256": "", "rsa_pss_rsae_sha384": "does not allow here; set the same on both sides (rsa_pss_rsae_sha256)",
 	} {
@@ -182,7 +184,8 @@ func TestTicketsCanBeTurnedOff(t *testing.T) {
 	}
 }
 
-// Of several keys each side shows one that the other can use.
+// A TLS client or server with several key pairs must present a certificate that its peer can
+// accept.
 func TestEachSidePresentsAKeyThatThePeerCanUse(t *testing.T) {
 	root, other := newAuthority(nil, "root"), newAuthority(nil, "other")
 	forOutside := func(c *x509.Certificate) { c.DNSNames = []string{"outside.test"} }

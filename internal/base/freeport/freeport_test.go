@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// Without a reservation Linux repeats a port after about a hundred.
+// Next must never return the same port twice. If it did not reserve its ports, Linux would repeat
+// one after about a hundred calls.
 func TestNextRepeatsNoPort(t *testing.T) {
 	seen := map[int]bool{}
 	for range 400 {

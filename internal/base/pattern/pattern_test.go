@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// alternatives returns a list of n names that have little in common, each put into format.
+// alternatives returns n random names joined by "|". Each name is formatted with the format string.
 func alternatives(n, length int, format string) string {
 	random := rand.New(rand.NewPCG(1, 2))
 	names := make([]string, n)
@@ -108,8 +108,8 @@ func randomExpression(random *rand.Rand, depth int) string {
 	return left + randomExpression(random, depth-1)
 }
 
-// compare checks that a matcher agrees with package regexp, and that no character takes more steps
-// than the cost allows.
+// compare checks that a pattern matches the same names as it does with package regexp. It also
+// checks that the matcher's work per character is bounded by the pattern's estimated Cost.
 func compare(t *testing.T, text string, names ...string) {
 	e, err := Parse(text)
 	if err != nil {
@@ -126,8 +126,9 @@ func compare(t *testing.T, text string, names ...string) {
 		}
 		s := m.start
 		for _, r := range name {
-			// One more for the end of the program. Where one part ends and the next begins, a match
-			// is in both.
+			// The matcher may be at twice as many positions in the compiled pattern as the cost,
+			// because it is in two subexpressions at once where they meet. The end of the pattern
+			// adds one more position.
 			if places := len(m.expand(s, r)); places > 2*e.Cost()+1 {
 				t.Fatalf("%s has the cost %d, but a match of %q is at %d places", text, e.Cost(), name, places)
 			}
@@ -164,7 +165,8 @@ func TestSimilarNamesTakeFewSteps(t *testing.T) {
 	}
 }
 
-// This expression has a state for each sequence of 20 characters.
+// The pattern's automaton has exponentially many states, because it must remember which of the
+// recent characters were "a". The matcher must still respect its limits on memory and steps.
 func TestMatcherBoundsItsMemoryAndSteps(t *testing.T) {
 	e, _ := Parse(".*a.{20}")
 	m := e.Compile().Matcher()

@@ -18,8 +18,8 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 )
 
-// step is one operation. Those on an open file or a lock count back from the one that was opened
-// last.
+// step is one file system operation. If it needs an open file or a lock, the Back field selects
+// one, counting backward from the most recently opened.
 type step struct {
 	Op       string
 	Name, To string
@@ -28,8 +28,8 @@ type step struct {
 	Bytes    int
 }
 
-// side is one of the two file systems that are compared, with all that was opened in it. Closed
-// files and locks stay in the lists.
+// side is one of the two file systems under comparison. It lists every file and lock that was
+// opened in it, including those that have been closed.
 type side struct {
 	fsys interface {
 		vfs.FS
@@ -73,7 +73,7 @@ func describe(info fs.FileInfo) string {
 	return fmt.Sprint(info.Name(), " ", info.Mode().Type(), " ", info.Size())
 }
 
-// do takes a step, and returns all that the caller can see of it.
+// do runs one file system operation and returns its observable result as text.
 func (s *side) do(st step) string {
 	s.steps++
 	name := filepath.Join(s.root, st.Name)
@@ -168,8 +168,8 @@ func (s *side) opened(f vfs.File, err error) string {
 	return kind(err)
 }
 
-// closeAll closes the files and locks. It returns what could be read through each file, which may
-// have lost its name.
+// closeAll closes all files and locks. It returns the content read through each open file, which
+// also covers files that have been unlinked.
 func (s *side) closeAll() (seen string) {
 	for _, f := range s.files {
 		seen += s.doWithFile(f, step{Op: "ReadAt", Bytes: 6000}) + "\n"
@@ -181,14 +181,15 @@ func (s *side) closeAll() (seen string) {
 	return seen
 }
 
-// isDeliberatelyDifferent reports the steps that the package comment lists.
+// isDeliberatelyDifferent reports whether the in-memory file system intentionally differs from
+// Linux for an operation. That is the case for Open on a directory, and for SyncDir on a file.
 func (s *side) isDeliberatelyDifferent(st step) bool {
 	info, err := s.fsys.Stat(filepath.Join(s.root, st.Name))
 	return err == nil && (st.Op == "Open" && info.IsDir() || st.Op == "SyncDir" && !info.IsDir())
 }
 
-// prelude leaves the directories a and a/a, the open file a/b and the locked file b, so that few
-// random steps find nothing.
+// prelude runs before the random operations, so that most of them have something to work on. It
+// creates the directories a and a/a, opens the file a/b, and locks the file b.
 var prelude = []step{{Op: "MkdirAll", Name: "a/a"}, {Op: "Create", Name: "a/b"}, {Op: "WriteAt", Bytes: 10}, {Op: "Lock", Name: "b"}}
 
 // compare takes the same steps in memory and in a new directory below dir.
@@ -230,7 +231,8 @@ func TestMemAnswersAsLinux(t *testing.T) {
 	})
 	dir := t.TempDir()
 	rapid.Check(t, func(t *rapid.T) {
-		// Several short lists make a long history that can still shrink to a few steps.
+		// rapid generates short slices, so join several to get a long sequence. Unlike a minimum
+		// length, this still lets rapid shrink a failure to a few steps.
 		var history []step
 		for range 8 {
 			history = append(history, rapid.SliceOf(steps).Draw(t, "steps")...)
@@ -239,7 +241,8 @@ func TestMemAnswersAsLinux(t *testing.T) {
 	})
 }
 
-// TestMemAnswersAsLinuxInRareCases checks the histories that a given seed may miss.
+// This test compares the in-memory file system with Linux on sequences of operations that the
+// randomized test may miss.
 func TestMemAnswersAsLinuxInRareCases(t *testing.T) {
 	write, read := step{Op: "WriteAt", At: 20, Bytes: 5}, step{Op: "ReadAt", Bytes: 40}
 	lock := func(name string) step { return step{Op: "Lock", Name: name} }

@@ -9,8 +9,9 @@ import (
 	"gregor/test/kit"
 )
 
-// A follower that allows an idle wait gets fewer empty responses, and still learns of every change
-// as early.
+// A follower can allow the leader to hold its Fetch beyond the usual maximum wait while nothing
+// changes. The follower then gets fewer empty responses, but must learn of each change just as
+// quickly.
 func TestIdleWaitDelaysNoChange(t *testing.T) {
 	const (
 		otherFollower = 3

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// answerShare has the share groups "live" with one member and "idle" with none, and the consumer
-// group "other".
+// answerShare fills in the responses of a fake broker with three groups: the share group "live"
+// with one member, the empty share group "idle", and the consumer group "other".
 func answerShare(req kmsg.Request, resp kmsg.Response, note func(string, ...any)) {
 	switch r := resp.(type) {
 	case *kmsg.ShareGroupDescribeResponse:

@@ -17,7 +17,7 @@ func TestDatetimesAreReadCorrectlyOrRefused(t *testing.T) {
 		"2020-1-1T0:0:0.000Z":            y2020,
 		"2020-01-01T00:00:00.000+01":     y2020 - 3600_000,
 		"2020-01-01T00:00:00.000+01:30":  y2020 - 5400_000,
-		"2020-01-01T00:00:00.000+0130":   y2020 - 5400_000, // Kafka: +01:00
+		"2020-01-01T00:00:00.000+0130":   y2020 - 5400_000, // Kafka misreads this as +01:00
 		"2020-01-01T00:00:00.000-0530":   y2020 + 19800_000,
 		"2020-01-01T00:00:00":            y2020, // Kafka refuses it
 		"2020-01-01T00:00":               y2020,
@@ -40,7 +40,7 @@ func TestDatetimesAreReadCorrectlyOrRefused(t *testing.T) {
 		"2020-01-01T24:00:00.000Z":      "does not exist",
 		"2020-13-01T00:00:00.000Z":      "does not exist",
 		"2020-01-01T00:00:00.000+25:00": "zone",
-		"1969-12-31T23:59:59.999Z":      "before 1970", // its number means the latest offset
+		"1969-12-31T23:59:59.999Z":      "before 1970", // -1 ms, which ListOffsets reads as "latest"
 		"1970-01-01T00:00:00.000+01:00": "before 1970",
 	} {
 		if at, err := ParseDatetime(text); err == nil || !strings.Contains(err.Error(), want) {

@@ -16,8 +16,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A plan keeps every partition and its number of replicas, uses only the brokers it may, and is
-// even.
+// A proposed assignment keeps every partition and its replication factor, uses only the given
+// brokers, and spreads the replicas evenly.
 func TestProposedAssignmentIsCompleteAndEven(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		current := assignment{}
@@ -67,7 +67,8 @@ func TestProposedAssignmentIsCompleteAndEven(t *testing.T) {
 				total += c
 			}
 			for id, c := range counts {
-				// Two rounds can meet at a shuffle.
+				// Leaders are assigned round-robin, but the brokers are reshuffled between rounds.
+				// So allow a broker two more than the average.
 				if c > total/n+2 {
 					t.Fatalf("broker %d leads %d of %d partitions of %s among %d brokers", id, c, total, topic, n)
 				}
@@ -135,7 +136,8 @@ func TestReassignmentFilesAreValidated(t *testing.T) {
 	}
 }
 
-// The file that is written is the one that Kafka's tool writes, and is read again.
+// The reassignment JSON must equal the output of Kafka's tool, and parsing it must give the same
+// plan.
 func TestPlanFileMatchesKafkaAndRoundTrips(t *testing.T) {
 	a := assignment{{Topic: "b", Partition: 0}: {3, 1}, {Topic: "a", Partition: 10}: {1}, {Topic: "a", Partition: 9}: {2}}
 	text := input.JSONText(a.file(map[topicReplica]string{{ident.TopicPartition{Topic: "b", Partition: 0}, 1}: "/x&y"}))

@@ -10,7 +10,7 @@ func TestStatusIsRedrawnOnlyOnATerminal(t *testing.T) {
 		terminal bool
 		want     string
 	}{
-		// A log has the status once for each change.
+		// If the output is not a terminal, the status line is printed only when it changes.
 		{false, "[1] one\ncontroller 1\n[1] two\ncontroller 2\n[1] three\nend\n"},
 		// On a terminal the status is erased before each line, redrawn below it, and truncated to
 		// the width.

@@ -9,8 +9,8 @@ import (
 	"gregor/internal/cli/tooltest"
 )
 
-// TestAdviceNamesOnlyExistingCommands: what the program tells a user to type exists. The test
-// program stands for one that was installed alone.
+// Commands that gregor suggests to the user must exist. The test binary acts as a gregor binary
+// that was installed without the shell scripts, so suggestions must use its subcommands.
 func TestAdviceNamesOnlyExistingCommands(t *testing.T) {
 	t.Setenv("PATH", "")
 	program, err := tool.ThisProgram()

@@ -26,9 +26,8 @@ func TestMain(m *testing.M) {
 	}})
 }
 
-// TestScripts runs the stories of testdata, each with a ZooKeeper server of its own at $ZK. What
-// the shell prints there is what Apache's zookeeper-shell of Kafka 3.9.2 printed for the same
-// commands.
+// TestScripts runs the scripts in testdata. Each script has its own ZooKeeper server at $ZK. The
+// expected output was recorded from the zookeeper-shell of Apache Kafka 3.9.2.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata",

@@ -20,7 +20,7 @@ type classicConsumer struct {
 	generation int32
 	has        assign.Tasks
 
-	next    kmsg.Request // nil: a JoinGroup
+	next    kmsg.Request // the next request to send; nil means JoinGroup
 	pending coordinator.Token
 }
 
@@ -89,8 +89,9 @@ func (c *classicConsumer) syncRequest(isLeader bool) *kmsg.SyncGroupRequest {
 	return req
 }
 
-// A client that received epoch 0 would send it back without the other fields of a join, and get a
-// fatal error.
+// A classic group is upgraded to a consumer group during its very first rebalance. The joining
+// member must not get member epoch 0. Its next heartbeat would look like a join without the
+// required fields, and would get a fatal error.
 func TestUpgradeInTheFirstJoinPhaseGivesNoMemberTheJoinEpoch(t *testing.T) {
 	w := newWorld()
 	w.config.Cluster.OffloadAll = true
@@ -128,8 +129,10 @@ func TestClassicMemberKeepsItsPartitionsWhileAnAssignmentIsComputed(t *testing.T
 	}
 }
 
-// Members of both protocols come and go, so the group changes its type, while jobs end late. In a
-// consumer group no partition goes to a second member, and in the end each has one.
+// Members with the classic and the consumer protocol join and leave, so the group switches between
+// the two types. Meanwhile the coordinator's background jobs, such as computing assignments, finish
+// late. While the group is a consumer group, no partition may have two owners. In the end every
+// partition must have an owner.
 func TestMixedGroupKeepsOneOwnerDespiteLateJobs(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld()

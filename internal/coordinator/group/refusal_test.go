@@ -97,7 +97,8 @@ func doubtfulRequests(tooLong []string) map[string]kmsg.Request {
 	return all
 }
 
-// Whatever group a request meets: if it is refused, it has written no record and changed no state.
+// A refused request must write no record and change no state, whatever the type and state of its
+// group.
 func TestRefusedRequestChangesNothing(t *testing.T) {
 	var tooLong []string
 	for i := range 20 {
@@ -107,7 +108,9 @@ func TestRefusedRequestChangesNothing(t *testing.T) {
 	for group, prepare := range groupsToRefuseIn() {
 		for request := range doubtfulRequests(tooLong) {
 			if group == "none" && request == "join without a protocol" {
-				continue // it creates an empty group, as in Kafka: see testdata/scenarios/state_none
+				// This request is refused but still creates an empty group, as it does in Kafka.
+				// See testdata/scenarios/state_none.
+				continue
 			}
 			w := newWorld()
 			w.config.OffsetsTopicMaxBatchSize = 4000

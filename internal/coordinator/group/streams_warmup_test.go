@@ -12,8 +12,8 @@ import (
 
 const unknownEnd = math.MaxInt64
 
-// streamsApp is a streams group whose members follow each response at once. It has one subtopology
-// with state, t.
+// streamsApp simulates a Kafka Streams application whose members adopt each new assignment
+// immediately. It has one stateful subtopology, named "t".
 type streamsApp struct {
 	*world
 	t       *testing.T
@@ -77,7 +77,8 @@ func (a *streamsApp) send(req kmsg.Request) *kmsg.StreamsGroupHeartbeatResponse 
 	return a.answered[a.ask(Caller{Version: 1}, req)].(*kmsg.StreamsGroupHeartbeatResponse)
 }
 
-// beat sends a heartbeat, and does the measurement that it asks for.
+// beat sends a member's heartbeat. If the coordinator then asks for the sizes of the changelog
+// topics, beat supplies them.
 func (a *streamsApp) beat(th *streamThread) {
 	a.t.Helper()
 	a.work = Work{}
@@ -121,8 +122,9 @@ func (th *streamThread) report(partition int32, offset, end int64) {
 	th.ends = []kmsg.TaskOffset{{SubtopologyID: "t", Partition: partition, Offset: end}}
 }
 
-// warmingUp returns an application with two tasks, of which the second member has just got t/1 as a
-// warm-up task. The acceptable lag is 10, and streams.task.offset.interval.ms is 15 s.
+// warmingUp returns a Streams application with two tasks and two members, and also returns the
+// second member. That member has just been assigned t/1 as a warm-up task. The acceptable recovery
+// lag is 10, and streams.task.offset.interval.ms is 15 s.
 func warmingUp(t *testing.T, stores ...string) (*streamsApp, *streamThread) {
 	a := newStreamsApp(t, 2, stores...)
 	a.join("a")
@@ -228,7 +230,7 @@ func TestAStuckWarmupEndsThoughTheGroupGetsNewAssignments(t *testing.T) {
 		a.setChangelog("log", 0, 5000)
 		b.report(1, 0, end)
 		for i := range seconds / 10 {
-			a.config.Cluster.Defaults.RackTags = []string{"zone"}[:i%2] // needs a new assignment
+			a.config.Cluster.Defaults.RackTags = []string{"zone"}[:i%2] // toggling this forces a new assignment
 			a.run(10)
 		}
 		a.expect("just in time", b, "[t/1w]")

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Each copy of a cluster either names exactly the topics that have changed since a version, or says
-// that it does not know.
+// Changes.Since must either return exactly the topics that have changed since a version, or report
+// that it does not know them. That must also hold for older copies of the Cluster value.
 func TestTopicChangesAreCompleteOrUnknown(t *testing.T) {
 	cluster := Cluster{TopicsVersion: 1}
 	var all []string

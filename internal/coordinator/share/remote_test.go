@@ -21,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// stateLog is a replica as the log of a share coordinator, which never calls the methods for
-// transactions.
+// stateLog adapts a replica for use as a share coordinator's log. The transaction methods are
+// stubs, because a share coordinator never calls them.
 type stateLog struct{ replica.CoordinatorLog }
 
 func (stateLog) AppendTransactional(int32, []byte, uint64) (int64, error) {
@@ -48,8 +48,8 @@ func (f *fixture) state(op sharestate.Op, s sharestate.State) sharestate.Result 
 	return f.manager.State(ctx, sharestate.Event{Op: op, Key: keyOf(t0), State: s})
 }
 
-// TestAcknowledgementWaitsForTheCommit checks with a real coordinator that an append is not enough
-// while a replica lacks it.
+// The response to a share consumer's acknowledgement must wait until all in-sync replicas of the
+// share state topic have the new state. This test uses a real share coordinator.
 func TestAcknowledgementWaitsForTheCommit(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.coordinateHere()

@@ -27,7 +27,9 @@ func TestWritesAgreeWithAModel(t *testing.T) {
 			var out effects
 			m.Decide(1, e, clock.Time{}, &out)
 			if e.Op == snapshotAll {
-				stored = stored[len(stored)-1:] // an update may lose its snapshot
+				// Keep only the last record, to simulate an update record whose preceding snapshot
+				// record has been deleted.
+				stored = stored[len(stored)-1:]
 			}
 			stored = append(stored, out.Records...)
 			if out.Replies[0].Body.Err != nil {
@@ -71,8 +73,8 @@ func TestWritesAgreeWithAModel(t *testing.T) {
 	})
 }
 
-// A reset from a former coordinator of the group leaves no position behind after the present one
-// has deleted the group.
+// The current group coordinator deletes a share group. Then a delayed offset reset from the
+// previous coordinator arrives. It must be refused, so that it does not recreate the group's state.
 func TestLateResetOfAFormerCoordinatorIsRefused(t *testing.T) {
 	known := int32(4)
 	m := NewMachine(func() Config {

@@ -10,15 +10,16 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestRandomHistoriesKeepTransactionsAtomic runs producers that share a few transactional ids
-// against a machine, with delays, held commits and failovers. After each step it checks that
-//   - a machine that replays the log has the same hard state, wherever the log is cut;
-//   - each producer id and epoch is assigned to only one producer, and no producer writes with an
-//     older one afterwards;
-//   - the markers of a transaction name all its partitions, and the outcome that its client was
+// This test runs several producers against the transaction coordinator's state machine. The
+// producers share a few transactional ids. Time passes, commits to the coordinator's log are
+// delayed, and the coordinator fails over, all at random. After each step the test checks that:
+//   - Replaying the log up to any point reproduces the persistent state of that point.
+//   - Each pair of producer id and epoch is assigned to only one producer, and no producer writes
+//     with an older epoch afterwards.
+//   - A transaction's markers cover all its partitions, and match the outcome that its client was
 //     told.
 //
-// In the end all markers are written, time passes, and no transaction is still open.
+// In the end all markers are written, time passes, and no transaction may still be open.
 func TestRandomHistoriesKeepTransactionsAtomic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := &trial{t: t, w: newWorld(), newest: map[string]Producer{}}
@@ -81,7 +82,8 @@ func (h *trial) draw(t *rapid.T) *producer {
 // reply returns the answer to a token, or nil.
 func (h *trial) reply(token coordinator.Token) Reply { return h.w.answered[token] }
 
-// given records that a producer id and epoch was assigned.
+// given records the producer id and epoch that a transactional id was assigned. It fails the test
+// if the epoch has decreased.
 func (h *trial) given(id string, p Producer) {
 	old, ok := h.newest[id]
 	if ok && old.ID == p.ID && p.Epoch < old.Epoch {
@@ -147,7 +149,8 @@ func (h *trial) end(t *rapid.T) {
 	})).(endReply)
 	if !ok || r.err != nil {
 		p.partitions = nil
-		p.ready = p.ready && ok // without an answer the client starts again
+		// A client that gets no response must initialize its producer again.
+		p.ready = p.ready && ok
 		return
 	}
 	if len(partitions) > 0 && len(h.w.sent) > sent {
@@ -182,7 +185,7 @@ func (h *trial) written(*rapid.T) {
 	}
 }
 
-// exhaust brings an idle producer close to its last epoch.
+// exhaust raises the epoch of an idle producer to just below the maximum of 32767.
 func (h *trial) exhaust(t *rapid.T) {
 	x := h.w.m.txns["a"]
 	if x == nil || !x.state.mayExpire() || h.w.hold || x.epoch > 32_000 {
@@ -214,7 +217,8 @@ func (h *trial) failover(t *rapid.T) {
 	h.w.committed = len(h.w.log)
 	for _, p := range h.producers {
 		if x := h.w.m.txns[p.id]; x != nil && !h.w.hold {
-			// Producers that were assigned without an answer may be lost or valid.
+			// A producer id or epoch that was never returned to the client may or may not survive
+			// the failover. Accept the new coordinator's state.
 			h.newest[p.id] = Producer{x.producerID, x.epoch}
 		}
 	}

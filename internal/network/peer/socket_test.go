@@ -11,12 +11,12 @@ import (
 	"gregor/test/kit"
 )
 
-// The first packet of a connection gets lost: another connection is begun, and does not wait for
-// TCP to send that again.
+// If a connection attempt gets no answer, as after a lost SYN, the dialer starts another attempt in
+// parallel. It does not wait for TCP to retransmit.
 func TestDialTriesAgainBesideALostAttempt(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		lost    int // so many attempts get no answer
+		lost    int // the number of connection attempts that get no answer
 		refused bool
 		after   time.Duration
 	}{

@@ -58,7 +58,7 @@ func TestMuteSparesOthers(t *testing.T) {
 	}
 }
 
-// A request that waits when its client is muted is answered as soon as it can be.
+// Muting a connection must not delay the response to a request that is already being handled.
 func TestMutedClientGetsLateResponses(t *testing.T) {
 	ts := start(t, nil)
 	waiting := make(chan *Request, 1)
@@ -68,14 +68,16 @@ func TestMutedClientGetsLateResponses(t *testing.T) {
 	}
 	c := ts.dial()
 	req := kmsg.NewPtrMetadataRequest()
-	c.Send(req, kmsg.NewPtrApiVersionsRequest()) // the reader has both, and waits with the second
+	// The server reads both requests at once. The first one mutes the connection, so the second one
+	// has to wait.
+	c.Send(req, kmsg.NewPtrApiVersionsRequest())
 	r := <-waiting
 	r.Reply(req.ResponseKind())
 	c.Receive(req, 1)
 }
 
-// A client that must wait for an hour delays neither a shutdown nor the limit for idle connections,
-// and uses no memory of other clients.
+// A connection is muted for an hour. A shutdown and connections.max.idle.ms must still close it
+// promptly. Its unread request must not count toward queued.max.request.bytes.
 func TestMutedClientIsInNobodysWay(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(*testServer) error{
@@ -118,7 +120,7 @@ func TestNodesAreNotMuted(t *testing.T) {
 	ask(c)
 }
 
-// slow is a quota on time that every request exceeds.
+// slow is a fake request-time quota that throttles every request.
 type slow struct{ on bool }
 
 func (s *slow) IsOn() bool { return s.on }

@@ -6,7 +6,7 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// largeRange has more bytes than a connection may hold.
+// largeRange is a response payload that exceeds the memory limit of a connection.
 type largeRange struct {
 	wire.Range
 	inMemory bool
@@ -15,8 +15,9 @@ type largeRange struct {
 func (r largeRange) Len() int       { return maxPendingBytes + 1 }
 func (r largeRange) InMemory() bool { return r.inMemory }
 
-// A client that does not read its responses must not hold the whole cache of remote records. Ranges
-// of files hold no memory.
+// Records from the remote store are held in memory, so they count toward the connection's memory
+// limit. Otherwise a client that never reads its responses could pin the whole cache. Records that
+// are sent from files do not count.
 func TestRecordsInMemoryStopTheReader(t *testing.T) {
 	for _, inMemory := range []bool{false, true} {
 		q := queue()

@@ -94,8 +94,8 @@ func (ts *testServer) connections() int {
 	return len(ts.conns)
 }
 
-// awaitWriters waits until all responses are written. The server notes the time of a response after
-// the client can have read it.
+// awaitWriters waits until the server has finished writing all responses. Reading a response is not
+// enough, because the server records its timing only after sending it.
 func (ts *testServer) awaitWriters() {
 	ts.t.Helper()
 	kit.Until(ts.t, "all responses are written", func() bool {

@@ -13,7 +13,7 @@ import (
 	"gregor/test/kit"
 )
 
-// remote is a connection of a host.
+// remote is a fake connection from the given IP address.
 type remote struct {
 	net.Conn
 	host net.IP
@@ -98,7 +98,7 @@ func TestExcessConnectionIsClosed(t *testing.T) {
 	}
 }
 
-// stuck is a console whose requests end when the channel is closed.
+// stuck is a fake web console whose HTTP handler blocks until the channel is closed.
 type stuck chan struct{}
 
 func (s stuck) ServeHTTP(http.ResponseWriter, *http.Request) { <-s }

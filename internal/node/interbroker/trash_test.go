@@ -17,7 +17,8 @@ var (
 	deletedName = ident.TopicPartition{Topic: "t"}
 )
 
-// endsTest is the coordinator on broker 1. The topic t of broker 2 is in the trash.
+// endsTest is a fixture for the transaction coordinator on broker 1. Topic "t" on broker 2 has been
+// deleted, but is still in the trash, from which it can be restored.
 type endsTest struct {
 	*trashEnds
 	t      *testing.T

@@ -9,8 +9,8 @@ import (
 
 const recoveredEpoch = 100_003
 
-// recoveredHere is the log that gregor recover has written on this node, in place of that of three
-// voters.
+// recoveredHere describes a node that was one of three voters, until "gregor recover" gave it a new
+// metadata log in which it is the only voter.
 var recoveredHere = all(ranWith(1, 2, 3), logNames(1), in("/a", func(d *Directory) {
 	d.MetadataLog.EndOffset, d.MetadataLog.LastEpoch = 1e9, recoveredEpoch
 	for id := int32(2); id <= 3; id++ {

@@ -13,11 +13,13 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// outcome is what a scene must lead to.
+// outcome is the startup decision that a test case expects.
 type outcome struct {
-	verdict  Verdict
-	plan     string   // of a node that serves, see describe
-	messages []string // pieces of the refusal, of the wait, or of the warnings; a node that serves without them must not warn
+	verdict Verdict
+	plan    string // the startup plan, formatted by describe, if the node may start
+	// messages are substrings of the expected warnings, or of the reason why the node waits or
+	// refuses to start. If there are none, the node must not warn.
+	messages []string
 }
 
 func serves(plan string, warnings ...string) outcome { return outcome{Serve, plan, warnings} }
@@ -220,7 +222,8 @@ var quorumExamples = []example{
 	{"unless another voter knows it as old", ofThree, all(grewFrom(2), answers(3, "ours+log", 1, 2, 3)), serves("ours joining")},
 }
 
-// votedWith is a start with other voters that has written quorum-state.
+// votedWith makes the node's quorum-state file list the given voters, as if an earlier run had
+// written it.
 func votedWith(voters ...int32) change {
 	return in("/a", func(d *Directory) { d.MetadataLog.LastVoters = voters })
 }
@@ -229,12 +232,14 @@ func voterOfOurs(id int32) peer.Identity {
 	return peer.Identity{NodeID: id, ClusterID: "ours", Controller: true, HasLog: true, HasPast: true}
 }
 
-// onlyCampaigned is the answer of a voter that has begun the first election, and has no records.
+// onlyCampaigned makes a voter report that it has a metadata log without records, as it does after
+// starting the cluster's first election.
 func onlyCampaigned(id int32) change {
 	return answersAs(id, peer.Identity{NodeID: id, ClusterID: "ours", Controller: true, HasLog: true, Voters: []int32{1, 2, 3}})
 }
 
-// grewFrom is the answer of a controller that was the only voter before.
+// grewFrom makes a controller report that it used to be the only voter, and that nodes 1 and 3 have
+// been added as voters since.
 func grewFrom(id int32) change {
 	return answersAs(id, peer.Identity{
 		NodeID: id, ClusterID: "ours", Controller: true, HasLog: true, HasPast: true, Voters: []int32{1, 2, 3}, Newcomers: []int32{1, 3},
@@ -368,8 +373,8 @@ var zooKeeperExamples = []example{
 	{"restored, and the broker has no copy", onZK, all(onItsZooKeeper, current(restored)), refuses("has no " + MetadataCopyFile)},
 }
 
-// TestEachSceneGetsItsVerdict checks the decision in each scene, and that each row of the table
-// decides or warns in one of them.
+// This test checks the startup decision for each example. It also checks that every rule in the
+// decision table is triggered by at least one example.
 func TestEachSceneGetsItsVerdict(t *testing.T) {
 	reached := map[string]bool{}
 	for _, e := range slices.Concat(directoryExamples, firstStartExamples,

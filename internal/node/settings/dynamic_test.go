@@ -24,7 +24,9 @@ func withClusterDefaults(t *testing.T, image *metadata.Image, settings ...string
 	return delta, delta.Image(image.Offset()+1, 1)
 }
 
-// Logs delete nothing while the cluster's defaults for retention are not in force, and only then.
+// An invalid dynamic setting keeps the broker from applying new cluster-wide defaults. If those
+// defaults change retention, the logs must delete nothing until they are applied. Otherwise
+// retention continues.
 func TestRetentionWaitsForDefaultsThatCannotBeApplied(t *testing.T) {
 	static, _, err := config.ParseBroker(map[string]string{"log.dirs": t.TempDir()})
 	if err != nil {
@@ -60,7 +62,8 @@ type replicaCalls []string
 func (c *replicaCalls) Publish(*metadata.Delta, *metadata.Image) { *c = append(*c, "image") }
 func (c *replicaCalls) Reconfigure()                             { *c = append(*c, "defaults") }
 
-// The replicas get changed defaults only after the image that has changed them.
+// When a metadata image changes the cluster-wide default settings, the replica manager must receive
+// the image first and the new defaults second.
 func TestReplicasGetDefaultsAfterTheirImage(t *testing.T) {
 	var got replicaCalls
 	ReplicaPublisher{1, &got}.Publish(withClusterDefaults(t, metadata.NewImage("c"), "log.retention.ms", "1"))

@@ -73,7 +73,8 @@ func FuzzRequest(f *testing.F) {
 	})
 }
 
-// The feature and the epoch survive the encoding of a registration.
+// Announce adds the feature gregor.log.reports and a broker epoch to a BrokerRegistration request.
+// They must be unchanged after the request is encoded and decoded.
 func TestAnAnnouncementSurvivesEncoding(t *testing.T) {
 	for _, epoch := range []int64{-1, 0, 1 << 40} {
 		sent, got := kmsg.NewPtrBrokerRegistrationRequest(), kmsg.NewPtrBrokerRegistrationRequest()
@@ -90,8 +91,8 @@ func TestAnAnnouncementSurvivesEncoding(t *testing.T) {
 	}
 }
 
-// The progress of a leader survives the encoding of AlterPartition. A tag that is missing or too
-// short is no progress.
+// A leader reports its log position (Progress) in a tagged field of AlterPartition. The value must
+// be unchanged after encoding and decoding. A missing or truncated field decodes as nil.
 func TestProgressSurvivesEncoding(t *testing.T) {
 	want := Progress{EndOffset: 1 << 40, LastEpoch: -1, Commits: true}
 	changes := make([]kmsg.AlterPartitionRequestTopicPartition, 3)

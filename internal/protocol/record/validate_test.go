@@ -14,8 +14,8 @@ import (
 
 var lenient = Rules{NowMs: 1000, BeforeMaxMs: math.MaxInt64, AfterMaxMs: math.MaxInt64}
 
-// forge makes a batch of any payload and header; change sees the header before the checksum is
-// made.
+// forge builds a batch around an arbitrary payload. The change function, if not nil, can modify the
+// header before the checksum is computed.
 func forge(payload []byte, c Codec, change func(b Batch)) Batch {
 	b := Batch(append(make([]byte, HeaderSize), payload...))
 	b.put32(lengthAt, int32(len(b)-LogOverhead))
@@ -104,7 +104,7 @@ func TestInvalidBatchesAreRefused(t *testing.T) {
 		if !bytes.Equal(before, c.b) {
 			t.Errorf("%s: a refused batch was changed", name)
 		}
-		// Reading must fail where the fault lies in the payload, and never panic.
+		// Iterating over the records of an invalid batch must not panic.
 		for range c.b.Records() {
 		}
 	}
@@ -218,7 +218,8 @@ func TestValidateCorrectsMaxTimestamp(t *testing.T) {
 	}
 }
 
-// A bomb of each codec: a few kilobytes that open to more than the limit, or to one huge record.
+// For each codec, a small payload decompresses to one 16 MiB record. Reading it must stop at the
+// size limit, and validating it must allocate little memory.
 func TestDecompressionBombsAreBounded(t *testing.T) {
 	skipUnderRace(t)
 	const size = 16 << 20
@@ -244,7 +245,8 @@ func TestDecompressionBombsAreBounded(t *testing.T) {
 	}
 }
 
-// A record whose length lies gets no memory for what never comes.
+// A record declares a length far greater than its actual data. The decoder must not allocate memory
+// for the declared length.
 func TestLyingLengthAllocatesLittle(t *testing.T) {
 	skipUnderRace(t)
 	body := append(binary.AppendVarint(nil, maxRecordBytes), make([]byte, 3*scratchSize)...)
@@ -266,7 +268,8 @@ func TestLyingLengthAllocatesLittle(t *testing.T) {
 	}
 }
 
-// Both kinds of zstd frame with a large window: one that needs it and one that only claims it.
+// Two zstd frames declare a 128 MiB window. The frame with little data must be readable. The frame
+// that expands to a huge size must be rejected.
 func TestZstdFramesWithLargeWindowsAreHandled(t *testing.T) {
 	skipUnderRace(t)
 	plain := sample(None).Payload()
@@ -283,7 +286,8 @@ func TestZstdFramesWithLargeWindowsAreHandled(t *testing.T) {
 		}
 		i++
 	}
-	// An RLE block that repeats beyond what such a frame may hold.
+	// Build a zstd frame whose run-length (RLE) blocks expand beyond the output limit for frames
+	// with a large window.
 	bomb := []byte{0x28, 0xb5, 0x2f, 0xfd, 0x00, 17 << 3}
 	for range zstdBigOutput/(128<<10) + 1 {
 		bomb = append(bomb, 2, 0, 0x10, 0) // RLE, 128 KiB, of zeros
@@ -293,9 +297,8 @@ func TestZstdFramesWithLargeWindowsAreHandled(t *testing.T) {
 	}
 }
 
-// skipUnderRace leaves a test to the gate's second pass, which runs this package without the race
-// detector. Under the detector pools drop buffers at random, and decompressing many megabytes takes
-// many seconds.
+// skipUnderRace skips a test if the race detector is on. With the detector, sync.Pool drops buffers
+// at random and decompression is very slow. "make test" runs such tests without the detector.
 func skipUnderRace(t *testing.T) {
 	t.Helper()
 	if kit.Race {

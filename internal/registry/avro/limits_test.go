@@ -10,7 +10,9 @@ import (
 	"gregor/internal/registry/schema"
 )
 
-// doubling returns a record whose value has 2^40 empty records. Each field gets the attributes.
+// doubling returns an Avro schema of 40 nested records, each with two fields of the next record
+// type. One value therefore contains 2^40 empty records. The attributes string is appended to each
+// field's JSON.
 func doubling(attributes string) string {
 	text := record("R0")
 	for i := range 40 {
@@ -19,8 +21,8 @@ func doubling(attributes string) string {
 	return text
 }
 
-// linked returns a union of records, all called R, each with a field of the record that next
-// chooses.
+// linked returns an Avro union of count record types, all named R but in different namespaces. Type
+// i has one field, whose type is number next(i).
 func linked(count int, next func(i int) int) string {
 	return list(count, func(i int) string { return record(fmt.Sprintf("n%d.R", i), fmt.Sprintf(`"n%d.R"`, next(i))) })
 }

@@ -19,7 +19,8 @@ func repeated(n int, text string) string {
 	return strings.Join(copies, ",")
 }
 
-// chain has n definitions that each refer to the next as REF, and then the last.
+// chain returns a JSON schema with n copies of the link definition, followed by the last
+// definition. In each copy, REF is replaced by a reference to the next definition.
 func chain(n int, link, last string) string {
 	link = strings.ReplaceAll(link, "REF", `{"$ref":"#/d/NEXT"}`)
 	return `{"$ref":"#/d/0","d":[` + repeated(n, link) + "," + last + "]}"
@@ -28,7 +29,7 @@ func chain(n int, link, last string) string {
 func TestLargeComparisonsEndWithAVerdictOrAtTheBudget(t *testing.T) {
 	const costly = "too costly"
 	for _, c := range []struct {
-		name, text string // X is 2 in the old schema, and 1 in the new one
+		name, text string // the placeholder X in text is 2 in the old schema and 1 in the new
 		sentences  int
 		err        string
 	}{
@@ -79,7 +80,8 @@ func TestCostlyValidationsEnd(t *testing.T) {
 	}
 }
 
-// A match ends only at the time limit of javaregex, which is too long for the gate.
+// The pattern backtracks until it reaches the time limit of package javaregex. That is slow, so
+// this test runs only with the soak tests.
 func TestEndlessBacktrackingEnds(t *testing.T) {
 	kit.SoakOnly(t)
 	p := mustParse(t, `{"patternProperties":{"^(?=a)(a|aa)+$":{}}}`)

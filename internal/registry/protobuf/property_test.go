@@ -13,13 +13,15 @@ import (
 	"pgregory.net/rapid"
 )
 
-// sketch is a random field. Its form is "", a label, "map", or the name of its oneof.
+// sketch describes a randomly generated protobuf field. Its form is "" for a plain field, a label
+// such as "repeated", "map", or the name of its oneof.
 type sketch struct {
 	typ, form string
 }
 
-// design is a schema with the messages M and N, and R in a reference. The place of a field is its
-// number; one without a type is absent.
+// design describes a generated schema with the messages M and N, plus a message R that it imports
+// from another schema. A field's index in the array determines its field number. An entry without a
+// type means that the field does not exist.
 type design struct {
 	syntax   string
 	messages [3][4]sketch
@@ -93,8 +95,9 @@ func bodyOf(fields [4]sketch) string {
 	return parts[""]
 }
 
-// isKnownLoss reports the changes of TestConfluentAcceptsSomeLossyChanges that lose data whatever
-// the values are.
+// isKnownLoss reports whether two schemas differ in a way that Confluent's registry accepts as
+// compatible, although it loses data for any field value. TestConfluentAcceptsSomeLossyChanges has
+// examples.
 func isKnownLoss(reader, writer design) bool {
 	for m := range reader.messages {
 		for f, r := range reader.messages[m] {
@@ -167,8 +170,8 @@ func firstMessage(t failer, text string) protoreflect.MessageDescriptor {
 	return compile(t, sourceOf(text)).Messages().Get(0)
 }
 
-// readAs has the library read a record with another schema. Every field that both schemas have must
-// keep its value.
+// readAs encodes a record, and decodes it with the reader's schema, using the protobuf library. It
+// returns an error if a field that is in both schemas loses its value.
 func readAs(t failer, reader protoreflect.MessageDescriptor, record *dynamicpb.Message) error {
 	got := dynamicpb.NewMessage(reader)
 	if err := proto.Unmarshal(marshal(t, record), got); err != nil {
@@ -203,7 +206,8 @@ func findLoss(got, want protoreflect.Message) error {
 	return nil
 }
 
-// flatten relies on a random map having one entry.
+// flatten returns the values of a field as a list. The iteration order of maps does not matter,
+// because the generated maps have only one entry.
 func flatten(m protoreflect.Message, f protoreflect.FieldDescriptor) (values []any) {
 	v := m.Get(f)
 	switch {
@@ -232,7 +236,8 @@ func compareValues(got, want any) error {
 	return nil
 }
 
-// plain prints a value so that it is the same in all types that can hold it.
+// plain formats a value independently of its protobuf type. For example, true and 1 both become
+// "1".
 func plain(v any) string {
 	switch v := v.(type) {
 	case []byte:

@@ -31,7 +31,7 @@ func BenchmarkAppend(b *testing.B) {
 			b.SetBytes(int64(len(batch)))
 			b.ReportAllocs()
 			for b.Loop() {
-				batch.SetBaseOffset(0) // the append before gave it another
+				batch.SetBaseOffset(0) // the previous append has overwritten the base offset
 				if _, err := l.AppendLeader(batch, 0, Client); err != nil {
 					b.Fatal(err)
 				}
@@ -47,8 +47,8 @@ func BenchmarkAppend(b *testing.B) {
 	}
 }
 
-// BenchmarkAppendFlushed acknowledges after the fsync, with one appender and with many that share
-// it.
+// BenchmarkAppendFlushed measures appends with flush.messages=1, at low and high concurrency.
+// Concurrent appends can share an fsync.
 func BenchmarkAppendFlushed(b *testing.B) {
 	for _, appenders := range []int{1, 64} {
 		b.Run(fmt.Sprint("appenders=", appenders), func(b *testing.B) {
@@ -57,7 +57,7 @@ func BenchmarkAppendFlushed(b *testing.B) {
 			b.RunParallel(func(pb *testing.PB) {
 				batch := logtest.BenchBatch(1, 100)
 				for pb.Next() {
-					batch.SetBaseOffset(0) // the append before gave it another
+					batch.SetBaseOffset(0) // the previous append has overwritten the base offset
 					if _, err := l.AppendLeader(batch, 0, Client); err != nil {
 						b.Error(err)
 						return
@@ -68,15 +68,15 @@ func BenchmarkAppendFlushed(b *testing.B) {
 	}
 }
 
-// BenchmarkRead finds a slice, at the end of the log as a consumer that keeps up does, and
-// somewhere before.
+// BenchmarkRead measures locating the records for a fetch, both at the end of the log and in the
+// middle.
 func BenchmarkRead(b *testing.B) {
 	for _, size := range []int{100, 16 << 10} {
 		l := benchLog(b, nil)
 		batch := logtest.BenchBatch(1, size)
 		const n = 20000
 		for range n {
-			batch.SetBaseOffset(0) // the append before gave it another
+			batch.SetBaseOffset(0) // the previous append has overwritten the base offset
 			if _, err := l.AppendLeader(batch, 0, Client); err != nil {
 				b.Fatal(err)
 			}
@@ -107,7 +107,7 @@ func BenchmarkSend(b *testing.B) {
 			l := benchLog(b, nil)
 			batch := logtest.BenchBatch(128, 1024)
 			for range 64 {
-				batch.SetBaseOffset(0) // the append before gave it another
+				batch.SetBaseOffset(0) // the previous append has overwritten the base offset
 				if _, err := l.AppendLeader(batch, 0, Client); err != nil {
 					b.Fatal(err)
 				}
@@ -146,7 +146,7 @@ func BenchmarkOpen(b *testing.B) {
 			}
 			batch := logtest.BenchBatch(16, 1024)
 			for l.Size() < 256<<20 {
-				batch.SetBaseOffset(0) // the append before gave it another
+				batch.SetBaseOffset(0) // the previous append has overwritten the base offset
 				if _, err := l.AppendLeader(batch, 0, Client); err != nil {
 					b.Fatal(err)
 				}

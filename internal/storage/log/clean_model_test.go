@@ -65,7 +65,9 @@ func TestCompactedLogAgreesWithItsModel(t *testing.T) {
 				owner = id
 			}
 			list := records(rt, owner)
-			// Not as a client: deletions make the log forget sequence numbers.
+			// Append as a coordinator, which skips the check of sequence numbers. A client's append
+			// could fail that check, because deleting records makes the log forget sequence
+			// numbers.
 			if _, err := l.AppendLeader(logtest.KeyedBatch(id, 0, sequence[id], transactional, codec, list...),
 				0, Coordinator); err != nil {
 				rt.Fatal(err)
@@ -171,7 +173,8 @@ func TestCompactionKeepsTheLastOfEachKey(t *testing.T) {
 	roll()
 	put(logtest.Keyed{Key: "b", Value: ""})
 	roll()
-	put(logtest.Keyed{Key: "a", Value: "3"}) // active: supersedes nothing yet
+	// This record is in the active segment, so compaction still keeps the key's previous value.
+	put(logtest.Keyed{Key: "a", Value: "3"})
 	compact("2:a=2 3:c=1 4:b= 5:a=3 ")
 	if n := l.Segments(); n != 2 {
 		t.Fatalf("%d segments, the first two fit one", n)
@@ -179,7 +182,9 @@ func TestCompactionKeepsTheLastOfEachKey(t *testing.T) {
 	f.clock.Ms += 999
 	roll()
 	put(logtest.Keyed{Key: "d", Value: "1"})
-	compact("3:c=1 4:b= 5:a=3 6:d=1 ") // the tombstone got its horizon with the first cleaning
+	// The tombstone for b stays. The first compaction set its delete horizon, which is still 1 ms
+	// away.
+	compact("3:c=1 4:b= 5:a=3 6:d=1 ")
 	f.clock.Ms++
 	roll()
 	put(logtest.Keyed{Key: "d", Value: "2"})
@@ -221,7 +226,7 @@ func TestCompactionWaitsForItsTurn(t *testing.T) {
 	c.MinCompactionLagMs = 100
 	due(false, 0)
 	f.clock.Ms += 100
-	put() // at 3
+	put() // offset 3
 	l.SetHighWatermark(4)
 	due(true, 3)
 	c.MinCompactionLagMs = 0
@@ -239,12 +244,12 @@ func TestCompactionWaitsForItsTurn(t *testing.T) {
 	c.MaxCompactionLagMs = 50
 	due(false, 5)
 	f.clock.Ms += 51
-	due(true, 5) // however little it is
+	due(true, 5) // max.compaction.lag.ms has passed, so the dirty ratio does not matter
 	c.MaxCompactionLagMs = 1 << 50
 	c.MinCleanableRatio = 0.4
 	due(true, 5)
 
-	// An open transaction holds it back.
+	// Compaction must not go past the start of an open transaction.
 	f.append(l, logtest.KeyedBatch(1, 0, 0, true, record.None, logtest.Keyed{Key: "t", Value: "t"}))
 	put()
 	l.SetHighWatermark(l.EndOffset())
@@ -304,28 +309,29 @@ func TestCompactionRemovesAbortedRecordsAndExpiredMarkers(t *testing.T) {
 			t.Fatalf("got\n%s\nwant\n%s", got, want)
 		}
 	}
-	// 0, 1
+	// offsets 0 and 1
 	f.append(l, logtest.KeyedBatch(1, 0, 0, true, record.None, logtest.Keyed{Key: "a", Value: "1"}, logtest.Keyed{Key: "b", Value: "1"}))
-	// 2
+	// offset 2
 	mark(1, false)
-	// 3
+	// offset 3
 	f.append(l, logtest.KeyedBatch(1, 0, 2, true, record.None, logtest.Keyed{Key: "a", Value: "2"}))
-	// 4
+	// offset 4
 	mark(1, true)
-	// 5
+	// offset 5
 	f.append(l, logtest.KeyedBatch(2, 0, 0, true, record.None, logtest.Keyed{Key: "a", Value: "3"}))
-	// 6
+	// offset 6
 	mark(2, false)
 	clean("2-2 of 1: 1 marker\n3-3 of 1: 1\n4-4 of 1: 1 marker\n5-5 of 2: 0\n6-6 of 2: 1 marker\n")
 	if txns, err := l.LocalAborted(0, 10); err != nil || fmt.Sprint(txns) != "[{1 0 2 3} {2 5 6 7}]" {
 		t.Fatal(txns, err)
 	}
-	f.append(l, logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: "a", Value: "4"})) // 7
+	f.append(l, logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: "a", Value: "4"})) // offset 7
 	clean("2-2 of 1: 1 marker horizon\n3-3 of 1: 0\n4-4 of 1: 1 marker\n5-5 of 2: 0\n6-6 of 2: 1 marker\n7-7 of -1: 1\n")
 	if txns, err := l.LocalAborted(0, 10); err != nil || fmt.Sprint(txns) != "[{2 5 6 7}]" {
 		t.Fatal(txns, err)
 	}
-	// The sequence numbers are still known after a start that has nothing but the segments.
+	// Delete the producer snapshots. Recovery must rebuild the sequence numbers from the compacted
+	// segments alone.
 	f.opts.RecoveryPoint = 0
 	for _, offset := range slices.Clone(l.snapshots) {
 		if err := f.fs.Remove(logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix)); err != nil {
@@ -339,17 +345,17 @@ func TestCompactionRemovesAbortedRecordsAndExpiredMarkers(t *testing.T) {
 		t.Fatalf("got  %s\nwant %s", got, want)
 	}
 	f.clock.Ms += 1000
-	f.append(l, logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: "b", Value: "5"})) // 8
+	f.append(l, logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: "b", Value: "5"})) // offset 8
 	clean("3-3 of 1: 0\n4-4 of 1: 1 marker\n5-5 of 2: 0\n6-6 of 2: 1 marker\n7-7 of -1: 1\n8-8 of -1: 1\n")
-	// Nobody writes any more.
+	// Let the transactional producers expire, so that compaction can remove their last batches.
 	f.clock.Ms += time.Hour.Milliseconds() * 48
 	l.Maintenance().ExpireProducers()
-	f.append(l, logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: "c", Value: "6"})) // 9
+	f.append(l, logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: "c", Value: "6"})) // offset 9
 	clean("4-4 of 1: 1 marker\n6-6 of 2: 1 marker\n7-7 of -1: 1\n8-8 of -1: 1\n9-9 of -1: 1\n")
-	f.append(l, logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: "d", Value: "7"})) // 10
+	f.append(l, logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: "d", Value: "7"})) // offset 10
 	clean("4-4 of 1: 1 marker horizon\n6-6 of 2: 1 marker horizon\n7-7 of -1: 1\n8-8 of -1: 1\n9-9 of -1: 1\n10-10 of -1: 1\n")
 	f.clock.Ms += 1000
-	f.append(l, logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: "d", Value: "8"})) // 11
+	f.append(l, logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: "d", Value: "8"})) // offset 11
 	clean("7-7 of -1: 1\n8-8 of -1: 1\n9-9 of -1: 1\n11-11 of -1: 1\n")
 	if vfs.Exists(f.fs, logfile.SegmentPath(l.dir, 0, logfile.TxnIndexSuffix)) {
 		t.Error("a transaction index without a transaction")

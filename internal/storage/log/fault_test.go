@@ -24,8 +24,8 @@ func (f *fixture) faulty() *vfs.Fault {
 	return fault
 }
 
-// The test refuses appends while there is no space, keeps serving reads, deletes and retention, and
-// goes on when there is space again.
+// While the disk is full, the log rejects appends, but reads, DeleteRecords and retention still
+// work. Appends succeed again once there is free space.
 func TestFullDiskRefusesOnlyAppends(t *testing.T) {
 	f := newFixture(t)
 	disk := f.fs.(*vfstest.Mem)
@@ -51,7 +51,7 @@ func TestFullDiskRefusesOnlyAppends(t *testing.T) {
 	if n, err := l.DeleteOldSegments(context.Background()); err != nil || n != 1 {
 		t.Fatal(n, err)
 	}
-	for i := range 3 { // there is room for as many as were deleted
+	for i := range 3 { // the deleted segment has freed enough space
 		f.append(l, logtest.ProducerBatch(3, 0, int32(10+i), "x"))
 	}
 	f.expect(l, 9, "9:9", "10:x", "11:x", "12:x")
@@ -59,7 +59,7 @@ func TestFullDiskRefusesOnlyAppends(t *testing.T) {
 	f.expect(l, 9, "9:9", "10:x", "11:x", "12:x")
 }
 
-// The test takes the log out of service at an I/O error of a write or of an fsync.
+// An I/O error in a write or an fsync takes the log offline.
 func TestIOErrorTakesTheLogOffline(t *testing.T) {
 	for _, op := range []vfs.Op{vfs.OpWrite, vfs.OpSync, vfs.OpSyncDir} {
 		t.Run(string(op), func(t *testing.T) {
@@ -96,7 +96,7 @@ func TestIOErrorTakesTheLogOffline(t *testing.T) {
 	}
 }
 
-// The test lets many appenders wait for one fsync.
+// Appends that arrive during an fsync must share the next fsync, instead of making one each.
 func TestConcurrentAppendsShareOneSync(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
@@ -120,11 +120,11 @@ func TestConcurrentAppendsShareOneSync(t *testing.T) {
 			acked <- info.LastOffset
 		}
 		go put()
-		synctest.Wait() // the first waits for its fsync
+		synctest.Wait() // the first append is now blocked in its fsync
 		for range 19 {
 			go put()
 		}
-		synctest.Wait() // the others have written, and wait for the next
+		synctest.Wait() // the other 19 appends now wait for the next fsync
 		if l.EndOffset() != 0 || len(acked) != 0 || syncs != 1 {
 			t.Fatal(l.EndOffset(), len(acked), syncs)
 		}
@@ -144,7 +144,8 @@ func TestConcurrentAppendsShareOneSync(t *testing.T) {
 	})
 }
 
-// The test crashes after each acknowledged append, rolls included.
+// With flush.messages=1, a power failure after an acknowledged append must lose no record, even if
+// the append has rolled the segment.
 func TestFlushedAppendsSurviveAPowerFailure(t *testing.T) {
 	f := newFixture(t)
 	disk := f.fs.(*vfstest.Mem)
@@ -163,7 +164,8 @@ func TestFlushedAppendsSurviveAPowerFailure(t *testing.T) {
 	}
 }
 
-// The test truncates while an fsync is under way, whose end must not be published.
+// The log is truncated while an fsync is in progress. When the fsync returns, the log must not
+// treat the truncated offsets as flushed.
 func TestFlushDoesNotPublishTruncatedRecords(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
@@ -196,8 +198,9 @@ func TestFlushDoesNotPublishTruncatedRecords(t *testing.T) {
 	})
 }
 
-// The test gives the log up after an fsync that failed for want of space, too: the system may have
-// dropped what it could not write, and a second fsync would succeed without it.
+// A failed fsync takes the log offline, even if the error is only ENOSPC. A retry would be unsafe:
+// the kernel may have dropped the unwritten pages, and a second fsync would then succeed without
+// them.
 func TestFailedSyncIsNeverRetriable(t *testing.T) {
 	f := newFixture(t)
 	fault := f.faulty()

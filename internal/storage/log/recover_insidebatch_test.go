@@ -8,8 +8,9 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// A log start inside a batch, and no snapshot behind it, as a power failure may leave
-// it. The batch's transaction is open still, so what is left of it is not stable.
+// The log start offset is in the middle of a batch of an open transaction, and a power failure has
+// lost the producer snapshot after that batch. Recovery must still find the open transaction, so
+// the last stable offset must not pass the rest of the batch.
 func TestTransactionStaysOpenAcrossTheLogStart(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()

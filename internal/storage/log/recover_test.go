@@ -16,8 +16,9 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// The test flips one byte of a log of ten batches in two segments, and opens it as after a kill, or
-// a power failure.
+// This test corrupts one byte in a log of ten batches in two segments, and then runs recovery. If
+// the simulated kill or power failure can explain the damage, the log is truncated. Otherwise it
+// must fail to open.
 func TestRecoveryCutsTornWritesAndRefusesDamage(t *testing.T) {
 	size := int64(len(logtest.Batch("0")))
 	const first, second = "/data/t-0/00000000000000000000.log", "/data/t-0/00000000000000000005.log"
@@ -27,7 +28,7 @@ func TestRecoveryCutsTornWritesAndRefusesDamage(t *testing.T) {
 		at            int64
 		recoveryPoint int64
 		sameBoot      bool
-		end           int64  // -1: refused
+		end           int64  // the expected log end offset, or -1 if recovery must fail
 		message       string // part of the refusal
 	}{
 		{"last batch", second, 4*size + 65, 0, true, 9, ""},
@@ -169,8 +170,8 @@ func TestOpenRemovesOrphanedAndTemporaryFiles(t *testing.T) {
 	}
 }
 
-// The test finds what Kafka's cleaner leaves when it is ended between writing its result and
-// putting it in place.
+// Kafka's log cleaner leaves a .swap file if it is killed after writing a compacted segment but
+// before renaming it. Opening the log must complete the swap.
 func TestOpenFinishesAnInterruptedCompaction(t *testing.T) {
 	f := newFixture(t)
 	l := f.rolled(3)
@@ -209,8 +210,9 @@ func TestTopicIDIsStoredAndChecked(t *testing.T) {
 	logtest.ExpectError(t, err, logfile.ErrInconsistent)
 }
 
-// A message of an old format is refused and left as it is, even one that is shorter than a batch's
-// header; what a torn write left, with zeros from the magic on, is cut off.
+// Recovery must tell a message in an old format from a torn write. An old message makes recovery
+// fail and leaves the file unchanged, even if the message is shorter than a batch header. A torn
+// batch is truncated, even if its zeroed magic byte looks like format 0.
 func TestOldFormatIsNotATornTail(t *testing.T) {
 	old := binary.BigEndian.AppendUint64(nil, 0)
 	body := []byte{0, 0, 0xff, 0xff, 0xff, 0xff, 0, 0, 0, 1, 'x'} // magic, attributes, null key, value

@@ -9,8 +9,9 @@ import (
 	"gregor/test/kit"
 )
 
-// afterEachStep runs an operation, and checks a node that starts with what a power failure before
-// each change of the disk has left, and one after the operation. done says which of the two it is.
+// afterEachStep runs an operation, and simulates a power failure before each of its disk changes
+// and after its end. For each failure it starts a node on the surviving data and calls check. The
+// done argument is true if the operation had finished.
 func afterEachStep(n *tieredNode, operation func(), check func(after *tieredNode, done bool)) {
 	random := rand.New(rand.NewPCG(1, 2))
 	var disks []*vfstest.Mem

@@ -11,7 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// withLeaderBehind runs a test with a leader whose workers do nothing until catchUp.
+// withLeaderBehind runs a test with a partition leader whose background disk work is blocked until
+// the test calls catchUp.
 func withLeaderBehind(t *testing.T, test func(f *fixture, p *Partition, catchUp func())) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := openFixtureOn(t, vfstest.NewMem(nil), "/a", "c")
@@ -28,8 +29,8 @@ func withLeaderBehind(t *testing.T, test func(f *fixture, p *Partition, catchUp 
 	})
 }
 
-// After OnResign, a coordinator gets OnLeader for the next leadership, even if the replica has
-// skipped the role in between.
+// A replica loses and regains leadership so quickly that it never applies the state in between. The
+// coordinator was told to resign, so it must get an OnLeader call for the new epoch.
 func TestCoordinatorIsLoadedAgainAfterASkippedEpoch(t *testing.T) {
 	withLeaderBehind(t, func(f *fixture, p *Partition, catchUp func()) {
 		f.publish(elect("t", metadata.NoLeader, node))
@@ -44,7 +45,8 @@ func TestCoordinatorIsLoadedAgainAfterASkippedEpoch(t *testing.T) {
 	})
 }
 
-// Nothing is deleted under settings whose successors wait for the disk.
+// A topic's settings have changed, but applying them to the log has to wait for the disk. Meanwhile
+// retention must not delete records according to the old settings.
 func TestRetentionPausesWhileSettingsWait(t *testing.T) {
 	withLeaderBehind(t, func(f *fixture, p *Partition, catchUp func()) {
 		p.configMu.Lock() // as during a switch of tiered storage

@@ -85,7 +85,7 @@ func TestHungDiskRefusesRequestsAndHoldsUpNoOtherMove(t *testing.T) {
 		d.close()
 		d.hangTimeout = time.Second
 		d.open()
-		d.topic("t", 3) // in /a, /b and /c
+		d.topic("t", 3) // one partition each in the log directories /a, /b and /c
 		write := func(index int32) error {
 			_, err := d.partition("t", index).Append(batch("a"), AcksLeader, NoEpoch, log.Client)
 			return err
@@ -155,11 +155,13 @@ func TestLeadershipEndsAlthoughAnAppendIsStuck(t *testing.T) {
 
 func TestHangAtTheBeginningOfAMoveHoldsUpNothingElse(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
-		d.topic("t", 3) // in /a, /b and /c
-		d.topic("u", 1) // in /a
+		d.topic("t", 3) // one partition each in the log directories /a, /b and /c
+		d.topic("u", 1) // its partition is in the log directory /a
 		freezer := d.freeze("/b")
 		defer freezer.Thaw()
-		go func() { _ = d.manager.MoveReplica("u", 0, d.dirID("/b")) }() // it fails if the test has ended
+		// This move hangs on /b. Its error is ignored, because it may return only after the test
+		// has ended.
+		go func() { _ = d.manager.MoveReplica("u", 0, d.dirID("/b")) }()
 		synctest.Wait()
 		wantErr(t, "the other move", d.manager.MoveReplica("t", 2, d.dirID("/a")), nil)
 		d.publish(elect("u", 2, node, 2))

@@ -18,25 +18,28 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// model is a world in which everything happens by chance, and what must hold is looked at after
-// every step: what is below any replica's high watermark never changes, high watermarks do not go
-// back while a process runs, whoever is in the ISR has all that is committed, and in the end all
-// logs are the same and hold what was acknowledged.
+// model is a simulated cluster that takes random steps. These invariants are checked after every
+// step:
+//   - Records below any replica's high watermark never change.
+//   - A high watermark never decreases while its broker runs.
+//   - Every member of the ISR has all committed records.
+//
+// In the end all logs must be identical and contain every acknowledged record.
 type model struct {
 	*world
 	rnd   *rand.Rand
-	power bool // machines lose power, too; then flush.messages is 1
+	power bool // also simulate power failures, with flush.messages=1
 
 	links     map[[2]int32][]*exchange
-	ghosts    []ghost // requests of connections that broke, still under way
+	ghosts    []ghost // requests still in flight on broken connections
 	cutOff    map[[2]int32]bool
-	isolated  map[int32]bool // from the controller
-	next      int            // value
-	committed []string       // by offset: what was below a high watermark
+	isolated  map[int32]bool // brokers that cannot reach the controller
+	next      int            // the value of the next produced record
+	committed []string       // the committed values, indexed by offset
 	acked     map[int64]string
 	highest   map[int32]int64    // high watermark of each process
-	damaged   map[int32]*log.Log // logs that were reported as lost, and must be copied again
-	slow      int                // how slowly responses are sent
+	damaged   map[int32]*log.Log // by broker: a damaged log that must be fetched again
+	slow      int                // the slowdown factor for sending responses
 	anew      int                // the number of replicas that were copied again
 	cut       int                // responses that the leader could not send to their end
 }
@@ -45,7 +48,9 @@ type model struct {
 type exchange struct {
 	req  kmsg.Request
 	resp kmsg.Response
-	rest *log.Slice // of a response whose records are still being sent, from the file, while the log may change
+	// rest is set while the response's records are still being sent from the segment file. The log
+	// may change during that time.
+	rest *log.Slice
 	sent int
 }
 
@@ -140,7 +145,8 @@ func (m *model) step() {
 	}
 }
 
-// busy picks a link whose queue wants something.
+// busy picks a random working connection between two brokers whose queue of requests satisfies the
+// wants predicate.
 func (m *model) busy(wants func(q []*exchange) bool) (link [2]int32, ok bool) {
 	var all [][2]int32
 	for _, from := range m.ids() {
@@ -156,7 +162,8 @@ func (m *model) busy(wants func(q []*exchange) bool) (link [2]int32, ok bool) {
 	return all[m.rnd.IntN(len(all))], true
 }
 
-// append produces to a broker that believes to lead.
+// append produces a batch to a random broker. It has no effect unless that broker considers itself
+// the leader.
 func (m *model) append() {
 	b := m.brokers[m.any()]
 	if !b.up {
@@ -218,9 +225,9 @@ func (m *model) serve() {
 	}
 }
 
-// sendPiece sends the next batch of a response, as it is in the leader's file now. Batches that are
-// torn would be found by their checksums. A response that cannot be sent to its end breaks the
-// connection.
+// sendPiece sends the next batch of a fetch response, reading it from the leader's file at that
+// moment. It sends only whole batches, because a checksum would reveal a mixed batch anyway. If the
+// rest of the response can no longer be read, the connection breaks.
 func (m *model) sendPiece(link [2]int32, e *exchange) {
 	piece := make([]byte, record.LogOverhead)
 	if n, _ := e.rest.ReadAt(piece, int64(e.sent)); n == len(piece) {
@@ -295,7 +302,8 @@ func (m *model) down(id int32) {
 	delete(m.damaged, id)
 }
 
-// damage makes a broker report its replica as lost, if its metadata shows another complete replica.
+// damage simulates a damaged log: the broker reports to the controller that it has lost its
+// replica's data. It does nothing unless the broker knows of another complete replica.
 func (m *model) damage(id int32) {
 	b := m.brokers[id]
 	p, err := b.manager.Partition("t", 0)
@@ -306,7 +314,8 @@ func (m *model) damage(id int32) {
 	b.manager.leave(p, &repairState{})
 }
 
-// copyAnew has it begin again without a record, as soon as it may.
+// copyAnew replaces a broker's damaged log with an empty one, which the broker then refills from
+// the leader. It does nothing if the broker is not yet allowed to discard the log.
 func (m *model) copyAnew(id int32) {
 	l := m.damaged[id]
 	if l == nil {
@@ -321,8 +330,8 @@ func (m *model) copyAnew(id int32) {
 	}
 }
 
-// assign is the controller's AssignReplicasToDirs. It takes no replica for lost that is the only
-// one in sync.
+// assign simulates the controller's handling of AssignReplicasToDirs. It refuses to mark a replica
+// as lost if that replica is the only member of the ISR.
 func (m *model) assign(_ context.Context, req *kmsg.AssignReplicasToDirsRequest, done func(*kmsg.AssignReplicasToDirsResponse, error)) {
 	id, dir, p := req.BrokerID, metadata.UUID(req.Directories[0].ID), m.truth.Topic("t").Partitions[0]
 	isr := slices.DeleteFunc(slices.Clone(p.ISR), func(o int32) bool { return o == id })
@@ -359,12 +368,12 @@ func (m *model) assign(_ context.Context, req *kmsg.AssignReplicasToDirsRequest,
 	done(resp, nil)
 }
 
-// comeBack starts a broker that is down, or has one that is fenced unfenced.
+// comeBack starts the broker if it is down, or unfences it if it is fenced.
 func (m *model) comeBack(id int32) {
 	b := m.brokers[id]
 	if !b.up {
 		if !m.truth.Broker(id).Fenced {
-			m.fence(id) // a new process registers: the one before is gone
+			m.fence(id) // fence the dead process before the new one registers
 		}
 		b.start()
 	} else if m.truth.Broker(id).Fenced {
@@ -388,7 +397,7 @@ func (m *model) moveLeader() {
 	}
 }
 
-// check looks at what must hold at any time.
+// check verifies the invariants that must hold after every step.
 func (m *model) check() {
 	m.t.Helper()
 	for _, id := range m.ids() {
@@ -432,7 +441,7 @@ func (m *model) check() {
 	}
 }
 
-// heal ends all faults, and looks whether everybody comes to the same.
+// heal ends all faults, and checks that all replicas converge on the same log.
 func (m *model) heal() {
 	m.t.Helper()
 	m.cutOff, m.isolated, m.ghosts = make(map[[2]int32]bool), make(map[int32]bool), nil
@@ -474,17 +483,23 @@ func (m *model) heal() {
 	}
 }
 
-// TestRandomHistoriesLoseNoCommittedRecord plays brokers that fail, lose power, are cut off, fenced
-// and elected. Requests get lost, come late, or come from processes that have ended. After each
-// step: nothing below a high watermark changes, no high watermark goes back, and each member of the
-// ISR has all committed records. In the end all logs are the same.
+// This test runs random sequences of crashes, power failures, network partitions, fencing and
+// leader elections. Requests get lost, arrive late, or arrive after their sender has died. After
+// each step it checks that:
+//   - no record below a high watermark has changed
+//   - no high watermark has decreased
+//   - each member of the ISR has all committed records
+//
+// In the end all logs must be identical.
 func TestRandomHistoriesLoseNoCommittedRecord(t *testing.T) {
 	var acked, total, anew, cut int
 	seeds := slices.Collect(kit.Seeds(kit.Size(8, 150)))
 	if !slices.Contains(seeds, 33) {
-		seeds = append(seeds, 33) // one of the few histories in which a response is cut off
+		seeds = append(seeds, 33) // one of the few seeds that interrupt a fetch response
 	}
-	seeds = append(seeds, 516528189235) // a directory is reported only after the last pause
+	// With this seed, a replica's AssignReplicasToDirs request succeeds only at the very end of the
+	// run, after a retry backoff.
+	seeds = append(seeds, 516528189235)
 	for _, seed := range seeds {
 		for _, power := range []bool{false, true} {
 			ok := t.Run(fmt.Sprintf("seed=%d,power=%v", seed, power), func(t *testing.T) {

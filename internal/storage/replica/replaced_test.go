@@ -7,8 +7,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A replica whose disk was replaced by an empty one is created again while another broker leads,
-// and the controller hears where. As long as a directory has failed, its log may be there.
+// A follower's disk is replaced with an empty one. The broker must recreate the replica, and report
+// its new log directory to the controller. It must not recreate the replica while any log directory
+// is offline, because the old log may be in that directory.
 func TestReplicaOnAReplacedDiskIsCreatedAgain(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		gone := metadata.UUID{7, 7, 7}
@@ -19,13 +20,14 @@ func TestReplicaOnAReplacedDiskIsCreatedAgain(t *testing.T) {
 		if d.partition("t", 0).Log() == nil {
 			t.Fatal("the replica has no log")
 		}
-		d.partition("t", 0).noteAnswer(d.partition("t", 0).Log()) // of the leader
-		time.Sleep(maxPlacePause)                                 // fake time
+		// Simulate the first fetch response from the leader.
+		d.partition("t", 0).noteAnswer(d.partition("t", 0).Log())
+		time.Sleep(maxPlacePause) // fake time
 		d.wantTold("t", 0)
 
 		bad := "/b"
 		d.fails.Store(&bad)
-		d.dirs.Checkpoint() // which finds out
+		d.dirs.Checkpoint() // the failed write reveals that /b is broken
 		u := place("u", 0, 2, node, 2)
 		u.ISR = []int32{2}
 		u.Directories = []metadata.UUID{gone, {9}}
@@ -36,8 +38,10 @@ func TestReplicaOnAReplacedDiskIsCreatedAgain(t *testing.T) {
 	})
 }
 
-// After a diverging epoch, Apache Kafka's fetch session answers again only for new records. Those
-// may need this replica in the ISR.
+// A follower with a newly created log reports its log directory to the controller only after a
+// response from the leader. A response with a diverging epoch must be enough. An Apache Kafka
+// leader mentions the partition in the fetch session again only for new records, and producers may
+// be unable to write any until this replica is in the ISR.
 func TestDivergingEpochIsAnAnswerForANewLog(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		p := place("t", 0, 2, node, 2)

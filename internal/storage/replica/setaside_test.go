@@ -73,13 +73,15 @@ func TestReplicaThatWasMovedAwayGoesUnlessAnElectionWasUnclean(t *testing.T) {
 		w.publish(election, moveToSecondBroker())
 		b.start()
 		b.wantSetAside(want)
-		b.passYears() // this broker's default says nothing about the topic
+		// The log that was set aside must not expire by this broker's default retention, because
+		// the topic's retention may differ.
+		b.passYears()
 		b.wantSetAside(want)
 	}
 }
 
-// crashWithLoneRecord has the leader crash with a record that only it has, and return after an
-// election.
+// crashWithLoneRecord kills the leader while it has an unreplicated record, applies the given
+// election, and restarts the former leader.
 func crashWithLoneRecord(t *testing.T, election metadata.Record) *testBroker {
 	w := worldWithDirs(t, 1, 2)
 	w.produce(1, "t", AcksLeader, nil, "c")
@@ -118,8 +120,9 @@ func TestSetAsideRecordsExpireOnlyWithTheirTopicsRetention(t *testing.T) {
 	}
 }
 
-// strayAfterRestoredMetadata returns a broker whose replica the metadata has never had. Another
-// replica was removed since.
+// strayAfterRestoredMetadata returns a broker that has a log of partition t-0, although the
+// metadata has never assigned it that partition. That can happen after the metadata is restored
+// from a backup. The metadata does show the removal of another broker's replica.
 func strayAfterRestoredMetadata(t *testing.T) *testBroker {
 	w := worldWithDirs(t, 1, 2)
 	b := w.stop(1)

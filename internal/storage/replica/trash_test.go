@@ -126,7 +126,9 @@ func TestARestoredLeaderEndsOnlyTransactionsFromBeforeTheDeletion(t *testing.T) 
 	w.electFirst()
 	wantOpen(1, 2)
 	w.deleteIntoTrash()
-	w.restoreAs("u") // no marker can follow them there
+	// Restore the topic under a new name. The markers of its open transactions cannot reach it
+	// there.
+	w.restoreAs("u")
 	w.electFirst()
 	if doubts := w.doubts("u"); len(doubts) != 2 || doubts[1].WrittenAs != "t" || !doubts[2].FromTrash || !doubts[1].FromTrash {
 		t.Errorf("the doubts are %+v, want both transactions, from the trash and under the former name", doubts)

@@ -24,9 +24,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// world is a few brokers, each with a Manager without goroutines over a disk in memory, and a
-// controller that is one variable: the metadata. Steps of the metadata reach a broker when the test
-// says so, and so do fetches.
+// world is a simulated cluster without goroutines. Each broker is a Manager on an in-memory disk,
+// and the controller is just a metadata image. Metadata changes and fetch requests are delivered
+// only when the test asks for it.
 type world struct {
 	t       testing.TB
 	cluster string
@@ -44,12 +44,13 @@ type world struct {
 	alterLost bool // answers are lost after the change was made
 	alterBy   func(broker int32) (fail, lost bool)
 
-	// nil: nobody is told
+	// assignDirs handles the brokers' AssignReplicasToDirs requests. If it is nil, they send none.
 	assignDirs func(context.Context, *kmsg.AssignReplicasToDirsRequest, func(*kmsg.AssignReplicasToDirsResponse, error))
-	// It does not raise the leader epoch for a replica that is lost.
+	// oldController simulates a controller that does not bump the leader epoch when a broker
+	// reports that it has lost a replica.
 	oldController bool
 
-	tier *fakeTier // for the next processes; nil: no tiered storage
+	tier *fakeTier // tiered storage for brokers that start from now on; may be nil
 }
 
 type testBroker struct {
@@ -62,10 +63,10 @@ type testBroker struct {
 	dirs    *logdirs.Dirs
 	manager *Manager
 	image   *metadata.Image
-	seen    int // steps of the metadata
+	seen    int // the number of metadata deltas that the broker has applied
 	paths   []string
 
-	diskHook func(vfs.Op, string) error // for the next process; nil: none
+	diskHook func(vfs.Op, string) error // intercepts disk calls after the next start; may be nil
 }
 
 func newWorld(t testing.TB, ids ...int32) *world {
@@ -117,7 +118,7 @@ func (w *world) change(records ...metadata.Record) {
 	w.steps = append(w.steps, records)
 }
 
-// publish is change and deliver to all.
+// publish appends records to the metadata, and delivers them to all brokers.
 func (w *world) publish(records ...metadata.Record) {
 	w.t.Helper()
 	w.change(records...)
@@ -135,7 +136,7 @@ func (w *world) deliver(ids ...int32) {
 	}
 }
 
-// step delivers one step.
+// step applies the next metadata delta to the broker.
 func (b *testBroker) step() {
 	d := metadata.NewDelta(b.image)
 	for _, r := range b.w.steps[b.seen] {
@@ -148,7 +149,7 @@ func (b *testBroker) step() {
 	b.manager.Publish(d, b.image)
 }
 
-// start runs the broker's process and registers it; it is not in any ISR by that.
+// start starts and registers the broker. It does not add the broker to any ISR.
 func (b *testBroker) start() {
 	w := b.w
 	w.t.Helper()
@@ -195,8 +196,8 @@ func (b *testBroker) start() {
 	b.stepTogether()
 }
 
-// stepTogether delivers all steps that the broker has not seen as one, as to a broker that starts
-// or was busy.
+// stepTogether applies all pending metadata changes to the broker in a single delta, as happens
+// when a broker starts or has fallen behind.
 func (b *testBroker) stepTogether() {
 	d := metadata.NewDelta(b.image)
 	for ; b.seen < len(b.w.steps); b.seen++ {
@@ -229,14 +230,14 @@ func (b *testBroker) kill() {
 	}
 }
 
-// cut ends the machine: what was not synced is lost, or a part of it.
+// cut simulates a power failure, which loses some or all of the data that was not synced.
 func (b *testBroker) cut(rnd *rand.Rand) {
 	b.kill()
 	b.fs = b.fs.Crash(rnd)
 }
 
-// fence is what the controller does about a broker that is gone: it leaves the ISRs, and another
-// one leads.
+// fence simulates the controller fencing a broker: it removes the broker from the ISRs, and elects
+// new leaders for its partitions.
 func (w *world) fence(id int32) {
 	w.t.Helper()
 	records := []metadata.Record{&metadata.BrokerRegistrationChangeRecord{BrokerID: id, BrokerEpoch: w.truth.Broker(id).Epoch, Fenced: 1}}
@@ -273,7 +274,7 @@ func (w *world) without(t *metadata.Topic, index int32, p *metadata.Partition, i
 	return r
 }
 
-// revive has the controller elect what can be elected again.
+// revive elects a leader for each leaderless partition that has an unfenced broker in its ISR.
 func (w *world) revive() {
 	w.t.Helper()
 	for t := range w.truth.Topics() {
@@ -356,21 +357,23 @@ func (w *world) alter(_ context.Context, req *kmsg.AlterPartitionRequest, done f
 	done(resp, nil)
 }
 
-// elect makes a broker the leader; isr nil leaves the ISR.
+// elect returns a metadata record that makes a broker the leader of partition 0. Without isr
+// arguments, the ISR stays unchanged.
 func elect(topic string, leader int32, isr ...int32) *metadata.PartitionChangeRecord {
 	r := metadata.NewPartitionChangeRecord()
 	r.TopicID, r.PartitionID, r.Leader, r.ISR = id(topic), 0, leader, isr
 	return r
 }
 
-// electUncleanly makes a broker the leader that is not in sync.
+// electUncleanly returns a metadata record that makes an out-of-sync replica the leader.
 func electUncleanly(topic string, leader int32) *metadata.PartitionChangeRecord {
 	r := elect(topic, leader, leader)
 	r.LeaderRecoveryState = int8(metadata.LeaderRecovering)
 	return r
 }
 
-// fetch takes one request of a broker to another there and back. It reports whether there was one.
+// fetch delivers a follower's next request to the leader, and the response back to the follower. It
+// reports whether an exchange took place.
 func (w *world) fetch(from, to int32) bool {
 	w.t.Helper()
 	a, b := w.brokers[from], w.brokers[to]
@@ -510,7 +513,7 @@ func (w *world) isr(topic string, want ...int32) {
 	}
 }
 
-// topic makes a topic with one partition on three brokers, led by the first.
+// topic creates a topic with one partition on the given brokers. The first broker is the leader.
 func (w *world) topic(name string, replicas ...int32) {
 	w.t.Helper()
 	p := &metadata.PartitionRecord{TopicID: id(name), Replicas: replicas, ISR: replicas, Leader: replicas[0]}

@@ -191,7 +191,8 @@ func TestAWrongIndexNeverMakesAReadSkipRecords(t *testing.T) {
 		l := w.newLog("t", 0)
 		l.write(6, 10, 0)
 		s, c, records := l.describe(0, l.end)
-		// The only entry says that the fifth batch ends at offset 3.
+		// Corrupt the offset index: its only entry maps offset 3 to the position of the fifth
+		// batch.
 		c.Indexes.Offsets = slices.Concat(c.Indexes.Offsets[:4], c.Indexes.Offsets[28:32])
 		l.store(s, c, records)
 		if got, _, err := l.read(l.query(4, 1000)); !errors.Is(err, layout.ErrCorrupt) {

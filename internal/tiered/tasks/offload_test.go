@@ -19,7 +19,8 @@ import (
 	"gregor/test/kit"
 )
 
-// newCopiedPair returns a pair with three segments that are local, and were copied an hour ago.
+// newCopiedPair returns a leader and a follower with three segments. The segments were uploaded to
+// the remote store an hour ago, and are still on both disks.
 func newCopiedPair(t *testing.T) (c *cluster, leader, follower *testReplica) {
 	c, leader, follower = newPair(t)
 	produce(1, 3, leader, follower)
@@ -116,7 +117,8 @@ func TestLostCopyStaysListedIfTheLeaderHasOnlyAPartOfIt(t *testing.T) {
 		next.wantStart(0)
 		next.b.wantProblems(health.RemoteCopiesNotFound)
 
-		next.check(next.RaiseStart(5, 2)) // as the health problem advises
+		// Raise the log start offset past the lost records, as the reported health problem advises.
+		next.check(next.RaiseStart(5, 2))
 		pass(4 * interval)
 		next.wantLocalStart(30)
 		next.b.wantProblems()
@@ -207,7 +209,8 @@ func TestUnfinishedUploadIsKeptWhileTheFinishedOneIsLost(t *testing.T) {
 		defer release()
 		leader.trim()
 		pass(soon)
-		// A broker always keeps its own latest upload. Make the upload look like another leader's.
+		// A broker never deletes the segment that it uploaded last, which would make this test pass
+		// trivially. Pretend that another leader made the upload.
 		leader.b.tasks.partition(orders).newestCopy.Store(nil)
 		view := c.view(orders)
 		due, err := leader.b.tasks.unneededSegments(t.Context(), orders, view)
@@ -248,12 +251,12 @@ func TestSlowStoreDelaysLocalRetentionButDoesNotStopIt(t *testing.T) {
 		_, leader, _ := newCopiedPair(t)
 		leader.b.store.SetFaults(func(storetest.Request) storetest.Fault { return storetest.Fault{Delay: 20 * time.Second} })
 		leader.trim()
-		pass(4 * time.Minute) // a probe takes a minute
+		pass(4 * time.Minute) // verifying each remote segment takes a minute
 		leader.wantLocalStart(30)
 	})
 }
 
-// laggingCatalog shows an old view until it is told to catch up.
+// laggingCatalog returns outdated metadata about remote segments until the test lets it catch up.
 type laggingCatalog struct {
 	*broker
 	old atomic.Pointer[catalog.View]
@@ -330,8 +333,9 @@ func TestEndOfAnIdlePartitionIsCopiedAfterSegmentMs(t *testing.T) {
 	})
 }
 
-// The follower has fetched a compacted log, so it has not seen epoch 2, and has seen the others
-// begin late.
+// A follower has replicated a compacted log, so its leader epochs differ from those of the remote
+// segments: epoch 2 is missing, and the others start at later offsets. It must still accept the
+// remote segments as copies of its log, and delete its local segments.
 func TestFollowerOfAOnceCompactedLogCountsOnTheCopies(t *testing.T) {
 	for name, offsets := range map[string][]int64{"a record of the first epoch is left": {9, 35, 39}, "none is left": {35, 39}} {
 		inBubble(t, name, func(t *testing.T) {
@@ -376,7 +380,7 @@ func TestFollowerWhoseEpochsDifferAtTheEndOfACopyReportsIt(t *testing.T) {
 		follower.b.wantProblems(health.RemoteCopiesNotFound)
 
 		leader.b.stop()
-		follower.lead(4) // as the health problem advises
+		follower.lead(4) // the advice for RemoteCopiesNotFound is to make this replica the leader
 		pass(2 * interval)
 		follower.trim()
 		follower.wantLocalStart(30)

@@ -25,7 +25,7 @@ func BenchmarkAppend(b *testing.B) {
 				if err := s.Append(zxid, txn(zxid, string(body))); err != nil {
 					b.Fatal(err)
 				}
-				if zxid%100 == 0 { // a hundred at a time wait for the disk
+				if zxid%100 == 0 { // wait for the disk once per 100 transactions
 					if err := s.w.wait(zxid); err != nil {
 						b.Fatal(err)
 					}

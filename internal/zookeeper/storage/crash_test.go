@@ -14,7 +14,9 @@ import (
 
 var errPower = errors.New("power failure")
 
-// powerOff makes every change of the disk from the nth on fail; the first may be done in part.
+// powerOff returns a file system on which the first n changes succeed and all later ones fail. If
+// the first failure is a write, part of its data is written. The returned function counts the
+// attempted changes.
 func powerOff(disk *vfstest.Mem, n int) (*vfs.Fault, func() int) {
 	var mu sync.Mutex
 	changes := 0
@@ -39,8 +41,9 @@ func powerOff(disk *vfstest.Mem, n int) (*vfs.Fault, func() int) {
 		}
 }
 
-// scenario writes, takes snapshots, purges and restarts until the power fails. acked is the last
-// transaction that was acknowledged.
+// scenario appends transactions, takes snapshots, purges old files and restarts, until the
+// simulated power failure. It returns the zxids of the last acknowledged and the last appended
+// transaction.
 func scenario(f *fixture) (acked, appended int64) {
 	put := func(s *Store, n int64) error {
 		from := appended + 1
@@ -116,8 +119,8 @@ func TestCrash(t *testing.T) {
 	}
 }
 
-// TestDiskErrorStopsAcknowledgements ends the storage at the first error: nothing is acknowledged
-// afterwards, and whoever waits is told.
+// After the first disk error, the store must acknowledge no more transactions. Waiting callers get
+// the error.
 func TestDiskErrorStopsAcknowledgements(t *testing.T) {
 	for _, op := range []vfs.Op{vfs.OpWrite, vfs.OpSync, vfs.OpCreate, vfs.OpTruncate, vfs.OpSyncDir} {
 		t.Run(string(op), func(t *testing.T) {

@@ -75,7 +75,7 @@ func BenchmarkSnapshot(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/100_000, "ns/node")
 }
 
-// BenchmarkFire is a node that a thousand connections watch.
+// BenchmarkFire measures adding and triggering 1,000 watches on one znode.
 func BenchmarkFire(b *testing.B) {
 	ws := NewWatches()
 	b.ReportAllocs()

@@ -13,18 +13,23 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// Scenarios are the files of testdata/scenarios. Rewrite them with -rewrite, and read what changed.
+// TestScenarios runs the files in testdata/scenarios. The flag -rewrite updates their expected
+// output. The files use these commands:
+//   - "new [ttl] [reconfig] [skip-acl] [super=user:password]" creates an empty tree.
+//   - "do" runs one request per input line. It prints each reply, and the watch events that each
+//     session receives.
+//   - "time ms=N" sets the clock.
+//   - "expire [never-used=N]" deletes expired container and TTL znodes.
+//   - "tree [PATH]" prints the znodes with their Stat.
+//   - "watches" prints the watches of each session.
 //
-//	new [ttl] [reconfig] [skip-acl] [super=user:password]   a fresh tree
-//	do       lines of: SESSION OP PATH [data] [name=value] [-w], see (*scenario).request;
-//	         or: SESSION connect | close | gone, or: SESSION multi OP ... | OP ...
-//	         each gives what the client is told, then what the watchers are (a watcher is named like its session)
-//	time     ms=N sets the clock
-//	expire   [never-used=N] deletes what may be deleted
-//	tree     [PATH] the nodes with all of their stat
-//	watches  who watches what
+// An input line of "do" has one of these forms (see scenario.request):
 //
-// Every request, transaction and reply goes through its encoding.
+//	SESSION OP PATH [data] [name=value] [-w]
+//	SESSION connect | close | gone
+//	SESSION multi OP ... | OP ...
+//
+// Every request, transaction and reply is encoded and decoded on its way.
 func TestScenarios(t *testing.T) {
 	datadriven.Walk(t, "testdata/scenarios", func(t *testing.T, path string) {
 		s := &scenario{}
@@ -102,7 +107,7 @@ func (s *scenario) line(line string) {
 	case "close":
 		s.write(&proto.CloseSessionRequest{}, session)
 		return
-	case "gone": // its connection, not the session
+	case "gone": // the connection closes, but the session stays
 		s.ws.Remove(Watcher(session))
 		s.out.WriteString("Ok\n")
 		return
@@ -142,7 +147,7 @@ func (s *scenario) write(req proto.Request, session int64) {
 		s.t.Fatal(err)
 	}
 	r := s.tree.Apply(h, txn)
-	clear(entry) // nothing may be kept of it
+	clear(entry) // the tree must not keep a reference to this buffer
 	if s.tree.Zxid() != before+1 {
 		s.t.Errorf("%s took the zxid from %d to %d", req.Op(), before, s.tree.Zxid())
 	}
@@ -234,7 +239,7 @@ func showACL(acl []proto.ACL) string {
 	return strings.Join(all, ",")
 }
 
-// words splits at blanks; a word in double quotes is Go's.
+// words splits a line at spaces. A word in double quotes is parsed as a Go string literal.
 func words(t *testing.T, line string) []string {
 	var all []string
 	for line = strings.TrimSpace(line); line != ""; line = strings.TrimSpace(line) {
@@ -253,9 +258,10 @@ func words(t *testing.T, line string) []string {
 	return all
 }
 
-// request reads OP PATH [DATA] [name=value ...] [-w]. Names: acl=scheme:id:perms,..., mode=N,
-// ttl=N, version=N, type=N, since=N, data=, exist=, child=, persistent=, recursive= (paths with
-// commas between them).
+// request parses a scenario line of the form "OP PATH [DATA] [name=value ...] [-w]". The names are:
+//   - acl, with a list of the form scheme:id:perms,...
+//   - mode, ttl, version, type and since, each with a number
+//   - data, exist, child, persistent and recursive, each with comma-separated paths
 func (s *scenario) request(fields []string) proto.Request {
 	op, fields := fields[0], fields[1:]
 	var typ proto.Op

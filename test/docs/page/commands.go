@@ -29,8 +29,8 @@ const (
 var (
 	callsOurs  = regexp.MustCompile(beforeProgram + ourPrograms + `(?: |$)`)
 	callsOther = regexp.MustCompile(beforeProgram + `(?:` + otherPrograms + `)(?: |$)`)
-	// callsUnknown matches a call of an unlisted program, which it recognizes by a following
-	// option.
+	// callsUnknown matches a command line of a program that is not in the lists of known programs.
+	// It treats any word that is followed by an option as a program name.
 	callsUnknown = regexp.MustCompile(beforeProgram + `[a-z][\w-]* (?:[a-z]+ )?--?[a-zA-Z]`)
 	// hasTarget matches a call of one of our tools that says which cluster or files it is for.
 	hasTarget = regexp.MustCompile(

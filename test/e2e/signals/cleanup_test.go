@@ -15,8 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// consumeOrders commits only at its end, and stays a member unless it leaves. The name of a group
-// must follow.
+// consumeOrders is a console-consumer command line, to which the caller appends a group name. With
+// its long timeouts, the consumer commits offsets only on exit, and stays in the group unless it
+// leaves explicitly.
 const consumeOrders = "console-consumer" + toBroker + " --topic orders --from-beginning" +
 	" --command-property auto.commit.interval.ms=600000 --command-property session.timeout.ms=600000 --group "
 
@@ -55,8 +56,8 @@ func TestToolsCleanUpOrSayWhatIsLeft(t *testing.T) {
 	all.Wait()
 }
 
-// A tool has only a few seconds after an interrupt. So this test does not run beside the others,
-// which start many tools at once.
+// An interrupted tool has only a few seconds to clean up. This test is therefore not parallel: the
+// other tests start many processes at once, which could slow the tool down.
 func TestToolsCleanUpAtAHealthyBroker(t *testing.T) {
 	broker := startBroker(t)
 	run := func(name string, test func(*testing.T, *peer)) {
@@ -111,7 +112,8 @@ func sendsWhatItHasRead(t *testing.T, p *peer) {
 	stdin, keys := io.Pipe()
 	defer keys.Close()
 	producer := start(t, p, longTimeout, stdin, "console-producer --topic lingering --timeout 60000"+toBroker)
-	// The tool reads the third text only after it has taken two lines.
+	// A write to the pipe blocks until the tool reads it. So when the third write returns, the tool
+	// has processed the first two lines.
 	for _, text := range []string{"a\n", "b\n", "unfinished"} {
 		fmt.Fprint(keys, text)
 	}

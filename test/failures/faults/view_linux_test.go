@@ -8,12 +8,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// view is what a reader with read_committed has seen of the output and of the accounts.
+// view records what a read_committed consumer has seen of two transactional workloads. One copies
+// numbers to an output topic, and the other transfers amounts between accounts.
 type view struct {
-	next     [partitions]int64 // of the output: the number that comes next
-	copies   map[string]int    // attempt -> its records
-	moves    map[string][]int  // transfer -> its amounts
-	balances [partitions]int   // of the transfers that were seen whole
+	next     [partitions]int64 // the next expected value in each output partition
+	copies   map[string]int    // the number of output records of each transaction
+	moves    map[string][]int  // the amounts in the records of each transfer
+	balances [partitions]int   // sums of the transfers whose two records were both read
 	offsets  map[string]int64  // topic-partition -> the last offset
 	pending  map[string]move   // transfers of which one record was seen
 }
@@ -27,8 +28,8 @@ func newView() view {
 	return view{copies: map[string]int{}, moves: map[string][]int{}, offsets: map[string]int64{}, pending: map[string]move{}}
 }
 
-// add takes the next record. The output must be the input, in its order, without a gap and without
-// a repetition.
+// add checks and counts the next consumed record. The output topic must contain the input's numbers
+// in order, without gaps or duplicates.
 func (v *view) add(r *kgo.Record) error {
 	n, err := strconv.ParseInt(string(r.Value), 10, 64)
 	if err != nil {
@@ -72,8 +73,9 @@ func (v *view) sum() (n int) {
 	return n
 }
 
-// missing is one of the attempts that was not seen, or not whole; empty if there is none. Copies
-// are whole if the output is.
+// missing returns the first of the named transactions that the consumer has not read completely, or
+// "" if there is none. A transfer needs both of its records. For a transaction that copies records
+// to the output topic, one record is enough, because that topic is checked for gaps separately.
 func (v *view) missing(names []string) string {
 	for _, name := range names {
 		if v.copies[name] == 0 && len(v.moves[name]) < 2 {
@@ -83,8 +85,9 @@ func (v *view) missing(names []string) string {
 	return ""
 }
 
-// holdAgainst wants no record of an attempt that was aborted or never begun. It does not ask for
-// those that were committed: while the workload runs, the reader may be yet to see the last ones.
+// holdAgainst checks that the consumer has seen no record of an aborted or unknown transaction. It
+// does not require all committed transactions, because the consumer may lag while the workload
+// runs.
 func (v *view) holdAgainst(t testing.TB, outcomes map[string]outcome) {
 	t.Helper()
 	for name, o := range outcomes {
@@ -102,8 +105,8 @@ func (v *view) holdAgainst(t testing.TB, outcomes map[string]outcome) {
 	}
 }
 
-// holdWhole is for the end. It wants all that was committed, no half of a transfer, and nobody
-// richer than all were before.
+// holdWhole runs the final checks. Every committed transaction must be visible, no transfer may be
+// only half visible, and the account balances must sum to zero.
 func (v *view) holdWhole(t testing.TB, outcomes map[string]outcome) {
 	t.Helper()
 	for name, o := range outcomes {

@@ -47,8 +47,8 @@ func setDynamic(n *node, setting string) {
 		"--alter", "--entity-type", "brokers", "--entity-name", fmt.Sprint(n.id), "--add-config", setting)
 }
 
-// reassignStuck gives the partition stuck-0 other replicas, which may be down. Without replicas it
-// cancels that.
+// reassignStuck reassigns the partition "stuck-0" to the given brokers, which may be down. If no
+// brokers are given, it cancels the reassignment.
 func reassignStuck(t *testing.T, via *node, replicas ...int32) {
 	t.Helper()
 	var req kadm.AlterPartitionAssignmentsReq
@@ -58,8 +58,9 @@ func reassignStuck(t *testing.T, via *node, replicas ...int32) {
 	kit.Must(t, resp.Error())
 }
 
-// A broker on ZooKeeper is emptied, and unregistered after its stop. With its old disk it comes
-// back with its own settings but without the cordon, and takes replicas.
+// In a ZooKeeper cluster, a broker is drained, stopped and unregistered. Then it restarts with its
+// old disk. It must still have its dynamic settings, but must no longer be cordoned, so it can get
+// new replicas.
 func TestBrokerOnZooKeeperIsDecommissioned(t *testing.T) {
 	t.Parallel()
 	_, nodes := onZooKeeper(t, 2)
@@ -80,9 +81,11 @@ func TestBrokerOnZooKeeperIsDecommissioned(t *testing.T) {
 	createTopic(t, stays, "fresh", "2")
 }
 
-// The replicas of a dead broker are copied from the others, but a partition that only it has is not
-// given up, and a reassignment to it is not waited for. Unregistering it by hand gives a warning,
-// and does not keep the command from its work.
+// This test decommissions a dead broker:
+//   - Its replicas are recreated from the other brokers' replicas.
+//   - The command fails if the broker has the only replica of a partition.
+//   - The command fails, instead of waiting forever, if a reassignment targets the broker.
+//   - Unregistering the broker by hand prints a warning, and the command still works afterwards.
 func TestDeadBrokerIsDecommissioned(t *testing.T) {
 	t.Parallel()
 	only, brokers := controllerAndBrokers(t, 3)
@@ -110,8 +113,8 @@ func TestDeadBrokerIsDecommissioned(t *testing.T) {
 	orders.expectWorking(via)
 }
 
-// A voter of a static quorum that has died before the active controller was elected is removed in
-// one run. Before that, no other one can leave.
+// A voter of a static quorum has been down since before the active controller was elected. A single
+// run of "gregor decommission" must remove it.
 func TestDeadVoterIsDecommissioned(t *testing.T) {
 	t.Parallel()
 	nodes := threeVoters(t)
@@ -147,8 +150,9 @@ func TestControllerIsDecommissioned(t *testing.T) {
 	createTopic(t, via, "orders", "1")
 }
 
-// Without a cordon a broker can get a replica while --wait waits for its stop. That is moved before
-// the broker may be stopped again.
+// A broker that cannot be cordoned gets a new replica while "gregor decommission --wait" waits for
+// it to stop. The tool must withdraw its permission to stop the broker until it has moved that
+// replica away.
 func TestReplicaThatArrivesBeforeTheStopIsMoved(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 2)
@@ -167,8 +171,9 @@ func TestReplicaThatArrivesBeforeTheStopIsMoved(t *testing.T) {
 	}, "Replicas: 1\t")
 }
 
-// The disk with the metadata log of a single node is emptied. After the advice has been followed
-// the node starts, and has no cordon left.
+// A single node decommissions the log directory that also holds its metadata log. The operator then
+// moves the metadata log, as the tool advises. The node must start, and a final run of the tool
+// must remove the directory's cordon.
 func TestLogDirectoryIsDecommissioned(t *testing.T) {
 	t.Parallel()
 	n, first, second := singleWithTwoDisks(t)
@@ -189,7 +194,9 @@ func TestLogDirectoryIsDecommissioned(t *testing.T) {
 	up(n)
 	orders.expectWorking(n)
 	fresh.expectWorking(n)
-	setDynamic(n, "log.cleaner.threads=2") // the cordon names a directory that is gone
+	// Changing a setting must work even though the broker's list of cordoned log directories still
+	// names the removed one.
+	setDynamic(n, "log.cleaner.threads=2")
 	decommission(n, n, "--execute --log-dir "+first, 0, "no longer has the log directory")
 	awaitDynamicSettings(n, `^  log.cleaner.threads=2$`)
 	decommission(n, n, "--log-dir "+second, 1, "only log directory")

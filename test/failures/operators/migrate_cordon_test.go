@@ -22,8 +22,9 @@ func isCordoned(t *testing.T, via *node, id string) bool {
 	return strings.Contains(out, "cordoned.log.dirs=*")
 }
 
-// A rollback uncordons the broker that was to leave, and no cordon stays behind for the id of a
-// broker that has left.
+// The replacement of broker 2 by broker 3 is interrupted and then reversed. Broker 2 must be
+// uncordoned. Broker 3 is cordoned while it is drained, but a later broker with that id must not
+// be.
 func TestReplacementIsTurnedBack(t *testing.T) {
 	t.Parallel()
 	_, brokers := controllerAndBrokers(t, 2)
@@ -47,8 +48,9 @@ func TestReplacementIsTurnedBack(t *testing.T) {
 	orders.expectWorking(old)
 }
 
-// A rollback from a broker that has died cancels the moves to it, also those that an earlier
-// release has started without marks.
+// A broker replacement is rolled back because the new broker has died. The rollback must cancel all
+// reassignments to that broker. That includes reassignments that the tool has not recorded as its
+// own, such as those started by an older release.
 func TestReplacementIsTurnedBackFromADeadBroker(t *testing.T) {
 	t.Parallel()
 	_, brokers := controllerAndBrokers(t, 2)
@@ -61,8 +63,9 @@ func TestReplacementIsTurnedBackFromADeadBroker(t *testing.T) {
 	stuck.expectWorking(old)
 }
 
-// If the metadata version is too old for a cordon, new partitions are moved away again before the
-// broker is to stop.
+// A broker is being replaced, but the metadata version is too old to cordon it, so it can still get
+// new partitions. The tool must move those partitions away too, before it tells the operator to
+// stop the broker.
 func TestReplacementWithoutACordon(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 3)

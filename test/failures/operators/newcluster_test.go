@@ -11,8 +11,9 @@ import (
 	"gregor/test/kit"
 )
 
-// The shell's rm -r DIR/* leaves the hidden files, among them the marker of a clean shutdown with
-// the epoch of the old cluster.
+// An operator empties the log directory with "rm -r DIR/*", which leaves hidden files behind. One
+// of them is the clean shutdown marker, with a broker epoch of the old cluster. A new cluster must
+// still start in that directory.
 func TestNewClusterBesideTheHiddenFilesOfAnOldOne(t *testing.T) {
 	t.Parallel()
 	n := newNodes(t, 1)[0]
@@ -34,8 +35,8 @@ func TestNewClusterBesideTheHiddenFilesOfAnOldOne(t *testing.T) {
 	createTopic(t, n, "orders", "1").expect(n)
 }
 
-// Empty voters wait because of a broker of their old cluster. When that broker was emptied too,
-// they begin a new one.
+// The data of all controllers is wiped. They must not create a new cluster while a broker of the
+// old cluster still contacts them. Once that broker is wiped too, they create one.
 func TestNewClusterBeginsWhenTheLastNodeIsEmptied(t *testing.T) {
 	t.Parallel()
 	nodes := newNodes(t, 3)

@@ -4,8 +4,8 @@ import (
 	"testing"
 )
 
-// Each kind of cluster of these tests keeps its records when its nodes are stopped, or killed, and
-// started again without a mistake.
+// This is the control case for the tests of operator mistakes. Every cluster layout that they use
+// must keep its records when the nodes are simply stopped or killed, and then restarted.
 func TestRestartsWithoutAMistake(t *testing.T) {
 	t.Parallel()
 	for name, start := range map[string]func(*testing.T) (via *node, all []*node, assignment string){

@@ -42,8 +42,8 @@ func (c *cluster) awaitCordon(t *testing.T, id string, want bool) {
 	})
 }
 
-// The active controller leaves under load, after a refusal, a preview and a cancelled attempt have
-// changed nothing.
+// This test decommissions the node with the active controller while clients are running. It first
+// checks that a refused attempt, a preview and a cancelled attempt change nothing.
 func TestActiveControllerIsDecommissioned(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, kit.ClusterOptions{Extra: []string{"min.insync.replicas=2"}})

@@ -63,7 +63,7 @@ func TestSecurity(t *testing.T) {
 		b.open(path)
 		b.see(".problem", "You may not")
 	}
-	// A logout elsewhere also ends a page that is open.
+	// Log out in the background, as another tab would. The open page must switch to the login form.
 	b.navigateBy(`() => fetch("/logout", {method: "POST"})`)
 
 	b.submit("login", "user=admin", "password=secret")

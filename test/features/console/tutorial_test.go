@@ -17,7 +17,7 @@ func TestTutorial(t *testing.T) {
 	b.see("#summary", "3 of 3")
 	b.follow("Create a topic")
 	b.refused("INVALID_REPLICATION_FACTOR", "create-topic", "name=orders", "partitions=6", "replicas=4")
-	b.act("create-topic", "replicas=3") // the form has kept the rest
+	b.act("create-topic", "replicas=3") // the form has kept the name and the partition count
 	b.follow("Produce")
 	b.act("produce", "value=My first message")
 	b.see("pre", "My first message")
@@ -56,7 +56,7 @@ func TestTutorial(t *testing.T) {
 	b.see("#summary", "2 of 3", "under-replicated")
 	b.screenshot("broker-down", "dark")
 
-	// A move to a dead broker cannot end, so there is time to look at it.
+	// A reassignment to a dead broker never finishes, so the test has time to inspect its progress.
 	b.follow("Topics")
 	b.act("create-topic", "name=moving", "partitions=1", "replicas=1")
 	b.follow("Produce")

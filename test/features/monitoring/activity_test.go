@@ -101,7 +101,7 @@ func transactionsAreCounted(n node) {
 	end(begin("b"), kgo.TryAbort)
 	end(begin("c"), kgo.TryCommit)
 
-	// A producer that has added a partition and is not heard of again.
+	// Simulate a producer that begins a transaction and then disappears.
 	client := kit.Client(t, n.Addr)
 	start := &kmsg.InitProducerIDRequest{TransactionalID: new("d"), TransactionTimeoutMillis: 1, ProducerID: -1, ProducerEpoch: -1}
 	producer, err := start.RequestWith(kit.Context(t), client)

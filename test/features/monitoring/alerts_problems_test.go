@@ -38,7 +38,8 @@ func alertSeverity(s health.Severity) string {
 	return map[health.Severity]string{health.Note: "info", health.Warning: "warning", health.Error: "critical"}[s]
 }
 
-// keepEnd compares a file from a line on with what is generated, or writes that.
+// keepEnd checks the generated part of a file, which is everything after the begin string. With
+// -update-problems it rewrites that part instead.
 func keepEnd(t *testing.T, path, begin, want string) {
 	t.Helper()
 	text, err := os.ReadFile(path)
@@ -111,8 +112,9 @@ func brief(d time.Duration) string {
 	return fmt.Sprint(d.Seconds(), " s")
 }
 
-// TestPrometheusAlertsOfProblems gives promtool two nodes for each kind. Only the one that has the
-// problem may be named, and not before the alert's time or after the problem's end.
+// This test runs promtool on the alert rule for each kind of health problem, with one healthy node
+// and one affected node. The alert must fire only for the affected node, only after the rule's
+// delay, and only until the problem ends.
 func TestPrometheusAlertsOfProblems(t *testing.T) {
 	if os.Getenv("GREGOR_PROMETHEUS") == "" {
 		t.Skip("needs promtool: run make web")

@@ -19,8 +19,8 @@ func problemCount(kind string, n int) string {
 	return fmt.Sprintf(`^gregor_problems\{kind=%q.*\} %d$`, kind, n)
 }
 
-// The faults of the logs have their tests in package log. This one follows some of them from a
-// broker's disk to its metrics.
+// This test checks that storage problems on a broker's disk appear in its metrics until they are
+// fixed. It covers only a few kinds, because package log tests the detection of each.
 func TestFaultsOfLogsAreVisibleUntilTheyEnd(t *testing.T) {
 	t.Parallel()
 	s := kit.Start(t, kit.Options{Ours: true, Extra: []string{anyPort, "log.retention.check.interval.ms=100", "log.scrub.interval.ms=100"}})

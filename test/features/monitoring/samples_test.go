@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// The samples in one line run together on one machine.
+// Each string in the list names sample configuration files whose nodes run together on one machine.
+// Their web.listener ports must therefore differ.
 func TestSamplesOfferAWebListenerOnLoopbackWithAPortOfItsOwn(t *testing.T) {
 	setting := regexp.MustCompile(`(?m)^#web\.listener=http://localhost:(\d+)$`)
 	for _, cluster := range []string{

@@ -15,12 +15,12 @@ import (
 	"gregor/test/kit"
 )
 
-// securedNodes starts nodes with TLS, logins and ACLs that wait or serve. The nodes and admin are
-// super users, and guest is none.
+// securedNodes starts nodes that use TLS, authentication and ACLs, including nodes that cannot
+// finish their startup. The nodes and the user "admin" are super users. The user "guest" is not.
 type securedNodes struct {
 	t          *testing.T
 	ca         *kit.Authority
-	controller int // its port
+	controller int // the controller's port
 }
 
 func (s securedNodes) write(lines ...string) string {
@@ -45,7 +45,7 @@ func (s securedNodes) start(id int, certificateDays int, lines ...string) *kit.P
 	return kit.StartProcess(s.t, exec.Command(kit.Binary(s.t), "server-start", file))
 }
 
-// doctor returns a function that runs the doctor as a user, and returns all that it prints.
+// doctor returns a function that runs "gregor doctor" as the given user and returns its output.
 func (s securedNodes) doctor(user string, ports ...int) func() string {
 	config := s.write("security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", "ssl.truststore.type=PEM", "ssl.truststore.location="+s.ca.File,
 		"ssl.keystore.type=PEM", "ssl.keystore.location="+s.ca.Issue(user, time.Now().AddDate(0, 0, 25)),
@@ -74,8 +74,8 @@ func metricsAt(port int) func() string {
 	}
 }
 
-// The doctor sees the problems of a node that is only a controller, and of a broker that waits, but
-// only with the permission.
+// "gregor doctor" reports the problems of a controller-only node, and of a broker that is still
+// waiting for its controller. A user without the required permission does not see them.
 func TestDoctorSeesControllersAndWaitingNodes(t *testing.T) {
 	t.Parallel()
 	s := securedNodes{t: t, ca: kit.NewAuthority(t), controller: kit.FreePort(t)}
@@ -83,8 +83,8 @@ func TestDoctorSeesControllersAndWaitingNodes(t *testing.T) {
 	listener := func(port int) string { return fmt.Sprint("listeners=B://localhost:", port) }
 	s.start(2, 365, "process.roles=broker", listener(lost), fmt.Sprint("web.listener=http://localhost:", web),
 		fmt.Sprint("controller.quorum.voters=9@localhost:", nobody))
-	// This one has the addresses of the controllers mixed up. It reaches controller 9, but does not
-	// take it for one of its own.
+	// Broker 3 has the controller addresses mixed up. It reaches controller 9 at the address that
+	// it has for controller 8, so it does not accept that controller.
 	s.start(3, 365, "process.roles=broker", listener(halfLost),
 		fmt.Sprintf("controller.quorum.voters=8@localhost:%d,9@localhost:%d", s.controller, nobody))
 	s.start(9, 20, "process.roles=controller", fmt.Sprint("listeners=C://localhost:", s.controller))

@@ -14,8 +14,8 @@ import (
 
 const loginBudget = 16 << 20
 
-// stall sends the same unfinished bytes on many connections, and waits until the node has closed
-// all that exceed its budget.
+// stall opens many connections, and sends the same incomplete message on each. It waits until the
+// node has closed the connections that exceed its memory limit for unauthenticated clients.
 func stall(t *testing.T, b *broker, listener string, unfinished []byte) {
 	t.Helper()
 	fit := loginBudget / len(unfinished)
@@ -41,14 +41,17 @@ func TestClientsShareOneBudgetBeforeTheirLogin(t *testing.T) {
 	known, padded := b.connect("CLIENTS", nil), &kmsg.ApiVersionsRequest{ClientSoftwareName: "a", ClientSoftwareVersion: "1"}
 	padded.UnknownTags.Set(99, make([]byte, 400_000))
 	known.Ask(3, padded)
-	known.Ask(3, padded) // it has sent more than each of the strangers, so it would be the first to be closed
+	// This client sends more bytes before its login than any of the stalled clients below. If those
+	// bytes still counted after the login, the broker would close this connection first.
+	known.Ask(3, padded)
 	getsIn(t, "a user with a large login", logIn(known, password("ann", "p")))
 	kit.Do[kmsg.Response](known, &kmsg.MetadataRequest{Version: 8})
 	stall(t, b, "CLIENTS", append(binary.BigEndian.AppendUint32(nil, 524288), make([]byte, 524000)...))
 	getsIn(t, "a user, while the budget is used up", b.enter("CLIENTS", nil, password("ann", "p")))
 
-	// After its login a client is outside that budget, and the strangers have taken nothing from
-	// the one for requests.
+	// An authenticated client is exempt from the memory limit for unauthenticated clients. It can
+	// also use all of queued.max.request.bytes, because the stalled clients do not count toward
+	// that.
 	large := &kmsg.MetadataRequest{Version: 8}
 	for i := range 30 {
 		large.Topics = append(large.Topics, kmsg.MetadataRequestTopic{Topic: new(fmt.Sprint(i, strings.Repeat("x", 30_000)))})
@@ -58,7 +61,8 @@ func TestClientsShareOneBudgetBeforeTheirLogin(t *testing.T) {
 	}
 }
 
-// A tagged field has two bytes in a request, and many more when it is decoded.
+// An empty tagged field takes two bytes on the wire, but far more memory when it is decoded. The
+// memory limit for unauthenticated clients must count the decoded size.
 func TestDecodedRequestsCountForTheBudget(t *testing.T) {
 	t.Parallel()
 	b := withUsers().start(t)

@@ -14,8 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The user nobody has no permission. The user member may use the group and the transactional id of
-// the requests, but not their topic.
+// Two users send each request. The user "nobody" has no permissions. The user "member" may use the
+// group and the transactional id, but not the topic. The errors must match Kafka's, which are
+// listed in testdata/denials.txt.
 func TestEveryRequestIsDeniedAsInKafka(t *testing.T) {
 	t.Parallel()
 	s, audit := withAuditFile(t, withUsers("nobody", "member").with("delegation.token.secret.key=key"))
@@ -56,30 +57,33 @@ func TestEveryRequestIsDeniedAsInKafka(t *testing.T) {
 		c.Net.Close()
 	}
 
-	// Only refused changes have a limited rate, so no other result may be recorded for them.
+	// The audit log rate-limits only the events for refused changes. So a denied request must never
+	// be logged with another result, or a user without permissions could flood the log.
 	b.createTopic("last")
 	audit.await(t, "'name':'last'")
 	for _, result := range []string{"success", "unknown"} {
 		for _, event := range audit.events("'type':'change'", "'principal':'User:nobody'", "'result':'"+result+"'") {
-			if !strings.Contains(event, `"automatic":true`) { // the topics of the coordinators
+			// Ignore the automatic creation of internal topics such as __consumer_offsets.
+			if !strings.Contains(event, `"automatic":true`) {
 				t.Errorf("a user without permissions has made a change: %s", event)
 			}
 		}
 	}
 }
 
-// sample fills requests with one element in each list. They are about the topic "secret", the group
-// "g" and the transactional id "tx".
+// sample builds sample requests, with one element in each list. The requests refer to the topic
+// "secret", the group "g" and the transactional id "tx".
 type sample struct{ topicID [16]byte }
 
-// sampleNumbers are the numbers that must not be zero.
+// sampleNumbers maps field names to values, for the numeric request fields that must not be zero.
 var sampleNumbers = map[string]int64{
 	"Acks": 1, "EndpointType": 2, "MaxRecords": 10, "RebalanceTimeoutMillis": 1000, "ReplicaID": -1, "TimeoutMillis": 1000,
 	"ResourceType": int64(kmsg.ACLResourceTypeTopic), "ResourcePatternType": int64(kmsg.ACLResourcePatternTypeLiteral),
 	"Operation": int64(kmsg.ACLOperationRead), "PermissionType": int64(kmsg.ACLPermissionTypeAllow),
 }
 
-// leftEmpty reports whether a field would make a request invalid, or leave nothing of it.
+// leftEmpty reports whether a field of a sample request must stay empty. A value there would make
+// the request invalid, or filter out all its results.
 func leftEmpty(field string) bool {
 	return slices.Contains([]string{"UnknownTags", "InstanceID", "SubscribedTopicRegex", "ServerAssignor", "ClusterID"}, field) ||
 		strings.Contains(field, "Filter") && field != "Filters" ||

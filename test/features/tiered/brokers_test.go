@@ -23,7 +23,7 @@ func quotas(t *testing.T, c *cluster) {
 	c.configure(t, fetchQuota, "1")
 	p.fill(someSegments)
 
-	// The first read may pass, because nothing is counted yet.
+	// The first remote read may succeed, because no bytes have counted toward the quota yet.
 	kit.Eventually(t, func() error {
 		size, err := p.fetch(1, 0)
 		if err == nil && size > 0 {
@@ -45,8 +45,8 @@ func quotas(t *testing.T, c *cluster) {
 	p.wantRecordsFrom(0)
 }
 
-// followerFromLastTiered: an empty follower also skips the copied records that the leader still has
-// (KIP-1023).
+// followerFromLastTiered tests KIP-1023. An empty follower skips all records that are in the remote
+// store, even those that the leader still has on its disk.
 func followerFromLastTiered(t *testing.T, c *cluster) {
 	const setting = "follower.fetch.last.tiered.offset.enable"
 	p := c.newTopic(t, "skipped", onlyFirst)
@@ -63,9 +63,10 @@ func followerFromLastTiered(t *testing.T, c *cluster) {
 	p.wantRecordsFrom(0)
 }
 
-// replaceBroker: a broker with empty disks copies only the local part, and then serves all records.
+// replaceBroker restarts a broker with empty disks. The broker must replicate only the leader's
+// local segments. As the leader, it must then serve all records, including the remote ones.
 func replaceBroker(t *testing.T, c *cluster) {
-	const replaced = 3 // it has the only replica of no topic
+	const replaced = 3 // safe to wipe: all its partitions have other replicas
 	p := c.newTopic(t, "replaced", []int32{1, replaced})
 	localStart := p.offload()
 	c.tool(t, "configs", "--alter", "--topic", p.name, "--delete-config", "local.retention.bytes")
@@ -80,8 +81,9 @@ func replaceBroker(t *testing.T, c *cluster) {
 	p.wantRecordsFrom(0)
 }
 
-// uncleanElection: a replica that is behind the store continues after it. The old leader returns
-// with more, and follows.
+// uncleanElection elects a replica whose log ends before the last record in the remote store. The
+// new leader must continue at the offset after that record. The old leader then returns with
+// additional local records, and must become a follower.
 func uncleanElection(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "unclean", firstTwo)
 	p.offload()
@@ -111,7 +113,8 @@ func uncleanElection(t *testing.T, c *cluster) {
 	}
 }
 
-// restartAll: a stop of all brokers raises no start, and copying goes on after it.
+// restartAll stops and restarts all brokers. The log start offset must not change, and uploads to
+// the remote store must resume.
 func restartAll(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "restarted", firstTwo)
 	p.offload()

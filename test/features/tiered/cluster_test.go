@@ -18,17 +18,18 @@ import (
 	"gregor/test/kit/zookeeper"
 )
 
-// cluster is brokers with tiered storage, each with two log directories.
+// cluster is a test cluster with tiered storage. Each broker has two log directories.
 type cluster struct {
 	brokers   []*kit.Server // brokers[0] is broker 1
 	store     store
 	login     []kgo.Opt
 	toolLogin []string
 
-	controller *kit.Server // nil unless it is a node of its own
+	controller *kit.Server // nil unless the controller runs as a separate node
 }
 
-// quickSettings let a broker do in a moment what it does every few minutes.
+// quickSettings shorten the broker's periodic intervals and shrink its internal topics, to speed up
+// the tests.
 var quickSettings = []string{
 	"log.retention.check.interval.ms=100",
 	"remote.log.manager.task.interval.ms=200",
@@ -45,7 +46,7 @@ var quickSettings = []string{
 	"group.share.min.heartbeat.interval.ms=200",
 }
 
-// brokerSettings are the settings that all brokers of a cluster of a size have.
+// brokerSettings returns the common broker settings for a cluster with the given number of brokers.
 func brokerSettings(dir string, brokers int) []string {
 	return append(slices.Clone(quickSettings),
 		fmt.Sprintf("log.dirs=%s/a,%s/b", dir, dir),
@@ -56,15 +57,15 @@ func brokerSettings(dir string, brokers int) []string {
 	)
 }
 
-// add starts the next broker of a cluster of a size.
+// add starts one more broker. The brokers argument is the planned size of the cluster.
 func (c *cluster) add(t *testing.T, brokers int, o kit.Options) {
 	o.Dir = filepath.Join(t.TempDir(), "data")
 	o.Extra = slices.Concat(o.Extra, brokerSettings(o.Dir, brokers), []string{fmt.Sprint("node.id=", len(c.brokers)+1)})
 	c.brokers = append(c.brokers, kit.Start(t, o))
 }
 
-// startWithOwnController starts three brokers that have the URL of the store, and a controller that
-// knows nothing of it.
+// startWithOwnController starts three brokers and a separate controller. Only the brokers are
+// configured with the URL of the remote store.
 func startWithOwnController(t *testing.T, s store) *cluster {
 	c := &cluster{store: s}
 	port := kit.FreePort(t)
@@ -79,7 +80,8 @@ func startWithOwnController(t *testing.T, s store) *cluster {
 	return c
 }
 
-// startBrokerAndController is startSingle for a broker that loses its disk without the metadata.
+// startBrokerAndController starts one broker and a separate controller. A test can then wipe the
+// broker's disk without losing the cluster metadata.
 func startBrokerAndController(t *testing.T, s store, settings ...string) *cluster {
 	port := kit.FreePort(t)
 	quorum := []string{"controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=9@localhost:", port)}
@@ -132,7 +134,8 @@ func startSecured(t *testing.T, s3 *seaweed.Server) *cluster {
 
 func (c *cluster) broker(id int32) *kit.Server { return c.brokers[id-1] }
 
-// seed is the broker that runs while a case has stopped others.
+// seed returns the bootstrap address for clients. It is the address of the last broker, because
+// tests usually stop the others.
 func (c *cluster) seed() string { return c.brokers[len(c.brokers)-1].Addr }
 
 func (c *cluster) client(t *testing.T, options ...kgo.Opt) *kgo.Client {

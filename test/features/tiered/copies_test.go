@@ -77,7 +77,9 @@ func TestColdCopyThatStartsFirstDeletesNothingAndARenamedFolderGoesOn(t *testing
 	copied.tool(t, "topics", "--delete", "--topic", p.name)
 	copied.wantRefusal(t, "are copies or new")
 
-	snapshot := original.copyDirs(t) // with a file of the same inode, in another place
+	// Imitate a volume snapshot: copy the directories, but hard-link meta.properties so that it
+	// keeps its inode.
+	snapshot := original.copyDirs(t)
 	kit.Must(t, os.Remove(filepath.Join(snapshot, "a", "meta.properties")))
 	kit.Must(t, os.Link(filepath.Join(original.broker(1).Dir, "a", "meta.properties"), filepath.Join(snapshot, "a", "meta.properties")))
 	startCopy(t, original.store, snapshot).wantRefusal(t, "snapshot of its volumes")

@@ -47,8 +47,9 @@ func (r registry) register(t *testing.T, primitive string) (id int) {
 	return registered.ID
 }
 
-// redpandaRecords are what Redpanda writes for some primitive types, with ids from 1. A record that
-// a restore does not copy comes first. Each is so large that it is restored in a batch of its own.
+// redpandaRecords returns the records that Redpanda's schema registry writes to _schemas for the
+// given Avro primitive types. The schema ids start at 1. The first record is a NOOP, which a
+// restore skips. Each schema is padded, so that a restore needs a separate batch for it.
 func redpandaRecords(primitives ...string) []*kgo.Record {
 	records := []*kgo.Record{{Topic: schemasTopic, Key: []byte(`{"keytype":"NOOP","magic":0}`)}}
 	padding := strings.Repeat(" ", 600<<10)
@@ -71,7 +72,9 @@ func (c *cluster) newSchemasTopic(t *testing.T, primitives ...string) {
 	kit.Produce(t, client, redpandaRecords(primitives...)...)
 }
 
-// refuseOtherSchemas leaves the cluster as a restore does that has stopped after the first schema.
+// refuseOtherSchemas checks that a restore is refused if the cluster has schemas that differ from
+// the backup's. It then leaves only the backup's first schema in the cluster, like an interrupted
+// restore.
 func refuseOtherSchemas(t *testing.T, c *cluster) {
 	c.newSchemasTopic(t, "bytes")
 	c.tiered(t, 1, "restore --execute", "cannot be merged", "--no-schemas", "Nothing was restored")
@@ -81,8 +84,9 @@ func refuseOtherSchemas(t *testing.T, c *cluster) {
 	c.tiered(t, 0, "restore", "Schemas: 1 record of topic _schemas")
 }
 
-// TestNoKindOfRestoreGivesASchemaIDAgain restores beside the owner, so that one store serves all
-// cases.
+// A cluster that is restored from the remote store must never reuse a schema id of the original
+// cluster. The restores are read-only, so that all cases can share one store while the original
+// keeps running.
 func TestNoKindOfRestoreGivesASchemaIDAgain(t *testing.T) {
 	onlyOurs(t)
 	old := newRegistry(t)
@@ -99,7 +103,8 @@ func TestNoKindOfRestoreGivesASchemaIDAgain(t *testing.T) {
 			t.Errorf("the registry takes the skipped ids for a loss:\n%s", c.broker(1).Log())
 		}
 	}
-	wantFirstID("", 100_001) // the backup is older than the registry's topic
+	// The registry's topic does not exist yet when this first backup is taken.
+	wantFirstID("", 100_001)
 	old.wantID(t, "int", 1)
 	wantFirstID("", 100_002)
 	wantFirstID("--no-schemas", 100_002)

@@ -31,14 +31,14 @@ const (
 const (
 	segmentBytes = 8192
 	valueBytes   = 500
-	// perSegment is how many records of fill a segment has.
+	// perSegment is the number of records in each segment that topic.fill writes.
 	perSegment = 14
 	// someSegments is how many records fill four segments and begin a fifth.
 	someSegments = 60
 )
 
-// topic has one partition. Unless a case says otherwise, its segments leave the disk as soon as
-// they are copied.
+// topic is a tiered test topic with one partition. By default, its local segments are deleted as
+// soon as they are in the remote store.
 type topic struct {
 	t       *testing.T
 	c       *cluster
@@ -64,7 +64,7 @@ func (c *cluster) newTopic(t *testing.T, name string, replicas []int32, settings
 	return p
 }
 
-// newProducer lets fill go on with another producer id.
+// newProducer replaces the client, so that later records are written with a new producer id.
 func (p *topic) newProducer() {
 	p.client = p.c.client(p.t, append(smallBatches(p.name), kgo.ManualFlushing())...)
 }
@@ -132,8 +132,8 @@ func (p *topic) fill(n int) {
 	p.records = append(p.records, records...)
 }
 
-// offload writes some segments, and returns the local start when only the last one is on the
-// leader's disk.
+// offload writes several segments, and waits until all but the last exist only in the remote store.
+// It returns the leader's local log start offset.
 func (p *topic) offload() int64 {
 	p.t.Helper()
 	p.fill(someSegments)
@@ -288,8 +288,9 @@ func (p *topic) baseOffset(path string) int64 {
 	return base
 }
 
-// awaitObjects waits until the bucket has the three objects of each segment that it has, and the
-// first of these begins at an offset that fits. Without objects the offset is -1.
+// awaitObjects waits until every segment of the topic in the bucket has all three of its objects,
+// and the fits function accepts the base offset of the oldest segment. If the topic has no objects,
+// fits is called with -1.
 func (p *topic) awaitObjects(what string, fits func(first int64) bool) {
 	p.t.Helper()
 	kit.Eventually(p.t, func() error {

@@ -189,9 +189,11 @@ func download(ctx context.Context, what, dir string, pom []byte, options ...stri
 // ClassPath is the release's jars.
 func (k *Kafka) ClassPath() string { return filepath.Join(k.dir, "libs", "*") }
 
-// Java is a command that runs a main class on the release's class path, with classes (from Compile)
-// before it. Most such processes live for seconds, so the options are those that start fast. Not
-// verifying the bytecode saves a fifth of a tool's processor time.
+// Java returns a command that runs a Java main class with the jars of this Kafka release. The
+// classes argument is an optional directory from Compile, which goes first on the class path.
+//
+// The JVM options favor a fast start, because most of these processes run for only seconds.
+// Skipping bytecode verification saves a fifth of a tool's CPU time.
 func (k *Kafka) Java(ctx context.Context, classes, main string, args ...string) *exec.Cmd {
 	cp := k.ClassPath()
 	if classes != "" {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// produced is an answer to Produce: every field of each partition.
+// produced formats a Produce response as text, with every field of each partition.
 func (s *script) produced(resp *kmsg.ProduceResponse) string {
 	var all []string
 	for _, t := range resp.Topics {
@@ -44,8 +44,8 @@ func (s *script) produced(resp *kmsg.ProduceResponse) string {
 	return join(all)
 }
 
-// wordless tells whether it is one of the errors of which Kafka gives the code alone. Ours says
-// which rule was broken.
+// wordless reports whether p has an error that Kafka returns without an error message. gregor adds
+// a message to these errors.
 func wordless(p *kmsg.ProduceResponseTopicPartition) bool {
 	switch p.ErrorCode {
 	case kerr.CorruptMessage.Code, kerr.MessageTooLarge.Code, kerr.RecordListTooLarge.Code, kerr.UnsupportedCompressionType.Code:
@@ -53,12 +53,13 @@ func wordless(p *kmsg.ProduceResponseTopicPartition) bool {
 	case kerr.InvalidRecord.Code:
 		return len(p.ErrorRecords) == 0
 	case kerr.InvalidTxnState.Code:
-		return p.LogStartOffset >= 0 // the log said it, not the coordinator
+		return p.LogStartOffset >= 0 // the error came from the log, not the coordinator
 	}
 	return false
 }
 
-// fetched is an answer to Fetch: every field of each partition, in the order in which they come.
+// fetched formats a Fetch response as text. It prints every field of each partition, and keeps the
+// partitions in response order.
 func (s *script) fetched(resp *kmsg.FetchResponse) string {
 	var all []string
 	if resp.ErrorCode != 0 {
@@ -98,9 +99,10 @@ func (s *script) fetched(resp *kmsg.FetchResponse) string {
 	return strings.Join(all, "; ")
 }
 
-// batches describes records: of each batch what the broker may have written in it. Where the limit
-// of bytes cuts through a batch Kafka sends the front of it, which no client can use, and our
-// broker stops before it.
+// batches formats fetched record batches as text, with the fields that a broker may set.
+//
+// It ignores a partial batch at the end. Kafka sends one if the byte limit falls inside a batch,
+// although no client can use it. gregor sends only whole batches.
 func (s *script) batches(records []byte) string {
 	if records == nil {
 		return " records null"

@@ -2,8 +2,8 @@ package datapath
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// otherVersions asks in versions that Apache Kafka 4 does not serve: the oldest are gone, the next
-// one is not there yet.
+// otherVersions sends requests with versions that Apache Kafka 4 does not support: the removed old
+// versions, and one above the newest.
 func otherVersions(s *script) {
 	topic := s.topic("t", 1)
 	both := func(what string, from, to int16, ask func(version int16) string) {
@@ -32,7 +32,9 @@ func manySessions(s *script) {
 	}
 	var open []int32
 	refused := 0
-	for refused < 20 { // Kafka has eight caches in turn, and each is full at another time
+	// Kafka spreads sessions round-robin over eight caches, which fill up at different times. So
+	// one refusal does not mean that all caches are full.
+	for refused < 20 {
 		if id := begin(12, from{topic: topic}).SessionID; id != 0 {
 			open, refused = append(open, id), 0
 		} else {

@@ -73,7 +73,7 @@ func fetchScene(s *script) {
 	with("with another cluster's id", func(r *kmsg.FetchRequest) { r.ClusterID = kmsg.StringPtr("another") })
 }
 
-// fetchLimits asks for less than there is.
+// fetchLimits sends Fetch requests whose byte limits are smaller than the available data.
 func fetchLimits(s *script) {
 	topic := s.topic("t", 3)
 	size := int32(len(plain(10)))
@@ -140,8 +140,8 @@ func fetchWaits(s *script) {
 	with("min.bytes that only max.bytes makes enough", long, 60<<20, from{topic: topic, partition: 1})
 	with("min.bytes more than the partition's limit", short, size, from{topic: topic, partition: 1, maxBytes: size - 1})
 
-	// What comes during the wait ends it: had the request been answered before, there would be
-	// nothing in the answer.
+	// Records that arrive while a Fetch is waiting must end the wait. Finding them in the response
+	// proves that the broker did not respond earlier.
 	other := newScript(s.t, s.addr, s.scene, s.run)
 	other.ids = s.ids
 	arrives := func(what string, minBytes int32, parts []from, write func(v int32)) {
@@ -150,7 +150,8 @@ func fetchWaits(s *script) {
 			req := s.fetchRequest(append([]from{{topic: topic, partition: int32(v), offset: 0}}, parts...)...)
 			req.MinBytes, req.MaxWaitMillis = minBytes, int32(long.Milliseconds())
 			s.send(v, req)
-			other.fetch(v, from{topic: topic}) // the first one is likely to be waiting when this is answered
+			// A round trip on another connection gives the first Fetch time to start waiting.
+			other.fetch(v, from{topic: topic})
 			write(int32(v))
 			resp, err := s.receive(req)
 			if err != nil {
@@ -172,7 +173,7 @@ func fetchWaits(s *script) {
 	})
 }
 
-// fetchSessions plays sessions in each version that has them.
+// fetchSessions exercises fetch sessions with every version of Fetch that supports them.
 func fetchSessions(s *script) {
 	gone := s.topic("gone", 1)
 	s.everyPlay(7, fetchTo, func(v int16) {

@@ -22,7 +22,8 @@ func playOurs(t *testing.T, extra []string, play func(*script, *kit.Server)) str
 	return perform(t, broker.Addr, scene{"ours", func(s *script) { play(s, broker) }}, "1", quick)
 }
 
-// expect fetches, and compares the ranges with "first-last/deliveries".
+// expect sends a ShareFetch and checks the acquired offset ranges. Each wanted range is written as
+// "firstOffset-lastOffset/deliveryCount".
 func (c *sharer) expect(want string) {
 	c.s.t.Helper()
 	var got []string
@@ -56,7 +57,8 @@ func TestShareStateOutlastsPruningAndAKill(t *testing.T) {
 	})
 }
 
-// A group that starts at the latest offset must not choose it again after a crash.
+// A share group with share.auto.offset.reset=latest must keep its start offset across a broker
+// crash. Looking up the latest offset again would skip records.
 func TestLatestIsChosenOnce(t *testing.T) {
 	playOurs(t, nil, func(s *script, broker *kit.Server) {
 		a, b := s.queue(nil, 5)

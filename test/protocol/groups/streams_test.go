@@ -11,8 +11,8 @@ import (
 	"gregor/test/kit"
 )
 
-// streamThread is a member of a streams group that follows each response at once, and never knows
-// where a changelog ends.
+// streamThread simulates a member of a streams group. It adopts each new assignment immediately,
+// and never knows the end offsets of its changelogs.
 type streamThread struct {
 	s        *script
 	next     *streamsBeat
@@ -52,8 +52,8 @@ func (th *streamThread) String() string {
 	return fmt.Sprint("active ", show(th.next.ActiveTasks), ", warm-up ", show(th.next.WarmupTasks))
 }
 
-// TestAWarmupEndsByTheSizeOfItsChangelog has four subtopologies with one task each. Only the
-// changelog of the last has records.
+// A warm-up task becomes active once its lag behind the end of its changelog is acceptable. The
+// test has four subtopologies with one task each, and only the last one's changelog has records.
 func TestAWarmupEndsByTheSizeOfItsChangelog(t *testing.T) {
 	playOurs(t, []string{"group.streams.num.warmup.replicas=2", "group.streams.acceptable.recovery.lag=1"}, func(s *script, _ *kit.Server) {
 		var subs []subtopology
@@ -80,9 +80,10 @@ func TestAWarmupEndsByTheSizeOfItsChangelog(t *testing.T) {
 	})
 }
 
-// TestChainedSubtopologiesKeepTheirTopics: subtopology 10 merges a narrow topic with a wide
-// repartition topic, and writes to another. Apache Kafka makes that one wide, and earlier releases
-// of gregor made it narrow.
+// Subtopology 10 reads a topic with one partition and a repartition topic with two, and writes to a
+// second repartition topic. Apache Kafka creates that second topic with two partitions, and so must
+// gregor. An existing topic with one partition, as older gregor releases create it, must be
+// accepted too.
 func TestChainedSubtopologiesKeepTheirTopics(t *testing.T) {
 	playOurs(t, nil, func(s *script, _ *kit.Server) {
 		for name, partitions := range map[string]int{"narrow": 1, "wide": 2, "first": 2, "of-kafka": 2, "of-earlier-release": 1} {

@@ -15,14 +15,14 @@ import (
 	"gregor/test/kit"
 )
 
-// script plays a scene over one connection, each request in the version that the scene says, and
-// writes down the answers.
+// script sends the requests of a test scenario over one connection, and records the responses in a
+// transcript. The scenario chooses the version of each request.
 type script struct {
 	*kit.Conn
 	t    *testing.T
 	name string
 	text strings.Builder
-	ids  map[int64]string // producer ids, by the order in which they came
+	ids  map[int64]string // labels for producer ids: P1, P2, ... in order of appearance
 }
 
 // producer is a producer id and epoch.
@@ -54,7 +54,8 @@ func newScript(t *testing.T, addr, name string) *script {
 // warmUp waits until every coordinator is ready.
 func (s *script) warmUp() {
 	s.t.Helper()
-	// Kafka's brokers find out one after the other that they lead the partitions of these topics.
+	// Kafka loads the partitions of its coordinator topics one by one. Use enough ids to reach all
+	// of them.
 	for i := range 200 {
 		id := fmt.Sprint("warm", i)
 		kit.Until(s.t, "each coordinator is ready", func() bool {
@@ -70,7 +71,7 @@ func (s *script) warmUp() {
 
 func (s *script) say(format string, args ...any) { fmt.Fprintf(&s.text, format+"\n", args...) }
 
-// step writes one step down.
+// step adds a request and its response to the transcript.
 func (s *script) step(version int16, req kmsg.Request, what string, answer string) {
 	s.say("%s v%d %s: %s", kmsg.NameForKey(req.Key()), version, what, answer)
 }
@@ -82,7 +83,8 @@ func code(c int16) string {
 	return strings.TrimSpace(kerr.TypedErrorForCode(c).Message)
 }
 
-// who names a producer id.
+// who formats a producer's id and epoch for the transcript. For example, "P2/0" is the second
+// producer id seen, with epoch 0.
 func (s *script) who(p producer) string {
 	if p.id < 0 {
 		return "nobody"
@@ -142,13 +144,13 @@ func (s *script) init(version int16, what string, id *string, timeoutMs int32, a
 	return got
 }
 
-// begin gives a transactional id a producer.
+// begin sends InitProducerId for a transactional id, and returns the producer id and epoch.
 func (s *script) begin(id string) producer {
 	s.t.Helper()
 	return s.init(4, "of "+id, s.id(id), 60_000, nobody)
 }
 
-// id is a transactional id of this scene alone.
+// id prefixes a transactional id with the scenario's name, to make it unique.
 func (s *script) id(id string) *string { return kmsg.StringPtr(s.name + "-" + id) }
 
 func (s *script) add(version int16, what, id string, p producer, topics ...any) {
@@ -169,7 +171,7 @@ func (s *script) add(version int16, what, id string, p producer, topics ...any) 
 	s.step(version, req, what, inOrder(all))
 }
 
-// adding is one transaction in a request of a broker.
+// adding describes one transaction in an AddPartitionsToTxn request of the kind that brokers send.
 type adding struct {
 	id     string
 	p      producer
@@ -347,7 +349,7 @@ func (s *script) mark(
 	s.step(version, req, what, text)
 }
 
-// producers tells what a partition knows of producers.
+// producers sends DescribeProducers for a partition, and adds the result to the transcript.
 func (s *script) producers(topic string, partition int32) {
 	s.t.Helper()
 	req := kmsg.NewPtrDescribeProducersRequest()

@@ -17,9 +17,11 @@ type processDisk struct {
 	process    *process
 	unreadable string // a directory in which everything fails; "": none
 
-	open         atomic.Int64 // the number of open files
-	openLimit    atomic.Int64 // like ulimit -n, but sockets do not count; 0: none
-	changesToEnd atomic.Int64 // counts disk changes down; at 0 the process is killed instead
+	open      atomic.Int64 // the number of open files
+	openLimit atomic.Int64 // like ulimit -n, but sockets do not count; 0: none
+	// changesToEnd schedules a crash. Each call that modifies the disk decrements it, and the call
+	// that brings it to 0 kills the process instead of running.
+	changesToEnd atomic.Int64
 }
 
 // access simulates the latency of a read-only call, and returns an error if the path cannot be
@@ -36,7 +38,8 @@ func (d *processDisk) usable(op, name string) error {
 	return nil
 }
 
-// change is like access, but for an operation that modifies the disk.
+// change simulates the latency and the errors of a call that modifies the disk. It also kills the
+// process if a crash was scheduled for this call.
 func (d *processDisk) change(op, name string) error {
 	if op == "sync" {
 		d.wait(syncs, name)
@@ -53,7 +56,7 @@ func (d *processDisk) change(op, name string) error {
 	return d.usable(op, name)
 }
 
-// descriptors returns an error if the process cannot open so many more files.
+// descriptors returns EMFILE if the process has fewer free file descriptors than needed.
 func (d *processDisk) descriptors(name string, needed int64) error {
 	if limit := d.openLimit.Load(); limit > 0 && d.open.Load()+needed > limit {
 		return &fs.PathError{Op: "open", Path: name, Err: syscall.EMFILE}
@@ -209,7 +212,7 @@ func (f *processFile) WriteAt(b []byte, offset int64) (int, error) {
 		return 0, err
 	}
 	if f.disk.isFull(f.Name()) {
-		// What fits into the last block of the file is written.
+		// On a full disk, a write can still use the free bytes in the file's last block.
 		const block = 512
 		size, _ := f.Size()
 		if fits := (size+block-1)/block*block - offset; fits < int64(len(b)) {

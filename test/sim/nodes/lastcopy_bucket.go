@@ -27,7 +27,9 @@ import (
 func (w *lastCopyWorld) emptyBucket(meanwhile func()) {
 	takesClaim := w.oneIn(2)
 	if takesClaim {
-		w.endCopy() // without the bucket's claim, a copy is indistinguishable from the cluster
+		// Stop any clone of the cluster first. Without the object that names the bucket's owner, a
+		// clone cannot tell that it is not the original.
+		w.endCopy()
 	}
 	w.logf("remove all segments from the bucket; all other objects too: %v", takesClaim)
 	w.destroy(func() {
@@ -74,10 +76,12 @@ var (
 	adviceAfterMove = regexp.MustCompile(`has moved here for good, run gregor tiered claim`)
 )
 
-// claimIfAdvised claims the bucket if the brokers recommend it. They do so if they started on a
-// bucket without their segments, and so consider it the wrong bucket. They also do so if the
-// operator destroyed the last admitted writer before it had admitted them, which makes them
-// indistinguishable from a copy of the cluster.
+// claimIfAdvised makes the operator declare this cluster the owner of the bucket, if the brokers'
+// logs recommend that. They do in two cases:
+//   - The brokers started while their segments were missing from the bucket, so they suspect that
+//     it is the wrong bucket.
+//   - All brokers with permission to write to the bucket were destroyed before they could pass it
+//     on. The remaining brokers then look like a clone of the cluster.
 func (w *lastCopyWorld) claimIfAdvised() bool {
 	isGiven := func(advice *regexp.Regexp) bool {
 		by, _ := w.history.find(w.lastClaim, advice)
@@ -91,8 +95,8 @@ func (w *lastCopyWorld) claimIfAdvised() bool {
 	return true
 }
 
-// hasLostAllWriters reports whether the operator has thrown away a disk of each broker that the
-// claim lists.
+// hasLostAllWriters reports whether the operator has discarded a disk of every broker that may
+// write to the bucket. The bucket's ownership object lists those brokers.
 func (w *lastCopyWorld) hasLostAllWriters() bool {
 	writers := w.readClaim().Writers
 	hasItsDisks := func(listed listedWriter) bool { return !slices.Contains(w.discarded, listed.Broker) }
@@ -107,16 +111,19 @@ type storedClaim struct {
 
 type listedWriter struct{ Broker int32 }
 
-// readClaim returns zero if the bucket has no claim.
+// readClaim reads the object that names the bucket's owner. It returns the zero value if there is
+// no such object.
 func (w *lastCopyWorld) readClaim() (claim storedClaim) {
 	text, _ := w.bucket.objects.Bytes(owner.ClaimName)
 	_ = json.Unmarshal(text, &claim)
 	return claim
 }
 
-// awaitEmptyStore waits until the brokers have removed the objects of the topics that were deleted
-// under the present claim. An earlier deletion may have been that of a copy of the cluster, so the
-// brokers leave its objects to the operator, whose command must remove them.
+// awaitEmptyStore waits until the bucket has no objects of deleted topics.
+//
+// The brokers clean up only after topics that were deleted since the cluster last took ownership of
+// the bucket. An earlier deletion might have happened in a clone of the cluster. For those topics
+// the operator has to run the command that deletes orphaned objects.
 func (w *lastCopyWorld) awaitEmptyStore() {
 	var earlier []*topic
 	for _, t := range w.deleted {
@@ -144,7 +151,8 @@ func (w *lastCopyWorld) deleteOrphans() {
 	})
 }
 
-// giveUpGaps takes the recovery steps for the partitions whose objects the operator has removed.
+// giveUpGaps makes the operator accept the loss of the segments that were deleted from the bucket,
+// so that their partitions can work again.
 func (w *lastCopyWorld) giveUpGaps() (hasChanged bool) {
 	for _, name := range w.ledger.partitions() {
 		removedEnd := w.census.gaps[partitionID{w.topicOf(name).id, name.index}]
@@ -166,7 +174,9 @@ func (w *lastCopyWorld) giveUpGap(name partitionName, removedEnd int64) (hasChan
 		start, err = w.client.listOffset(addr, name, epoch, earliestOffset)
 		return err
 	}
-	if serves() != nil { // the leader waits for somebody to put the objects back
+	// The leader serves no requests while it waits for the objects that were deleted from the
+	// bucket to be restored.
+	if serves() != nil {
 		if name.topic == w.protected.name {
 			w.setProtection("false")
 		}
@@ -185,8 +195,9 @@ func (w *lastCopyWorld) giveUpGap(name partitionName, removedEnd int64) (hasChan
 	return w.electLongestLog(name, v.partitions[name], removedEnd)
 }
 
-// giveUpAwaitedRecords releases the records that are lost when a leader stops waiting for the
-// store: the removed records beyond the end of the leader's log.
+// giveUpAwaitedRecords is called before the operator tells a leader to stop waiting for objects
+// that were deleted from the bucket. It allows the loss of those deleted records that lie beyond
+// the end of the leader's log.
 func (w *lastCopyWorld) giveUpAwaitedRecords(t *topic, v view) {
 	h := w.takeCensus()
 	for _, name := range t.partitions() {
@@ -199,9 +210,13 @@ func (w *lastCopyWorld) giveUpAwaitedRecords(t *topic, v view) {
 	}
 }
 
-// removeCopiesOfGaps follows the advice of set_aside_data on a full disk. A follower sets its log
-// aside if the bucket has lost some of the records, and no lack of space may remove such a last
-// copy. The operator has given those records up by now, so the census excuses nothing.
+// removeCopiesOfGaps makes the operator delete stray log directories from full disks, as the health
+// problem set_aside_data advises.
+//
+// A follower keeps its log in such a directory if the bucket has lost some of the records. The
+// broker never deletes that directory to free space, because it may hold the last copy. The
+// operator has already accepted the loss of those records, so the check for lost records needs no
+// new exception.
 func (w *lastCopyWorld) removeCopiesOfGaps() (hasChanged bool) {
 	for _, name := range w.ledger.partitions() {
 		t := w.topicOf(name)
@@ -218,8 +233,8 @@ func (w *lastCopyWorld) removeCopiesOfGaps() (hasChanged bool) {
 	return hasChanged
 }
 
-// electLongestLog gives the lead to a follower that has more of the removed records than the
-// leader, so that it copies them again.
+// electLongestLog elects the replica with the oldest local records, after segments were deleted
+// from the bucket. If it has records that the current leader lacks, it can upload them again.
 func (w *lastCopyWorld) electLongestLog(name partitionName, p kmsg.MetadataResponseTopicPartition, removedEnd int64) (hasElected bool) {
 	replicas := nodeIDs(w.replicasOf(name))
 	slices.SortFunc(replicas, func(a, b int32) int { return cmp.Compare(w.localStart(name, a), w.localStart(name, b)) })
@@ -239,7 +254,8 @@ func (w *lastCopyWorld) electFirst(name partitionName, replicas []int32) error {
 	return w.send(elect)
 }
 
-// gapEnd returns the offset after the last removed record that the store and some replica lack.
+// gapEnd returns the end offset of the gap left by deleting objects from the bucket. A record is in
+// the gap if it is still missing from the bucket, and at least one replica has no local copy of it.
 func (w *lastCopyWorld) gapEnd(name partitionName, removedEnd int64) int64 {
 	var end int64
 	for _, m := range w.replicasOf(name) {

@@ -13,29 +13,33 @@ import (
 	objects "gregor/internal/tiered/layout"
 )
 
-// The census looks for each record in the bytes of the disks and of the bucket. It asks no node
-// where a record should be. The loss of a last copy is for good, so a census after each step finds
-// it. Only five things release the cluster from a record:
+// This file checks that no acknowledged record is lost. The check, called a census, runs after each
+// step of the simulation. It searches the raw bytes of all disks and of the bucket, without asking
+// any node. A record may be missing for only five reasons:
 //
-//   - Its retention, or that of the trash, has passed.
-//   - The operator has asked for that: with DeleteRecords, by emptying the trash, with an unclean
-//     election, or by ending a leader's wait for removed objects with
-//     remote.log.recovery.timeout.ms.
-//   - The operator or a power failure has destroyed its last copy. A census comes first, so that
-//     this excuses no earlier loss.
-//   - It was in the trash on a full disk, and the broker has said that it gives it up.
-//   - The operator has removed its object between a broker's look at that and the deletion of its
-//     file: see lastcopy_looks.go.
+//   - Its retention has expired, or its deleted topic has expired from the trash.
+//   - The operator has accepted its loss: by DeleteRecords, by emptying the trash, by an unclean
+//     election, or by setting remote.log.recovery.timeout.ms so that a leader stops waiting for
+//     missing objects.
+//   - The operator or a power failure has destroyed its last copy. A census runs just before such a
+//     step, so that the step cannot hide an earlier loss.
+//   - Its topic was in the trash on a full disk, and the broker has logged that it deletes the
+//     data.
+//   - The operator has deleted its remote segment just after a broker verified that segment, and
+//     the broker has then deleted the local segment. See lastcopy_looks.go.
 
-// census is what the operator remembers about the copies of records.
+// census is the state of the check that every acknowledged record still exists on a disk or in the
+// object store.
 type census struct {
 	objects map[string][]string // the values in each object, by its key
-	copied  map[string]bool     // the values for which a broker has relied on the store
+	copied  map[string]bool     // record values that a broker knows to be in the store
 	image   *metadata.Image     // the newest metadata seen
 	hadLoss bool                // some disk has lost something
-	// leftToStore contains the values whose local copies the operator has given up in an election.
+	// leftToStore contains the values of records that may now exist only in the remote store,
+	// because the operator has forced an unclean leader election.
 	leftToStore map[string]bool
-	// gaps has, for each partition, the end of the records whose objects the operator has removed.
+	// gaps maps each partition to the end offset of the segments that the operator has deleted from
+	// the bucket.
 	gaps map[partitionID]int64
 }
 
@@ -84,8 +88,10 @@ func (w *lastCopyWorld) promises() (all []promise) {
 // holdings records where copies of records exist. The maps are keyed by record value.
 type holdings struct {
 	inStore map[string]bool
-	inFiles map[string]bool           // in any segment on any disk
-	inLogs  map[int32]map[string]bool // by broker: in a log or in the trash, and not after a hole
+	inFiles map[string]bool // in any segment on any disk
+	// inLogs contains, by broker, the record values in its logs, including the logs of topics in
+	// the trash. Records after a gap in a log do not count.
+	inLogs map[int32]map[string]bool
 }
 
 func (h holdings) has(p promise) bool { return h.inStore[p.value] || h.inFiles[p.value] }
@@ -152,7 +158,8 @@ func (w *lastCopyWorld) readBucket() map[string]bool {
 	return values
 }
 
-// takeCensus checks that each record has a copy.
+// takeCensus checks that every record which the cluster must keep is on some disk or in the bucket.
+// It returns where the records were found.
 func (w *lastCopyWorld) takeCensus() holdings {
 	h := w.findCopies()
 	w.excuseTrashThatGaveWay(h)
@@ -193,8 +200,9 @@ func (w *lastCopyWorld) canBeServed(h holdings, p promise) bool {
 	return w.isSafeInStore(h, p) || isAtReplica && !w.census.leftToStore[p.value]
 }
 
-// isOffsetTaken reports whether a replica's log has an expired record, or begins after it. The
-// store may delete its copy at any time.
+// isOffsetTaken reports whether the offset of an expired record is safe from reuse. It is safe if
+// some replica's log still has the record, or starts after it. A copy in the remote store does not
+// count, because retention may delete it at any time.
 func (w *lastCopyWorld) isOffsetTaken(h holdings, p promise) bool {
 	name := partitionName{p.topic.name, p.index}
 	return !w.census.leftToStore[p.value] && slices.ContainsFunc(w.replicaIDs(p.topic, p.index), func(id int32) bool {
@@ -220,7 +228,9 @@ func (w *lastCopyWorld) replicasOf(name partitionName) []*machine {
 	return shuffled(w.world, w.machinesThat(func(m *machine) bool { return slices.Contains(ids, m.id) }))
 }
 
-// judgeLoss implements overlaps.
+// judgeLoss runs a destructive step, such as wiping a disk, and compares where the records are
+// before and after it. If the step destroyed a record's last usable copy, the cluster no longer has
+// to serve that record.
 func (w *lastCopyWorld) judgeLoss(step func()) {
 	before := w.takeCensus()
 	step()
@@ -234,8 +244,8 @@ func (w *lastCopyWorld) judgeLoss(step func()) {
 	})
 }
 
-// release allows the loss of the records that isLost selects. Acknowledgements that are in flight
-// are ignored too.
+// release stops requiring the cluster to keep the records for which isLost returns true. Records
+// whose produce requests are in flight at this moment are not required either.
 func (w *lastCopyWorld) release(why string, isLost func(promise) bool) {
 	lost := map[string][]string{}
 	promises := slices.DeleteFunc(w.promises(), func(p promise) bool { return !isLost(p) })
@@ -252,7 +262,8 @@ func (w *lastCopyWorld) release(why string, isLost func(promise) bool) {
 	}
 }
 
-// releaseIn is like release, but for one partition.
+// releaseIn allows the cluster to lose those records of one partition for which isLost returns
+// true.
 func (w *lastCopyWorld) releaseIn(name partitionName, why string, isLost func(promise) bool) {
 	t := w.topicOf(name)
 	w.release(why, func(p promise) bool { return p.topic == t && p.index == name.index && isLost(p) })

@@ -15,17 +15,20 @@ import (
 	"gregor/internal/tiered/owner"
 )
 
-// clusterCopy is a backup of all directories on other machines. They have a network of their own
-// with the same addresses, as clones of virtual machines do, and the same bucket.
+// clusterCopy is a clone of the cluster, started on other machines from a backup of all
+// directories. Like cloned virtual machines, these have the original addresses on a separate
+// network. The clone uses the same bucket as the original.
 type clusterCopy struct {
 	*world
 	isSnapshot bool // the backup is a disk snapshot, so even the inodes are the same
 	topics     []*topic
-	tokens     []catalog.Token // the tokens that the bucket's claim has had since the backup
+	// tokens lists the random ids with which the bucket's owner has proved its ownership since the
+	// backup.
+	tokens []catalog.Token
 }
 
-// runCopy starts a backup beside the cluster, at once or later, and removes all records in that
-// copy.
+// runCopy backs up the cluster, and starts a clone from the backup, either immediately or a few
+// steps later. It then deletes all records in the clone, which must not harm the original.
 func (w *lastCopyWorld) runCopy(meanwhile func()) {
 	isCold := w.oneIn(3)
 	if isCold {
@@ -96,18 +99,21 @@ func (c *clusterCopy) noteToken() {
 	}
 }
 
-// canTellApart reports whether anything shows that the copy is not the cluster, once some machines
-// have ended. If no broker of the cluster uses the store, and a snapshot has all that it has
-// written there, then the cluster has simply restarted. The first token after the backup may have
-// been drawn before it.
+// canTellApart reports whether a clone of the cluster can detect that it is not the original, after
+// the given machines have stopped.
+//
+// A cluster proves that it owns the remote store by periodically writing a new random token. A disk
+// snapshot that has the newest token looks like a plain restart, unless a broker of the original
+// still uses the store. The token must change twice after the snapshot, because the first new token
+// may have been generated before the snapshot was taken.
 func (w *lastCopyWorld) canTellApart(c *clusterCopy, ending ...*machine) bool {
 	c.noteToken()
 	usesStore := func(m *machine) bool { return m.isRunning() && m.process.hasSavedBackup.Load() }
 	return !c.isSnapshot || len(c.tokens) > 2 || slices.ContainsFunc(without(w.brokers(), ending...), usesStore)
 }
 
-// removeRecords does what people do to a copy that they believe is independent: it deletes the
-// topics, or discards nearly all their records.
+// removeRecords deletes the topics of the cloned cluster, or discards nearly all their records. An
+// operator might do that in the belief that the clone shares no data with the original.
 func (c *clusterCopy) removeRecords() {
 	requests := []kmsg.Request{alterRequest(metadata.BrokerConfig, "", map[string]string{trashRetentionKey: "0"})}
 	for _, t := range c.topics {

@@ -17,7 +17,7 @@ import (
 	"gregor/internal/base/clock"
 )
 
-// maxBrokers limits the cost of a world.
+// maxBrokers limits the size of the simulated cluster, to keep each run fast.
 const maxBrokers = 5
 
 // differences are the ways in which a new broker's settings may differ from the cluster's. An empty
@@ -30,7 +30,8 @@ var differences = []map[string]string{
 	{storeURLKey: ""},
 }
 
-// addBroker starts a new broker, whose settings differ half of the time.
+// addBroker starts a new broker. Half of the time, it gets settings that differ from the other
+// brokers', such as a shorter retention.
 func (w *lastCopyWorld) addBroker() {
 	if len(w.brokers()) == maxBrokers {
 		return
@@ -49,9 +50,9 @@ func (w *lastCopyWorld) addBroker() {
 	w.awaitStart(m)
 }
 
-// letDifferingBrokersLead makes the brokers with differing settings leaders, as any later failure
-// might. The operator has not placed replicas on them by hand, so any replicas that they have must
-// be safe there.
+// letDifferingBrokersLead moves leadership to the brokers whose settings, such as retention, differ
+// from the rest of the cluster. Any later failure could do the same. It must lose no records,
+// because gregor placed the replicas on those brokers, not the operator.
 func (w *lastCopyWorld) letDifferingBrokersLead() {
 	var wait time.Duration
 	for _, name := range w.ledger.partitions() {
@@ -66,13 +67,14 @@ func (w *lastCopyWorld) letDifferingBrokersLead() {
 	w.pause(wait)
 }
 
-// balance adds a broker, and runs gregor balance beside the other stories.
+// balance adds a broker, and runs "gregor balance" concurrently with the simulation's other
+// scenarios.
 func (w *lastCopyWorld) balance(meanwhile func()) {
 	w.addBroker()
 	w.runBeside(balanceCommand("gregor balance", plan.Goal{Even: true}), meanwhile)
 }
 
-// decommission takes a broker out, and its disks with it.
+// decommission removes a broker with "gregor decommission", and then discards its disks.
 func (w *lastCopyWorld) decommission(meanwhile func()) {
 	w.addBroker()
 	newest := w.machines[len(w.machines)-1]
@@ -102,9 +104,11 @@ func (w *lastCopyWorld) decommission(meanwhile func()) {
 	w.moves.leaving = nil
 }
 
-// throwAway discards a broker's disks without waiting for gregor tiered check. If the command has
-// warned against that, the loss of records that are neither in the store nor on another disk,
-// because the operator removed their objects, is allowed. No other loss is.
+// throwAway discards a broker's disks without waiting for "gregor tiered check" to succeed.
+//
+// If the operator was warned to keep the disks, the simulation tolerates one kind of loss: records
+// whose objects the operator had deleted from the bucket, and which are on no other disk. Any other
+// loss fails the test.
 func (w *lastCopyWorld) throwAway(m *machine) {
 	w.takeCensus()
 	w.logf("throw %v away", m)
@@ -119,8 +123,8 @@ func (w *lastCopyWorld) throwAway(m *machine) {
 	w.takeCensus()
 }
 
-// runBeside runs a command while other stories go on, and then again until it has done its work or
-// refuses it.
+// runBeside runs a command concurrently with the other scenarios of the simulation, which may
+// interrupt it. It then reruns the command until the command succeeds or refuses the task.
 func (w *lastCopyWorld) runBeside(c command, meanwhile func()) (succeeded bool) {
 	t := w.moves.startCommand(c)
 	for range 1 + w.random.IntN(3) {
@@ -130,9 +134,11 @@ func (w *lastCopyWorld) runBeside(c command, meanwhile func()) (succeeded bool) 
 	return w.complete(c)
 }
 
-// complete runs a command repeatedly, and removes one obstacle after each failure. In a healthy
-// cluster the command may refuse only because of a broker with differing settings, or because of
-// the trash.
+// complete reruns a command until it succeeds. After each failure it ends one injected fault or
+// takes one recovery step.
+//
+// It returns false if the command refuses its task in a healthy cluster. That is allowed only if
+// some broker's settings differ from the others', or if a deleted topic is in the trash.
 func (w *lastCopyWorld) complete(c command) (succeeded bool) {
 	for healthyTries := 0; ; w.pause(2 * sessionTimeout) {
 		err := w.awaitCommand(w.moves.startCommand(c))
@@ -159,8 +165,8 @@ func (w *lastCopyWorld) complete(c command) (succeeded bool) {
 
 var adviceOnFactor = regexp.MustCompile(`The partition (\S+) needs .*(gregor balance --replication-factor (\d+) --topic (\w+))`)
 
-// dropAddedReplica lowers a replication factor as a refusal advises, but only if the plan of gregor
-// recover has raised that factor.
+// dropAddedReplica handles a command's error that advises lowering a topic's replication factor. It
+// follows the advice only if "gregor recover" has added a replica to that topic earlier.
 func (w *lastCopyWorld) dropAddedReplica(refusal error) (hasDropped bool) {
 	advice := adviceOnFactor.FindStringSubmatch(refusal.Error())
 	if advice == nil || !strings.Contains(w.history.String(), "to the replicas of "+advice[1]+", because") {

@@ -7,14 +7,16 @@ import (
 	_ "unsafe" // for go:linkname
 )
 
-// The clock of a bubble moves only while all its goroutines are idle, and one that waits for a
-// mutex does not count as idle: the holder might be outside the bubble. So a disk that takes time
-// under a lock would stop the clock for ever. A world shares no mutex with goroutines outside, so
-// this file changes the runtime's table. That needs a flag of the linker, but no package is
-// compiled again.
+// The fake clock of a testing/synctest bubble advances only while all goroutines in the bubble are
+// idle. A goroutine that waits for a mutex does not count as idle, because the holder might be
+// outside the bubble. So a simulated disk delay under a lock would stop the clock forever.
+//
+// A simulation shares no mutex with goroutines outside its bubble. This file therefore patches a
+// table in the Go runtime, so that waiting for a mutex counts as idle. The patch needs the linker
+// flag -checklinkname=0, but no package has to be recompiled.
 
-// These are the first entries of two tables of the runtime, which have one for each reason why a
-// goroutine waits.
+// These variables alias the first 32 entries of two arrays in the Go runtime. The arrays are
+// indexed by a goroutine's wait reason.
 var (
 	//go:linkname waitReasons runtime.waitReasonStrings
 	waitReasons [32]string

@@ -23,7 +23,7 @@ type process struct {
 	machine   *machine
 	port      *port
 	disk      *processDisk
-	firstLine int // the position in the history at which it began
+	firstLine int // the line of the simulation's log at which the process started
 	began     time.Time
 	stopping  bool // the operator has sent SIGTERM
 
@@ -32,10 +32,12 @@ type process struct {
 	started   atomic.Bool               // the server serves
 	exiting   atomic.Bool               // the process has begun to exit, which may take a while
 	ended     atomic.Bool               // the process has exited or was killed, and has no more effects
-	killed    context.Context           // cancelled when ended is set
+	killed    context.Context           // cancelled when the process exits or is killed
 	kill      context.CancelFunc
 
-	hasSavedBackup atomic.Bool // the broker has begun to write its part of the backup
+	// hasSavedBackup is set once the broker has begun to upload its part of the cluster's backup to
+	// the remote store.
+	hasSavedBackup atomic.Bool
 }
 
 func (w *world) newProcess(m *machine) *process {

@@ -14,9 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// producer is an idempotent producer with acks=all that restarts after a few records or an error.
-// The logs therefore hold low sequence numbers for many producer ids, so a producer id that is
-// allocated twice shows up as a lost record.
+// producer is an idempotent producer with acks=all. It gets a new producer id after every few
+// records and after each error.
+//
+// That exposes a producer id that is allocated twice. The log still has the low sequence numbers of
+// the id's first user, so it drops the second user's record as a duplicate. The test then reports a
+// lost record.
 type producer struct {
 	world  *world
 	client *client
@@ -37,15 +40,17 @@ func (w *world) newProducer(name string) *producer {
 // restart makes the producer ask for a new id.
 func (p *producer) restart() { p.id = -1 }
 
-// write writes one record to the leader that a view names, and notes it in the ledger if it is
-// acknowledged.
+// write produces one record to the partition's leader according to the metadata in v. If the record
+// is acknowledged, write adds it to the records that the cluster must keep.
 func (p *producer) write(v view, name partitionName) error {
 	addr, epoch, err := v.leader(name)
 	if err != nil {
 		return err
 	}
 	if former := p.topicNames[v.topicIDs[name.topic]]; former != "" && former != name.topic {
-		p.restart() // the topic has come back under another name, and remembers the sequence numbers
+		// The topic was deleted and then restored under a new name. Its logs still have this
+		// producer's sequence numbers, so the producer needs a new id to start from 0.
+		p.restart()
 	}
 	if p.id < 0 {
 		if err := p.begin(addr); err != nil {
@@ -147,7 +152,8 @@ func (p *producer) keepWriting(ctx context.Context, random *rand.Rand) {
 			p.restart()
 		}
 		if v, err := p.client.describe(servers[server%uint32(len(servers))]); err == nil {
-			_ = p.write(v, partitions[partition%uint32(len(partitions))]) // only what is acknowledged counts
+			// Errors can be ignored, because the simulation checks only acknowledged records.
+			_ = p.write(v, partitions[partition%uint32(len(partitions))])
 		}
 	}
 }

@@ -16,7 +16,8 @@ import (
 	"gregor/test/source/mutants"
 )
 
-// buildFlags make a program that can simulate worlds. See mutexes_test.go.
+// buildFlags build a test binary in which fake time advances while goroutines wait for a mutex, as
+// the simulation requires. See mutexes_test.go.
 var buildFlags = []string{"-tags=idlemutexes", "-ldflags=-s -checklinkname=0"}
 
 var (
@@ -31,8 +32,9 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// ranRebuilt runs a test in a program that is built for it, with the same flags of the simulation.
-// It returns false, and does nothing, if this program is the right one.
+// ranRebuilt builds a test binary with the patched Go runtime that the simulation needs, and runs
+// the current test in it with the same -nodes.* flags. If the running binary already has the
+// patches, ranRebuilt does nothing and returns false.
 func ranRebuilt(t *testing.T) bool {
 	if mutexesAreIdle && !*exact {
 		return false

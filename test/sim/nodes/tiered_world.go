@@ -12,12 +12,12 @@ const (
 	storeURLKey = "remote.log.storage.url"
 	// remoteRetention is retention.ms of the topics that have one.
 	remoteRetention = 15 * time.Second
-	// One world in hourSeeds has a store that is down for an hour. Such a world costs as much as
-	// several ordinary worlds.
+	// hourSeeds sets how rarely the object store is down for a whole hour: in one of 50 simulation
+	// runs. Such a run takes as long as several ordinary runs.
 	hourSeeds = 50
 )
 
-// tieredLayouts are the layouts of worlds with tiered storage.
+// tieredLayouts names the cluster layouts that the tiered storage simulation chooses from.
 var tieredLayouts = []string{
 	"controller-and-brokers", "single", "combined", "zookeeper-and-brokers", "controller-and-brokers", "zookeeper-and-broker",
 }
@@ -34,14 +34,16 @@ var tieredVariations = []map[string]string{
 // consumer run all the time.
 type tierWorld struct {
 	*world
-	starts    allowedStarts
-	deleted   []*topic
-	repeaters map[partitionName]*producer // producers that wrote one record each, for checkRepeatedRecord
+	starts  allowedStarts
+	deleted []*topic
+	// repeaters are producers that have written one record each. They resend it later to test
+	// deduplication.
+	repeaters map[partitionName]*producer
 }
 
-// trouble is something that happens to a cluster with tiered storage. It begins with a cluster in
-// full service. When play returns, the operator ends the faults of the store and starts all
-// servers.
+// trouble is a failure scenario for a cluster with tiered storage. Its play function starts with a
+// cluster that serves requests. When play returns, the simulated operator ends all faults of the
+// remote store and starts all stopped servers.
 type trouble struct {
 	name    string
 	brokers int // the minimum number of brokers
@@ -64,7 +66,8 @@ var troubles = []trouble{
 	{"removed-files", 1, (*tierWorld).removeSmallFiles},
 }
 
-// TroubleNames returns what Options.Mistakes may name in a world with tiered storage.
+// TroubleNames returns the names of the failure scenarios of the tiered storage simulation. They
+// are its valid values for Options.Mistakes.
 func TroubleNames() (names []string) {
 	for _, t := range troubles {
 		names = append(names, t.name)
@@ -72,8 +75,8 @@ func TroubleNames() (names []string) {
 	return names
 }
 
-// playTiered lets a few troubles happen, and checks the cluster after each. In the end it deletes
-// all topics.
+// playTiered runs the tiered storage simulation for one seed. It plays several failure scenarios,
+// checks the cluster between them, and finally deletes all topics.
 func (w *world) playTiered(seed uint64, result *Result) {
 	t := &tierWorld{world: w, repeaters: map[partitionName]*producer{}}
 	w.bucket = newBucket(seed)
@@ -111,7 +114,9 @@ func (w *world) playTiered(seed uint64, result *Result) {
 			t.failStore("has all faults now and then", rareFaults)
 		}
 		next.play(t)
-		if w.oneIn(3) { // the next trouble meets brokers that are still catching up with the store
+		// Sometimes skip the wait for a healthy cluster, so that the next failure hits brokers that
+		// are still catching up with the remote store.
+		if w.oneIn(3) {
 			t.endFaults()
 		} else {
 			t.checkCluster()
@@ -134,7 +139,8 @@ func (w *tierWorld) buildCluster(seed uint64, cheap bool) {
 	}
 }
 
-// buildTiered builds a layout, and returns the settings that its nodes need for tiered storage.
+// buildTiered creates the machines of the named cluster layout, and returns the tiered storage
+// settings for its nodes.
 func (w *tierWorld) buildTiered(name string) map[string]string {
 	w.build(layouts[slices.IndexFunc(layouts, func(l layout) bool { return l.name == name })])
 	replicas := strconv.Itoa(len(w.brokers()))
@@ -157,8 +163,8 @@ func (w *tierWorld) buildTiered(name string) map[string]string {
 	return settings
 }
 
-// newTieredTopic draws a topic whose segments have a few records, and leave the brokers within a
-// second of their copy.
+// newTieredTopic returns a random tiered topic with only a few records per segment. Its local
+// retention is one second, so brokers delete a segment soon after uploading it.
 func (w *tierWorld) newTieredTopic() *topic {
 	t := w.newTopicWith(min(len(w.brokers()), 2+w.random.IntN(2)))
 	t.settings = map[string]string{
@@ -187,7 +193,8 @@ func (w *tierWorld) fill() {
 	}
 }
 
-// live lets clients use whatever serves for a while.
+// live lets the cluster run for a random time up to atMost. Meanwhile it attempts some writes,
+// which may fail.
 func (w *tierWorld) live(atMost time.Duration) {
 	for range 3 {
 		w.tryToWrite()

@@ -57,7 +57,8 @@ func (w *world) quorumIsWhole() error {
 		if replica == nil {
 			return fmt.Errorf("%v is not %s", m, role)
 		}
-		// For a moment the leader still shows what a voter had on its former disk.
+		// Check the voter's own quorum-state file too. After a disk is replaced, DescribeQuorum
+		// briefly still shows the log end offset of the old disk.
 		state := readFile(m.disk, path.Join(m.metadataDir(), metadataLogDir, quorumStateFile))
 		if m.isController() && bytes.Contains(state, []byte("gregorJoining")) {
 			return fmt.Errorf("%v does not vote yet", m)
@@ -82,8 +83,9 @@ func findReplica(replicas []quorumReplica, m *machine) (found *quorumReplica) {
 	return found
 }
 
-// makeVoter makes a controller a voter of a dynamic quorum, as the manual says: it removes the
-// entry of a former disk, and adds the controller with its present one.
+// makeVoter adds a controller to the voters of a dynamic quorum, following the documented
+// procedure. If the controller is still listed with the directory id of an old disk, makeVoter
+// removes that entry first.
 func (w *world) makeVoter(m *machine) {
 	w.await(fmt.Sprintf("%v cannot be made a voter", m), func() error {
 		meta, err := logfile.ReadMetaProperties(m.disk, m.metadataDir())

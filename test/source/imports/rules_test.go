@@ -9,8 +9,9 @@ var order = map[string][]string{
 	"test": {"kit", "source", "protocol", "sim", "e2e", "features", "failures", "docs", "interop", "release", "soak"},
 }
 
-// A ban forbids imports that the order would allow. Each path starts below internal/, and includes
-// its subpackages. A package may always import its own subpackages.
+// A ban forbids imports that the layering of the top-level folders would otherwise allow. Its paths
+// are relative to internal/ and include their subpackages. A package may always import its own
+// subpackages.
 type ban struct {
 	from   []string
 	except []string // except lists the packages below from that the ban does not apply to.
@@ -52,7 +53,7 @@ var bans = []ban{{
 	reason: "only registry/formats knows all schema formats",
 }}
 
-// keep says which packages alone may import a package, ours or a library's.
+// keep lists packages, internal or third-party, that may be imported only by the given users.
 var keep = []struct {
 	path   string
 	users  []string
@@ -105,7 +106,8 @@ var world = []string{
 	"gregor/internal/base/clock", "gregor/internal/base/vfs", "gregor/internal/protocol/request", "gregor/internal/network/peer",
 }
 
-// pure lists the state machines, which import nothing of world.
+// pure lists the packages that are deterministic state machines. They must not import packages for
+// clocks, I/O, concurrency or randomness.
 var pure = []struct {
 	pkg    string
 	except []string

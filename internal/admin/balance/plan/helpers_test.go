@@ -104,13 +104,13 @@ func (c *Cluster) withPlacedTopic(random *rand.Rand, partitions, factor int, siz
 	return c
 }
 
-// sizesBetween returns sizes of which each order of magnitude is equally likely.
+// sizesBetween returns a generator of random sizes with a log-uniform distribution.
 func sizesBetween(random *rand.Rand, least, most float64) func() int64 {
 	return func() int64 { return int64(least * math.Pow(most/least, random.Float64())) }
 }
 
-// withDisks gives each directory a file system of its own that holds only its replicas. The last
-// size is for all further ones.
+// withDisks puts each log directory on its own disk, which holds only that directory's replicas.
+// The totals are the disk sizes, in order. The last size applies to all remaining directories.
 func (c *Cluster) withDisks(totals ...int64) *Cluster {
 	for i, load := range Loads(c) {
 		for j, dir := range load.Dirs {
@@ -144,8 +144,8 @@ func (c *Cluster) partition(m Move) *Partition {
 	return &c.Topics[i].Partitions[m.Partition]
 }
 
-// after returns the cluster that some moves leave. Each directory counts as a file system of its
-// own.
+// after returns a copy of the cluster with the replica moves applied. It treats each log directory
+// as a separate file system.
 func (c *Cluster) after(moves []Move) *Cluster {
 	next := c.clone()
 	for _, move := range moves {
@@ -216,7 +216,7 @@ func mustRefuse(t failer, c *Cluster, g Goal, words ...string) {
 	}
 }
 
-// column returns one number of each load.
+// column extracts one number from each broker's Load, such as its replica count.
 func column(loads []Load, of func(Load) int) []int {
 	var numbers []int
 	for _, load := range loads {

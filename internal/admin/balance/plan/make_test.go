@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// brokersOf returns the replicas of a cluster's partitions in the notation of withTopic, without
-// the marks for being out of sync.
+// brokersOf formats the replicas of each partition. For example, "1 2b" means one replica in the
+// first log directory of broker 1, and one in the second directory of broker 2.
 func brokersOf(c *Cluster) []string {
 	var partitions []string
 	for _, t := range c.Topics {
@@ -51,7 +51,7 @@ func TestEachGoalGivesTheExpectedPlanOrRefusal(t *testing.T) {
 		cluster  *Cluster
 		goal     Goal
 		copies   int
-		replicas []int    // of each broker afterwards, if given
+		replicas []int    // the expected replica count of each broker; nil: not checked
 		result   []string // the partitions afterwards, if given
 		note     string
 	}{

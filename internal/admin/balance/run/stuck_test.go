@@ -9,8 +9,8 @@ import (
 	"gregor/test/kit"
 )
 
-// withStoreDown returns a cluster with many tiered topics that cannot be copied. The topic t comes
-// after them in a plan.
+// withStoreDown returns a fake cluster with many tiered topics whose replicas cannot move, because
+// the remote store is down. A balancing plan lists these topics before the ordinary topic "t".
 func withStoreDown(t *testing.T, topics int) *fake {
 	f := newFake(t, 4, 1, mib)
 	f.prepare(func() {

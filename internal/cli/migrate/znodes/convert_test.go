@@ -161,7 +161,8 @@ func TestOnlyCompleteReplicasLead(t *testing.T) {
 	}
 }
 
-// FuzzConvert checks that a broker can load whatever has no problem.
+// FuzzConvert converts znodes with arbitrary data to metadata records. If the conversion reports no
+// problem, a broker must be able to load the records.
 func FuzzConvert(f *testing.F) {
 	base, v := recorded(f), settings(f)
 	for p, n := range base {

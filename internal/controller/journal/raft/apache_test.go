@@ -12,8 +12,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// amongApache is voter 1 of three, with a committed batch of epoch 1 and another of epoch 2. The
-// others run Apache Kafka.
+// amongApache returns voter 1 of a quorum whose other two voters run Apache Kafka. Its log has a
+// committed batch of epoch 1, followed by a batch of epoch 2.
 func amongApache(t testing.TB) *Stepped {
 	e := stepped(t)
 	t.Cleanup(func() { e.Close() })

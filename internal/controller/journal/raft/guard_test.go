@@ -28,8 +28,10 @@ type scene struct {
 	t      *testing.T
 	nowMs  int64
 	voters []*sceneVoter
-	// older strips from the messages what an older version does not send: "" nothing, "reports", or
-	// "offsets" with the reports.
+	// older simulates an older release by removing fields from the Raft messages:
+	//   - "" removes nothing.
+	//   - "reports" removes the Report, which describes the sender's log.
+	//   - "offsets" removes the whole Offsets field, which contains the Report.
 	older string
 	drop  func(r *MessageRequest, m *pb.Message) bool // nil: nothing is lost
 }
@@ -44,7 +46,8 @@ type sceneVoter struct {
 	*keeper
 }
 
-// versions are the values of scene.older.
+// versions lists the simulated releases by what their Raft messages lack. The empty string is the
+// current release.
 var versions = []string{"", "reports", "offsets"}
 
 func newScene(t *testing.T, older string) (s *scene, a, b, c *sceneVoter) {
@@ -92,7 +95,8 @@ func (s *scene) start(voters ...*sceneVoter) {
 	}
 }
 
-// stop ends voters, which remember what they have seen.
+// stop stops the given voters. Each one remembers, for its next start, the newest batch that it
+// knows to be committed.
 func (s *scene) stop(voters ...*sceneVoter) {
 	for _, v := range voters {
 		if v.e != nil {
@@ -103,7 +107,7 @@ func (s *scene) stop(voters ...*sceneVoter) {
 	}
 }
 
-// backup returns a function that puts the present disks of stopped voters back.
+// backup copies the disks of stopped voters, and returns a function that restores the copies.
 func (s *scene) backup(voters ...*sceneVoter) (restore func()) {
 	var copies []sceneVoter
 	for _, v := range voters {
@@ -265,8 +269,9 @@ func (v *sceneVoter) expectSaid(parts ...string) {
 	}
 }
 
-// A voter keeps its log, names no leader and says what to do if the two others were formatted again
-// or restored. It does not disturb them, and goes on when their newest directories are back.
+// Two of three voters are reformatted or restored from an old backup. The third voter must keep its
+// log, refuse to follow their leader, and tell the operator what to do. It must not disturb the
+// other two, and must rejoin them once they have their newest directories back.
 func TestVoterKeepsItsHistory(t *testing.T) {
 	type mistake struct {
 		restored, snapshot, unseen bool
@@ -282,7 +287,10 @@ func TestVoterKeepsItsHistory(t *testing.T) {
 	} {
 		for _, older := range versions {
 			if older != "" && (m.snapshot || m.restarts == 0) {
-				continue // Without reports, a voter cannot distinguish unsent batches of one epoch.
+				// Skip the cases that older releases cannot detect. Their messages do not describe
+				// the sender's log, so a voter cannot tell that the leader has different batches in
+				// the same epoch.
+				continue
 			}
 			t.Run(name+"/without "+older, func(t *testing.T) {
 				s, a, b, c := newScene(t, older)
@@ -345,8 +353,8 @@ func TestVoterKeepsItsHistory(t *testing.T) {
 	}
 }
 
-// One voter with another history and a later epoch does not keep the others from electing a leader,
-// and does not change their logs.
+// One voter has an unrelated metadata log with a higher epoch. The other two voters must still
+// elect a leader and keep their own logs.
 func TestWrongVoterHarmsOnlyItself(t *testing.T) {
 	s, a, b, c := newScene(t, "")
 	s.start(a, b, c)
@@ -369,7 +377,8 @@ func TestWrongVoterHarmsOnlyItself(t *testing.T) {
 	a.expectSaid("the leader has an older or another metadata log")
 }
 
-// A node that was formatted as a quorum of its own cannot turn the voters into observers.
+// One of three voters is reformatted as the only voter of a new quorum. The other two must not
+// conclude from its messages that they were removed from the voter set.
 func TestVoterIsNotRemovedByAnotherHistory(t *testing.T) {
 	s, a, b, c := newScene(t, "")
 	removed := false
@@ -396,8 +405,9 @@ func TestVoterIsNotRemovedByAnotherHistory(t *testing.T) {
 	a.expectSaid("another node leads a quorum that counts this node as a voter")
 }
 
-// Records that a true leader replaces are set aside only if the voter does not remember what was
-// committed. Without room for the copy it waits.
+// A valid new leader overwrites the end of a voter's log. The voter backs up its log first, but
+// only if it does not know which of its records were committed. If the disk has no room for the
+// backup, the voter waits.
 func TestVoterSetsUncertainRecordsAside(t *testing.T) {
 	for _, c := range []struct {
 		seen, snapshot bool
@@ -436,7 +446,8 @@ func TestVoterSetsUncertainRecordsAside(t *testing.T) {
 	}
 }
 
-// A voter that is sent the snapshot of a recovered log sets its own log aside.
+// Two voters have a new metadata log from "gregor recover". When the third voter receives their
+// snapshot, it must back up its old log before replacing it.
 func TestVoterSetsItsLogAsideForARecoveredOne(t *testing.T) {
 	s, a, b, c := newScene(t, "")
 	s.start(a, b, c)
@@ -483,8 +494,8 @@ func TestVotersWarnWhenMostHaveLostTheirLogs(t *testing.T) {
 	kit.ExpectProblems(t, b.o.Problems.ReportTo)
 }
 
-// Empty voters that have heard of a log elect none of themselves, also if the voter with the log
-// stops again.
+// Two freshly formatted voters learn that the third voter has a metadata log. They must not elect
+// one of themselves, even if the third voter then stops.
 func TestEmptyVotersWaitForTheLog(t *testing.T) {
 	s, a, b, c := newScene(t, "")
 	s.start(a, b, c)
@@ -505,8 +516,8 @@ func TestEmptyVotersWaitForTheLog(t *testing.T) {
 	s.awaitState(b, "first")
 }
 
-// A quorum grows from one voter to three. The new ones elect the old one, and none of themselves
-// before they have all its records, also after a restart.
+// A quorum grows from one voter to three. The new voters may elect only the original voter until
+// they have all its records, even if they restart meanwhile.
 func TestNewVotersElectOnlyTheOldOne(t *testing.T) {
 	s, a, b, c := newScene(t, "")
 	all := a.o.Voters
@@ -545,8 +556,9 @@ func TestNewVotersElectOnlyTheOldOne(t *testing.T) {
 	s.awaitState(c, "first", "second", "third", "fourth")
 }
 
-// A voter whose log is older than what its node has seen does not help a voter that lacks committed
-// records to lead.
+// A voter's log is restored from a backup, but its node still knows that newer records were
+// committed. The voter must not vote until it has caught up. Otherwise it could elect a leader that
+// lacks those records.
 func TestRestoredVoterDoesNotVote(t *testing.T) {
 	s, a, b, c := newScene(t, "")
 	s.start(a, b, c)
@@ -569,8 +581,9 @@ func TestRestoredVoterDoesNotVote(t *testing.T) {
 	s.until("it votes again", func() bool { return !b.e.Joining() })
 }
 
-// Two voters that were restored with all their memory let the third one lead if they hear that it
-// has committed more.
+// Two voters are restored from complete backups, so they cannot tell that they have lost batches.
+// Once they hear that the third voter has more committed batches, they must let it become the
+// leader.
 func TestRestoredVotersDeferToTheFullerOne(t *testing.T) {
 	s, a, b, c := newScene(t, "")
 	s.start(a, b, c)
@@ -584,14 +597,15 @@ func TestRestoredVotersDeferToTheFullerOne(t *testing.T) {
 	s.drop = func(r *MessageRequest, _ *pb.Message) bool { return r.From != 0 }
 	s.start(a, b, c)
 	s.run(1)
-	s.drop = func(r *MessageRequest, _ *pb.Message) bool { return r.To == 0 } // the two are faster
+	// Drop all messages to voter a, so that b and c get the first chance to elect a leader.
+	s.drop = func(r *MessageRequest, _ *pb.Message) bool { return r.To == 0 }
 	s.run(2 * electionTicks)
 	s.drop = nil
 	s.awaitState(b, "first", "second")
 }
 
-// The only voter does not start with a log that lacks what its node has seen, whether it is shorter
-// or another one.
+// The only voter must refuse to start if its metadata log lacks a batch that the node knows to be
+// committed. The log may be too short, or may have a different batch at that offset.
 func TestOnlyVoterRefusesAnOlderLog(t *testing.T) {
 	s, a, _, _ := newScene(t, "")
 	a.o.Voters = nil

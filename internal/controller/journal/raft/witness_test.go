@@ -2,8 +2,9 @@ package raft
 
 import "testing"
 
-// witnessedScene has three stopped voters. Only a and b have the second value, and a broker has
-// seen it. restore takes it from b.
+// witnessedScene returns three stopped voters, a, b and c. Only a and b have the committed record
+// "second". The witnesses list has one broker that reports having seen this record. The restore
+// function resets b to a backup without the record.
 func witnessedScene(t *testing.T) (s *scene, restore func(), witnesses *[]Witness) {
 	s, a, b, c := newScene(t, "")
 	s.start(a, b, c)
@@ -20,8 +21,9 @@ func witnessedScene(t *testing.T) (s *scene, restore func(), witnesses *[]Witnes
 	return s, restore, witnesses
 }
 
-// A restored voter and one that is behind wait for the third, also if the broker calls half a
-// second after their start.
+// One voter was restored from a backup, a second one lags, and the third is down. A broker reports
+// that it has seen committed metadata which the first two lack. They must wait for the third voter
+// instead of electing a leader, even if the report arrives half a second after they start.
 func TestRestoredVoterHeedsAWitness(t *testing.T) {
 	s, restore, witnesses := witnessedScene(t)
 	restore()

@@ -16,8 +16,8 @@ import (
 
 const bobsPath = usersPath + "/bob"
 
-// lock gives a znode to the stranger, and some permissions to everybody. A child keeps the brokers
-// from deleting the znode.
+// lock makes an unrelated ZooKeeper user the owner of a znode, and leaves everybody else only
+// publicPerms. It also adds a child znode, so that the brokers cannot delete the znode.
 func (r protectedRoot) lock(p string, publicPerms int32) {
 	r.succeeds(r.plain.AddAuth("digest", []byte("stranger:p")))
 	r.order(p+"/child", "", gozk.PermAll)
@@ -29,8 +29,9 @@ func (r protectedRoot) unlock(p string) {
 	r.succeeds(err)
 }
 
-// byApachesToolAsOwner sets a credential of SCRAM-SHA-256, and announces it together with all else
-// that the znode has.
+// byApachesToolAsOwner imitates kafka-configs --zookeeper, logged in as the owner of the cluster's
+// znodes. It sets a SCRAM-SHA-256 credential in the user's znode and keeps the other values there.
+// Then it writes a change notification, which covers the whole znode.
 func (r protectedRoot) byApachesToolAsOwner(user, password string) {
 	p := usersPath + "/" + user
 	r.succeeds(r.owner.ensure(r.t.Context(), p, nil))
@@ -42,7 +43,8 @@ func (r protectedRoot) byApachesToolAsOwner(user, password string) {
 	r.succeeds(r.owner.multi(r.t.Context(), ops{r.owner.create(changePrefix, announcement, gozk.FlagSequence)}))
 }
 
-// awaitOnlyPassword waits until the metadata and a trusted copy have one credential for a user.
+// awaitOnlyPassword waits until the given password is the user's only credential, both in the
+// metadata and in the user's znode.
 func (r protectedRoot) awaitOnlyPassword(user, password string) {
 	r.t.Helper()
 	want := map[string]string{sha256Name: credential(password)}
@@ -100,8 +102,8 @@ func TestUsersAreChangedBesideALockedParent(t *testing.T) {
 	r.awaitOnlyPassword("ann", "first")
 }
 
-// TestFreedZnodeBringsNoCredential: the znode has a credential that the metadata lacks, and gets
-// the right ACL while no controller runs.
+// While a user's znode has a wrong ACL, it holds a credential that is not in the metadata. The ACL
+// is then repaired while no controller runs. The next controller must not import that credential.
 func TestFreedZnodeBringsNoCredential(t *testing.T) {
 	t.Parallel()
 	plant := func(r protectedRoot) {
@@ -242,7 +244,9 @@ func TestOpenClusterOpensNoLockedUser(t *testing.T) {
 	}
 }
 
-// TestWritableButLockedUserIsReplaced: the mirror itself meets no refusal there.
+// A user's znode has an ACL that lets everybody read and write it, but that the brokers cannot
+// change. The controller must replace it with a properly protected znode, even though none of its
+// own writes to the znode fail.
 func TestWritableButLockedUserIsReplaced(t *testing.T) {
 	t.Parallel()
 	for name, find := range map[string]func(r protectedRoot){

@@ -15,7 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// passwordTools set a password of the user, or delete it if the password is "".
+// passwordTools imitate gregor's and Apache Kafka's kafka-configs --zookeeper. Each function sets
+// the test user's password, or deletes it if the password is "".
 var passwordTools = map[string]func(c changes, key, password string){
 	"our tool": func(c changes, key, password string) {
 		if password == "" {
@@ -57,12 +58,16 @@ func (c changes) whileAllowing(p string, permissions int32, f func()) {
 	c.succeeds(c.engine.leading().s.sync(c.t.Context()))
 }
 
-// TestLaterChangeWins: a tool's password waits while more happens, and another controller applies
-// the announcements. The same tool changes the other credential at the end, which always counts.
+// kafka-configs --zookeeper sets a SCRAM password. While its change notification is still pending,
+// the same credential is changed again. A new controller then processes the notifications, and the
+// later change must win.
+//
+// In every case the tool finally sets the user's credential for the other SCRAM mechanism. That
+// change must always take effect.
 func TestLaterChangeWins(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		isNew bool // the metadata has no such credential at first
+		isNew bool // the credential does not exist when the test starts
 		then  func(c changes, byTool func(password string))
 		want  string
 	}{
@@ -187,8 +192,10 @@ func TestReadOnlyParentLosesNoChange(t *testing.T) {
 	}
 }
 
-// TestComparisonKeepsANewerBaseline: a tool and a request come after the mirror has read the znode,
-// and before it reads the baseline.
+// To detect changes by tools, the controller reads a user's znode and then a stored summary of its
+// last known values (the baseline). Between the two reads, a tool sets a credential and a client's
+// request deletes it, which updates the baseline. The controller must not overwrite that newer
+// baseline.
 func TestComparisonKeepsANewerBaseline(t *testing.T) {
 	t.Parallel()
 	for _, isNew := range []bool{false, true} {
@@ -230,7 +237,9 @@ func TestRunningPassSeesTheMarkerOfARequest(t *testing.T) {
 	}
 }
 
-// TestCopyErasesNoUnseenChange: ZooKeeper has dropped the watch, and the next poll is far away.
+// A tool changes a user's znode, but the controller does not notice: its watch is lost, and its
+// next poll is an hour away. When the controller copies another change from the metadata to that
+// znode, it must not erase the tool's change.
 func TestCopyErasesNoUnseenChange(t *testing.T) {
 	c := newCopiedUser(t)
 	c.holdMirror()
@@ -247,8 +256,9 @@ func TestCopyErasesNoUnseenChange(t *testing.T) {
 	c.awaitUser("", "requested")
 }
 
-// TestOldClientOvertakesOnlyWhatItHasSeen: such a client sends back all settings that the metadata
-// has.
+// A tool's changes to a broker's znode are still pending when a client sends the non-incremental
+// AlterConfigs. That request replaces all settings, so it overrides the tool for every setting that
+// the client could see. A new setting from the tool must still take effect.
 func TestOldClientOvertakesOnlyWhatItHasSeen(t *testing.T) {
 	c := newCopiedUser(t)
 	const p = brokerConfigsPath + "/1"
@@ -291,8 +301,9 @@ func TestOldClientOvertakesOnlyWhatItHasSeen(t *testing.T) {
 	}
 }
 
-// TestRequestFollowsAChangeOnItsWayToTheLog: the mirror has read the announcement before the
-// request came.
+// The controller has read a tool's password change from ZooKeeper, but has not yet written it to
+// the metadata log. Then a client's request deletes that credential. The deletion must be applied
+// second, and so must win.
 func TestRequestFollowsAChangeOnItsWayToTheLog(t *testing.T) {
 	c := newCopiedUser(t)
 	c.holdMirror()
@@ -315,8 +326,11 @@ func TestRequestFollowsAChangeOnItsWayToTheLog(t *testing.T) {
 	c.awaitUser("first", "")
 }
 
-// TestCorrectionDuringARequestKeepsItsBaseline: a baseline with the overtaken value would make the
-// corrected one look new.
+// A tool writes a password to a user's znode, and then a client's request deletes that credential.
+// While the request runs, the controller resets the znode to the old password from the metadata.
+//
+// The controller must remember the old password, not the tool's, as the znode's last known value.
+// Otherwise it would mistake its own write for a tool's change, and undo the deletion.
 func TestCorrectionDuringARequestKeepsItsBaseline(t *testing.T) {
 	c := newCopiedUser(t)
 	c.holdMirror()

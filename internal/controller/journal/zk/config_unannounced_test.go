@@ -13,14 +13,16 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// awaitCorrection announces a change of another user that is refused, and waits until the mirror
-// has corrected the copy.
+// awaitCorrection waits until the controller has rewritten the user znodes to match the metadata.
+// To trigger and detect that, it creates an invalid znode for the user bob, and waits for its
+// deletion.
 func (c changes) awaitCorrection() {
 	bob := c.path(usersPath + "/bob")
 	_, err := c.plain.Create(bob, zkdata.ConfigJSON(map[string]string{sha256Name: "invalid"}), 0, openACL)
 	c.succeeds(err)
 	c.announce("users/bob")
-	c.announce("topics/t") // makes the mirror compare all znodes
+	// A change notification for a topic makes the controller compare all znodes with the metadata.
+	c.announce("topics/t")
 	kit.Until(c.t, "the copy is corrected", func() bool {
 		there, _, err := c.plain.Exists(bob)
 		return !there && err == nil
@@ -47,7 +49,8 @@ func TestAnnouncementAfterACorrectionCounts(t *testing.T) {
 	}
 }
 
-// TestNewControllerCorrectsUnannouncedData: the data may be a stranger's, or outdated after an
+// A new controller finds a credential in a user's znode without a change notification. It must
+// overwrite the znode instead of importing the credential, which may be forged or left over from an
 // older release.
 func TestNewControllerCorrectsUnannouncedData(t *testing.T) {
 	t.Parallel()
@@ -94,8 +97,9 @@ func TestUsersAreCopiedAgainWithTheirParent(t *testing.T) {
 	c.awaitUser("first", "")
 }
 
-// TestComparisonGoesOnAfterADeletedZnode: a znode that the comparison missed would keep a deleted
-// credential.
+// A user's znode is deleted while the controller reads all user znodes to compare them with the
+// metadata. The controller must still read the others. A skipped znode could keep a credential that
+// was deleted from the metadata.
 func TestComparisonGoesOnAfterADeletedZnode(t *testing.T) {
 	d := newDesk(t)
 	d.mirror.Close()

@@ -17,7 +17,7 @@ type link struct {
 	conns    map[*linkConn]struct{}
 	down     bool
 	paused   bool
-	via      string                     // other address for new connections; "": the server
+	via      string                     // if set, new connections go to this address
 	onFrame  func(frame []byte) verdict // called for each request, including its length prefix
 	sent     int                        // number of requests
 	session  int64

@@ -22,15 +22,17 @@ const deleteT = deleteTopicsPath + "/t"
 
 var errEnded = errors.New("the controller has ended")
 
-// desk carries out orders step by step. Its controller notes what it is asked, and changes nothing.
-// The topic t is being reassigned.
+// desk is a fixture that processes, step by step, the admin requests that tools write to ZooKeeper.
+// Its fake controller only records the requests. In its metadata, topic "t" is being reassigned.
 type desk struct {
 	*cluster
 	orders *orders
-	asked  []any // first bytes of the ids of deleted topics, and targets of reassignments
+	// asked records the requests to the controller. A topic deletion adds the first byte of the
+	// topic id, and a reassignment adds the target replicas.
+	asked  []any
 	askErr error
 	onAsk  func()
-	sizes  []int // the numbers of partitions in reassignments and elections
+	sizes  []int // the partition count of each reassignment or election request
 
 	deletions     *deleteOrders
 	elections     *electOrders
@@ -84,7 +86,8 @@ func (d *desk) ask(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 	return req.ResponseKind(), d.askErr
 }
 
-// order uses the controller's session, so that the next step sees the znode on any server.
+// order creates an admin request znode, as a tool would. It uses the controller's ZooKeeper
+// session, so that the controller's next read is certain to see the znode.
 func (d *desk) order(p, data string, permissions int32) {
 	d.t.Helper()
 	_, err := d.orders.f.s.conn.Create(d.path(p), []byte(data), 0, gozk.WorldACL(permissions))
@@ -103,8 +106,9 @@ func (d *desk) carryOut(kind orderKind, want error) {
 	}
 }
 
-// stuckOrder writes an order that the controller can neither change nor delete, until its child is
-// withdrawn.
+// stuckOrder creates an admin request znode that the controller can neither change nor delete. The
+// znode has no write permission, and it has a child, which blocks deletion until the test removes
+// it.
 func (d *desk) stuckOrder(p, data string) {
 	d.t.Helper()
 	d.order(p, data, gozk.PermAll&^gozk.PermWrite)
@@ -140,7 +144,8 @@ func (d *desk) awaitConfirmations(running int) {
 	})
 }
 
-// want is like wantNow, but first waits until all finished requests are deleted.
+// want waits until the znodes of all finished admin requests are deleted. It then checks which
+// requests the controller has received, and whether the znode at path p still exists.
 func (d *desk) want(asked, p string, stays bool) {
 	d.t.Helper()
 	d.awaitConfirmations(0)
@@ -257,7 +262,8 @@ func TestOrderEndsWhenItsPartitionGetsAnotherTarget(t *testing.T) {
 	d.want("[[2]]", reassignPath, false)
 }
 
-// finishedMove is an order for a partition that is not being reassigned afterwards.
+// finishedMove is the content of a reassignment znode. The metadata of these tests never shows its
+// partition as being reassigned, so the reassignment counts as finished at once.
 const finishedMove = `{"partitions":[{"topic":"u","replicas":[3]}]}`
 
 func TestStuckOrderCountsOnce(t *testing.T) {
@@ -332,7 +338,8 @@ func TestLargeOrderIsSplit(t *testing.T) {
 	}
 }
 
-// TestOrdersGoOnAfterSlips: an order is unreadable, and the parent of the deletions is deleted.
+// The controller must keep executing the admin requests in ZooKeeper after two operator errors:
+// deleting /admin/delete_topics, and creating a request znode that the controller cannot read.
 func TestOrdersGoOnAfterSlips(t *testing.T) {
 	d := newDesk(t)
 	d.settle()
@@ -356,8 +363,9 @@ func TestOrdersGoOnAfterSlips(t *testing.T) {
 	carriedOut(deleteT)
 }
 
-// TestOrdersBelowAnOpenParentAreDropped: the parent has become open after the controller has begun
-// to trust the orders.
+// The ACL of /admin/delete_topics first admits only the cluster's owner, and the controller
+// executes a deletion request below it. Then the ACL changes to let everybody write. The controller
+// must discard the next request without executing it.
 func TestOrdersBelowAnOpenParentAreDropped(t *testing.T) {
 	t.Parallel()
 	w := worldWithLogins(t)

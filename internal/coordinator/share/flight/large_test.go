@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// windowWithBatch returns a window in which the consumer a has asked for a batch of so many
-// records.
+// windowWithBatch returns a Window in which consumer "a" has tried to acquire one batch with the
+// given number of records. It also returns the offset ranges that the consumer got.
 func windowWithBatch(records int64) (*Window, []Range) {
 	w := New(0, nil)
 	w.Rules = Rules{LockMs: 1, MaxLocks: 2000, MaxDeliveries: 5}
@@ -34,8 +34,9 @@ func TestBatchIsAcquiredUpToALimit(t *testing.T) {
 	}
 }
 
-// BenchmarkArchive ends records whose spans were joined while their letters were written, with many
-// spans behind them.
+// BenchmarkArchive measures archiving rejected records after they were written to the dead-letter
+// topic. It sets up an expensive case: during the write, the window has merged the records' offset
+// ranges with their neighbors, and many other ranges follow them.
 func BenchmarkArchive(b *testing.B) {
 	for _, records := range []int64{10_000, 100_000} {
 		b.Run(fmt.Sprint(records), func(b *testing.B) {
@@ -62,8 +63,9 @@ func BenchmarkArchive(b *testing.B) {
 	}
 }
 
-// BenchmarkMixedAcknowledgements acknowledges the second half of a batch first, so that each cut in
-// the first half has many spans behind it.
+// BenchmarkMixedAcknowledgements releases and accepts alternating records, which splits a batch
+// into many offset ranges. It handles the second half of the batch first. That is the expensive
+// order, because the ranges of the first half must then be inserted before many others.
 func BenchmarkMixedAcknowledgements(b *testing.B) {
 	for _, records := range []int64{10_000, 100_000} {
 		b.Run(fmt.Sprint(records), func(b *testing.B) {

@@ -23,8 +23,8 @@ func TestATopicWhoseSettingsAreLostKeepsItsTieredStorage(t *testing.T) {
 		}
 	}
 
-	// Without the list of the remote segments the brokers may have no store, and would not start
-	// with that setting.
+	// If no log of __remote_log_metadata is found, the rebuilt metadata must not set
+	// remote.storage.enable. The brokers may have no remote store, and would then refuse to start.
 	r = mustRebuild(t, Settings{NodeID: 2}, []*Directory{dirOf(2, journal.Mark{}, logs...)})
 	if config := r.Image.Config(metadata.TopicConfig, "noted"); config[tieredKey] != "" {
 		t.Errorf("the settings are %v, want no %s", config, tieredKey)
@@ -45,7 +45,9 @@ func TestOlderMetadataDoesNotGiveUpRemoteRecords(t *testing.T) {
 		want string
 	}{
 		{later.mark(), ""},
-		{old.mark(), "true"}, // The broker has just not applied the setting yet.
+		// The broker has seen no metadata newer than the backup, so the setting from the backup
+		// stays. The log is still tiered only because the broker has not applied the setting yet.
+		{old.mark(), "true"},
 	} {
 		r := mustRebuild(t, Settings{NodeID: 2}, []*Directory{dirOf(2, c.seen, tiered)}, old.copy("/backup", OtherLog))
 		if got := r.Image.Config(metadata.TopicConfig, "orders")[deleteOnDisableKey]; got != c.want {

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// twoCopies leaves t-0 in both directories, as when /b was away for a while. /a has the newer copy.
+// twoCopies creates a log of partition t-0 in each of the log directories /a and /b. That can
+// happen if /b is missing for a while. The log in /a is the newer one.
 func twoCopies(f *dirsFixture, older string, epoch int32, newer string) {
 	d := f.open()
 	f.committed(d, "/b", 0, strings.Fields(older)...)
@@ -42,7 +43,7 @@ func TestBestOfTwoCopiesIsServed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newSteppedFixture(t)
 			twoCopies(f, "a b", c.epoch, c.newer)
-			f.close(f.open()) // a start that does not get to the metadata
+			f.close(f.open()) // a broker that stops again before it has loaded the metadata
 			d := f.open()
 			_, err := d.Create("t", idOfT, 0, [16]byte{}, nil)
 			logtest.ExpectError(t, err, logfile.ErrInconsistent)

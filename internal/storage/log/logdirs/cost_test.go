@@ -17,8 +17,8 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// countingDisk counts the operations in the directories of the topic t, and the checkpoints that
-// are replaced.
+// countingDisk counts the file operations in the directories of topic "t", and records which
+// checkpoint files are rewritten.
 type countingDisk struct {
 	*syncingDisk
 	ops         map[vfs.Op]int
@@ -54,7 +54,8 @@ func (d *countingDisk) ReadDir(name string) ([]fs.DirEntry, error) {
 	return d.mem.ReadDir(name)
 }
 
-// expect compares the operations since its last call with limits for each of manyLogs logs.
+// expect checks the number of file operations since its previous call. The map gives the limit per
+// log for each kind of operation.
 func (d *countingDisk) expect(t *testing.T, step string, most map[vfs.Op]int) {
 	t.Helper()
 	for _, op := range slices.Sorted(maps.Keys(d.ops)) {
@@ -74,8 +75,9 @@ func openStepped(t *testing.T, fsys vfs.FS) *Dirs {
 	return d
 }
 
-// Each step in the life of a partition takes only the file operations that it needs, and a power
-// failure after the stop loses neither records nor epochs nor producers.
+// This test counts the file operations for each step in a partition's life, such as creation, first
+// append and shutdown. A power failure after the shutdown must still lose no records, leader epochs
+// or producer state.
 func TestPartitionNeedsFewFileOperations(t *testing.T) {
 	for producers, batch := range [][]byte{logtest.BenchBatch(1, 100), logtest.ProducerBatch(7, 0, 0, "a")} {
 		t.Run(fmt.Sprint("producers=", producers), func(t *testing.T) {
@@ -92,7 +94,8 @@ func TestPartitionNeedsFewFileOperations(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			disk.expect(t, "first append", map[vfs.Op]int{"stat": 1, "open": 2, "truncate": 1, "write": 1}) // the stat is in newIDs.write
+			// The one stat call reads the modification time of partition.metadata.
+			disk.expect(t, "first append", map[vfs.Op]int{"stat": 1, "open": 2, "truncate": 1, "write": 1})
 			if err := d.Close(); err != nil {
 				t.Fatal(err)
 			}
@@ -123,7 +126,7 @@ func TestPartitionNeedsFewFileOperations(t *testing.T) {
 	}
 }
 
-// piecewiseDisk notes the pieces that are synced.
+// piecewiseDisk records the calls that sync only a byte range of a file.
 type piecewiseDisk struct {
 	vfs.FS
 	pieces []int64
@@ -137,7 +140,8 @@ func (d *piecewiseDisk) SyncPiece(_ string, position int64) error {
 
 func (d *piecewiseDisk) RemoveInPieces(name string) error { return d.Remove(name) }
 
-// A rolled segment goes to the disk in pieces, and a piece that fails counts as a failed fsync.
+// A rolled segment is synced to disk one byte range at a time. An error for any range takes the log
+// offline, like a failed fsync.
 func TestRolledSegmentIsSyncedInPieces(t *testing.T) {
 	for _, failure := range []error{nil, syscall.ENOSPC} {
 		disk := &piecewiseDisk{FS: vfstest.NewMem(nil), err: failure}
@@ -161,8 +165,8 @@ func TestRolledSegmentIsSyncedInPieces(t *testing.T) {
 	}
 }
 
-// A follower takes over its leader's start without a file operation. The start survives from the
-// next checkpoint or stop on.
+// A follower adopts its leader's log start offset without any disk I/O. The offset is saved later,
+// at the next checkpoint or shutdown.
 func TestFollowedStartIsSavedLater(t *testing.T) {
 	periodic := func(d *Dirs) error {
 		for _, p := range d.background.periodic {

@@ -17,22 +17,22 @@ import (
 	"gregor/test/kit"
 )
 
-// crashRun is a scenario on a file system that fails at a chosen operation and from then on, and
-// what must be there afterwards.
+// crashRun is one run of the crash scenario. Its file system fails from a chosen operation onward.
+// It tracks which records must survive.
 type crashRun struct {
 	disk    *vfstest.Mem
 	fs      *vfs.Fault
 	clock   *logtest.Clock
 	mu      sync.Mutex
 	changes int // operations so far that change the disk
-	crashAt int // the one that fails; -1: none
+	crashAt int // the number of the disk operation that fails, or -1
 
 	flushes     bool // flush.messages=1: what was acknowledged is on disk
-	preallocate bool // preallocate=true
+	preallocate bool // the topic sets preallocate=true
 
-	written map[int64]string // what was ever appended at an offset, the last time
-	flushed int64            // everything below is on disk
-	start   int64            // deleted below
+	written map[int64]string // the value most recently appended at each offset
+	flushed int64            // all records below this offset are on disk
+	start   int64            // the records below this offset were deleted
 	deleted bool
 }
 
@@ -125,7 +125,7 @@ func (c *crashRun) run() error {
 		return nil
 	}
 	truncate := func(to int64) error {
-		c.flushed = min(c.flushed, to) // from now on the records behind are not promised
+		c.flushed = min(c.flushed, to) // the truncated records no longer have to survive a crash
 		return l.TruncateTo(to)
 	}
 	retain := func() error {
@@ -159,7 +159,7 @@ func (c *crashRun) run() error {
 	return nil
 }
 
-// check opens what is left and compares it with what must be there.
+// check recovers the logs from a crashed disk, and verifies that all flushed records have survived.
 func (c *crashRun) check(disk *vfstest.Mem) error {
 	d, err := crashDirs(disk, c.clock)
 	if err != nil {
@@ -198,7 +198,7 @@ func (c *crashRun) check(disk *vfstest.Mem) error {
 	if next != l.EndOffset() || !c.deleted && l.StartOffset() > 0 {
 		return fmt.Errorf("read to %d of %d, start %d", next, l.EndOffset(), l.StartOffset())
 	}
-	// It goes on, and a clean restart finds the same.
+	// The recovered log must accept appends, and must keep its records across a clean restart.
 	if _, err := appendLeader(l, logtest.Batch("after"), 99, log.Client); err != nil {
 		return err
 	}
@@ -219,9 +219,11 @@ func (c *crashRun) check(disk *vfstest.Mem) error {
 	return nil
 }
 
-// The test ends the scenario at each operation that changes the disk, in three ways, and opens what
-// is left: only what was synced, what was synced and by chance some of the rest, and everything
-// (the process was killed).
+// This test simulates a crash at each operation that changes the disk, and then recovers the logs.
+// It tries three outcomes of each crash:
+//   - Only the synced data survives.
+//   - The synced data and a random part of the rest survive.
+//   - All data survives, as when only the process is killed.
 func TestFlushedRecordsSurviveACrashAtEveryOperation(t *testing.T) {
 	for what, c := range map[string]struct{ flushes, preallocate bool }{
 		"flushed by the system": {}, "flush.messages=1": {true, false}, "flush.messages=1, preallocate": {true, true},
@@ -244,7 +246,9 @@ func crashEverywhere(t *testing.T, flushes, preallocate bool) {
 	for at := 0; at < whole.changes; at += crashStep {
 		c := newCrashRun(at, flushes, preallocate)
 		if c.run() == nil {
-			continue // the last operations belong to the closing, whose error the scenario may not see
+			// The injected failure hit one of the last operations, which close the logs. The
+			// scenario does not always get that error, so skip this run.
+			continue
 		}
 		if err := c.check(c.disk.Crash(nil)); err != nil {
 			t.Fatalf("operation %d, only what was synced: %v", at, err)

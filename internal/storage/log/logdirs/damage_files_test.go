@@ -146,7 +146,7 @@ func TestDamagedDerivedFilesAreRebuiltOrRefused(t *testing.T) {
 	}
 }
 
-// ended fills a directory and ends its process.
+// ended writes a log to a log directory, and then simulates a clean shutdown or a kill.
 func ended(t *testing.T, clean bool) *damagedFiles {
 	t.Helper()
 	f := newDamagedFiles(t)
@@ -168,7 +168,8 @@ func ended(t *testing.T, clean bool) *damagedFiles {
 	return f
 }
 
-// damageable lists the files that repeat what the records say.
+// damageable lists the files that the test damages, such as indexes and checkpoints. It omits only
+// the .log files and the lock file.
 func damageable(t *testing.T, fsys vfs.FS) (files []string) {
 	t.Helper()
 	for _, dir := range []string{"/a", "/a/t-0"} {
@@ -187,7 +188,8 @@ func damageable(t *testing.T, fsys vfs.FS) (files []string) {
 	return files
 }
 
-// harmed damages one file and compares.
+// harmed damages one file of a log directory with the harm function, and reopens the directory. It
+// checks that the log is recovered without loss, or that the error tells the operator what to do.
 func harmed(t *testing.T, clean bool, path, name string, harm func([]byte) []byte, want logtest.FileState) {
 	f := ended(t, clean)
 	was, err := logio.ReadFile(f.disk, path)
@@ -236,8 +238,8 @@ func harmed(t *testing.T, clean bool, path, name string, harm func([]byte) []byt
 	}
 	epochsSaySo := name == logfile.EpochCheckpointFile && strings.Contains(string(is), fmt.Sprintf("\n0 %d\n", got.Start))
 	if (name == logfile.LogStartCheckpointFile || epochsSaySo) && got.Start < want.Start {
-		// Nothing else tells of records that were deleted within a segment. They come back; none is
-		// lost.
+		// The damaged checkpoint was the only record of a log start offset in the middle of a
+		// segment. Deleted records may therefore reappear, but no record may be lost.
 		for offset, b := range want.Records {
 			if got.Records[offset] != b {
 				t.Fatal("lost: ", offset)
@@ -248,7 +250,7 @@ func harmed(t *testing.T, clean bool, path, name string, harm func([]byte) []byt
 	if text := want.Differs(got); text != "" {
 		t.Fatalf("%x\nwas %x\n%s", is, was, text)
 	}
-	// What was written anew is right, too.
+	// Reopen the directory to check that the rebuilt files are correct too.
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -260,8 +262,9 @@ func harmed(t *testing.T, clean bool, path, name string, harm func([]byte) []byt
 	}
 }
 
-// The leader epochs and the checkpoint both have the log start. If the epochs say less, nothing
-// tells which file is damaged.
+// The log start offset is stored both in leader-epoch-checkpoint and in
+// log-start-offset-checkpoint. If the first file has a lower value, the broker cannot tell which
+// file is damaged. It must not lose any records.
 func TestLowerStartInTheEpochsLosesNothing(t *testing.T) {
 	f := ended(t, true)
 	d := f.dirsFixture.open()

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// Large segments are removed from a partition's directory, but not through a symbolic link to it.
+// removeLargeSegments must delete nothing if its path is a symbolic link to a partition directory.
 func TestRemoveLargeSegmentsFollowsNoLink(t *testing.T) {
 	dir := t.TempDir()
 	link := filepath.Join(t.TempDir(), "t-0")

@@ -15,14 +15,15 @@ import (
 	"gregor/internal/storage/log/logtest"
 )
 
-// This file has what the tests of an operator's mistakes share.
+// This file contains shared helpers for the tests of operator mistakes.
 
 var (
 	topicT = ident.TopicPartition{Topic: "t", Partition: 0}
-	idOfT  = [16]byte{1} // as dirsFixture.create gives it
+	idOfT  = [16]byte{1} // the topic id that dirsFixture.create uses
 )
 
-// newSteppedFixture has no goroutines, so that a test can end the process at any moment.
+// newSteppedFixture returns a fixture without background goroutines, so that a test can simulate a
+// crash at any point.
 func newSteppedFixture(t *testing.T) *dirsFixture {
 	f := newDirsFixture(t)
 	f.o.Stepped = true
@@ -49,7 +50,7 @@ func (f *dirsFixture) committed(d *Dirs, path string, epoch int32, values ...str
 	return l
 }
 
-// powerFails keeps only what was synced.
+// powerFails simulates a power failure, which discards all data that was not synced.
 func (f *dirsFixture) powerFails() {
 	f.disk = f.disk.Crash(nil)
 	f.o.FS = f.disk
@@ -119,7 +120,8 @@ func wantValues(t *testing.T, l *log.Log, want string) {
 	}
 }
 
-// valuesAside opens a copy of a directory that was set aside as a log, and returns its records.
+// valuesAside returns the records in a partition directory that the broker has set aside instead of
+// deleting it. It reads a temporary copy, so that the directory stays unchanged.
 func (f *dirsFixture) valuesAside(path string) []string {
 	f.t.Helper()
 	f.copyTree(path, "/copy/t-0")
@@ -141,9 +143,9 @@ func writeAll(b []byte) func(vfs.File) error {
 	}
 }
 
-// atEveryStep calls do once for each change of the disk that it makes, with a file system that
-// fails from that change on, as if the process had ended there. It stops after a run that was
-// complete.
+// atEveryStep simulates a crash at every disk change of an operation. It calls the do function
+// repeatedly. In run n, the file system fails after the first n changes that follow the call of
+// arm. It stops after the first run that meets no failure.
 func atEveryStep(t *testing.T, do func(f *dirsFixture, arm func()) (check func(complete bool))) {
 	for n, complete := 0, false; !complete; n++ {
 		f := newSteppedFixture(t)

@@ -99,7 +99,8 @@ func (x *troubledDirs) firstSegment() []byte {
 	return b
 }
 
-// fail has operations on paths with a part fail, until the returned function is called.
+// fail makes an operation return errno for all paths that contain the given substring. Calling the
+// returned function ends the fault.
 func (x *troubledDirs) fail(op vfs.Op, part string, errno syscall.Errno) (heal func()) {
 	x.hook.Store(new(func(o vfs.Op, name string) error {
 		if o == op && strings.Contains(name, part) {
@@ -147,7 +148,9 @@ func TestDamageIsAProblemUntilItsCauseEnds(t *testing.T) {
 				x.want("damaged_records t-0: offsets 2 to 2")
 				for range 2 {
 					x.restart(nil)
-					problems.Want(x.t, x.d.ReportProblems, "damaged_records t-0") // before the segment is read again
+					// The damage must be reported right after the restart, before the segment is
+					// read again.
+					problems.Want(x.t, x.d.ReportProblems, "damaged_records t-0")
 					x.want("damaged_records t-0: offsets 2 to 2")
 				}
 				if got := x.d.DamageStats(); got.Ranges != 1 || got.Bytes == 0 || len(x.d.Damaged()) != 1 {
@@ -362,10 +365,11 @@ func TestTimestampInTheFutureIsAProblem(t *testing.T) {
 	}
 }
 
-// scrubbing lets the scrub ask for a pass a minute, at a rate that the test can change.
+// scrubbing enables the background checksum scan of the logs, with an interval of one minute. The
+// test can change the scan's byte rate while it runs.
 func scrubbing(rate *atomic.Int64) func(*troubledDirs) {
 	return func(x *troubledDirs) {
-		x.config.RetentionMs = -1 // so that only the scrub reads
+		x.config.RetentionMs = -1 // so that only the background checksum scan reads the log
 		x.o.Scrub = func() (int64, time.Duration) { return rate.Load(), time.Minute }
 	}
 }
@@ -375,7 +379,7 @@ func TestScrubIsOverdueWhileItIsTooSlow(t *testing.T) {
 	withTroubledDirs(t, scrubbing(&rate), func(x *troubledDirs) {
 		x.addSegment(x.log(), time.Now())
 		pass(5 * time.Minute)
-		x.want() // it is off
+		x.want() // no problem is reported, because a rate of 0 disables scrubbing
 		rate.Store(1)
 		pass(2 * time.Minute)
 		x.want()
@@ -404,7 +408,7 @@ func TestScrubIsOverdueWhileItIsTooSlow(t *testing.T) {
 
 func TestScrubGetsToTheLastLogOfABrokerThatRestartsOften(t *testing.T) {
 	var rate atomic.Int64
-	rate.Store(38) // a segment in 20 s
+	rate.Store(38) // bytes per second, so that verifying one segment takes 20 s
 	withTroubledDirs(t, scrubbing(&rate), func(x *troubledDirs) {
 		last, err := x.d.Create("u", idOfT, 0, dirID(x.d, "/b"), x.config)
 		x.must(err)

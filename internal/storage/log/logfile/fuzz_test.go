@@ -16,7 +16,7 @@ func FuzzOffsetIndex(f *testing.F) {
 		if err != nil {
 			return
 		}
-		// What follows the entries is zeros.
+		// Encoding the index again must reproduce the input, except for trailing zeros.
 		again := x.Encode(nil, 0)
 		if !bytes.HasPrefix(b, again) || len(bytes.Trim(b[len(again):], "\x00")) != 0 {
 			t.Fatalf("%x encodes as %x", b, again)

@@ -17,8 +17,8 @@ import (
 	"gregor/test/kit"
 )
 
-// cloud stands for the token service, the agent of a container and the metadata service. It is
-// called without any connection.
+// cloud fakes three sources of AWS credentials: STS, the container credentials endpoint and the
+// instance metadata service. It answers requests in memory, without a network connection.
 type cloud struct {
 	requests   atomic.Int32
 	issued     atomic.Int32
